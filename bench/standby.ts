@@ -28,6 +28,7 @@ function meanPutMs(
 ): Promise<number> {
   const sim = new Simulation({
     seed: 1,
+    slotCount: 16,
     network: { latency: { type: 'uniform', minMs: 0.9 * latencyMs, maxMs: 1.1 * latencyMs } },
     // The simulator models either processors or lines.
     ...(uplinkKbps === undefined && { processors: { peersPerMachine: 1 } }),

@@ -18,6 +18,10 @@ const LOG_BYTES_MAX = 16 * 2 ** 20;
 /** Values up to this size are sent by every owner: asking for them again would cost more. */
 const SMALL_BYTES = 256;
 
+/** Votes share the uplink with the pages, so pages are small unless a follower is this far behind. */
+const SMALL_PAGE_BYTES = 16_000;
+const BEHIND_MS = 1_000;
+
 /** The approximate size of a read or a write in a message, without its key and values. */
 const ITEM_BYTES = 96;
 
@@ -128,7 +132,8 @@ export class Feed {
     { again, wantsValues }: StandbyFollow,
   ): { commits: LoggedCommit[]; next: number } {
     const commits: LoggedCommit[] = [];
-    let bytesLeft = this.#parts.config.portionBytes;
+    const isBehind = (log.entries.get(first)?.atMs ?? 0) + BEHIND_MS < log.askedMs;
+    let bytesLeft = isBehind ? this.#parts.config.portionBytes : SMALL_PAGE_BYTES;
     const add = (commit: LoggedCommit): boolean => {
       bytesLeft -= bytesOf(commit);
       return (bytesLeft >= 0 || commits.length === 0) && commits.push(commit) > 0;

@@ -1,4 +1,4 @@
-import { anyOf, type PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { adoptViews, type ReplicaParts } from '../replica-parts.ts';
 import type { ViewFinder } from '../views/view-finder.ts';
@@ -13,7 +13,7 @@ import type { Cursor, Floors, StandbyFollowOk } from './standby-message.ts';
 /** An owner answers only when its locks have ended, which takes seconds if their manager has crashed. */
 const FOLLOW_MS = 5_000;
 
-/** After this time a missing value is requested from all owners that have reported its commit. */
+/** If the source is silent for this long, missing values are requested from all owners that have them. */
 const AGAIN_MS = 1_000;
 
 /** After this time the copy catches up by comparison instead. */
@@ -25,7 +25,17 @@ const FLOORS_MS = 10_000;
 /** The owners of a slot are looked up if they have not confirmed their view for this long. */
 const LOOK_UP_MS = 4_000;
 
-type Stream = { cursor: Cursor | null; isAsking: boolean };
+/** An owner counts as writing for this long after a commit that it has managed. */
+const WRITING_MS = 10_000;
+
+type Stream = {
+  cursor: Cursor | null;
+  isAsking: boolean;
+  heardMs?: number;
+  /** When the last request was sent whose answer reached the end of the log. */
+  drainedMs?: number;
+  wroteMs?: number;
+};
 
 /** The time since the logs have had no gap. */
 type Run = {
@@ -42,6 +52,8 @@ type Run = {
 export type FollowerPorts = {
   readonly lineage: Lineage;
   readonly finder: ViewFinder;
+  /** This peer's place among the oldest members. */
+  rank(): number;
   /** The table is a consistent state with every commit that was decided before `atMs`, by `out.now`. */
   onState(table: CopyTable, atMs: number, out: ReplicaOut): void;
   onTooLarge(out: ReplicaOut): void;
@@ -96,7 +108,7 @@ export class Follower {
   tick(out: ReplicaOut): void {
     this.#advance(out);
     if (this.#isStopped) return;
-    const { slots, placement, post, ring } = this.#parts;
+    const { slots, placement } = this.#parts;
     const cells = new Map<PeerId, number>();
     for (let slot = 0; slot < placement.slotCount; slot++) {
       const view = slots.view(slot);
@@ -109,12 +121,22 @@ export class Follower {
       this.#streams.delete(owner);
       this.#coverage.forget(owner);
     }
-    const isNear = (owner: PeerId): boolean => owner === ring.self.peer || !post.isGone(owner);
-    if (this.#source === undefined || !cells.has(this.#source) || !isNear(this.#source)) {
-      const near = [...cells.keys()].filter(isNear);
-      this.#source = anyOf(near.length > 0 ? near : [...cells.keys()], out);
-    }
+    this.#chooseSource([...cells.keys()], out);
     for (const [owner, cell] of cells) this.#ask(owner, cell, out);
+  }
+
+  /** Prefers an owner that is linked, and that does not need its uplink for commits of its own. */
+  #chooseSource(owners: readonly PeerId[], out: ReplicaOut): void {
+    const { post, ring } = this.#parts;
+    const costOf = (owner: PeerId): number => {
+      if (owner === ring.self.peer) return 0;
+      if (post.isGone(owner)) return 3;
+      return out.now < (this.#streams.get(owner)?.wroteMs ?? -Infinity) + WRITING_MS ? 2 : 1;
+    };
+    const least = Math.min(...owners.map(costOf));
+    const best = owners.filter(owner => costOf(owner) === least);
+    // The ranks of the followers spread them evenly over these owners.
+    this.#source = best.sort()[Math.max(0, this.#ports.rank()) % best.length];
   }
 
   /** A former owner starts from its replicas, so it fetches only the difference. */
@@ -136,7 +158,7 @@ export class Follower {
     const wantsValues = owner === this.#source;
     const wantsFloors = wantsValues && this.#floorsDueMs <= askedMs;
     if (wantsFloors) this.#floorsDueMs = askedMs + FLOORS_MS;
-    const incomplete = this.#run?.backlog.incomplete(askedMs - AGAIN_MS) ?? [];
+    const incomplete = this.#run?.backlog.incomplete(this.#overdueMs(askedMs)) ?? [];
     const again = incomplete.flatMap(entries => entries.get(owner) ?? []);
     const { cursor } = stream;
     const follow = { type: 'standby.follow', cursor, wantsValues, wantsFloors, again } as const;
@@ -148,10 +170,19 @@ export class Follower {
       if (!isSameLineage(answer.lineage, this.#ports.lineage)) return;
       if (answer.bytes > this.#parts.config.standbyBytesMax) return this.#ports.onTooLarge(out);
       stream.cursor = answer.cursor;
+      stream.heardMs = out.now;
+      if (answer.extent === 'all') stream.drainedMs = askedMs;
       this.#onAnswer(owner, answer, askedMs, out);
       if (answer.extent === 'more') this.#ask(owner, cell, out);
       else if (![...this.#streams.values()].some(one => one.isAsking)) this.#advance(out);
     });
+  }
+
+  /** The source will not send the values that commits from before this time still lack. */
+  #overdueMs(nowMs: number): number {
+    const source = this.#source && this.#streams.get(this.#source);
+    const { heardMs = -Infinity, drainedMs = -Infinity } = source || {};
+    return nowMs < heardMs + AGAIN_MS ? drainedMs : nowMs - AGAIN_MS;
   }
 
   #onAnswer(owner: PeerId, answer: StandbyFollowOk, askedMs: number, out: ReplicaOut): void {
@@ -161,6 +192,8 @@ export class Follower {
     if (isOther && adoptViews(this.#parts, groups, out) > 0) this.#parts.wake(out);
     if (floors.length > 0) this.#floors = { floors, heardMs: nowMs };
     for (const commit of commits) {
+      const manager = this.#streams.get(commit.id.manager);
+      if (manager) manager.wroteMs = nowMs;
       this.#run?.backlog.add(commit, { owner, nowMs }, (...item) => this.#table.isNews(...item));
     }
     if (isOther || commits.length > 0) this.#ports.hurry(out);

@@ -107,8 +107,9 @@ export class ReachableCopies {
     const table = this.#ports.ownTable();
     const items: Item[] = [];
     const page = { type: 'standby.readOk', stamp: table && stampOf(table), items } as const;
+    if (!table) return { ...page, floors: [], next: null };
     let bytes = 0;
-    for (let slot = read.slot; table && slot < placement.slotCount; slot++) {
+    for (let slot = read.slot; slot < placement.slotCount; slot++) {
       const sorted = table.in(slot).sort((a, b) => (a.key < b.key ? -1 : 1));
       for (const [from, item] of sorted.entries()) {
         if (slot === read.slot && from < read.from) continue;
@@ -117,6 +118,6 @@ export class ReachableCopies {
         bytes += itemBytes(item);
       }
     }
-    return { ...page, floors: [...(table?.floors ?? [])], next: null };
+    return { ...page, floors: [...table.floors], next: null };
   }
 }

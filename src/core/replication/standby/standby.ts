@@ -106,6 +106,12 @@ export class Standby {
     return { isCurrent, ageMs, bytes: this.#copy.table.items.bytes };
   }
 
+  /** This peer's place among the oldest members; -1 if it is none of them. */
+  get #rank(): number {
+    const { peer } = this.#parts.ring.self;
+    return this.#tools.roster.elders.findIndex(({ ref }) => ref.peer === peer);
+  }
+
   get #ages(): Ages {
     return { copyAgeMs: this.state?.ageMs ?? null, replicaAgeMs: this.#replicaAge.ageMs };
   }
@@ -205,7 +211,7 @@ export class Standby {
 
   /** Starts, stops or deletes the copy. */
   #review(isBlocked: boolean, out: ReplicaOut): void {
-    const { slots, placement, ring } = this.#parts;
+    const { slots, placement } = this.#parts;
     const { roster } = this.#tools;
     const owned = [...slots.parts()].filter(known => holdingReplicas(known).length > 0);
     if (owned.length < placement.slotCount || isBlocked) this.#neededMs = out.now;
@@ -213,7 +219,7 @@ export class Standby {
       const isNew = this.#copy !== null && out.now < this.#neededMs + NEW_OWNER_MS;
       if (!isNew) return this.#drop(out);
     }
-    const rank = roster.elders.findIndex(({ ref }) => ref.peer === ring.self.peer);
+    const rank = this.#rank;
     const isMember = rank >= 0 && roster.own.traits.role === 'member';
     const isWanted = isMember && roster.placement === 'compact';
     // While slots are blocked, the copy may be the only one.
@@ -227,6 +233,7 @@ export class Standby {
       this.#parts,
       {
         ...this.#tools,
+        rank: () => this.#rank,
         onState: (table, atMs) => this.#onState(table, atMs, out),
         onTooLarge: () => this.#pause(TOO_LARGE_MS, out),
         hurry: () => this.#alarm.setIn(BUSY_MS, out),

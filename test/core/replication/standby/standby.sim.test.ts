@@ -55,8 +55,9 @@ describe('standby copies', () => {
     meet({}, async ({ world, rings, last }) => {
       const others = [await world.join({ role: 'guest' }), await world.join({ role: 'auto' })];
       await world.sim.sleep(20_000);
-      for (const ring of [...rings.slice(0, 4), ...others])
+      for (const ring of [...rings.slice(0, 4), ...others]) {
         assert.equal(ring.snapshot().standby, null);
+      }
       const { roster } = world.sim.tabOf(rings[0]!).peer!;
       const marked = roster.elders.filter(({ traits }) => traits.hasStandby);
       assert.deepEqual(
