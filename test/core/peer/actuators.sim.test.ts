@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { SPACE, TabringError, type Tabring } from '../../../src/index.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { codeOf } from '../../support/errors.ts';
-import { withRings } from '../../support/world.ts';
+import { SPREAD, withRings } from '../../support/world.ts';
 
 /* Goal: `relocate`, `limit` and `backgroundShare` do what they say. Method: real `Tabring`s in virtual time. */
 
@@ -46,7 +46,7 @@ describe('Tabring.relocate', () => {
   }
 
   it('takes over the replicas of the range that it moves into', () =>
-    withRings({ ...WORLD, count: 8 }, async (rings, sim) => {
+    withRings({ ...WORLD, count: 8, join: SPREAD }, async (rings, sim) => {
       const [mover] = rings;
       await mover.put('key', 1);
       const { position } = (await mover.replicas('key'))[0]!;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Role, Tabring } from '../../../src/index.ts';
+import type { PlacementOption, Role, Tabring } from '../../../src/index.ts';
 import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.ts';
 import { slotsOf } from '../../../src/core/replication/views/slot-runs.ts';
 import { cellFaults, Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
@@ -8,6 +8,11 @@ import { seedsTo } from '../../support/scale.ts';
 const { quietMs, postponeMsMax, movingSlotsMax } = REPLICA_CONFIG;
 const KEYS = Array.from({ length: 100 }, (_, i) => `key ${i}`);
 
+type Options = Partial<SimulationOptions> & {
+  readonly count: number;
+  readonly placement?: PlacementOption;
+};
+
 /** A ring of members that has stored `KEYS`, and whose placement is balanced. */
 class Meeting {
   readonly sim: Simulation;
@@ -15,12 +20,15 @@ class Meeting {
   /** The first phases of view changes since the ring was balanced. */
   readonly prepares: { atMs: number; by: string; slots: number[] }[] = [];
 
-  private constructor(options: Partial<SimulationOptions>) {
+  readonly #placement: PlacementOption;
+
+  private constructor({ placement = 'auto', ...options }: Omit<Options, 'count'>) {
+    this.#placement = placement;
     this.sim = new Simulation({ seed: 1, slotCount: 16, hasCodec: false, ...options });
   }
 
   static hold(
-    { count, ...options }: Partial<SimulationOptions> & { readonly count: number },
+    { count, ...options }: Options,
     story: (meeting: Meeting) => Promise<void>,
   ): Promise<void> {
     const meeting = new Meeting(options);
@@ -47,7 +55,7 @@ class Meeting {
   }
 
   async join(role: Role = 'member'): Promise<Tabring> {
-    const ring = await this.sim.join({ network: 'meeting', role });
+    const ring = await this.sim.join({ network: 'meeting', role, placement: this.#placement });
     this.rings.push(ring);
     return ring;
   }
@@ -69,9 +77,13 @@ const cellsOf = (ring: Tabring): number => ring.snapshot().replicas.activeCells;
 
 describe('people who arrive together', () => {
   const network = { latency: { type: 'uniform', minMs: 20, maxMs: 60 } } as const;
-  for (const seed of seedsTo(10)) {
-    it(`lose no write, and have their share of the replicas 20 s later (seed ${seed})`, () =>
-      Meeting.hold({ count: 1, seed, slotCount: 1_024, network }, async meeting => {
+  const cases = seedsTo(10).flatMap(seed => [
+    { seed, placement: 'spread', ownerCount: 13 } as const,
+    { seed, placement: 'auto', ownerCount: 4 } as const,
+  ]);
+  for (const { seed, placement, ownerCount } of cases) {
+    it(`lose no write, and have their share of the replicas 20 s later (${placement}, seed ${seed})`, () =>
+      Meeting.hold({ count: 1, seed, placement, slotCount: 1_024, network }, async meeting => {
         const { sim, rings } = meeting;
         const endMs = sim.nowMs + 20_000;
         const work = async (ring: Tabring): Promise<void> => {
@@ -87,7 +99,7 @@ describe('people who arrive together', () => {
         const checkBalance = async (): Promise<void> => {
           await sim.sleep(20_000);
           expect(cellFaults(sim)).to.deep.equal([]);
-          expect(rings.filter(ring => cellsOf(ring) > 0)).to.have.length(13);
+          expect(rings.filter(ring => cellsOf(ring) > 0)).to.have.length(ownerCount);
         };
         const arrivals = Array.from({ length: 12 }, (_, index) => arrive(index));
         await Promise.all([checkBalance(), work(rings[0]!), ...arrivals]);
@@ -100,7 +112,7 @@ describe('people who arrive together', () => {
 
 describe('a move that only improves the balance', () => {
   it('starts when membership has been quiet', () =>
-    Meeting.hold({ count: 4 }, async meeting => {
+    Meeting.hold({ count: 4, placement: 'spread' }, async meeting => {
       const { sim, prepares } = meeting;
       await meeting.keepArriving(2_000);
       const lastMs = sim.nowMs;
