@@ -29,6 +29,8 @@ const CRASH_SHARE = 0.3;
 const FOR_GOOD_SHARE = 0.15;
 /** The person who stays is alone for up to this time. */
 const EVENING_MS = 10_000;
+/** Longer than the deadlines of a call and its repetition. Only the start of a page's consumers has none. */
+const CALLS_MS_MAX = 120_000;
 const PHASE_MS = 600_000;
 
 /**
@@ -132,6 +134,8 @@ class Meetings {
     else await this.#office.sim.sleep(random.between(0, EVENING_MS));
     history.log(`${stayer.tab!.id} has ${describeSlots(stayer.tab!)}`);
     if (stayer.page.ring.missing) history.counts.blockedEvenings += 1;
+    // A call that outlasted the skipped night would repeat an id days later, when it is rightly forgotten.
+    await Promise.race([Promise.all(this.#visits), this.#office.sim.sleep(CALLS_MS_MAX)]);
   }
 
   /** Whether the placement is compact, and the founder has regained its place in all slots. */
