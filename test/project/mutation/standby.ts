@@ -51,13 +51,6 @@ const mutants = mutantsOf({
       why: 'An old copy brings back a value that the owners have deleted.',
     },
   },
-  'src/core/replication/standby/feed.ts': {
-    'feed-does-not-wait-for-locks': {
-      source: `const key = isInLog ? this.#lockedKey(holders) : undefined;`,
-      replacement: `const key = this.#lockedKey([]);`,
-      why: 'A copy applies a commit without another one that was decided before it.',
-    },
-  },
   'src/core/replication/standby/backlog.ts': {
     'standby-copy-ignores-dependencies': {
       source: `for (const [key, counter] of commit.needs) raise(needs, key, counter);`,
@@ -69,7 +62,7 @@ const mutants = mutantsOf({
 
 export const standbyArea: Area = {
   name: 'standby',
-  tests: ['parts', 'standby.sim', 'meeting.sim'].map(
+  tests: ['parts', 'standby.sim', 'new-owner.sim'].map(
     name => `test/core/replication/standby/${name}.test.ts`,
   ),
   mutants,

@@ -1,5 +1,6 @@
 import { addTo, pushTo, type PeerId } from '../../kernel/machine.ts';
-import { Copier } from '../content/copier.ts';
+import { Copier, type OnCopied } from '../content/copier.ts';
+import { all } from '../lineage/roll-call.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { SlotTable } from '../views/slot-table.ts';
@@ -8,6 +9,9 @@ import type { Coverage } from './coverage.ts';
 
 /** Timeout of a request for a portion. No call waits for it, and the link may be slow. */
 const COPY_MS = 10_000;
+
+/** A draft that has items needs mostly lists of versions, which round trips limit. So it asks for several at once. */
+const LANE_COUNT = 4;
 
 /** The views and floors of a draft. It has no cells, and nothing of it is stored. */
 class DraftSlots extends SlotTable {
@@ -34,7 +38,7 @@ export class CatchUp {
   readonly #copied = new Map<number, Set<number>>();
   /** The number of copies from each owner, so that one that fails does not keep the others from being asked. */
   readonly #attemptCounts = new Map<PeerId, number>();
-  #isCopying = false;
+  #running: { readonly source: PeerId; readonly slots: readonly number[] } | null = null;
   #isStopped = false;
   /** When the last slot was copied; null until then. */
   endMs: number | null = null;
@@ -61,56 +65,77 @@ export class CatchUp {
 
   /** Must not be called before the coverage has passed `fromMs`: only then are the known views recent enough. */
   advance(out: ReplicaOut): void {
-    if (this.#isCopying || this.#isStopped || this.endMs !== null) return;
+    if (this.#isStopped || this.endMs !== null) return;
     const open = this.#openSlots();
+    const { post } = this.#parts;
+    if (this.#running && !post.isSuspected(this.#running.source)) return;
+    // The requests to a source that has vanished would take seconds to fail.
+    this.#copier.onEmptied(this.#running?.slots ?? []);
+    this.#running = null;
     if (open.length === 0) return void (this.endMs = out.now);
     const [source, slots] = this.#nextSource(open, out) ?? [];
     if (source === undefined || !slots) return;
     for (const slot of slots) this.#prepare(slot);
     this.#attemptCounts.set(source, (this.#attemptCounts.get(source) ?? 0) + 1);
-    this.#isCopying = true;
+    const running = (this.#running = { source, slots });
+    const laneCount = this.#draft.items.size > 0 ? LANE_COUNT : 1;
+    let didGain = false;
+    const lanes = Array.from({ length: laneCount }, (_, lane) => (go: () => void) => {
+      const own = slots.filter(slot => slot % laneCount === lane);
+      this.#copy(source, own, out, gainedCount => {
+        didGain ||= gainedCount > 0;
+        go();
+      });
+    });
+    all(lanes, () => {
+      if (this.#running !== running) return;
+      this.#running = null;
+      if (didGain) this.advance(out);
+    });
+  }
+
+  /** Calls back with the number of cells that it has copied. */
+  #copy(source: PeerId, slots: number[], out: ReplicaOut, onEnd: (count: number) => void): void {
     const asked = new Map(slots.map(slot => [slot, this.#coverage.sources(slot, this.#fromMs)]));
-    this.#copier.copy(
-      source,
-      slots,
-      out,
-      copied => {
-        this.#isCopying = false;
-        if (this.#isStopped) return;
-        let didGain = false;
-        for (const [slot, held] of copied) {
-          const collected = this.#slots.get(slot)?.collected ?? 0;
-          if (collected > 0) this.#draft.floors.set(slot, collected);
-          for (const { owner, replica } of asked.get(slot) ?? []) {
-            if (owner !== source || !held.some(one => one.replicas.includes(replica))) continue;
-            addTo(this.#copied, slot, replica);
-            didGain = true;
-          }
+    const onCopied: OnCopied = copied => {
+      if (this.#isStopped) return;
+      let count = 0;
+      for (const [slot, held] of copied) {
+        const collected = this.#slots.get(slot)?.collected ?? 0;
+        if (collected > 0) this.#draft.floors.set(slot, collected);
+        for (const { owner, replica } of asked.get(slot) ?? []) {
+          if (owner !== source || !held.some(one => one.replicas.includes(replica))) continue;
+          addTo(this.#copied, slot, replica);
+          count += 1;
         }
-        if (didGain) this.advance(out);
-      },
-      COPY_MS,
-    );
+      }
+      onEnd(count);
+    };
+    this.#copier.copy(source, slots, out, onCopied, COPY_MS);
   }
 
   #openSlots(): number[] {
     const { slotCount, recoveryQuorum } = this.#parts.placement;
-    const all = Array.from({ length: slotCount }, (_, slot) => slot);
-    return all.filter(slot => (this.#copied.get(slot)?.size ?? 0) < recoveryQuorum);
+    const slots = Array.from({ length: slotCount }, (_, slot) => slot);
+    return slots.filter(slot => (this.#copied.get(slot)?.size ?? 0) < recoveryQuorum);
   }
 
-  /** The owner that was asked least often, chosen at random so that standby copies share the load among the owners. */
+  /** Of the owners that were asked least often, one with the most cells: it may be the only source that is needed. */
   #nextSource(open: readonly number[], out: ReplicaOut): readonly [PeerId, number[]] | undefined {
-    const bySource = new Map<PeerId, number[]>();
+    const cellSlots = new Map<PeerId, number[]>();
     for (const slot of open) {
-      const cells = this.#coverage.sources(slot, this.#fromMs);
-      const unread = cells.filter(({ replica }) => !this.#copied.get(slot)?.has(replica));
-      for (const owner of new Set(unread.map(cell => cell.owner))) pushTo(bySource, owner, slot);
+      for (const { owner, replica } of this.#coverage.sources(slot, this.#fromMs)) {
+        if (!this.#copied.get(slot)?.has(replica)) pushTo(cellSlots, owner, slot);
+      }
     }
-    const ranked = [...bySource]
+    const [best] = [...cellSlots]
       .filter(([owner]) => !this.#parts.post.isSuspected(owner))
-      .map(entry => ({ entry, rank: (this.#attemptCounts.get(entry[0]) ?? 0) + out.random() }));
-    return ranked.sort((a, b) => a.rank - b.rank)[0]?.entry;
+      .map(([owner, slots]) => {
+        const attemptCount = this.#attemptCounts.get(owner) ?? 0;
+        return { owner, slots, attemptCount, gain: slots.length + out.random() };
+      })
+      .sort((a, b) => a.attemptCount - b.attemptCount || b.gain - a.gain);
+    return best && [best.owner, [...new Set(best.slots)]];
   }
 
   #prepare(slot: number): void {

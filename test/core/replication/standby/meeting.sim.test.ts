@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Tabring } from '../../../../src/index.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
 import { isLong, seedsTo } from '../../../support/scale.ts';
-import { until, type World, type WorldOptions } from '../../../support/world.ts';
+import type { World, WorldOptions } from '../../../support/world.ts';
 import {
   ACCOUNTS,
   assertConsistent,
@@ -168,60 +168,4 @@ describe('the member who arrived last, and stays', () => {
         }));
     }
   }
-});
-
-describe('a member that has just become an owner', () => {
-  it('recovers a whole state if the others vanish while its replica has half of a transaction', () => {
-    let [owner, lostType] = ['', ''];
-    const tamper: WorldOptions['tamper'] = (_, to, message) => {
-      const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-      return isRouted && to === owner && message.payload.type === lostType ? null : message;
-    };
-    return meet({ tamper }, async ({ world, rings, last }) => {
-      const { sim } = world;
-      const setBoth = (value: number): Promise<void> =>
-        rings[1]!.transaction(tx => ['a', 'b'].forEach(key => tx.put(key, value)));
-      await setBoth(1);
-      sim.close(rings[3]!);
-      await world.until(() => last.snapshot().replicas.activeCells === 4, 120_000);
-      await untilCurrent(world, last);
-      // The lock of the put stays at the new owner, which therefore has no value of "a" for the transaction.
-      [owner, lostType] = [last.id, 'transaction.decide'];
-      await rings[1]!.put('a', 1);
-      await until(sim, () => sim.tabOf(rings[0]!).peer!.keeper!.items.version('a')?.counter === 2, {
-        everyMs: 1,
-      });
-      lostType = 'replica.fetchOk';
-      await setBoth(2);
-      const replica = stateOf(sim.tabOf(last).peer!.keeper!);
-      await until(sim, () => replica.get('b') === 2, { everyMs: 1 });
-      for (const ring of rings.slice(0, 3)) sim.crash(ring);
-      await world.until(() => last.missing?.canContinue);
-      assert.equal(replica.get('a'), 1);
-      await last.continueWithout({ forGood: true });
-      assert.equal(await last.get('a'), await last.get('b'));
-    });
-  });
-
-  it('reports the wait if the last other owner says goodbye while a cell is still empty', () => {
-    let starved: string | null = null;
-    const tamper: WorldOptions['tamper'] = (_, to, message) => {
-      const type = message.type === 'route.answer' ? message.payload.type : '';
-      return type === 'replica.pullOk' && to === starved ? null : message;
-    };
-    return meet({ tamper }, async ({ world, rings, last }) => {
-      await last.put('key', 'value');
-      const stayer = rings[1]!;
-      starved = stayer.id;
-      for (const ring of [last, rings[3]!, rings[2]!]) {
-        world.sim.close(ring);
-        await world.sim.sleep(3_000);
-      }
-      await world.until(() => stayer.snapshot().replicas.learningCells === 4);
-      world.sim.close(rings[0]!);
-      await world.until(() => stayer.missing?.canContinue);
-      await stayer.continueWithout();
-      assert.equal(await stayer.get('key'), 'value');
-    });
-  });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { isStandbyRecord } from '../../../../src/core/replication/standby/standby-key.ts';
 import type { Tabring } from '../../../../src/index.ts';
-import { untilWhole, type World, type WorldOptions } from '../../../support/world.ts';
+import { until, untilWhole, type World, type WorldOptions } from '../../../support/world.ts';
 import { copyOf, meet, untilCurrent, type Meeting } from './meeting.ts';
 
 const LOCAL = { consistency: 'local' } as const;
@@ -114,12 +114,20 @@ describe('standby copies', () => {
       const { world, rings, last } = meeting;
       await keep(meeting, 'key', 'old');
       isFed = false;
-      await rings[0]!.put('key', 'new');
       world.sim.crash(rings[3]!);
       const keeper = world.sim.tabOf(last).peer!.keeper!;
-      const cells = () => keeper.slot(keeper.placement.slotOf('key'))?.cells.values() ?? [];
-      await world.until(() => [...cells()].includes('active'), 120_000);
-      assert.equal(keeper.items.version('key')?.counter, 2);
+      await until(world.sim, () => keeper.items.size > 0, { withinMs: 120_000, everyMs: 5 });
+      // These writes come after the first copy of the move.
+      const keys: string[] = [];
+      while (keeper.cellsIn('active').length < 4) {
+        assert.ok(keys.length < 1_000, 'the move does not end');
+        keys.push(`key ${keys.length}`);
+        await rings[0]!.put(keys.at(-1)!, 'new');
+      }
+      const { items, locks } = keeper.parts;
+      assert.ok(keys.length > 1);
+      const isMissing = (key: string): boolean => !items.get(key) && !locks.isWriteLocked(key);
+      assert.deepEqual(keys.slice(0, -1).filter(isMissing), []);
     });
   });
 
