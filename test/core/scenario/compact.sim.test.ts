@@ -50,7 +50,7 @@ class Meeting extends World {
 
   /** The different sets of owners, such as `A:ABBC`. */
   get owners(): string {
-    const nameOf = (id: string) => [...this.#rings].find(([, ring]) => ring.id === id)?.[0];
+    const nameOf = (id: string) => [...this.#rings].find(([, ring]) => ring.id === id)?.[0] ?? '?';
     const texts = this.views.map(
       view => `${nameOf(seniorOf(view))}:${view.owners.map(nameOf).sort().join('')}`,
     );
@@ -113,11 +113,9 @@ describe('compact placement', () => {
       await m.arrive('Z', { role: 'guest' });
       await m.sim.sleep(20_000);
       for (const name of 'EKTZ') {
-        const linked = m
-          .of(name)
-          .snapshot()
-          .links.map(({ peer }) => peer);
-        for (const owner of 'ABCD') assert.ok(linked.includes(m.of(owner).id), `${name}-${owner}`);
+        const { links } = m.of(name).snapshot();
+        const linked = new Set(links.map(({ peer }) => peer));
+        for (const owner of 'ABCD') assert.ok(linked.has(m.of(owner).id), `${name}-${owner}`);
       }
     }));
 
@@ -221,11 +219,13 @@ describe('compact placement', () => {
           const { sim } = m;
           const within = (ms: number) => sim.sleep(ms * sim.random.next());
           await m.begin('ABCDEFG');
-          await Promise.all([...'ABCDEFG'].map(one => within(2_000).then(() => m.reload(one))));
+          await Promise.all(
+            'ABCDEFG'.split('').map(one => within(2_000).then(() => m.reload(one))),
+          );
           await m.expect('A:ABCD');
           await sim.sleep(2_000);
           await Promise.all(
-            [...'BCDEFG'].map(one => within(20_000).then(() => sim.close(m.of(one)))),
+            'BCDEFG'.split('').map(one => within(20_000).then(() => sim.close(m.of(one)))),
           );
           await sim.sleep(10_000);
           await m.expectData('A');

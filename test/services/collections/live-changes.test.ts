@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { NETWORK, SPREAD, withRings, World } from '../../support/world.ts';
+import { NETWORK, withRings, World } from '../../support/world.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, pause, task, tasksOf, untilQuiet } from './tasks.ts';

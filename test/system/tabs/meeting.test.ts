@@ -28,8 +28,9 @@ describe('a meeting of real browsers with the default placement', () => {
       await founder.evaluate(() => window.ring!.setRole('host'));
       const later = await lab.launch();
       const pupils: Tab[] = [];
-      while (pupils.length < 2)
+      while (pupils.length < 2) {
         pupils.push(await openPeer(later, options, await later.newContext()));
+      }
       for (const pupil of pupils) await untilCells(pupil, 1_024);
       await untilCells(founder, 2_048);
       await later.kill();

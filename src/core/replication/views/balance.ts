@@ -1,7 +1,16 @@
 import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import { isSameTraits, type Traits } from '../../ring/traits.ts';
-import { compareCosts, costOf, PROMPT_COUNT, URGENT_COUNT } from './slot-cost.ts';
-import { ranksOf, rightfulSeat, seniorSeat, type Rules, type Seat } from './slot-cost.ts';
+import {
+  compareCosts,
+  costOf,
+  PROMPT_COUNT,
+  ranksOf,
+  rightfulSeat,
+  seniorSeat,
+  URGENT_COUNT,
+  type Rules,
+  type Seat,
+} from './slot-cost.ts';
 
 export type Candidate = {
   readonly peer: PeerId;
