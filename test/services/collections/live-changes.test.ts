@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { NETWORK, withRings, World } from '../../support/world.ts';
+import { NETWORK, SPREAD, withRings, World } from '../../support/world.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, pause, task, tasksOf, untilQuiet } from './tasks.ts';
@@ -112,7 +112,7 @@ describe('a live query', () => {
     }));
 
   it('shows whole commits, and costs under 20 kB for one changed row of 100', () =>
-    withRings({ count: 4, hasCodec: true }, async ([a, b], sim) => {
+    withRings({ count: 4, hasCodec: true, join: SPREAD }, async ([a, b], sim) => {
       const [writer, reader] = [cardsOf(a), cardsOf(b)];
       await writer.insertAll(cardsUpTo(450));
       const sums = new Set<number>();
