@@ -27,7 +27,7 @@ interface Referenced {
 
 /** Options of `collection`. */
 export interface CollectionOptions<Schema extends StandardSchema> extends BackgroundOptions {
-  /** Validates each row before it is stored. Any Standard Schema validator works. */
+  /** Validates each row before it is stored. Any Standard Schema validator works. Without one, any object is a row. */
   readonly row: Schema;
   /** The primary key field, whose values are strings or numbers. Default `id`. */
   readonly key?: FieldOf<OutputOf<Schema>>;
@@ -74,7 +74,7 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
 
 /** `CollectionOptions` without the types of the fields. */
 export interface UntypedOptions extends Versioning, BackgroundOptions {
-  readonly row: StandardSchema;
+  readonly row?: StandardSchema | undefined;
   readonly key?: string;
   readonly indexes?: Readonly<Record<string, readonly string[]>>;
   readonly unique?: Readonly<Record<string, readonly string[]>>;
@@ -112,7 +112,12 @@ export function checkOptions(options: UntypedOptions): void {
   if (!isRecord(options)) {
     throw checks.refusal('options', 'an object such as { row: validator }', options);
   }
-  const { search = [], onConflict, offline } = options as UntypedOptions;
+  const { row, search = [], onConflict, offline } = options as UntypedOptions;
+  // A validator in the wrong place would silently leave the rows unchecked.
+  const isValidator = (value: unknown): boolean => '~standard' in Object(value);
+  if (row === undefined && [options, ...Object.values(options)].some(isValidator)) {
+    throw invalid('the validator must be the option row, as in { row: validator }');
+  }
   if (!Array.isArray(search)) {
     throw checks.refusal('search', "an array of fields such as ['title']", search);
   }

@@ -1,3 +1,4 @@
+import type { Value } from '../../index.ts';
 import { closing, type Closing, Resource } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { onAbort, type WaitOptions } from '../../kit/waiting.ts';
@@ -47,6 +48,7 @@ import {
   type RowStep,
   type RowUpdate,
 } from './writes/row-operations.ts';
+import { ANY_ROW } from './schema/any-row.ts';
 import { checkId, RowValidator } from './schema/row-validator.ts';
 import type { SearchIndex } from './search/search-index.ts';
 import { KEY_END, KEY_START } from './runs/sort-key.ts';
@@ -71,12 +73,23 @@ const HITS_MAX = 20;
 const SEARCH_WAIT_MS = 5_000;
 const LOCAL_TIMEOUT_MS = 10_000;
 
+/** Opens a collection without a validator: any object with a key is a row. The type `Row` is not checked at run time. */
+export function collection<Row extends object = Record<string, Value>>(
+  ring: PartitionStore,
+  name: string,
+  options?: Omit<CollectionOptions<StandardSchema<NoInfer<Row>>>, 'row'> & { readonly row?: never },
+): Collection<Row>;
 /** Opens a collection of rows in a ring. Nothing is read or written before it is used. */
 export function collection<Schema extends StandardSchema>(
   ring: PartitionStore,
   name: string,
   options: CollectionOptions<Schema>,
-): Collection<OutputOf<Schema>, InputOf<Schema>> {
+): Collection<OutputOf<Schema>, InputOf<Schema>>;
+export function collection(
+  ring: PartitionStore,
+  name: string,
+  options: UntypedOptions = {},
+): unknown {
   return new Collection(ring, name, options);
 }
 
@@ -115,7 +128,7 @@ export class Collection<Row, Input = Row> extends Resource {
     super();
     checkStore(ring);
     checkOptions(options);
-    const { row, key = 'id', indexes, unique, search = [], onConflict } = options;
+    const { row = ANY_ROW, key = 'id', indexes, unique, search = [], onConflict } = options;
     this.name = name;
     this.row = row;
     this.key = key;

@@ -9,8 +9,10 @@ const tasks = tasksOf(store);
 
 class TaskList extends LitElement {
   static override properties = { owner: {} };
-  declare owner: string;
-  readonly tasks = new RowsController<Task>(this, () => tasks.where({ owner: this.owner }));
+  declare owner: string | null;
+  readonly tasks = new RowsController<Task>(this, () =>
+    this.owner === null ? null : tasks.where({ owner: this.owner }),
+  );
 
   constructor() {
     super();
@@ -41,5 +43,25 @@ describe('the controller for Lit', () => {
     document.body.append(list);
     await isShown('b,d');
     list.remove();
+  });
+
+  it('observes nothing without a query, or outside the page', async () => {
+    const list = document.createElement('task-list') as TaskList;
+    await tasks.insert(task('e', { owner: 'cy' }));
+    const idleCount = store.observerCount;
+    list.owner = null;
+    document.body.append(list);
+    await list.updateComplete;
+    expect(list.tasks.state).to.deep.include({ rows: [], isLoading: true, error: null });
+    list.owner = 'cy';
+    await untilEqual(() => list.shadowRoot?.textContent, 'e');
+    list.owner = null;
+    await list.updateComplete;
+    expect([list.shadowRoot?.textContent, store.observerCount]).to.deep.equal(['', idleCount]);
+    list.remove();
+    list.owner = 'cy';
+    await list.updateComplete;
+    await tasks.get('e');
+    expect([list.tasks.rows, store.observerCount]).to.deep.equal([[], idleCount]);
   });
 });

@@ -9,18 +9,20 @@ import { RowsSource, type RowsState } from './rows-source.ts';
  * #tasks = new RowsController(this, () => tasks.where({ owner: this.owner }), { size: 20 });
  * ```
  *
- * The query is created again at each update, so it may depend on the element's properties.
+ * The query is created again at each update, so it may depend on the element's properties. While the function returns
+ * null or undefined, for example because there is no ring yet, there are no rows and `state.isLoading` is true.
  */
 export class RowsController<Row> implements ReactiveController {
   readonly #host: ReactiveControllerHost;
-  readonly #query: () => Query<Row>;
+  readonly #query: () => Query<Row> | null | undefined;
   readonly #size: number | undefined;
   #source: RowsSource<Row> | undefined;
+  #isConnected = false;
   #stop: (() => void) | undefined;
 
   constructor(
     host: ReactiveControllerHost,
-    query: () => Query<Row>,
+    query: () => Query<Row> | null | undefined,
     { size }: { readonly size?: number } = {},
   ) {
     this.#host = host;
@@ -40,18 +42,26 @@ export class RowsController<Row> implements ReactiveController {
   }
 
   hostConnected(): void {
+    this.#isConnected = true;
     this.#host.requestUpdate();
   }
 
   hostUpdate(): void {
     const query = this.#query();
-    if (this.#stop && this.#source?.isFor(query, this.#size)) return;
-    this.#stop?.();
-    if (!this.#source?.isFor(query, this.#size)) this.#source = new RowsSource(query, this.#size);
-    this.#stop = this.#source.listen(() => this.#host.requestUpdate());
+    if (!query || !this.#source?.isFor(query, this.#size)) {
+      this.#unlisten();
+      this.#source = query ? new RowsSource(query, this.#size) : undefined;
+    }
+    // Lit also updates a disconnected element. An observation that began then would never end.
+    if (this.#isConnected) this.#stop ??= this.#source?.listen(() => this.#host.requestUpdate());
   }
 
   hostDisconnected(): void {
+    this.#isConnected = false;
+    this.#unlisten();
+  }
+
+  #unlisten(): void {
     this.#stop?.();
     this.#stop = undefined;
   }
