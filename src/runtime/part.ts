@@ -44,14 +44,19 @@ export class Part<Module> {
       this.#module = await this.#import();
     } catch (cause) {
       this.#loading = null;
-      throw new TabringError(
-        'unreachable',
-        `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
-          `by now, or cannot be reached (${messageOf(cause)})`,
-        { cause },
-      );
+      throw importFailure(cause);
     }
     for (const listener of [...this.#listeners]) listener(this.#module);
     return this.#module;
   }
+}
+
+/** The error for a dynamic import that has failed. */
+export function importFailure(cause: unknown): TabringError {
+  return new TabringError(
+    'unreachable',
+    `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
+      `by now, or cannot be reached (${messageOf(cause)})`,
+    { cause },
+  );
 }
