@@ -101,9 +101,9 @@ describe('npm start', () => {
         await tab.waitFor(() => document.querySelector('tab-ring')?.ring !== undefined);
         const signaling = await tab.evaluate(() => document.querySelector('tab-ring')!.signaling);
         expect(signaling).to.equal(`${url}signaling/`);
-        await tab.page.getByRole('link', { name: 'Manual' }).click();
         const isBuilt = existsSync(join(ROOT, 'dist/manual'));
-        await tab.page.getByText(isBuilt ? 'Start with the tutorial' : 'not built yet').waitFor();
+        await tab.page.getByRole('link', { name: 'Manual' }).click();
+        await tab.page.getByText(isBuilt ? 'Start with the tutorial' : 'is being built').waitFor();
       } finally {
         await browser.close();
       }
