@@ -5,7 +5,7 @@ import { installedChromium } from './installed-chromium.ts';
 
 /* The entry of `tabring-member` in the package. The build puts the page's files into a folder beside it. */
 
-const PAGE_FOLDER = 'member/';
+const PAGE_FOLDER = 'browser/';
 
 const NO_CHROMIUM = `tabring-member needs Chromium or Chrome, and found neither. Install one:
   Debian:  sudo apt install chromium

@@ -13,7 +13,7 @@ export const ORIGIN = 'http://member.localhost';
 export const OWN_PATH = '/.tabring/';
 
 const IMPORTS = {
-  tabring: `${OWN_PATH}tabring.js`,
+  tabring: `${OWN_PATH}index.js`,
   ...Object.fromEntries(LIBRARIES.map(name => [`tabring/${name}`, `${OWN_PATH}${name}.js`])),
 };
 
@@ -21,7 +21,7 @@ const OWN_PAGE = `<!doctype html>
 <title>tabring member</title>
 <link rel="icon" href="data:," />
 <script type="importmap">${JSON.stringify({ imports: IMPORTS })}</script>
-<script type="module" src="${OWN_PATH}main.js"></script>`;
+<script type="module" src="${OWN_PATH}member/main.js"></script>`;
 
 /** The types that browsers insist on. */
 const TYPES: Readonly<Record<string, string>> = {
@@ -66,7 +66,7 @@ export class Site implements Pages {
   readonly #ownFolder: string;
   readonly #applicationFolder: string | null;
 
-  /** `ownFolder`: the built files of `page/`. */
+  /** `ownFolder`: the library's build for browsers, which has the files of `page/` in `member/`. */
   constructor(
     ownFolder: string,
     application: Application | null,
@@ -81,7 +81,7 @@ export class Site implements Pages {
     this.#ownFolder = ownFolder;
     this.#applicationFolder = file && dirname(file.path);
     this.#settings = { ...given, module: file?.type === 'module' ? fileUrl : null };
-    this.#hostCode = readFileSync(join(ownFolder, 'host.js'), 'utf8');
+    this.#hostCode = readFileSync(join(ownFolder, 'member/host.js'), 'utf8');
   }
 
   hostScript(mayFound: boolean): string {

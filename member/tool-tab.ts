@@ -18,7 +18,7 @@ import { ORIGIN, OWN_PATH, readBelow, type Pages, type SiteFile } from './site.t
 const PAGE = `<!doctype html>
 <title>tabring member</title>
 <link rel="icon" href="data:," />
-<script type="module" src="${OWN_PATH}tool.js"></script>`;
+<script type="module" src="${OWN_PATH}member/tool.js"></script>`;
 
 /** The kind of failure for each of the library's error codes. */
 const FAILURES: Readonly<Record<string, Failure>> = {

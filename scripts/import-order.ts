@@ -13,6 +13,7 @@ export const ORDER: readonly string[] = [
   'src/react',
   'src/snapshots',
   'src/data-browser',
+  'src/testing',
 ];
 
 /** From here on, a folder uses only the kit and the public entries of other folders. */

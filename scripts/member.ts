@@ -1,4 +1,4 @@
-import { cachedMemberPage } from './build/member.ts';
+import { cachedBrowserBuild } from './build/browser.ts';
 import { findChromium } from './chromium.ts';
 import { ROOT } from './root.ts';
 import { runCommand } from '../member/command.ts';
@@ -7,6 +7,6 @@ import { runCommand } from '../member/command.ts';
 
 await runCommand({
   home: ROOT,
-  pageFolder: cachedMemberPage,
+  pageFolder: cachedBrowserBuild,
   findChromium: report => findChromium({ report }),
 });

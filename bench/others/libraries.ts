@@ -2,7 +2,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { SignalingProcess } from '../../scripts/signaling-process.ts';
+import { startSignalingProcess } from '../../scripts/signaling-process.ts';
 import type { Library } from './comparison.ts';
 import type { Server } from './servers/server.ts';
 import { serveTrystero } from './servers/trystero.ts';
@@ -17,7 +17,7 @@ export const QUESTIONS = [
 ] as const;
 
 export async function serveTabring(): Promise<Server> {
-  const server = await SignalingProcess.start({ port: 0, host: '127.0.0.1' });
+  const server = await startSignalingProcess({ port: 0, host: '127.0.0.1' });
   return { address: server.url, close: () => server.stop() };
 }
 

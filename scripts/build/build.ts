@@ -4,10 +4,11 @@ import { join, resolve } from 'node:path';
 import { build } from 'vite';
 import { parseArguments, UsageError } from '../arguments.ts';
 import { ROOT } from '../root.ts';
+import { buildForBrowsers } from './browser.ts';
 import { inBuild } from './config.ts';
 import { buildDeclarations } from './declarations.ts';
 import { buildDemo } from './demo.ts';
-import { buildMemberPage } from './member.ts';
+import { ENTRIES, NODE_ENTRIES } from './entries.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
 import { buildStaticFiles } from './static-files.ts';
 import { WHOLE_PARTS } from './whole-parts.ts';
@@ -15,52 +16,21 @@ import { WHOLE_PARTS } from './whole-parts.ts';
 const USAGE = `npm run build -- [--out FOLDER] [--any-size]
 
 Builds into dist/ (or FOLDER):
-  index.js, collections.js, …            entry points for bundlers; dependencies stay imports
+  index.js, collections.js, …            entry points for bundlers and import maps; dependencies stay imports
   types/                                 their type declarations
+  browser/                               the entry points with their dependencies, for a page without a build step
   tabring-elements.js                    library and elements in one file, for a page without a bundler
   tabring-streams.js                     the same with the elements for live video
   tabring-files.js                       the same with files and sites
   tabring-site.html, -site-worker.js     what a host of sites serves
   tabring-worker.js                      the service worker that plays and downloads files
   tabring-signaling.js                   the signaling server, a command that needs only Node
-  tabring-member.js, member/             the always-on peer and its page; it also needs Chromium
+  tabring-member.js                      the always-on peer; it needs browser/ and Chromium
   *.licenses.md                          the licenses of the dependencies in these bundles
   demo/                                  the demo, for any static host (not in the package)
   manual/                                the documentation site, to be served at /manual/ (not in the package)
   sizes.json                             the sizes of the bundles (not in the package)
 Fails if an entry point exceeds its size budget, unless --any-size is given.`;
-
-/** Entry points of the package, by the name of their file. */
-const ENTRIES = {
-  index: 'src/index.ts',
-  time: 'src/kit/time/index.ts',
-  elements: 'src/elements/index.ts',
-  'elements-simulation': 'src/elements/simulation.ts',
-  simulation: 'src/simulation/index.ts',
-  collections: 'src/services/collections/index.ts',
-  'collections-elements': 'src/services/collections/elements/index.ts',
-  'ring-data': 'src/data-browser/index.ts',
-  react: 'src/react/index.ts',
-  objects: 'src/services/objects/index.ts',
-  queues: 'src/services/queues/index.ts',
-  streams: 'src/services/streams/index.ts',
-  'streams-elements': 'src/services/streams/elements/index.ts',
-  management: 'src/services/management/index.ts',
-  'management-elements': 'src/services/management/elements/index.ts',
-  files: 'src/services/files/index.ts',
-  'files-worker': 'src/services/files/worker/index.ts',
-  drive: 'src/apps/drive/index.ts',
-  'drive-elements': 'src/apps/drive/elements/index.ts',
-  backup: 'src/apps/backup/index.ts',
-  sites: 'src/apps/sites/index.ts',
-  'sites-elements': 'src/apps/sites/elements/index.ts',
-  cache: 'src/apps/cache/index.ts',
-  grants: 'src/apps/grants/index.ts',
-  gateway: 'src/services/access/gateway/index.ts',
-  client: 'src/services/access/client/index.ts',
-  'client-elements': 'src/services/access/elements/index.ts',
-  snapshots: 'src/snapshots/index.ts',
-};
 
 /** A tab that finds other tabs loads this before `join` resolves; the first tab does so afterwards. */
 const LINK_PARTS = ['src/runtime/link/simple-peer-link.ts'];
@@ -103,18 +73,22 @@ function isDependency(id: string): boolean {
   );
 }
 
-/** Dependencies stay imports, so that a bundler shares them with the rest of its application. */
+/**
+ * Dependencies stay imports, so that a bundler shares them with the rest of its application. Those that are not ES
+ * modules are development dependencies, and so become chunks: a browser could not import them.
+ */
 async function buildForBundlers(out: string): Promise<void> {
   const entry = Object.fromEntries(
-    Object.entries(ENTRIES).map(([name, path]) => [name, join(ROOT, path)]),
+    Object.entries({ ...ENTRIES, ...NODE_ENTRIES }).map(([name, path]) => [name, join(ROOT, path)]),
   );
   await build(
     inBuild(out, {
       build: {
         lib: { entry, formats: ['es'], fileName: (_, name) => `${name}.js` },
+        license: { fileName: 'chunks.licenses.md' },
         minify: false, // Readable in a debugger, without source maps of three times its size.
         rolldownOptions: {
-          external: isDependency,
+          external: id => id.startsWith('node:') || isDependency(id),
           output: { chunkFileNames: 'chunks/[name]-[hash].js' },
         },
       },
@@ -207,7 +181,7 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   assertOurs(out);
   rmSync(out, { recursive: true, force: true });
   mkdirSync(out, { recursive: true });
-  buildDeclarations(Object.values(ENTRIES), join(out, 'types'));
+  buildDeclarations(Object.values({ ...ENTRIES, ...NODE_ENTRIES }), join(out, 'types'));
   await buildForBundlers(out);
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
   await bundleAsOne('tabring-streams', 'src/services/streams/elements/standalone.ts', out);
@@ -215,7 +189,7 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   for (const [name, text] of await buildStaticFiles()) writeFileSync(join(out, name), text);
   await buildCommand('tabring-signaling', 'signaling/cli.ts', out);
   await buildCommand('tabring-member', 'member/bin.ts', out);
-  await buildMemberPage(join(out, 'member'));
+  await buildForBrowsers(join(out, 'browser'));
   await buildDemo(join(out, 'demo'));
   const chunks = await bundle('library', ENTRIES.index, { split: true });
   const sizes = {

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, posix } from 'node:path';
 import { ROOT } from '../root.ts';
+import { foldSchemas } from './fold-schemas.ts';
 
 /** A relative import in a declaration file. The compiler keeps the `.ts` of the source. */
 const IMPORT = /(['"])(\.{1,2}\/[^'"\n]*)\.[jt]s\1/g;
@@ -15,7 +16,9 @@ const IMPORT = /(['"])(\.{1,2}\/[^'"\n]*)\.[jt]s\1/g;
 export function buildDeclarations(entries: readonly string[], outDir: string): void {
   const emitted = mkdtempSync(join(tmpdir(), 'tabring-types-'));
   try {
-    emit(emitted);
+    // The entries for Node first, so that the files which they share with the others have no types of Node.
+    emit('tsconfig.node.json', emitted);
+    emit('tsconfig.json', emitted);
     const modules = new Set(
       entries.map(entry => posix.relative('src', entry).replace(/\.ts$/, '')),
     );
@@ -29,7 +32,7 @@ export function buildDeclarations(entries: readonly string[], outDir: string): v
       });
       const file = join(outDir, `${published(module)}.d.ts`);
       mkdirSync(dirname(file), { recursive: true });
-      writeFileSync(file, rewritten);
+      writeFileSync(file, foldSchemas(rewritten));
     }
   } finally {
     rmSync(emitted, { recursive: true, force: true });
@@ -41,10 +44,10 @@ function published(module: string): string {
   return module.replace(/^(core|services|apps)\//, '');
 }
 
-function emit(outDir: string): void {
+function emit(config: string, outDir: string): void {
   const manifest = createRequire(import.meta.url).resolve('typescript/package.json');
   const tsc = join(dirname(manifest), 'bin/tsc');
-  const project = join(ROOT, 'scripts/build/tsconfig.json');
+  const project = join(ROOT, 'scripts/build', config);
   const { status } = spawnSync(process.execPath, [tsc, '-p', project, '--outDir', outDir], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });

@@ -1,7 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chromium, type Browser, type BrowserContext, type CDPSession } from 'playwright-core';
+import {
+  chromium,
+  type Browser,
+  type BrowserContext,
+  type BrowserContextOptions,
+  type CDPSession,
+} from 'playwright-core';
 import { CHROMIUM_FLAGS, findChromium, ONLY_THIS_MACHINE } from '../chromium.ts';
 import { launchForLifecycle } from './lifecycle-browser.ts';
 import { untilEnded, within } from './processes.ts';
@@ -88,6 +94,14 @@ export class TabBrowser {
   /** A further context: it shares nothing with the others, as another browser would. */
   newContext(): Promise<BrowserContext> {
     return newContext(this.#browser);
+  }
+
+  /** Like `newContext`, for pages that are not opened by `openTab`: each of them becomes one of `tabs`. */
+  async watchedContext(options: BrowserContextOptions): Promise<BrowserContext> {
+    const context = await prepare(await this.#browser.newContext(options));
+    return context.on('page', page => {
+      this.tabs.push(new Tab(page, `tab ${++this.#openedCount}`, () => this.rendererPids()));
+    });
   }
 
   /** Opens a tab at a path (or address) and waits until the page is loaded. */

@@ -1,4 +1,5 @@
-import { SignalingProcess } from '../signaling-process.ts';
+import { BrowserNetwork, type TestNetwork } from '../../src/testing/network.ts';
+import { startSignalingProcess, type SignalingProcess } from '../signaling-process.ts';
 import { explained } from './tab.ts';
 import { removeProfile, TabBrowser, type BrowserOptions } from './browser.ts';
 import { serveFolder, type WebServer } from './web-server.ts';
@@ -33,6 +34,7 @@ export class Lab {
   readonly #host: string;
   readonly #server: WebServer;
   readonly #profiles = new Set<string>();
+  readonly #networks: TestNetwork[] = [];
   #signaling: SignalingProcess | undefined;
   #signalingPort = 0;
 
@@ -67,7 +69,7 @@ export class Lab {
   /** Starts the signaling server, again at the same port if there was one before. */
   async startSignaling(): Promise<SignalingProcess> {
     const { signaling } = this.#options;
-    this.#signaling = await SignalingProcess.start({
+    this.#signaling = await startSignalingProcess({
       port: this.#signalingPort,
       host: this.#host,
       args: typeof signaling === 'object' ? signaling : [],
@@ -91,6 +93,20 @@ export class Lab {
     return browser;
   }
 
+  /**
+   * The network of `tabring/testing` on the lab's signaling server, in a new browser. Its people open paths of the lab,
+   * and their pages are among that browser's `tabs`.
+   */
+  async network(options: BrowserOptions = {}): Promise<TestNetwork> {
+    const tabs = await this.launch(options);
+    const network = new BrowserNetwork({
+      browser: { newContext: given => tabs.watchedContext({ baseURL: this.url, ...given }) },
+      signaling: this.signaling.url,
+    });
+    this.#networks.push(network);
+    return network;
+  }
+
   /** What the pages said, for the message of a failure that does not tell it already. */
   said(message = ''): string {
     const tabs = this.browsers.flatMap(browser => browser.tabs);
@@ -101,6 +117,7 @@ export class Lab {
   /** Ends everything that was started. Rejects if errors in pages went unnoticed. */
   async close(): Promise<void> {
     await Promise.all(this.browsers.map(browser => browser.close()));
+    await Promise.all(this.#networks.map(network => network.close()));
     await this.stopSignaling('SIGTERM');
     await this.#server.close();
     for (const profile of this.#profiles) removeProfile(profile);

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { untilTrue } from '../../src/testing/waiting.ts';
 
-const POLL_MS = 10;
+export { untilTrue, within } from '../../src/testing/waiting.ts';
 
 /** Whether a process is at work. One that has ended and whose parent has not noticed is not. */
 export function isAlive(pid: number): boolean {
@@ -26,34 +27,4 @@ export async function untilEnded(pids: readonly number[], timeoutMs: number): Pr
     left => left.length === 0,
     timeoutMs,
   );
-}
-
-/** Reads until what was read is good, or the time is over; returns what was read last. */
-export async function untilTrue<T>(
-  read: () => T | Promise<T>,
-  isGood: (value: T) => boolean,
-  timeoutMs: number,
-): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    const value = await read();
-    if (isGood(value) || performance.now() >= deadline) return value;
-    await new Promise(resolve => setTimeout(resolve, POLL_MS));
-  }
-}
-
-/** Rejects when the promise takes longer. The message says what was waited for. */
-export async function within<T>(what: string, timeoutMs: number, promise: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(
-      () => reject(new Error(`${what}: timed out after ${timeoutMs} ms`)),
-      timeoutMs,
-    );
-  });
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

@@ -1,4 +1,5 @@
 import type { CDPSession, ConsoleMessage, Page } from 'playwright-core';
+import { crashPage } from '../../src/testing/crash-page.ts';
 import { untilEnded, within } from './processes.ts';
 import { waitFor, type WaitOptions } from './wait-for.ts';
 
@@ -65,14 +66,8 @@ export class Tab {
    */
   async kill(): Promise<number> {
     const before = await this.#rendererPids();
-    const session = await this.page.context().newCDPSession(this.page);
-    const crashed = new Promise<number>(resolve =>
-      this.page.once('crash', () => resolve(performance.now())),
-    );
-    // Never answered: whoever would is dead.
-    session.send('Page.crash').catch(() => {});
-    const what = `${this.name}: the crash of its renderer`;
-    const crashedMs = await within(what, CRASH_TIMEOUT_MS, crashed);
+    await crashPage(this.page, this.name);
+    const crashedMs = performance.now();
     const after = new Set(await this.#rendererPids());
     const ended = before.filter(pid => !after.has(pid));
     const left = await untilEnded(ended, CRASH_TIMEOUT_MS);

@@ -12,7 +12,7 @@ import shared from '../../vite.config.ts';
 import { builtPages, tellPages } from './built-pages.ts';
 import { MANUAL_PATH, WITH_MANUAL } from './manual.ts';
 import { whenParentEnds } from '../../member/parent.ts';
-import { SignalingProcess } from '../signaling-process.ts';
+import { startSignalingProcess, type SignalingProcess } from '../signaling-process.ts';
 import {
   PORT,
   readStartOptions,
@@ -68,7 +68,7 @@ async function startSignaling(options: StartOptions): Promise<SignalingProcess> 
   const { port: demoPort, signalingPort: asked } = options;
   const ports = { asked, standard: SIGNALING_PORT, ...(demoPort ? { taken: demoPort } : {}) };
   const port = await choosePort('--signaling-port', SIGNALING_HOST, ports);
-  return SignalingProcess.start({ port, host: SIGNALING_HOST });
+  return startSignalingProcess({ port, host: SIGNALING_HOST });
 }
 
 /** The folder with the built pages; null when their sources are to be served. */

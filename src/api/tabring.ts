@@ -28,6 +28,7 @@ import {
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
+import { reportPeer } from './monitoring/report-peer.ts';
 import { takeSnapshot } from './monitoring/take-snapshot.ts';
 import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
 import { mergeWith } from './lifecycle/merge.ts';
@@ -37,6 +38,7 @@ import { withBudget } from './messages/limits.ts';
 import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
 import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
+import { testHook } from './platform/test-hook.ts';
 import { asyncDispose } from './lifecycle/closing.ts';
 import { RingMessaging } from './ring-messaging.ts';
 import { RingParts } from './ring-parts.ts';
@@ -122,7 +124,10 @@ export class Tabring extends RingMessaging {
     const host = memberHost<Tabring>();
     if (!host) {
       const stamp = callerStamp();
-      const ring = await Tabring.#join(PAGE_PLATFORM, options, { mayBeEarly: true });
+      const join = (given: JoinOptions) =>
+        Tabring.#join(PAGE_PLATFORM, given, { mayBeEarly: true });
+      const report = (joined: Tabring) => reportPeer(joined.#parts);
+      const ring = await (testHook()?.join(options, join, report) ?? join(options));
       warnOfHotReload(ring, stamp);
       return ring;
     }

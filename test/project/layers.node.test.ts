@@ -22,7 +22,7 @@ const OUTER = [
 ];
 
 /** These may import any file of those before them. */
-const ON_STORED_ITEMS = ['src/snapshots', 'src/data-browser'];
+const ON_STORED_ITEMS = ['src/snapshots', 'src/data-browser', 'src/testing'];
 
 const SOURCES = [...INNER, ...OUTER, ...ON_STORED_ITEMS];
 

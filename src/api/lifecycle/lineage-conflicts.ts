@@ -1,4 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { inMicrotask } from '../../runtime/microtask.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import type { OnLineageConflict } from '../../core/replication/replica-contract.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
@@ -28,7 +29,7 @@ export function settleConflicts(
   dispatch: (event: Event) => void,
 ): OnLineageConflict {
   // The peer is in the middle of a step: listeners are called after it.
-  const tell = (event: Event): void => queueMicrotask(() => dispatch(event));
+  const tell = (event: Event): void => inMicrotask(() => dispatch(event));
   return (key, mine, theirs, fallback) => {
     try {
       const [ours, others] = [mine, theirs].map(bytes => (bytes ? decodeValue(bytes) : undefined));

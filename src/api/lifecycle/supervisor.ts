@@ -1,4 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { inMicrotask } from '../../runtime/microtask.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import type { MergeAnswers } from '../../core/messaging/answer-sum.ts';
@@ -273,7 +274,7 @@ export class Supervisor {
   changed(): void {
     if (this.#isChangeDue) return;
     this.#isChangeDue = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#isChangeDue = false;
       this.#ports.dispatch(new RingChangeEvent());
     });

@@ -1,4 +1,5 @@
 import { onAbort } from '../../runtime/abort.ts';
+import { inMicrotask } from '../../runtime/microtask.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
@@ -68,7 +69,7 @@ export class PeerWatches {
     const subscriber: Subscriber = { listener, hasHeard: false };
     watch.subscribers.add(subscriber);
     if (watch.subscribers.size === 1) void watch.probe();
-    else queueMicrotask(() => watch.greet(subscriber));
+    else inMicrotask(() => watch.greet(subscriber));
     const stop = (): void => {
       stopListening();
       if (!watch.subscribers.delete(subscriber) || watch.subscribers.size > 0) return;

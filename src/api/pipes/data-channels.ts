@@ -1,4 +1,5 @@
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
+import { inMicrotask } from '../../runtime/microtask.ts';
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -68,7 +69,7 @@ export class DataChannels {
       use();
     } catch {
       // The connection is closing. Reported later, because the caller is in the middle of sending.
-      queueMicrotask(() => this.#listener.onBroken());
+      inMicrotask(() => this.#listener.onBroken());
     }
   }
 }

@@ -1,4 +1,5 @@
 import { clockSources, type ClockSource } from '../../api/platform/clock-source.ts';
+import { inMicrotask } from '../../runtime/microtask.ts';
 import type { Peer } from '../../core/peer/peer.ts';
 import { TabringError, type Environment, type Tabring } from '../../index.ts';
 import { Checks } from '../checks.ts';
@@ -216,6 +217,6 @@ class RingTime implements SharedTime {
     doubt?.reach();
     if (doubt || stepMs !== 0) this.#running.note(this.#environment.wallMs() + offsetMs);
     // Later, because the caller of `now` does not expect its listener to run.
-    if (stepMs !== 0) queueMicrotask(() => this.#listeners.emit());
+    if (stepMs !== 0) inMicrotask(() => this.#listeners.emit());
   }
 }

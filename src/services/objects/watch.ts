@@ -1,4 +1,5 @@
 import { guarded } from '../../kit/listeners.ts';
+import { inMicrotask } from '../../kit/microtask.ts';
 import { sleep } from '../../kit/waiting.ts';
 import type { ObservedRowChange, Value } from '../../index.ts';
 import { hasCode } from './errors.ts';
@@ -80,7 +81,7 @@ export class Watch {
   add(ref: Ref, watcher: Watcher): Subscriber {
     const subscriber = { ref, watcher, view: null, stateName: null, fault: null };
     this.subscribers.add(subscriber);
-    queueMicrotask(() => this.#inform(subscriber));
+    inMicrotask(() => this.#inform(subscriber));
     return subscriber;
   }
 

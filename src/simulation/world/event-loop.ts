@@ -8,10 +8,9 @@ type Driver = {
   fail(error: unknown): void;
 };
 
-/** Resolves when all promise reactions that are due have run. */
+/** Resolves when all promise reactions that are due have run. It uses no timer, because a test may have faked those. */
 function afterMicrotasks(): Promise<void> {
-  const { setImmediate = inNextTask } = globalThis as { setImmediate?: (run: () => void) => void };
-  return new Promise(resolve => setImmediate(resolve));
+  return new Promise(resolve => inNextTask(resolve));
 }
 
 /**

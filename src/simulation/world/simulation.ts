@@ -1,4 +1,5 @@
 import type { JoinOptions } from '../../api/options.ts';
+import type { Environment } from '../../api/platform/environment.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
@@ -10,6 +11,7 @@ import { EventLoop } from './event-loop.ts';
 import type { LinkLayer } from './link-layer.ts';
 import { LAN, Network } from './network.ts';
 import { OpenPages, type OpenPagesWorld } from './open-pages.ts';
+import { outsideEnvironment } from './outside-environment.ts';
 import { never, type Page } from './page.ts';
 import { PeerClocks } from './peer-clocks.ts';
 import type { PeerRun, SimulatedPeer } from './peer-run.ts';
@@ -247,6 +249,13 @@ export class Simulation {
   /** Stops virtual time until real work, such as reading a file, has finished. Settles like the work. */
   external<T>(work: Promise<T>): Promise<T> {
     return this.#loop.external(work);
+  }
+
+  /** A clock, timers and randomness in virtual time, for code outside the tabs. Its timers stop when `ended` fires. */
+  openEnvironment(ended: AbortSignal): Environment {
+    const epochMs = this.#tabs.wallOffsetMs('');
+    const world = { loop: this.#loop, time: this.#time, epochMs, random: this.random.fork() };
+    return outsideEnvironment(world, ended);
   }
 
   /** Whether the page of this ring still runs: it has not crashed, closed or been reloaded. */

@@ -94,7 +94,8 @@ describe('the build', () => {
         ...readFileSync(join(DIST, name), 'utf8').matchAll(/^import\b.*["']([^."'][^"']*)["'];$/gm),
       ].map(([, from]) => from ?? ''),
     );
-    const names = new Set(imports.map(name => name.split('/', name[0] === '@' ? 2 : 1).join('/')));
+    const packages = imports.filter(name => !name.startsWith('node:'));
+    const names = new Set(packages.map(name => name.split('/', name[0] === '@' ? 2 : 1).join('/')));
     expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
   });
 
@@ -122,6 +123,8 @@ describe('the build', () => {
 
   describe('the package', () => {
     let files: string[];
+    let packedBytes: number;
+    let typeBytes: number[];
 
     before(() => {
       const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
@@ -132,7 +135,11 @@ describe('the build', () => {
         shell,
       });
       expect(status, stderr).to.equal(0);
-      const [packed] = JSON.parse(stdout) as [{ files: { path: string }[] }];
+      const [packed] = JSON.parse(stdout) as [
+        { size: number; files: { path: string; size: number }[] },
+      ];
+      packedBytes = packed.size;
+      typeBytes = packed.files.filter(({ path }) => path.endsWith('.d.ts')).map(({ size }) => size);
       files = packed.files.map(({ path }) => path);
     });
 
@@ -163,20 +170,26 @@ describe('the build', () => {
       expect(files).to.include.members([
         ...reachable(),
         ...pictures.map(([, path]) => path),
-        ...readdirSync(join(DIST, 'member'))
+        ...readdirSync(join(DIST, 'browser'), { recursive: true, encoding: 'utf8' })
           .filter(name => name.includes('.'))
-          .map(name => `dist/member/${name}`),
+          .map(name => `dist/browser/${name}`),
+        'dist/chunks.licenses.md',
         ...READY_FILES,
         ...['dist/tabring-elements.licenses.md', 'dist/tabring-streams.licenses.md'],
         ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
       ]);
     });
 
+    it('is below 5 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(5_000_000);
+      expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
+    });
+
     it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
       const used = new Set([...reachable(), ...READY_FILES]);
       // npm runs `prepare` when an application installs the unpacked folder.
       const allowed =
-        /\.(md|png)$|^dist\/member\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
+        /\.(md|png)$|^dist\/browser\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
       expect(files.filter(file => !used.has(file) && !allowed.test(file))).to.deep.equal([]);
     });
   });

@@ -145,6 +145,7 @@ export async function use(ring: Tabring, task: Task, dated: Dated): Promise<void
 export const COLLECTIONS = `
 import * as v from 'valibot';
 import { collection, importFile, sql, type PartitionStore } from 'tabring/collections';
+import { testNetwork } from 'tabring/testing/page';
 
 export async function use(ring: PartitionStore, file: File): Promise<void> {
   const tasks = collection(ring, 'tasks', {
@@ -167,6 +168,14 @@ export async function use(ring: PartitionStore, file: File): Promise<void> {
   tasks.where({ owner: end });
   // @ts-expect-error: nor an index of it
   collection(ring, 'tasks', { row: v.object({ id: v.string() }), indexes: { x: ['owner'] } });
+
+  await collection(ring, 'any', { indexes: { x: ['owner'] } }).insert({ id: 1, owner: [true] });
+  const typed = collection<{ id: string; n: number }>(ring, 'typed', { offline: true });
+  const count: number | undefined = (await typed.get('a'))?.n;
+  // @ts-expect-error: the type of the rows holds without a validator too
+  await typed.insert({ id: count });
+  const net = await testNetwork();
+  collection(await (await net.person()).join({ network: 'a' }), 'any');
 }
 `;
 

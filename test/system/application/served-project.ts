@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { createServer, type InlineConfig } from 'vite';
-import { SignalingProcess } from '../../../scripts/signaling-process.ts';
+import { startSignalingProcess } from '../../../scripts/signaling-process.ts';
 
 export interface ServedProject {
   /** `http://127.0.0.1:PORT/` */
@@ -21,7 +21,7 @@ export async function startVite(config: InlineConfig) {
  */
 export async function serveProject(root: string): Promise<ServedProject> {
   const script = join(root, 'node_modules/tabring/dist/tabring-signaling.js');
-  const signaling = await SignalingProcess.start({ port: 0, host: '127.0.0.1', script });
+  const signaling = await startSignalingProcess({ port: 0, host: '127.0.0.1', script });
   process.env['VITE_SIGNALING'] = signaling.url;
   const { vite, url } = await startVite({ root, configFile: false, logLevel: 'warn' });
   const close = async (): Promise<void> =>

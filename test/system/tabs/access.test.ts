@@ -1,16 +1,21 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { untilTrue } from '../../../scripts/lab/processes.ts';
+import type { TestNetwork } from '../../../src/testing/index.ts';
 import { Lab, NO_GRACE } from './harness.ts';
 import type { AccessPage } from './pages/access.ts';
 
 describe('a client and a gateway in two browsers', () => {
   let lab: Lab;
-  before(async () => void (lab = await Lab.start(NO_GRACE)));
+  let net: TestNetwork;
+  before(async () => {
+    lab = await Lab.start(NO_GRACE);
+    net = await lab.network();
+  });
   after(() => lab.close());
 
   async function open() {
-    const { page } = await (await lab.launch()).openTab('/test/system/tabs/pages/access.html');
+    const page = await (await net.person()).open('/test/system/tabs/pages/access.html');
     await page.waitForFunction(`'access' in window`);
     return <Name extends keyof AccessPage>(name: Name, ...args: Parameters<AccessPage[Name]>) =>
       page.evaluate<Awaited<ReturnType<AccessPage[Name]>>>(

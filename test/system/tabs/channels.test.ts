@@ -219,7 +219,7 @@ export default () => {
     clients = await ClientServer.start({ host: '127.0.0.1', port: 0, url: undefined, limits });
     const { url } = lab.signaling;
     const site = new Site(
-      join(DIST, 'member'),
+      join(DIST, 'browser'),
       { type: 'module', path: join(folder, 'peer.js') },
       {
         network: 'channels',

@@ -338,7 +338,7 @@ describe('tabring-member', () => {
       const lines: string[] = [];
       const settings = { network: 'test', ...withServer(lab), defaultSignaling: '' };
       const member = await Member.start({
-        site: new Site(join(DIST, 'member'), null, { ...settings, secret: undefined, degree: 4 }),
+        site: new Site(join(DIST, 'browser'), null, { ...settings, secret: undefined, degree: 4 }),
         tabCount: 1,
         folder: new DataFolder(join(folder, 'crashing')),
         executable: await findChromium({ report: () => {} }),

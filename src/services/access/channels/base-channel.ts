@@ -1,4 +1,5 @@
 import type { Channel } from './channel.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { ChunkJoiner, chunksOf } from './chunks.ts';
 
 /** The frame limit of a link that has not proved its device. */
@@ -56,7 +57,7 @@ export abstract class BaseChannel implements Channel {
     this.#listener = { onFrame, onClose, onProgress };
     // `close` empties the list, so a listener that closes the channel gets no further frame.
     for (let frame; (frame = this.#early.shift());) onFrame(frame);
-    if (wasClosed) queueMicrotask(onClose);
+    if (wasClosed) inMicrotask(onClose);
   }
 
   close(): void {
@@ -84,7 +85,7 @@ export abstract class BaseChannel implements Channel {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.release();
-    if (this.#listener) queueMicrotask(this.#listener.onClose);
+    if (this.#listener) inMicrotask(this.#listener.onClose);
   }
 
   /** Hands a message to the transport, which may keep its memory. */

@@ -1,4 +1,5 @@
 import { BaseChannel, FRAME_BYTES_MAX, UNPROVED_FRAME_BYTES_MAX } from './base-channel.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import type { Channel } from './channel.ts';
 
 /** One end of a channel within a page. It delivers in a microtask, so it works in virtual time. */
@@ -18,14 +19,14 @@ class LocalChannel extends BaseChannel {
 
   protected write(chunk: Uint8Array): void {
     this.unsentBytes += chunk.length;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.unsentBytes -= chunk.length;
       this.#other.received(chunk);
     });
   }
 
   protected release(): void {
-    queueMicrotask(() => this.#other.ended());
+    inMicrotask(() => this.#other.ended());
   }
 }
 

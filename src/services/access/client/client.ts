@@ -1,4 +1,5 @@
 import type { Environment, Lineage } from '../../../index.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
@@ -244,7 +245,7 @@ export class Client extends Resource {
         const tell = (): void =>
           void (connection.signal.aborted || onChange(connection.status === 'online'));
         // Later, because the engine is not complete yet.
-        if (this.#closing) queueMicrotask(() => void onClose());
+        if (this.#closing) inMicrotask(() => void onClose());
         else this.#stops.push(connection.listeners.add(tell), onClose);
       },
     };

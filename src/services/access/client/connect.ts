@@ -1,4 +1,5 @@
 import type { IceServersOption } from '../../../index.ts';
+import { testHook } from '../../../kit/test-hook.ts';
 import { environmentOf } from '../../collections/remote/client-side.ts';
 import type { Dialer } from '../channels/channel.ts';
 import { webSocketDialer, type WebSocketClass } from '../channels/websocket-dialer.ts';
@@ -34,24 +35,12 @@ function logError(error: unknown): void {
  * online before does not wait for a gateway at all.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
-  const {
-    network,
-    address,
-    version = 0,
-    signaling,
-    iceServers,
-    url,
-    WebSocket,
-  } = checks.object('options', options);
-  checks.text('network', network, 256);
-  checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
-  if (typeof address !== 'string' || !/^[0-9a-f]{40}$/.test(address)) {
-    throw checks.refusal(
-      'address',
-      'the 40 hexadecimal digits that gateway.create returns',
-      address,
-    );
-  }
+  return testHook()?.connect(options, open) ?? open(options);
+}
+
+async function open(options: ConnectOptions): Promise<Client> {
+  const { network, address, version } = checkTarget(options);
+  const { signaling, iceServers, url, WebSocket } = options;
   if (signaling === undefined && url === undefined) {
     throw new AccessError('invalid-argument', 'connect needs signaling or url to find a gateway');
   }
@@ -75,4 +64,23 @@ export async function connect(options: ConnectOptions): Promise<Client> {
       'reportError' in globalThis ? environmentOf() : { ...environmentOf(), reportError: logError },
     dialer,
   });
+}
+
+/** Checks the options that say which gateways a client is for. */
+export function checkTarget(options: Pick<ConnectOptions, 'network' | 'address' | 'version'>): {
+  network: string;
+  address: string;
+  version: number;
+} {
+  const { network, address, version = 0 } = checks.object('options', options);
+  checks.text('network', network, 256);
+  checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
+  if (typeof address !== 'string' || !/^[0-9a-f]{40}$/.test(address)) {
+    throw checks.refusal(
+      'address',
+      'the 40 hexadecimal digits that gateway.create returns',
+      address,
+    );
+  }
+  return { network, address, version };
 }

@@ -1,4 +1,5 @@
 import { codeOf } from '../../../kit/errors.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import type { RowFeed, RowSink, StoredRow } from '../../collections/remote/client-side.ts';
 import type { Answer, QueryHead, Topic, Update } from '../protocol/frames.ts';
 import { Rounds } from '../rounds.ts';
@@ -31,7 +32,7 @@ export class LiveQuery implements RowFeed {
       onThrottled: error => void (++this.#throttleCount >= THROTTLE_COUNT_MAX && this.#fail(error)),
     });
     // Later, because the observer is not ready for a call yet.
-    queueMicrotask(() => {
+    inMicrotask(() => {
       if (connection.status === 'closed') this.#fail(connection.signal.reason);
       else if (connection.status === 'offline') this.#fail(connection.unreachable());
     });

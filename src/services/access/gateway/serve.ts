@@ -3,6 +3,7 @@ import { reporterOf } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
 import { Deferred, withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import { ringAcceptor } from '../channels/ring-acceptor.ts';
+import { simulatedAcceptor } from '../channels/simulated-acceptor.ts';
 import { AccessError, checks } from '../errors.ts';
 import { checkCrypto } from '../protocol/proof.ts';
 import type { Permission, Rule } from './allow.ts';
@@ -56,7 +57,7 @@ export async function serveWith(
     Authority,
     acceptor: address =>
       isSimulated
-        ? () => () => {}
+        ? simulatedAcceptor(ring, address)
         : ringAcceptor(ring, address, error => reporter.reportError(error)),
     ...others,
   };

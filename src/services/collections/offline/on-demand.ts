@@ -1,4 +1,5 @@
 import type { Environment } from '../../../index.ts';
+import { testHook, type OutboxReport } from '../../../kit/test-hook.ts';
 import { environmentOf, reportLasting } from '../environment.ts';
 import { CollectionError } from '../errors.ts';
 import type { PartitionStore } from '../store.ts';
@@ -37,9 +38,17 @@ export function withEngine<T>(
         return created;
       });
     engines.set(store, engine);
+    testHook()?.onOutbox(store, () => reportOutbox(store));
     engine.catch(() => engines.delete(store)); // The callers hear why, and the next call tries again.
   }
   return engine.then(work);
+}
+
+/** The state of the outbox, for `tabring/testing`. An outbox that was never opened is empty. */
+export function reportOutbox(store: PartitionStore): OutboxReport {
+  if (!engines.has(store)) return { status: 'online', pendingCount: 0 };
+  const { status = 'connecting', pending = [] } = loaded.get(store)?.state ?? {};
+  return { status, pendingCount: pending.length };
 }
 
 /** Connects a collection to the engine: at once, so that its copy is kept up to date, and again after `close`. */

@@ -1,4 +1,5 @@
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import type { RowCall } from '../offline/contract.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { PendingView, type PendingViewPorts, type PendingWrite } from './pending-view.ts';
@@ -133,7 +134,7 @@ export class PendingWrites {
   #redrawSoon(): void {
     if (this.#shared.isRedrawDue) return;
     this.#shared.isRedrawDue = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#shared.isRedrawDue = false;
       this.#redraw();
     });

@@ -1,6 +1,7 @@
 import { openDB, type DBSchema, type IDBPDatabase } from 'idb';
 import * as v from 'valibot';
 import type { DiskFile } from './disk.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 
 /** The state of a file, and the name of its blob. A file of at most one piece has no blob. */
 export interface Entry extends DiskFile {
@@ -200,7 +201,7 @@ export class Catalog {
     if (entry) this.entries.set(id, entry);
     else this.entries.delete(id);
     if (this.listeners.size === 0 || isSameState(former, entry)) return;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       for (const listener of [...this.listeners]) listener(id);
     });
   }

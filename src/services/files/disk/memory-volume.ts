@@ -1,4 +1,5 @@
 import type { Environment } from '../../../index.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { randomHex } from '../../../kit/bytes.ts';
 import { noSpace, notFound } from './disk-errors.ts';
 import {
@@ -139,7 +140,7 @@ export class MemoryVolume {
   lock(name: string, granted: () => void): () => void {
     const queue = this.#locks.get(name) ?? [];
     this.#locks.set(name, queue);
-    const grant = (): void => queueMicrotask(() => queue[0] === grant && granted());
+    const grant = (): void => inMicrotask(() => queue[0] === grant && granted());
     if (queue.push(grant) === 1) grant();
     return () => {
       const place = queue.indexOf(grant);
@@ -200,7 +201,7 @@ export class MemoryVolume {
 
   /** Listeners run in a microtask, so that they never see a change half done. */
   #notify(id: string): void {
-    queueMicrotask(() => {
+    inMicrotask(() => {
       for (const listener of [...this.listeners]) listener(id);
     });
   }

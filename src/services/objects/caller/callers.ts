@@ -1,4 +1,5 @@
 import { guarded } from '../../../kit/listeners.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted, checkWait } from '../arguments.ts';
@@ -216,6 +217,6 @@ async function ping(route: Route): Promise<boolean> {
 /** Views subscribe while they render, where an exception would take the page down. */
 function reportClosed(tab: Tab, watcher: Watcher): () => void {
   let isStopped = false;
-  queueMicrotask(guarded(tab, () => isStopped || watcher.fault?.('unreachable')));
+  inMicrotask(guarded(tab, () => isStopped || watcher.fault?.('unreachable')));
   return () => void (isStopped = true);
 }

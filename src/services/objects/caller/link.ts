@@ -1,4 +1,5 @@
 import { randomName } from '../../../kit/claims/index.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { hasLeft } from '../../../kit/errors.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
@@ -84,7 +85,7 @@ export class Link {
     });
     if (this.#isRunning) return;
     this.#isRunning = true;
-    queueMicrotask(() => void this.#run());
+    inMicrotask(() => void this.#run());
   }
 
   close(): void {

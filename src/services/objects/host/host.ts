@@ -1,4 +1,5 @@
 import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { toErrorData } from '../errors.ts';
@@ -184,7 +185,7 @@ export class Host {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#isScheduled = false;
       const group: Hosted[] = [];
       for (const hosted of this.#ready) {

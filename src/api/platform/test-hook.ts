@@ -1,0 +1,56 @@
+import type { JoinOptions } from '../options.ts';
+
+/**
+ * Where `tabring/testing` puts its `TestHook` on the page's global object. The page bundles its own copy of the library,
+ * possibly of another release, so the name and the types below must stay compatible.
+ */
+export const TEST_HOOK = Symbol.for('tabring/testing');
+
+/** What a test needs to know of a peer, as plain data. */
+export type PeerReport = {
+  /** The network's name for other peers, which depends on its secret. */
+  readonly network: string;
+  readonly status: string;
+  /** Null while the peer has no place on a ring. */
+  readonly place: { readonly id: string; readonly pred: string; readonly succ: string } | null;
+  /** The labels or ids of the offline peers that keys are waiting for. */
+  readonly missing: readonly string[];
+  /** The peers of closed tabs that this tab still runs. */
+  readonly hostedCount: number;
+  /** Whether no move of a replica is under way or due. */
+  readonly isAtRest: boolean;
+  /** The cells that this peer serves, and all cells of the network. */
+  readonly activeCellCount: number;
+  readonly cellCount: number;
+};
+
+/** The options that say where a peer or a client finds the others. */
+export type ContactOptions = Pick<JoinOptions, 'signaling' | 'signalingToken' | 'iceServers'> & {
+  readonly url?: string | undefined;
+};
+
+/** Lets a test redirect and watch the peers, clients and outboxes of a page. */
+export interface TestHook {
+  /** Runs in place of `Tabring.join`; `join` is the real one. */
+  join<Options extends ContactOptions, Ring extends object>(
+    options: Options,
+    join: (options: Options) => Promise<Ring>,
+    report: (ring: Ring) => PeerReport,
+  ): Promise<Ring>;
+  /** Runs in place of `connect`. */
+  connect<Options extends ContactOptions, Client extends ClientReport>(
+    options: Options,
+    connect: (options: Options) => Promise<Client>,
+  ): Promise<Client>;
+  /** A ring or a client has opened its outbox. */
+  onOutbox(owner: object, read: () => OutboxReport): void;
+}
+
+export type ClientReport = { readonly status: string; readonly error: Error | null };
+
+export type OutboxReport = { readonly status: string; readonly pendingCount: number };
+
+/** Undefined in every page that `tabring/testing` has not opened. */
+export function testHook(): TestHook | undefined {
+  return Reflect.get(globalThis, TEST_HOOK) as TestHook | undefined;
+}

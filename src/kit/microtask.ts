@@ -1,0 +1,1 @@
+export { inMicrotask } from '../runtime/microtask.ts';

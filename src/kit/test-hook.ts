@@ -1,0 +1,1 @@
+export { testHook, type OutboxReport } from '../api/platform/test-hook.ts';

@@ -1,0 +1,104 @@
+/** The state of a person's connection to the others. */
+export type Line = {
+  /** Grows with each change. A new document gets all states so far, in no certain order. */
+  readonly revision: number;
+  readonly isOnline: boolean;
+  readonly delayMs: number;
+};
+
+/**
+ * Applies a state to the WebRTC connections of this document, which Playwright's own offline mode does not reach. The
+ * first call wraps them. It is sent to the page as text, so it must use nothing of this module.
+ */
+export function applyLine(next: Line): void {
+  const key = Symbol.for('tabring/testing/line');
+  const installed = Reflect.get(globalThis, key) as ((line: Line) => void) | undefined;
+  if (installed) return installed(next);
+
+  let line = next;
+  let isUnloading = false;
+  const after = setTimeout.bind(globalThis); // The test may install fake timers later.
+  const connections = new Set<RTCPeerConnection>();
+  const queues = new WeakMap<RTCPeerConnection, Set<() => void>>();
+
+  /** Delays a step of a connection. Each timer also runs the older steps, so the order never changes. */
+  function pass(queue: Set<() => void>, step: () => void): void {
+    queue.add(step);
+    after(() => {
+      for (const older of queue) if (queue.has(step) && queue.delete(older)) older();
+    }, line.delayMs);
+  }
+
+  function flush(queue: Set<() => void> | undefined): void {
+    for (const step of queue ?? []) if (queue?.delete(step)) step();
+  }
+
+  function wrap(channel: RTCDataChannel, queue: Set<() => void>): RTCDataChannel {
+    const isDirect = (): boolean => isUnloading || (line.delayMs === 0 && queue.size === 0);
+    const [send, close] = [channel.send.bind(channel), channel.close.bind(channel)];
+    channel.send = (data: unknown): void => {
+      if (isDirect() || channel.readyState !== 'open') return send(data as string);
+      const copy = ArrayBuffer.isView(data)
+        ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
+        : structuredClone(data);
+      pass(queue, () => channel.readyState === 'open' && send(copy as string));
+    };
+    channel.close = (): void => {
+      flush(queue);
+      close();
+    };
+    channel.addEventListener('message', event => {
+      if (!event.isTrusted || isDirect()) return;
+      event.stopImmediatePropagation();
+      pass(queue, () => channel.dispatchEvent(new MessageEvent('message', { data: event.data })));
+    });
+    for (const type of ['error', 'close']) channel.addEventListener(type, () => flush(queue));
+    return channel;
+  }
+
+  globalThis.RTCPeerConnection &&= class extends RTCPeerConnection {
+    constructor(configuration?: RTCConfiguration) {
+      // With relays only, and none of them, a connection has no candidate.
+      const unreachable = { iceServers: [], iceTransportPolicy: 'relay' as const };
+      super(line.isOnline ? configuration : { ...configuration, ...unreachable });
+      const queue = new Set<() => void>();
+      connections.add(this);
+      queues.set(this, queue);
+      this.addEventListener('datachannel', ({ channel }) => wrap(channel, queue));
+    }
+
+    override createDataChannel(label: string, options?: RTCDataChannelInit): RTCDataChannel {
+      return wrap(super.createDataChannel(label, options), queues.get(this) ?? new Set());
+    }
+
+    override close(): void {
+      connections.delete(this);
+      flush(queues.get(this));
+      super.close();
+    }
+  };
+
+  // Timers do not outlive the page, but its goodbye must.
+  addEventListener('pagehide', () => {
+    isUnloading = true;
+    for (const connection of connections) flush(queues.get(connection));
+  });
+  addEventListener('pageshow', () => (isUnloading = false));
+  Object.defineProperty(navigator, 'onLine', {
+    configurable: true,
+    get: () => line.isOnline && Reflect.get(Navigator.prototype, 'onLine', navigator),
+  });
+
+  Reflect.set(globalThis, key, (given: Line): void => {
+    if (given.revision <= line.revision) return;
+    const hasChanged = given.isOnline !== line.isOnline;
+    line = given;
+    if (!hasChanged) return;
+    // Also on the way back: the connections that were made while offline can never open.
+    for (const connection of connections) {
+      queues.get(connection)?.clear();
+      connection.close();
+    }
+    dispatchEvent(new Event(line.isOnline ? 'online' : 'offline'));
+  });
+}

@@ -1,0 +1,117 @@
+import { reportPeer } from '../../api/monitoring/report-peer.ts';
+import { partsOfRings } from '../../api/tabring.ts';
+import type { JoinOptions, Tabring } from '../../index.ts';
+import type { Client, ConnectOptions } from '../../services/access/client/index.ts';
+import { reportOutbox } from '../../services/collections/offline/on-demand.ts';
+import type { Simulation } from '../../simulation/index.ts';
+import type { Report } from '../obstacles.ts';
+import { Device } from '../simulation/simulated-device.ts';
+
+/** A person with a simulated browser of their own: its disk, its tabs and its connection to the others. */
+export interface Person {
+  /** The name in the messages of `settled`. */
+  readonly name: string;
+  readonly isOnline: boolean;
+  /** Opens a tab that joins. Takes the options of `Tabring.join`. After a crash the tab finds its former disk. */
+  join(options: JoinOptions): Promise<Tabring>;
+  /** Opens a client of another person's gateway, in place of this person's former one. Takes the options of `connect`. */
+  connect(options: ConnectOptions): Promise<Client>;
+  /** Cuts the person off from all others. The person's own tabs still reach each other. */
+  offline(): Promise<void>;
+  /** Ends `offline`. */
+  online(): Promise<void>;
+  /** Stops all rings and the client without a goodbye: their calls never settle. The disk stays. */
+  crash(): Promise<void>;
+}
+
+export interface PersonWorld {
+  readonly simulation: Simulation;
+  /** Runs work as fast as possible. Rejects if the network is closed. */
+  hurry<T>(work: () => Promise<T>): Promise<T>;
+  /** Whether the browser of this tab is online. */
+  isOnline(ring: Tabring): boolean;
+  /** A person has gone offline or online, or has a new tab. */
+  onChange(): void;
+}
+
+export class PagePerson implements Person {
+  readonly name: string;
+  readonly browser: string;
+  readonly device: Device;
+  readonly #world: PersonWorld;
+  readonly #pending = new Set<Report>();
+  #rings: Tabring[] = [];
+  #crashed: Tabring[] = [];
+  #client: Client | null = null;
+
+  constructor(name: string, browser: string, world: PersonWorld) {
+    this.name = name;
+    this.browser = browser;
+    this.#world = world;
+    this.device = new Device(world.simulation, ring => world.isOnline(ring));
+  }
+
+  get isOnline(): boolean {
+    return this.device.isOnline;
+  }
+
+  join(options: JoinOptions): Promise<Tabring> {
+    const { simulation } = this.#world;
+    return this.#call('join', async () => {
+      // Each tab reopens a disk of the crash. A browser adopts those that no tab reopens.
+      const [tab, ...others] = this.#crashed.splice(0);
+      const joining = simulation.join(options, tab ? { tab } : { browser: this.browser });
+      this.#world.onChange();
+      try {
+        const ring = await joining;
+        this.#rings.push(ring);
+        for (const other of others) simulation.adopt(simulation.tabOf(other));
+        return ring;
+      } catch (error) {
+        if (tab) this.#crashed.push(tab, ...others);
+        throw error;
+      }
+    });
+  }
+
+  connect(options: ConnectOptions): Promise<Client> {
+    return this.#call('connect', async () => (this.#client = await this.device.connect(options)));
+  }
+
+  async offline(): Promise<void> {
+    this.device.offline();
+    this.#world.onChange();
+  }
+
+  async online(): Promise<void> {
+    this.device.online();
+    this.#world.onChange();
+  }
+
+  async crash(): Promise<void> {
+    const running = this.#rings.splice(0).filter(({ status }) => status !== 'left');
+    for (const ring of running) this.#world.simulation.crash(ring);
+    this.#crashed.push(...running);
+    this.device.crash();
+    this.#client = null;
+  }
+
+  reports(): Report[] {
+    const reports = [...this.#pending];
+    for (const ring of this.#rings) {
+      const parts = partsOfRings.get(ring);
+      if (!parts) continue;
+      reports.push({ type: 'peer', peer: reportPeer(parts), outbox: reportOutbox(ring) });
+    }
+    if (!this.#client) return reports;
+    const { status, error } = this.#client;
+    const outbox = reportOutbox(this.#client);
+    return [...reports, { type: 'client', status, reason: error?.message ?? null, outbox }];
+  }
+
+  async #call<T>(call: 'join' | 'connect', work: () => Promise<T>): Promise<T> {
+    const report: Report = { type: 'pending', call };
+    this.#pending.add(report);
+    return this.#world.hurry(work).finally(() => this.#pending.delete(report));
+  }
+}

@@ -1,0 +1,152 @@
+import type { BrowserContext, Frame, Page } from 'playwright-core';
+import { crashPage } from './crash-page.ts';
+import { installHook, readReports } from './in-page/hook.ts';
+import { applyLine, type Line } from './in-page/line.ts';
+import { checkMs, type Report } from './obstacles.ts';
+import { Relay } from './relay.ts';
+import { within } from './waiting.ts';
+
+/** A person with a browser of their own: its storage, its pages and its connection to the others. */
+export interface Person {
+  /** The name in the messages of `settled`. */
+  readonly name: string;
+  /** Playwright's context, for cookies, routes and permissions. All its pages are part of the test's network. */
+  readonly context: BrowserContext;
+  readonly isOnline: boolean;
+  /** Opens a tab, and waits until its page has loaded. `Tabring.join` and `connect` in it use the test's signaling server. */
+  open(url: string): Promise<Page>;
+  /**
+   * Cuts WebRTC and signaling in all tabs, also in those that are opened or reloaded later. `navigator.onLine` becomes
+   * false. The person's tabs still reach each other, and the web server.
+   */
+  offline(): Promise<void>;
+  /** Ends `offline`. */
+  online(): Promise<void>;
+  /** Delays all that the person sends and receives over data channels and signaling, by `ms` in each direction. 0 ends it. */
+  delay(ms: number): Promise<void>;
+  /** Ends all tabs without a goodbye. The storage stays for the next `open`. Needs Chromium. */
+  crash(): Promise<void>;
+}
+
+/** How long a page has to answer before it counts as an obstacle of `settled`. */
+const ANSWER_MS = 2_000;
+
+/** Playwright's errors for a document that has gone during a call. */
+const IS_GONE = /context was destroyed|detached|has been closed|crashed/i;
+
+export class BrowserPerson implements Person {
+  readonly name: string;
+  readonly context: BrowserContext;
+  readonly #relay: Relay;
+  readonly #crashed = new WeakSet<Page>();
+  #line: Line = { revision: 0, isOnline: true, delayMs: 0 };
+
+  private constructor(name: string, context: BrowserContext, relay: Relay) {
+    this.name = name;
+    this.context = context;
+    this.#relay = relay;
+    context.on('page', page => page.once('crash', () => this.#crashed.add(page)));
+  }
+
+  /** Takes over a new context. */
+  static async create(
+    name: string,
+    context: BrowserContext,
+    signaling: string,
+  ): Promise<BrowserPerson> {
+    const person = new BrowserPerson(name, context, await Relay.start(signaling));
+    await context.addInitScript(callOf(installHook, person.#relay.url));
+    await person.#change({});
+    return person;
+  }
+
+  get isOnline(): boolean {
+    return this.#line.isOnline;
+  }
+
+  get #pages(): Page[] {
+    return this.context.pages().filter(page => !this.#crashed.has(page));
+  }
+
+  async open(url: string): Promise<Page> {
+    const page = await this.context.newPage();
+    await page.goto(url);
+    return page;
+  }
+
+  offline(): Promise<void> {
+    return this.#change({ isOnline: false });
+  }
+
+  online(): Promise<void> {
+    return this.#change({ isOnline: true });
+  }
+
+  async delay(ms: number): Promise<void> {
+    await this.#change({ delayMs: checkMs('the delay', ms) });
+  }
+
+  async crash(): Promise<void> {
+    const type = this.context.browser()?.browserType().name();
+    if (type !== 'chromium') throw new Error(`crash needs Chromium, but the browser is ${type}`);
+    // All at once: a tab that outlived its sibling would hand that tab's replicas over.
+    const crashes = this.#pages.map(page =>
+      crashPage(page, this.name).catch((error: unknown) => {
+        if (!this.#crashed.has(page)) throw error; // Else it has shared a process with another one.
+      }),
+    );
+    await Promise.all(crashes);
+    await Promise.all(this.context.pages().map(page => page.close()));
+  }
+
+  /** The state of the calls in all pages. A page that has none to report is described by a text. */
+  async reports(): Promise<(Report | string)[]> {
+    const read = async (page: Page): Promise<(Report | string)[]> => {
+      const answers = page.frames().map(frame => evaluate<Report[]>(frame, callOf(readReports)));
+      try {
+        const found = await within('it does not answer', ANSWER_MS, Promise.all(answers));
+        const reports = found.flatMap(each => each ?? []);
+        return reports.length > 0 ? reports : [`${page.url()} has called neither join nor connect`];
+      } catch (error) {
+        return [`${page.url()}: ${(error as Error).message}`];
+      }
+    };
+    const pages = this.#pages.filter(page => page.url() !== 'about:blank');
+    return (await Promise.all(pages.map(read))).flat();
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.context.close();
+    } finally {
+      await this.#relay.close();
+    }
+  }
+
+  async #change(change: Partial<Line>): Promise<void> {
+    this.#line = { ...this.#line, ...change, revision: this.#line.revision + 1 };
+    this.#relay.apply(this.#line);
+    const script = callOf(applyLine, this.#line);
+    // Future documents first, so that none is missed that loads meanwhile.
+    await this.context.addInitScript(script);
+    const frames = this.#pages.flatMap(page => page.frames());
+    await Promise.all(frames.map(frame => evaluate(frame, script)));
+  }
+}
+
+/** A call as the text of an expression. Compilers that keep the names of functions insert calls of `__name`. */
+function callOf<Args extends unknown[]>(run: (...args: Args) => unknown, ...args: Args): string {
+  return `(__name => (${run.toString()})(...${JSON.stringify(args)}))(value => value)`;
+}
+
+/** Null if the document has gone meanwhile. */
+async function evaluate<Result>(frame: Frame, script: string): Promise<Result | null> {
+  // A lazy frame has no document yet, and Playwright would wait for one.
+  if (frame.url() === '') return null;
+  try {
+    return await frame.evaluate<Result>(script);
+  } catch (error) {
+    if (IS_GONE.test((error as Error).message)) return null;
+    throw error;
+  }
+}

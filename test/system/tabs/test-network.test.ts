@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { Page } from 'playwright-core';
+import { waitFor } from '../../../scripts/lab/lab.ts';
+import type { Tabring } from '../../../src/index.ts';
+import type { Client } from '../../../src/services/access/client/index.ts';
+import type { Person, TestNetwork } from '../../../src/testing/index.ts';
+import { NO_GRACE, withLab } from './harness.ts';
+import type {} from './pages/people.ts';
+
+/*
+ * Goal: `tabring/testing` does to real pages what it says. Above all, no write crosses while a person is offline.
+ * Method: both sides write, and the side that is online commits and settles; neither may have the other's row, also
+ * after a reload. The same rows then cross as soon as the person is online.
+ */
+
+const PAGE = '/test/system/tabs/pages/people.html';
+
+const withNetwork = (test: (net: TestNetwork) => Promise<void>) => () =>
+  withLab(NO_GRACE, async lab => test(await lab.network()));
+
+const add = (page: Page, id: string) =>
+  page.evaluate(async given => (await window.notesApp).add(given), id);
+
+const shows = (page: Page, text: string) =>
+  waitFor(page, async given => (await window.notesApp).shown() === given, {
+    arg: text,
+    what: `the page shows ${text}`,
+    state: async () => (await window.notesApp).shown(),
+  });
+
+const pendingCount = (page: Page) =>
+  page.evaluate(async () => (await window.notesApp).pendingCount());
+
+/** `home` is a peer that keeps its majority. `away` is the page of the person who goes offline. */
+async function checkNothingCrosses(net: TestNetwork, home: Page, person: Person, away: Page) {
+  await add(away, 'a');
+  await net.settled();
+  await shows(home, 'a');
+
+  await person.offline();
+  await add(away, 'b');
+  await add(home, 'c');
+  await net.settled();
+  await shows(away, 'a,b');
+
+  await away.reload();
+  await add(away, 'd');
+  await add(home, 'e');
+  await net.settled();
+  const canAsk = (page: Page) =>
+    page.evaluate(async () => {
+      const { store } = await window.notesApp;
+      const call =
+        'people' in store
+          ? store.people.list({ timeoutMs: 3_000 })
+          : store.get('key', { timeoutMs: 3_000 });
+      return call.then(
+        () => 'answered',
+        (error: { code: string }) => error.code,
+      );
+    });
+  assert.match(await canAsk(away), /^(unreachable|no-majority|timeout)$/);
+  assert.equal(await away.evaluate(() => navigator.onLine), false);
+  assert.deepEqual([await pendingCount(home), await pendingCount(away)], [0, 2]);
+  await shows(home, 'a,c,e');
+  await shows(away, 'a,b,d');
+
+  await person.online();
+  await net.settled();
+  assert.equal(await pendingCount(away), 0);
+  for (const page of [home, away]) await shows(page, 'a,b,c,d,e');
+}
+
+async function openTwo(net: TestNetwork) {
+  const [ann, bob] = [await net.person({ name: 'Ann' }), await net.person({ name: 'Bob' })];
+  const anns = await ann.open(PAGE);
+  await net.settled();
+  const bobs = await bob.open(PAGE);
+  await net.settled();
+  return { ann, bob, anns, bobs };
+}
+
+describe('a test network', () => {
+  it(
+    'lets no write cross while a peer is offline',
+    withNetwork(async net => {
+      const { bob, anns, bobs } = await openTwo(net);
+      await checkNothingCrosses(net, anns, bob, bobs);
+    }),
+  );
+
+  it(
+    'lets no write cross while a client is offline',
+    withNetwork(async net => {
+      const [ann, bob] = [await net.person(), await net.person()];
+      const anns = await ann.open(PAGE);
+      const { address, secret } = await anns.evaluate(async () => (await window.notesApp).serve());
+      const bobs = await bob.open(`${PAGE}?address=${address}`);
+      await bobs.evaluate(async given => {
+        await ((await window.notesApp).store as Client).accept(given);
+      }, secret);
+      await checkNothingCrosses(net, anns, bob, bobs);
+    }),
+  );
+
+  it(
+    'delays both directions, crashes tabs with their storage kept, and says what it waits for',
+    withNetwork(async net => {
+      const { ann, bob, anns, bobs } = await openTwo(net);
+      await anns.evaluate(async () => {
+        ((await window.notesApp).store as Tabring).handle(() => 'pong');
+      });
+      const annsId = await anns.evaluate(async () => ((await window.notesApp).store as Tabring).id);
+      await bob.delay(150);
+      const roundTripMs = await bobs.evaluate(async id => {
+        const ring = (await window.notesApp).store as Tabring;
+        const startMs = performance.now();
+        await ring.request(id, 'ping');
+        return performance.now() - startMs;
+      }, annsId);
+      // A lower bound, which no busy machine can break.
+      assert.ok(roundTripMs >= 295, `${roundTripMs} ms`);
+      await bob.delay(0);
+
+      await add(anns, 'a');
+      await net.settled();
+      await ann.crash();
+      assert.ok(anns.isClosed());
+      await add(bobs, 'b');
+      await assert.rejects(
+        net.settled({ timeoutMs: 500 }),
+        /- Bob: the outbox has 1 pending action/,
+      );
+      const again = await ann.open(PAGE);
+      await net.settled();
+      await shows(again, 'a,b');
+      assert.equal(
+        await again.evaluate(async () => ((await window.notesApp).store as Tabring).id),
+        annsId,
+      );
+
+      await bob.open('/test/system/tabs/pages/plain.html');
+      await assert.rejects(
+        net.settled({ timeoutMs: 0 }),
+        /- Bob: \S+plain.html has called neither join nor connect/,
+      );
+    }),
+  );
+});

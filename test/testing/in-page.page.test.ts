@@ -1,0 +1,95 @@
+import { expect } from 'chai';
+import { allow, serve } from '../../src/services/access/gateway/index.ts';
+import { collection, outbox, type PartitionStore } from '../../src/services/collections/index.ts';
+import { testNetwork, type Person, type TestNetwork } from '../../src/testing/page/index.ts';
+
+const OPTIONS = { network: 'notes' };
+
+const notesOf = (store: PartitionStore) =>
+  collection<{ id: string }>(store, 'notes', { offline: true });
+
+const idsIn = async (notes: ReturnType<typeof notesOf>): Promise<string> =>
+  (await notes.where({}).all()).map(({ id }) => id).join();
+
+const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => 'none', String);
+
+describe('a test network inside a page', () => {
+  let net: TestNetwork;
+  let ann: Person;
+  let bob: Person;
+
+  beforeEach(async () => {
+    net = await testNetwork();
+    [ann, bob] = [await net.person({ name: 'Ann' }), await net.person({ name: 'Bob' })];
+  });
+  afterEach(() => net.close());
+
+  it('lets no write cross while a peer is offline, and keeps its outbox across a crash', async () => {
+    const anns = notesOf(await ann.join(OPTIONS));
+    const before = await bob.join(OPTIONS);
+    const bobs = notesOf(before);
+    await bobs.insert({ id: 'a' });
+    await net.settled();
+    await bob.offline();
+    await bobs.insert({ id: 'b' });
+    await anns.insert({ id: 'c' });
+    await net.settled();
+    expect([await idsIn(anns), await idsIn(bobs)]).to.deep.equal(['a,c', 'a']);
+    expect(outbox(before).state.pending).to.have.length(1);
+
+    await bob.crash();
+    await bob.online();
+    const after = await bob.join(OPTIONS);
+    const again = notesOf(after);
+    await net.settled();
+    expect(after.id).to.equal(before.id);
+    expect([await idsIn(anns), await idsIn(again)]).to.deep.equal(['a,b,c', 'a,b,c']);
+  });
+
+  it('cuts a client off when it is offline, and when its gateway is', async () => {
+    const ring = await ann.join(OPTIONS);
+    const anns = notesOf(ring);
+    const gateway = await serve(ring, {
+      rules: [allow(anns, { read: 'visitor', insert: 'writer' })],
+    });
+    const client = await bob.connect({ ...OPTIONS, ...(await gateway.create()) });
+    await client.accept(await gateway.invite({ level: 'writer' }));
+    const bobs = notesOf(client);
+    await net.settled();
+
+    await bob.offline();
+    await bobs.insert({ id: 'a' });
+    await net.settled();
+    expect([await idsIn(anns), outbox(client).state.pending.length]).to.deep.equal(['', 1]);
+    await ann.offline();
+    await bob.online();
+    expect(await failureOf(net.settled({ timeoutMs: 5_000 })))
+      .to.contain("- Bob: the client's status is offline (no gateway is online")
+      .and.to.contain('- Bob: the outbox has 1 pending action');
+    await ann.online();
+    await net.settled();
+    expect(await idsIn(anns)).to.equal('a');
+  });
+
+  it('says whose data is missing, and has it again when one of two crashed tabs returns', async () => {
+    await ann.join({ ...OPTIONS, label: 'Ann' });
+    await ann.join({ ...OPTIONS, label: 'Ann' });
+    const ring = await bob.join({ ...OPTIONS, role: 'guest' });
+    await ring.put('key', 1);
+    await net.settled();
+    await ann.crash();
+    expect(await failureOf(net.settled({ timeoutMs: 30_000 }))).to.match(/- Bob: /);
+    await ann.join(OPTIONS);
+    await net.settled();
+    expect(await ring.get('key')).to.equal(1);
+  });
+
+  it('leaves nothing in the browser, and refuses calls after close', async () => {
+    const databases = await indexedDB.databases();
+    await notesOf(await ann.join(OPTIONS)).insert({ id: 'a' });
+    await net.close();
+    expect(await indexedDB.databases()).to.deep.equal(databases);
+    expect(await failureOf(ann.join(OPTIONS))).to.contain('the test network is closed');
+    expect(await failureOf(net.settled())).to.contain('the test network is closed');
+  });
+});
