@@ -1,0 +1,73 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { CHROMIUM_FLAGS, findChromium, ONLY_THIS_MACHINE } from './chromium.ts';
+import { ROOT } from './root.ts';
+
+/*
+ * `npm run examples`: copies the examples out of the checkout, installs the packed package and their tools from the
+ * registry, and runs their tests. Needs a build. Arguments select examples by name.
+ */
+
+const STEP_MS = 5 * 60_000;
+
+function run(cwd: string, [command = '', ...args]: readonly string[], env = process.env): boolean {
+  const { status, error } = spawnSync(command, args, {
+    cwd,
+    env,
+    stdio: 'inherit',
+    timeout: STEP_MS,
+  });
+  if (error) console.error(`${command}: ${error.message}`);
+  return status === 0;
+}
+
+/**
+ * The examples start Chromium as their tools do by default. This wrapper adds what keeps it on this machine and lets it
+ * run as root, but leaves WebRTC as users have it.
+ */
+async function writeChromium(folder: string): Promise<string> {
+  const flags = CHROMIUM_FLAGS.filter(flag => !flag.startsWith('--disable-features'));
+  const words = [await findChromium(), ...flags, ONLY_THIS_MACHINE];
+  const command = words.map(word => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
+  const path = join(folder, 'chromium');
+  writeFileSync(path, `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
+  return path;
+}
+
+async function testExamples(folder: string, names: readonly string[]): Promise<string[]> {
+  if (!run(ROOT, ['npm', 'pack', '--silent', '--ignore-scripts', '--pack-destination', folder])) {
+    return [...names];
+  }
+  const env = { ...process.env, CHROME_PATH: await writeChromium(folder) };
+  return names.filter(name => {
+    console.log(`\nexamples/${name}`);
+    const copy = join(folder, 'examples', name);
+    const filter = (path: string) => !/^(node_modules|package-lock\.json)$/.test(basename(path));
+    cpSync(join(ROOT, 'examples', name), copy, { recursive: true, filter });
+    const isInstalled = run(copy, ['npm', 'install', '--no-audit', '--no-fund']);
+    return !(isInstalled && run(copy, [join(ROOT, '.ci/netns'), 'npm', 'test'], env));
+  });
+}
+
+const all = readdirSync(join(ROOT, 'examples')).filter(name => !name.includes('.'));
+const chosen = process.argv.slice(2);
+if (chosen.some(name => !all.includes(name))) {
+  console.log(
+    `npm run examples -- [NAME …]\nTests the examples with the packed package: ${all.join(', ')}.`,
+  );
+  process.exitCode = chosen.includes('--help') ? 0 : 2;
+} else if (existsSync(join(ROOT, 'dist/sizes.json'))) {
+  const names = chosen.length > 0 ? chosen : all;
+  const folder = mkdtempSync(join(tmpdir(), 'tabring-examples-'));
+  const failed = await testExamples(folder, names).finally(() =>
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 }),
+  );
+  for (const name of failed) console.log(`FAIL examples/${name}`);
+  console.log(`\n${names.length - failed.length} passed, ${failed.length} failed`);
+  process.exitCode = failed.length > 0 ? 1 : 0;
+} else {
+  console.error('The package is not built: run "npm run build" first.');
+  process.exitCode = 1;
+}
