@@ -162,7 +162,8 @@ async function buildCommand(name: string, source: string, out: string): Promise<
         ssr: join(ROOT, source),
         target: 'node20',
         license: { fileName: `${name}.licenses.md` },
-        rolldownOptions: { output: { entryFileNames: `${name}.js` } },
+        // Comments would be a fifth of it. Names and lines stay, for stack traces.
+        rolldownOptions: { output: { entryFileNames: `${name}.js`, comments: false } },
       },
     }),
   );

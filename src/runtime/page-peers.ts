@@ -25,6 +25,10 @@ export class PagePeers {
     return this.#peers.has(peer);
   }
 
+  driverOf(peer: PeerId): PeerDriver | null {
+    return this.#peers.get(peer)?.driver ?? null;
+  }
+
   add(peer: PagePeer): void {
     this.#peers.set(peer.id, peer);
   }

@@ -37,6 +37,8 @@ export interface Session {
   leave(signal: AbortSignal): Promise<void>;
   /** Ends at once, and releases the store. May be called repeatedly. */
   end(): Promise<void>;
+  /** One of the peers of `hosted`. Absent in a simulation, which knows all its peers. */
+  peerOf?(id: PeerId): PeerDriver['peer'] | undefined;
 }
 
 /** What a session reports. */

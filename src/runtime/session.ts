@@ -1,4 +1,5 @@
 import { TabringError } from '../core/kernel/errors.ts';
+import type { PeerId } from '../core/kernel/machine.ts';
 import type { PeerEvent } from '../core/peer/contract.ts';
 import { Adoption, type AdoptionConfig, type Hosted } from './adoption/adoption.ts';
 import type { Bootstrap } from './bootstrap/bootstrap.ts';
@@ -106,6 +107,10 @@ export class PageSession implements Session {
   /** The driver of the page's own peer; null until the store is open. */
   get driver(): PeerDriver | null {
     return this.#own?.driver ?? null;
+  }
+
+  peerOf(id: PeerId): PeerDriver['peer'] | undefined {
+    return this.#page.driverOf(id)?.peer;
   }
 
   get refusal(): TabringError | null {

@@ -1,4 +1,4 @@
-import type { OutboxReport, PeerReport } from '../api/platform/test-hook.ts';
+import type { OutboxReport, PeerReport, PlaceReport } from '../api/platform/test-hook.ts';
 
 /** The state of one call of `join` or `connect`, as plain data. */
 export type Report =
@@ -65,18 +65,12 @@ function ownObstacles(report: Report): string[] {
   return [link, report.outbox && outboxObstacle(report.outbox)].filter(text => text !== null);
 }
 
-function peerObstacle({
-  status,
-  place,
-  missing,
-  hostedCount,
-  isAtRest,
-}: PeerReport): string | null {
+function peerObstacle({ status, missing, isHandingOver, places }: PeerReport): string | null {
   if (missing.length > 0) return `data has no majority without ${missing.join(', ')}`;
   if (status !== 'joined' && status !== 'alone') return `the peer's status is ${status}`;
-  if (!place) return 'the peer is looking for its neighbours';
-  if (hostedCount > 0) return 'the replicas of a closed tab are being handed over';
-  return isAtRest ? null : 'replicas are moving';
+  if (isHandingOver) return 'the replicas of a closed tab are being handed over';
+  if (places.includes(null)) return 'the peer is looking for its neighbours';
+  return places.every(place => place?.isAtRest) ? null : 'replicas are moving';
 }
 
 function clientObstacle({ status, reason }: Report & { type: 'client' }): string | null {
@@ -91,18 +85,20 @@ function outboxObstacle({ status, pendingCount }: OutboxReport): string | null {
 
 function networkObstacles(peers: readonly NamedPeer[]): string[] {
   const names = [...new Set(peers.map(({ name }) => name))].join(', ');
-  if (!isOneRing(peers.map(({ peer }) => peer.place))) {
+  const places = peers.flatMap(({ peer }) => peer.places).filter(place => place !== null);
+  if (places.length === 0) return []; // Each peer has said why.
+  if (!isOneRing(places)) {
     return [`${names}: the peers that are online do not form one ring of their own`];
   }
-  const activeCount = peers.reduce((sum, { peer }) => sum + peer.activeCellCount, 0);
-  const cellCount = Math.max(...peers.map(({ peer }) => peer.cellCount));
+  const activeCount = places.reduce((sum, place) => sum + place.activeCellCount, 0);
+  const cellCount = Math.max(...places.map(place => place.cellCount));
   if (activeCount === cellCount) return [];
   const share = Math.floor((100 * activeCount) / cellCount);
   return [`${names}: the peers that are online serve ${share} % of the replicas`];
 }
 
-function isOneRing(places: readonly PeerReport['place'][]): boolean {
-  const byId = new Map(places.map(place => [place?.id, place]));
+function isOneRing(places: readonly PlaceReport[]): boolean {
+  const byId = new Map(places.map(place => [place.id, place]));
   const visited = new Set<string>();
   for (let place = places[0]; place && !visited.has(place.id); place = byId.get(place.succ)) {
     if (byId.get(place.succ)?.pred !== place.id) return false;

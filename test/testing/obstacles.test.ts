@@ -1,17 +1,16 @@
 import { expect } from 'chai';
-import type { PeerReport } from '../../src/api/platform/test-hook.ts';
+import type { PeerReport, PlaceReport } from '../../src/api/platform/test-hook.ts';
 import { obstaclesOf, type Named } from '../../src/testing/obstacles.ts';
 
-function peer(id: string, other: string, changes: Partial<PeerReport> = {}): Named {
+const PLACE = { isAtRest: true, activeCellCount: 8, cellCount: 16 };
+
+function peer(id: string, other: string, changes: Partial<PeerReport & PlaceReport> = {}): Named {
   const report: PeerReport = {
     network: 'notes',
     status: 'joined',
-    place: { id, pred: other, succ: other },
     missing: [],
-    hostedCount: 0,
-    isAtRest: true,
-    activeCellCount: 8,
-    cellCount: 16,
+    isHandingOver: false,
+    places: [{ id, pred: other, succ: other, ...PLACE, ...changes }],
     ...changes,
   };
   return { name: id, report: { type: 'peer', peer: report, outbox: null } };
@@ -24,6 +23,15 @@ describe('what settled waits for', () => {
       const bob = peer('Bob', 'Ann', { activeCellCount: 16 - count });
       expect(obstaclesOf([ann, bob, peer('Cy', 'Cy', { status: 'left' })])).to.deep.equal([]);
     }
+  });
+
+  it('is nothing when a tab keeps running the peer of a closed one', () => {
+    const places = [
+      { id: 'own', pred: 'kept', succ: 'kept', ...PLACE, activeCellCount: 0 },
+      { id: 'kept', pred: 'own', succ: 'own', ...PLACE, activeCellCount: 16 },
+    ];
+    expect(obstaclesOf([peer('Ann', '', { places })])).to.deep.equal([]);
+    expect(obstaclesOf([peer('Ann', '', { places: [null] })])).to.have.length(1);
   });
 
   it('is the merge of two rings of one network, but not of two networks', () => {
@@ -39,7 +47,7 @@ describe('what settled waits for', () => {
     [{ missing: ['Cy'] }, 'Bob: data has no majority without Cy'],
     [{ status: 'isolated' }, "Bob: the peer's status is isolated"],
     [{ isAtRest: false }, 'Bob: replicas are moving'],
-    [{ hostedCount: 1 }, 'Bob: the replicas of a closed tab are being handed over'],
+    [{ isHandingOver: true }, 'Bob: the replicas of a closed tab are being handed over'],
     [{ activeCellCount: 4 }, 'Ann, Bob: the peers that are online serve 75 % of the replicas'],
   ] as const) {
     it(`can be "${text}"`, () => {

@@ -1,22 +1,34 @@
-import type { PeerReport } from '../platform/test-hook.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import type { Peer } from '../../core/peer/peer.ts';
+import type { PeerReport, PlaceReport } from '../platform/test-hook.ts';
 import type { RingParts } from '../ring-parts.ts';
 
-/** The state of a tab's peer, for `tabring/testing`. */
-export function reportPeer({ supervisor, tab }: RingParts): PeerReport {
+/** The state of a tab's ring, for `tabring/testing`. `peerOf` finds the peers that the tab has adopted. */
+export function reportPeer(
+  { supervisor, tab }: RingParts,
+  peerOf = (id: PeerId): Peer | null | undefined => supervisor.session?.peerOf?.(id),
+): PeerReport {
   const { session, status, awaited } = supervisor;
-  const { ring, keeper } = session?.driver?.peer ?? {};
-  const state = ring?.state;
+  const hosted = session?.hosted ?? [];
   return {
     network: tab.network,
     status,
-    place:
-      state?.standing === 'member' && !state.isPredSuspected
-        ? { id: state.self.peer, pred: state.pred.peer, succ: state.succ.peer }
-        : null,
     missing: awaited?.missing.map(({ id, label }) => label ?? id) ?? [],
-    hostedCount: session?.hosted.length ?? 0,
-    isAtRest: keeper?.isSettled ?? false,
-    activeCellCount: keeper?.cellsIn('active').length ?? 0,
-    cellCount: keeper?.placement.cellCount ?? 0,
+    // A peer that holds the cells of its browser stays for good.
+    isHandingOver: hosted.some(each => !('isHolder' in each && each.isHolder)),
+    places: [session?.driver?.peer, ...hosted.map(({ id }) => peerOf(id))].map(reportPlace),
+  };
+}
+
+function reportPlace(peer: Peer | null | undefined): PlaceReport | null {
+  const [state, keeper] = [peer?.ring.state, peer?.keeper];
+  if (!keeper || state?.standing !== 'member' || state.isPredSuspected) return null;
+  return {
+    id: state.self.peer,
+    pred: state.pred.peer,
+    succ: state.succ.peer,
+    isAtRest: keeper.isSettled,
+    activeCellCount: keeper.cellsIn('active').length,
+    cellCount: keeper.placement.cellCount,
   };
 }

@@ -6,17 +6,24 @@ import type { JoinOptions } from '../options.ts';
  */
 export const TEST_HOOK = Symbol.for('tabring/testing');
 
-/** What a test needs to know of a peer, as plain data. */
+/** What a test needs to know of a tab's ring, as plain data. */
 export type PeerReport = {
   /** The network's name for other peers, which depends on its secret. */
   readonly network: string;
   readonly status: string;
-  /** Null while the peer has no place on a ring. */
-  readonly place: { readonly id: string; readonly pred: string; readonly succ: string } | null;
   /** The labels or ids of the offline peers that keys are waiting for. */
   readonly missing: readonly string[];
-  /** The peers of closed tabs that this tab still runs. */
-  readonly hostedCount: number;
+  /** Whether the tab runs the peer of a closed tab that has yet to hand its data over. */
+  readonly isHandingOver: boolean;
+  /** The tab's own peer, and those of closed tabs that it runs. Null for one that has no place on a ring. */
+  readonly places: readonly (PlaceReport | null)[];
+};
+
+/** A peer on a ring. */
+export type PlaceReport = {
+  readonly id: string;
+  readonly pred: string;
+  readonly succ: string;
   /** Whether no move of a replica is under way or due. */
   readonly isAtRest: boolean;
   /** The cells that this peer serves, and all cells of the network. */

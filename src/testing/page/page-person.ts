@@ -65,7 +65,9 @@ export class PagePerson implements Person {
       try {
         const ring = await joining;
         this.#rings.push(ring);
-        for (const other of others) simulation.adopt(simulation.tabOf(other));
+        for (const host of others.map(other => simulation.tabOf(other))) {
+          if (!host.peer) simulation.adopt(host);
+        }
         return ring;
       } catch (error) {
         if (tab) this.#crashed.push(tab, ...others);
@@ -101,7 +103,8 @@ export class PagePerson implements Person {
     for (const ring of this.#rings) {
       const parts = partsOfRings.get(ring);
       if (!parts) continue;
-      reports.push({ type: 'peer', peer: reportPeer(parts), outbox: reportOutbox(ring) });
+      const peer = reportPeer(parts, id => this.#world.simulation.hosts.get(id)?.peer);
+      reports.push({ type: 'peer', peer, outbox: reportOutbox(ring) });
     }
     if (!this.#client) return reports;
     const { status, error } = this.#client;

@@ -140,6 +140,14 @@ describe('a test network', () => {
         annsId,
       );
 
+      // The second tab takes over the peer of the first.
+      const second = await ann.open(PAGE);
+      await net.settled();
+      await again.close();
+      await add(second, 'c');
+      await net.settled();
+      await shows(bobs, 'a,b,c');
+
       await bob.open('/test/system/tabs/pages/plain.html');
       await assert.rejects(
         net.settled({ timeoutMs: 0 }),
