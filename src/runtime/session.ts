@@ -133,6 +133,10 @@ export class PageSession implements Session {
     return this.#own?.driver ?? null;
   }
 
+  peerOf(id: PeerId): PeerDriver['peer'] | undefined {
+    return this.#page.driverOf(id)?.peer;
+  }
+
   get refusal(): TabringError | null {
     return this.#entry.obstacle ?? this.#finder.refusal;
   }
