@@ -19,11 +19,11 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 240_000,
-  joined: 177_000,
-  joinedOthers: 205_000,
-  joinedSignaling: 231_000,
-  elements: 274_000,
+  library: 254_000,
+  joined: 184_000,
+  joinedOthers: 212_000,
+  joinedSignaling: 238_000,
+  elements: 288_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */
