@@ -4,7 +4,7 @@ import type { Version } from '../content/version.ts';
 import { textOf } from '../locks/plan.ts';
 import type { Item } from '../replica-message.ts';
 import { bytesOf } from './feed.ts';
-import type { LoggedCommit } from './standby-message.ts';
+import type { LoggedCommit, Stuck } from './standby-message.ts';
 
 /** `value` is undefined until an owner has sent it. */
 type Write = { readonly version: Version; readonly value: Uint8Array | null | undefined };
@@ -71,10 +71,11 @@ export class Backlog {
    * without a change, while a value is missing.
    *
    * Every commit that was decided before `completeMs` must have been added. A commit depends only on commits that were
-   * decided before it, so these are all here, too.
+   * decided before it, so these are all here, too. The exception are the `stuck` transactions, which may have been
+   * committed: they stay here, with all commits that may depend on them.
    */
-  take(completeMs: number): Item[] | null {
-    const left = new Set(this.#commits.values());
+  take(completeMs: number, stuck: readonly Stuck[] = []): Item[] | null {
+    const left = this.#independentOf(stuck);
     const taken: Commit[] = [];
     const needs = new Map<string, number>();
     const isNeeded = ({ seenMs, writes }: Commit): boolean =>
@@ -97,6 +98,28 @@ export class Backlog {
     return taken.flatMap(({ writes }) =>
       Array.from(writes, ([key, { version, value = null }]) => ({ key, version, value })),
     );
+  }
+
+  #independentOf(stuck: readonly Stuck[]): Set<Commit> {
+    const free = new Set(this.#commits.values());
+    const names = new Set(stuck.map(({ id }) => textOf(id)));
+    /** By key, the lowest counter that is held back. */
+    const held = new Map<string, number>();
+    const hold = (key: string, counter: number): void =>
+      void held.set(key, Math.min(counter, held.get(key) ?? Infinity));
+    for (const { writes } of stuck) for (const [key, counter] of writes) hold(key, counter);
+    const isHeld = ({ name, needs }: Commit): boolean =>
+      names.has(name) ||
+      [...needs].some(([key, counter]) => counter >= (held.get(key) ?? Infinity));
+    for (let count = Infinity; stuck.length > 0 && free.size < count;) {
+      count = free.size;
+      for (const commit of free) {
+        if (!isHeld(commit)) continue;
+        free.delete(commit);
+        for (const [key, { version }] of commit.writes) hold(key, version.counter);
+      }
+    }
+    return free;
   }
 }
 

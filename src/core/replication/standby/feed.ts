@@ -8,10 +8,19 @@ import { answer, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import { SlotGroups } from '../views/slot-runs.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { Lineage } from '../views/view.ts';
-import type { Floors, LoggedCommit, StandbyFollow, StandbyFollowOk } from './standby-message.ts';
+import type {
+  Floors,
+  LoggedCommit,
+  StandbyFollow,
+  StandbyFollowOk,
+  Stuck,
+} from './standby-message.ts';
 
 /** How long entries are kept, and how long the log outlives the last request for it. */
 export const LOG_MS = 30_000;
+
+/** An older lock has probably lost its manager, and may last for many seconds. */
+const STUCK_MS = 1_500;
 
 const LOG_BYTES_MAX = 16 * 2 ** 20;
 
@@ -41,7 +50,8 @@ type Group = Omit<StandbyFollowOk['groups'][number], 'slots'>;
  * An owner's part in standby copies: a log in memory of the commits for which it held locks. The log exists only while
  * peers ask for it. Nothing here takes a lock, writes, or changes a vote.
  *
- * Invariant: an answer with the extent `all` reaches beyond every commit that held a lock here when its request arrived.
+ * Invariant: an answer with the extent `all` reaches beyond every commit that held a lock here when its request arrived,
+ * or lists it as stuck.
  */
 export class Feed {
   readonly #parts: ReplicaParts;
@@ -93,7 +103,8 @@ export class Feed {
     const { cursor } = follow;
     const isInLog =
       cursor?.log === log.name && (cursor.next === log.next || log.entries.has(cursor.next));
-    const key = isInLog ? this.#lockedKey(holders) : undefined;
+    const young = holders.filter(({ sinceMs }) => out.now < sinceMs + STUCK_MS);
+    const key = isInLog ? this.#lockedKey(young) : undefined;
     if (key !== undefined) {
       const again = (): void => this.onFollow(follow, from, out, holders);
       // If too many requests wait, this one times out and is repeated.
@@ -108,6 +119,7 @@ export class Feed {
       cursor: { log: log.name, next },
       extent: !isInLog ? 'gap' : next < log.next ? 'more' : 'all',
       commits,
+      stuck: isInLog ? this.#stuck(holders) : [],
       groups: this.#groups(),
       floors: follow.wantsFloors ? this.#floors() : [],
       bytes: items.bytes,
@@ -124,6 +136,17 @@ export class Feed {
       }
     }
     return undefined;
+  }
+
+  #stuck(holders: readonly Part[]): Stuck[] {
+    const { locks } = this.#parts;
+    const locking = holders.filter(part => this.#lockedKey([part]) !== undefined);
+    return locking.map(({ id, plan, locked, rowKeys }) => {
+      const keys = plan.items.flatMap(({ key, op }, number) =>
+        op !== 'read' && locked.has(number) ? (rowKeys.get(number) ?? key) : [],
+      );
+      return { id, writes: keys.map(key => [key, locks.pendingCounter(key)]) };
+    });
   }
 
   #page(

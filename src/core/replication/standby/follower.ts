@@ -8,10 +8,10 @@ import { CatchUp } from './catch-up.ts';
 import { CopyTable } from './copy-table.ts';
 import { Coverage } from './coverage.ts';
 import { LOG_MS } from './feed.ts';
-import type { Cursor, Floors, StandbyFollowOk } from './standby-message.ts';
+import type { Cursor, Floors, StandbyFollowOk, Stuck } from './standby-message.ts';
 
-/** An owner answers only when its locks have ended, which takes seconds if their manager has crashed. */
-const FOLLOW_MS = 5_000;
+/** An owner waits for its young locks. If one of them does not end, the next request finds it stuck. */
+const FOLLOW_MS = 2_000;
 
 /** If the source is silent for this long, missing values are requested from all owners that have them. */
 const AGAIN_MS = 1_000;
@@ -45,6 +45,11 @@ type Run = {
   completeMs: number;
   /** Earlier values of `completeMs`, each with the time at which it was reached. */
   readonly marks: { readonly completeMs: number; readonly reachedMs: number }[];
+  /** By owner, the transactions that its last full answer has left out; `stuckMs`: when there last were any. */
+  readonly stuck: Map<PeerId, readonly Stuck[]>;
+  stuckMs: number;
+  /** The table has every commit that was decided before this time, once it has caught up. */
+  atMs: number;
   /** Null once the table is consistent. */
   catchUp: CatchUp | null;
 };
@@ -96,7 +101,7 @@ export class Follower {
   }
 
   get isIdle(): boolean {
-    return !this.isCatchingUp && !this.#run?.backlog.hasWrites;
+    return !this.isCatchingUp && !this.#run?.backlog.hasWrites && !this.#run?.stuck.size;
   }
 
   stop(): void {
@@ -120,6 +125,7 @@ export class Follower {
       if (cells.has(owner)) continue;
       this.#streams.delete(owner);
       this.#coverage.forget(owner);
+      this.#onGap(owner);
     }
     this.#chooseSource([...cells.keys()], out);
     for (const [owner, cell] of cells) this.#ask(owner, cell, out);
@@ -190,6 +196,12 @@ export class Follower {
     const nowMs = out.now;
     const isOther = this.#coverage.onAnswer(owner, answer, { askedMs, nowMs });
     if (isOther && adoptViews(this.#parts, groups, out) > 0) this.#parts.wake(out);
+    if (answer.extent === 'gap') this.#onGap(owner);
+    const run = this.#run;
+    if (run && answer.extent === 'all') {
+      if (run.stuck.delete(owner) || answer.stuck.length > 0) run.stuckMs = nowMs;
+      if (answer.stuck.length > 0) run.stuck.set(owner, answer.stuck);
+    }
     if (floors.length > 0) this.#floors = { floors, heardMs: nowMs };
     for (const commit of commits) {
       const manager = this.#streams.get(commit.id.manager);
@@ -197,6 +209,13 @@ export class Follower {
       this.#run?.backlog.add(commit, { owner, nowMs }, (...item) => this.#table.isNews(...item));
     }
     if (isOther || commits.length > 0) this.#ports.hurry(out);
+  }
+
+  /** The outcome of a transaction that was stuck at this owner may be in no other log that is followed. */
+  #onGap(owner: PeerId): void {
+    if (!this.#run?.stuck.has(owner)) return;
+    this.#run.catchUp?.stop();
+    this.#run = null;
   }
 
   #advance(out: ReplicaOut): void {
@@ -223,7 +242,8 @@ export class Follower {
     if (!this.#isDraft) this.#table = this.#table.clone();
     this.#isDraft = true;
     const catchUp = new CatchUp(this.#parts, this.#coverage, this.#table, fromMs);
-    this.#run = { backlog: new Backlog(), fromMs, completeMs: fromMs, marks: [], catchUp };
+    const times = { fromMs, completeMs: fromMs, atMs: fromMs, stuckMs: -Infinity };
+    this.#run = { backlog: new Backlog(), ...times, marks: [], stuck: new Map(), catchUp };
   }
 
   #apply(run: Run, out: ReplicaOut): void {
@@ -231,13 +251,17 @@ export class Follower {
     // All commits of a mark that was reached before `completeMs` were seen before it, and so are taken now.
     const index = marks.findLastIndex(({ reachedMs }) => reachedMs < completeMs);
     const takenMs = marks[index]?.completeMs ?? run.fromMs;
+    const isClear = run.stuck.size === 0 && run.stuckMs < completeMs;
     // The logs name only the recent rows of a range that a commit has read.
-    if (backlog.hasWrites && takenMs + LOG_MS <= out.now) return;
-    const items = backlog.take(completeMs);
+    if (backlog.hasWrites && (isClear ? takenMs : run.atMs) + LOG_MS <= out.now) return;
+    // A draft may have commits that depend on a stuck one.
+    if (run.catchUp && !isClear) return;
+    const items = backlog.take(completeMs, [...run.stuck.values()].flat());
     if (!items) return;
     this.#table.put(items);
     marks.splice(0, Math.max(0, index));
-    const atMs = backlog.hasWrites ? takenMs : completeMs;
+    if (isClear) run.atMs = Math.max(run.atMs, backlog.hasWrites ? takenMs : completeMs);
+    const { atMs } = run;
     if (this.#floors && this.#floors.heardMs < atMs && !run.catchUp) {
       this.#table.forget(this.#floors.floors);
       this.#floors = null;

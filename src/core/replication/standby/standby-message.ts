@@ -29,6 +29,9 @@ const loggedCommit = v.object({
   ),
 });
 
+/** A transaction whose locks are too old to wait for, with the lowest counter that it may write for each key. */
+const stuck = v.object({ id: transactionId, writes: v.array(v.strictTuple([key, count])) });
+
 /** Send the commits from the cursor on, once the transactions that hold locks now have ended. */
 export const standbyFollow = v.object({
   type: v.literal('standby.follow'),
@@ -46,6 +49,7 @@ export const standbyFollowOk = v.object({
   /** `gap`: the log does not reach back to the requested cursor. `more`: further entries did not fit. */
   extent: v.picklist(['gap', 'more', 'all']),
   commits: v.array(loggedCommit),
+  stuck: v.array(stuck),
   groups: groups(
     v.object({ slots: slotRuns, view, holding: v.array(count), isFrozen: v.boolean() }),
   ),
@@ -82,6 +86,7 @@ export const standbyRequests = [standbyFollow, standbyAsk, standbyRead] as const
 export const standbyAnswers = [standbyFollowOk, standbyAskOk, standbyReadOk] as const;
 
 export type Cursor = v.InferOutput<typeof cursor>;
+export type Stuck = v.InferOutput<typeof stuck>;
 export type Floors = v.InferOutput<typeof floors>;
 export type LoggedCommit = v.InferOutput<typeof loggedCommit>;
 export type StandbyFollow = v.InferOutput<typeof standbyFollow>;

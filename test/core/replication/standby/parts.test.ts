@@ -48,6 +48,17 @@ describe('Backlog', () => {
     assert.deepEqual(named(backlog.take(30)), ['b2']);
   });
 
+  it('holds back only the commits that may depend on a stuck transaction', () => {
+    const backlog = new Backlog();
+    add(backlog, 1, 0, [item('b', 1)], [['a', 2]]);
+    add(backlog, 2, 0, [item('b', 2), item('c', 1)]);
+    add(backlog, 3, 0, [item('d', 1)], [['a', 1]]);
+    add(backlog, 9, 0, [item('e', 1)]);
+    const id = { manager: PEER, incarnation: 1, counter: 9 };
+    assert.deepEqual(named(backlog.take(10, [{ id, writes: [['a', 2]] }])), ['d1']);
+    assert.deepEqual(named(backlog.take(10)), ['b1', 'b2', 'c1', 'e1']);
+  });
+
   it('takes nothing until the values of all parts of a commit have arrived', () => {
     const backlog = new Backlog();
     add(backlog, 1, 0, [item('a', 1)]);
