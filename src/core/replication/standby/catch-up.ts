@@ -11,7 +11,7 @@ import type { Coverage } from './coverage.ts';
 const COPY_MS = 10_000;
 
 /** A draft that has items needs mostly lists of versions, which round trips limit. So it asks for several at once. */
-const LANE_COUNT = 4;
+const LANE_COUNT = 8;
 
 /** The views and floors of a draft. It has no cells, and nothing of it is stored. */
 class DraftSlots extends SlotTable {
