@@ -15,7 +15,7 @@ export function reportPeer(
     status,
     missing: awaited?.missing.map(({ id, label }) => label ?? id) ?? [],
     // A peer that holds the cells of its browser stays for good.
-    isHandingOver: hosted.some(each => !('isHolder' in each && each.isHolder)),
+    isHandingOver: hosted.some(({ isHolder }) => !isHolder),
     places: [session?.driver?.peer, ...hosted.map(({ id }) => peerOf(id))].map(reportPlace),
   };
 }
