@@ -33,14 +33,15 @@ export class ReplicaAge {
     out.persist([{ table: 'meta', key: REPLICA_AGE_KEY, value: this.#atMs }], 'relaxed');
   }
 
-  /** An owner that is linked to a majority of its groups would have heard of any commit. */
+  /** An owner of all slots that is linked to a majority of each group would have heard of any commit. */
   look(): void {
     const { slots, placement, post, ring } = this.#parts;
-    const views = new Set(Array.from(slots.parts(), ({ view }) => view));
+    const parts = [...slots.parts()];
+    const views = new Set(parts.map(({ view }) => view));
     const hasMajority = [...views].every(({ owners }) => {
       const near = owners.filter(owner => owner === ring.self.peer || !post.isGone(owner));
       return near.length >= placement.majority;
     });
-    if (views.size > 0 && hasMajority) this.#atMs = this.#wallMs();
+    if (parts.length === placement.slotCount && hasMajority) this.#atMs = this.#wallMs();
   }
 }
