@@ -331,7 +331,9 @@ export class Absences {
 
   #isAway(peer: PeerId): boolean {
     const { ring, post } = this.#parts;
-    return peer !== ring.self.peer && post.isGone(peer) && !this.#reached.has(peer);
+    // A roll call may end after the link to a peer that has answered it.
+    const isReached = !ring.isAlone && this.#reached.has(peer);
+    return peer !== ring.self.peer && post.isGone(peer) && !isReached;
   }
 
   /** The peers that may have the keys of unknown slots. */
