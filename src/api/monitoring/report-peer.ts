@@ -1,5 +1,6 @@
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Peer } from '../../core/peer/peer.ts';
+import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import type { PeerReport, PlaceReport } from '../platform/test-hook.ts';
 import type { RingParts } from '../ring-parts.ts';
 
@@ -9,7 +10,12 @@ export function reportPeer(
   peerOf = (id: PeerId): Peer | null | undefined => supervisor.session?.peerOf?.(id),
 ): PeerReport {
   const { session, status, awaited } = supervisor;
-  const hosted = session?.hosted ?? [];
+  const ours = session?.driver?.peer.ring.state.terms;
+  // After a continuation the tab keeps its part of the former network, which waits for the others.
+  const hosted = (session?.hosted ?? []).filter(({ id }) => {
+    const theirs = peerOf(id)?.ring.state.terms;
+    return !ours || !theirs || isSameNetwork(ours, theirs);
+  });
   return {
     network: tab.network,
     status,

@@ -2,8 +2,20 @@ import type { Simulation } from '../../simulation/index.ts';
 
 /** Taken now, because a test may install fake timers later. */
 const realTimeout = setTimeout.bind(globalThis);
+const realClear = clearTimeout.bind(globalThis);
 
 const STEP_MS = 5;
+
+/** Fake timers that were installed before this module loaded do not hold a signal back. Only a timer keeps Node running. */
+function realPause(delayMs: number): Promise<void> {
+  return new Promise(resolve => {
+    const timer = realTimeout(resolve, delayMs);
+    AbortSignal.timeout(delayMs).addEventListener('abort', () => {
+      realClear(timer);
+      resolve();
+    });
+  });
+}
 
 /** Runs a simulation at about the speed of real time, so that a test needs no `drive`. */
 export class Pacer {
@@ -52,7 +64,7 @@ export class Pacer {
     const loop = async (): Promise<void> => {
       while (!this.#isStopped) {
         if (this.#hurryCount === 0) {
-          await simulation.external(new Promise(resolve => realTimeout(resolve, STEP_MS)));
+          await simulation.external(realPause(STEP_MS));
         }
         await simulation.sleep(STEP_MS);
       }

@@ -105,6 +105,25 @@ describe('a test network', () => {
   );
 
   it(
+    'settles in a continuation, and when its former network is back',
+    withNetwork(async net => {
+      const { ann, anns, bobs } = await openTwo(net);
+      await add(anns, 'a');
+      await net.settled();
+      await ann.crash();
+      const canContinue = async () =>
+        ((await window.notesApp).store as Tabring).missing?.canContinue === true;
+      await waitFor(bobs, canContinue, { what: 'Bob misses Ann' });
+      await bobs.evaluate(async () => ((await window.notesApp).store as Tabring).continueWithout());
+      await net.settled();
+      await add(bobs, 'b');
+      const again = await ann.open(PAGE);
+      await net.settled();
+      await shows(again, 'a,b');
+    }),
+  );
+
+  it(
     'delays both directions, crashes tabs with their storage kept, and says what it waits for',
     withNetwork(async net => {
       const { ann, bob, anns, bobs } = await openTwo(net);
