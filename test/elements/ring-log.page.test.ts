@@ -201,6 +201,16 @@ describe('<ring-status>', () => {
     expect(element.shadowRoot!.activeElement).to.equal(one(element, '.status'));
   });
 
+  it('removes that message when the continuation has merged', async () => {
+    const ring = new FakeRing(randomRing(1));
+    ring.lineage = { id: '2/continuer', isContinuation: true };
+    const element = await statusOf(ring);
+    expect(all(element, '[part=continuation]')).to.have.length(1);
+    ring.lineage = { id: '1/founder', isContinuation: false };
+    ring.dispatchEvent(new Event('lineagechange'));
+    await until(() => all(element, '[part=continuation]').length === 0, 'the end');
+  });
+
   it('tells of a full disk until there is room', async () => {
     const ring = new FakeRing();
     const element = await statusOf(ring);

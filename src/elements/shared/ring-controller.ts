@@ -112,13 +112,9 @@ export class RingController implements ReactiveController {
   }
 
   #listen(ring: Tabring): (() => void)[] {
-    const { statuschange, ringchange, trace, transaction, problem } = this.#options.listeners ?? {};
-    return [
-      statuschange && ring.on('statuschange', statuschange),
-      ringchange && ring.on('ringchange', ringchange),
-      trace && ring.on('trace', trace),
-      transaction && ring.on('transaction', transaction),
-      problem && ring.on('problem', problem),
-    ].filter(stop => stop !== undefined);
+    const listeners = Object.entries(this.#options.listeners ?? {});
+    return listeners.map(([type, listener]) =>
+      ring.on(type as keyof TabringEventMap, listener as (event: Event) => void),
+    );
   }
 }
