@@ -179,6 +179,19 @@ describe('compact placement', () => {
       await m.expectRest();
     }));
 
+  it("keeps the founder's half while her second tab adopts it, although that tab writes at once", () =>
+    meet(async m => {
+      await m.begin('AB');
+      const second = await m.sim.join(JOIN, { browser: 'A' });
+      await m.sim.sleep(5_000);
+      const { epochs } = m;
+      m.sim.close(m.of('A'));
+      await Promise.all(KEYS.map(key => second.put(key, 1)));
+      assert.deepEqual(m.epochs, epochs);
+      m.sim.close(m.of('B'));
+      await Promise.all(KEYS.map(key => second.put(key, 2)));
+    }));
+
   it('gives no half with an odd degree, or beside an always-on peer', async () => {
     await meet(
       async m => {

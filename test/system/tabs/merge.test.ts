@@ -15,7 +15,7 @@ import {
 import type {} from './pages/cut.ts';
 import { long } from '../../support/scale.ts';
 
-const PAGE = '/test/system/tabs/pages/cut.html?localLinks=never';
+const PAGE = '/test/system/tabs/pages/cut.html?localLinks=never&placement=spread';
 
 declare global {
   interface Window {

@@ -88,6 +88,20 @@ export class Departures {
     return this.#inOrder([...owners]).indexOf(this.#parts.ring.self.peer);
   }
 
+  /** Whether each of these owners has a sibling that is still there, and so is about to be adopted. */
+  awaitsAdoption(owners: readonly PeerId[]): boolean {
+    const siblings = this.#staying().filter(({ siblingRole }) => siblingRole);
+    return owners.every(one =>
+      siblings.some(({ browser }) => browser === this.#traitsOf(one)?.browser),
+    );
+  }
+
+  /** The traits of this peer and of the linked ones that are not in doubt. */
+  #staying(): Traits[] {
+    const linked = this.#roster.linked.filter(({ ref }) => !this.#census.doubts.has(ref.peer));
+    return linked.map(({ traits }) => traits);
+  }
+
   /** The owners of the slots in which this peer has a cell. */
   #coOwners(): Set<PeerId> {
     const owners = new Set<PeerId>();
@@ -103,10 +117,8 @@ export class Departures {
     if (owners.size === 0) return departed;
     const { doubts } = this.#census;
     const isLeaving = (peer: PeerId): boolean => this.#traitsOf(peer)?.isLeaving ?? false;
-    const staying = this.#roster.linked.filter(
-      ({ ref, traits }) => !doubts.has(ref.peer) && (isEligible(traits) || traits.siblingRole),
-    );
-    const browsers = new Set(staying.map(({ traits }) => traits.browser));
+    const staying = this.#staying().filter(traits => isEligible(traits) || traits.siblingRole);
+    const browsers = new Set(staying.map(({ browser }) => browser));
     for (const peer of [...doubts.keys(), ...[...owners].filter(isLeaving)]) {
       const [traits, doubt] = [this.#traitsOf(peer), doubts.get(peer)];
       if (!traits || traits.role === 'guest' || traits.role === 'always-on') continue;

@@ -60,7 +60,10 @@ export class Orphans {
     if (turn !== null) return turn * config.requestTimeoutMs;
     const owners = [...new Set(remaining.map(replica => view.owners[replica]))];
     const turnMs = owners.indexOf(ring.self.peer) * config.requestTimeoutMs;
-    return turnMs + (this.#needed.has(slot) ? 0 : config.returnMs);
+    // A request waits for an adoption: taking the cells would leave that browser without any if this one closes next.
+    const gone = view.owners.filter((_, replica) => !remaining.includes(replica));
+    const isDue = this.#needed.has(slot) && !this.#departures?.awaitsAdoption(gone);
+    return turnMs + (isDue ? 0 : config.returnMs);
   }
 
   /** The replicas that remain, if they have lost their majority and may go on by themselves. */
