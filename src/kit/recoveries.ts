@@ -1,1 +1,1 @@
-export { RECOVERIES } from '../core/replication/lineage/recovery.ts';
+export { RECOVERIES } from '../core/replication/lineage/recoveries-key.ts';

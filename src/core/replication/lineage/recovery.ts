@@ -2,13 +2,11 @@ import { encode } from '../../kernel/codec.ts';
 import { partitionKey, toElement } from '../content/sort-key.ts';
 import type { Lineage } from '../views/view.ts';
 import { nameOf, overKey, RECOVERED_KEY, replacedKey, RETIRED, staysKey } from './lineage-tag.ts';
+import { RECOVERIES } from './recoveries-key.ts';
 
 /*
  * A recovery founds a lineage that takes the place of former ones: a restore, or `continueWithout({ forGood: true })`.
  */
-
-/** The partition with one record for each recovery. The sort key is the id of the lineage that the recovery founded. */
-export const RECOVERIES = 'tabring/recoveries';
 
 const DAY_MS = 24 * 3_600_000;
 const YEAR_MS = 365 * DAY_MS;

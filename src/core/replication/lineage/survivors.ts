@@ -3,7 +3,7 @@ import { partitionKey, SORT_KEY_BYTES_MAX, toElement } from '../content/sort-key
 import type { Item } from '../replica-message.ts';
 import type { Lineage } from '../views/view.ts';
 import { nameOf } from './lineage-tag.ts';
-import { RECOVERIES } from './recovery.ts';
+import { RECOVERIES } from './recoveries-key.ts';
 
 /*
  * A ring cannot list its partitions, and keeps long names only as digests. So a partition is out of reach once the slot
