@@ -173,7 +173,7 @@ describeInLabs('a collection', (it, lab) => {
       () => collection({} as typeof ring, 'tasks', { row }),
       () => collection(ring, '', { row }),
       () => collection(ring, 'x'.repeat(65), { row }),
-      () => collection(ring, 'tasks', {} as { row: typeof row }),
+      () => collection(ring, 'tasks', { row: {} as typeof row }),
       () => collection(ring, 'tasks', { row, indexes: { empty: [] } }),
       () => collection(ring, 'tasks', { row, unique: { twice: ['id', 'id'] } }),
     ]);

@@ -83,7 +83,6 @@ describeInLabs('SQL', (it, lab) => {
 
   it('refuses wrong queries over an empty collection', async () => {
     const tasks = tasksOf(await lab.openTab());
-    expect(await codeOf(sql`SELECT * FROM ${'tasks'}`)).to.equal('syntax');
     expect(await codeOf(sql`SELECT x.id FROM ${tasks} t`)).to.equal('syntax');
     expect(await codeOf(sql`SELECT id FROM ${tasks} t JOIN ${tasks} u ON t.id = u.id`)).to.equal(
       'syntax',
@@ -92,5 +91,12 @@ describeInLabs('SQL', (it, lab) => {
     expect(await codeOf(sql`SELECT id FROM ${tasks} WHERE owner = 1`)).to.equal('syntax');
     expect(await codeOf(sql`SELECT count(*) FROM ${tasks} ORDER BY due`)).to.equal('syntax');
     await tasks.close();
+  });
+});
+
+// In real time: without a collection, no simulation knows that the query waits for its engine to load.
+describe('SQL without a collection', () => {
+  it('refuses a name in the place of a table', async () => {
+    expect(await codeOf(sql`SELECT * FROM ${'tasks'}`)).to.equal('syntax');
   });
 });
