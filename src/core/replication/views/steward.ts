@@ -226,11 +226,11 @@ export class Steward {
   #mayComeBack(slot: number, replicas: readonly number[], nowMs: number): boolean {
     const { slots, ring, post, lastWords } = this.#parts;
     const owners = slots.view(slot)?.owners ?? [];
-    // Last words arrive a moment before their link ends.
+    // Last words arrive a moment before their link ends. The explorers, which have no planner, model no such wait.
     const isGone = (owner: PeerId | undefined) =>
       owner !== undefined &&
       owner !== ring.self.peer &&
-      (post.isGone(owner) || lastWords.hasSaidGoodbye(owner));
+      (post.isGone(owner) || (this.#planner !== null && lastWords.hasSaidGoodbye(owner)));
     if (!replicas.some(replica => isGone(owners[replica]))) {
       this.#goneMs.delete(slot);
       return false;
