@@ -4,7 +4,7 @@ import { isEligible, type Traits } from '../../ring/traits.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { Census } from './census.ts';
 import { compareSeniors } from './slot-cost.ts';
-import type { View } from './view.ts';
+import { ownersOf, type View } from './view.ts';
 
 /** `ended`: by a goodbye or by `leave()`. `silent`: it is suspected, and may be back at any moment. */
 type Departure = { readonly how: 'ended' | 'silent'; readonly sinceMs: number };
@@ -104,11 +104,8 @@ export class Departures {
 
   /** The owners of the slots in which this peer has a cell. */
   #coOwners(): Set<PeerId> {
-    const owners = new Set<PeerId>();
-    for (const { view, cells } of this.#parts.slots.all()) {
-      if (cells.size > 0 && !view.isClosed) for (const owner of view.owners) owners.add(owner);
-    }
-    return owners;
+    const all = [...this.#parts.slots.all()];
+    return ownersOf(all.filter(({ view, cells }) => cells.size > 0 && !view.isClosed));
   }
 
   /** The peers whose browsers have left. A tab that another tab of its browser will adopt has not. */

@@ -2,6 +2,7 @@ import type { PeerId, PeerRef } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
 import type { PlacementPorts } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
+import { ownersOf } from './view.ts';
 
 /** The pause before a link that could not be made is tried again. */
 const RETRY_MS = 10_000;
@@ -41,27 +42,27 @@ export class OwnerLinks {
   }
 
   advance(nowMs: number): void {
-    const { slots, placement, post, ring } = this.#parts;
+    const { slots, placement, post, ring, lastWords } = this.#parts;
     const { candidates, own } = this.#roster;
     const members = [own, ...candidates].filter(({ traits }) => traits.role === 'member');
     const isFew = new Set(members.map(({ traits }) => traits.browser)).size <= placement.degree;
     const former = this.#wanted;
     this.#wanted = new Map();
-    const owners = (this.#owners = new Set());
+    this.#owners = new Set();
     const isCompact = this.#roster.placement === 'compact';
     if (!isFew && !isCompact) return;
     const isMember = own.traits.role === 'member' || own.traits.role === 'always-on';
     const linksToAll = isCompact && (isMember || ring.sizeEstimate <= LINKED_RING_SIZE_MAX);
-    const linked = new Set<PeerId>();
-    for (const { view, cells } of slots.all()) {
-      if (cells.size > 0) for (const owner of view.owners) owners.add(owner);
-      if (cells.size > 0 || linksToAll) for (const owner of view.owners) linked.add(owner);
-    }
+    const all = [...slots.all()];
+    this.#owners = ownersOf(all.filter(({ cells }) => cells.size > 0));
+    const linked = linksToAll ? ownersOf(all) : this.#owners;
     if (ring.standing !== 'member') return;
     for (const { ref } of candidates) {
       if (!linked.has(ref.peer)) continue;
+      // A dial costs much processor time, just when the cells of an owner that has said goodbye must move quickly.
+      const hasLeft = isCompact && lastWords.hasEnded(ref.peer, ref.incarnation);
       const nextMs = former.get(ref.peer) ?? 0;
-      const isDue = nextMs <= nowMs && post.isGone(ref.peer);
+      const isDue = nextMs <= nowMs && post.isGone(ref.peer) && !hasLeft;
       this.#wanted.set(ref.peer, isDue ? nowMs + RETRY_MS : nextMs);
       if (isDue) this.#connect(ref);
     }

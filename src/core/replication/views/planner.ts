@@ -239,11 +239,16 @@ export class Planner {
   ): Iterable<readonly [number, readonly number[]]> {
     if (!this.departures.hasAny) return hosted;
     const all = new Map(hosted);
+    let last: { readonly owners: readonly PeerId[]; readonly vacant: number[] } | undefined;
     for (const { slot, view } of this.#parts.slots.all()) {
-      const vacant = this.departures.vacancies(view);
-      if (vacant.length > 0) all.set(slot, [...new Set([...(all.get(slot) ?? []), ...vacant])]);
+      if (!last || !isSameList(view.owners, last.owners)) {
+        last = { owners: view.owners, vacant: this.departures.vacancies(view) };
+      }
+      if (last.vacant.length === 0) continue;
+      const own = hosted.get(slot);
+      all.set(slot, own ? [...new Set([...own, ...last.vacant])] : last.vacant);
     }
-    return [...all].sort(([a], [b]) => a - b);
+    return [...all].sort((a, b) => a[0] - b[0]);
   }
 
   #validOffers(nowMs: number): Map<number, Wish> {

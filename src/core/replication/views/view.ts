@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { PeerId } from '../../kernel/machine.ts';
+import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import { count, peerId, quantity } from '../../kernel/schema.ts';
 
 /** Identifies one founding of a network: views are compared within one lineage only. */
@@ -62,6 +62,18 @@ export function replaceOwner(view: View, replicas: Iterable<number>, owner: Peer
     since[replica] = view.epoch + 1;
   }
   return { owners, since };
+}
+
+/** The owners of these slots. Neighbouring slots mostly have the same ones, and are skipped. */
+export function ownersOf(slots: Iterable<{ readonly view: View }>): Set<PeerId> {
+  const all = new Set<PeerId>();
+  let last: readonly PeerId[] = [];
+  for (const { view } of slots) {
+    if (isSameList(view.owners, last)) continue;
+    last = view.owners;
+    for (const owner of last) all.add(owner);
+  }
+  return all;
 }
 
 /** The same owners, in the next epoch. */
