@@ -8,7 +8,8 @@ import type { Versioned } from './data/key-version.ts';
 import type { CommitObserver, Observer, ObserveOptions } from './data/observation.ts';
 import { RingPartition, type Partition } from './data/partition.ts';
 import { RingSet } from './data/sets.ts';
-import { commitTransaction, isInTransaction, runTransaction } from './data/transaction.ts';
+import { commitTransaction, runTransaction } from './data/transaction.ts';
+import { checkNotNested, isInTransaction } from './data/transaction-scope.ts';
 import type { Commit, Transaction, TransactionOptions } from './data/transaction-types.ts';
 import { parseTransactionName } from './data/transaction-name.ts';
 import type { ReplicaSnapshot } from './monitoring/snapshot.ts';
@@ -35,10 +36,11 @@ export abstract class RingData extends EventTarget {
    *   `no-majority` (nothing was written); `outcome-unknown`: ask `outcome` later; `store-full`, `store-failed`,
    *   `timeout`, `aborted`, `left`; and any error that the function throws (nothing was written).
    */
-  transaction<T>(
+  async transaction<T>(
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<T> {
+    checkNotNested();
     return runTransaction(this.#parts.calls, work, options);
   }
 
@@ -46,10 +48,11 @@ export abstract class RingData extends EventTarget {
    * Like `transaction`, but also returns the versions of the keys at the commit. Pass them to `Transaction.assume` in a
    * later transaction to save its reads.
    */
-  commit<T>(
+  async commit<T>(
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<Commit<T>> {
+    checkNotNested();
     return commitTransaction(this.#parts.calls, work, options);
   }
 

@@ -31,6 +31,7 @@ import { lastSteps } from './last-steps.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
+import { runInScope } from './transaction-scope.ts';
 import type {
   Commit,
   Transaction,
@@ -51,30 +52,6 @@ type Read = Uint8Array | null;
 
 export type TransactionPorts = Pick<Calls, 'environment' | 'callWithin' | 'refusal'>;
 
-/** True while a transaction's function is running synchronously: a transaction begun then is nested in it. */
-let isInside = false;
-
-/** Functions of transactions that have not returned yet. */
-let runningCount = 0;
-
-/** The name of the stack frame that awaits a transaction's function; a property name, so that minifiers keep it. */
-const FRAME = 'tabring transaction function';
-const frames = {
-  async 'tabring transaction function'<T>(running: Promise<T> | T): Promise<T> {
-    runningCount += 1;
-    try {
-      return await running;
-    } finally {
-      runningCount -= 1;
-    }
-  },
-};
-
-/** Whether the caller is part of a transaction's function. After an `await`, only asynchronous stack traces tell. */
-export function isInTransaction(): boolean {
-  return isInside || (runningCount > 0 && (new Error().stack?.includes(FRAME) ?? false));
-}
-
 /**
  * Runs the function, and commits what it has written if what it has read is still unchanged; otherwise runs it again.
  */
@@ -93,7 +70,6 @@ export async function commitTransaction<T>(
   options: TransactionOptions,
 ): Promise<Commit<T>> {
   checkFunction('work', work);
-  if (isInside) throw invalid('transactions cannot be nested');
   const priority = checkPriority(options);
   const { signal, attempts = ATTEMPTS_MAX } = options;
   if (!Number.isInteger(attempts) || attempts < 1) {
@@ -177,6 +153,10 @@ class TransactionRun implements Transaction {
     this.#patience = patience;
   }
 
+  get hasWrites(): boolean {
+    return this.#writes.size + this.#batches.count > 0;
+  }
+
   get hasUnconfirmedReads(): boolean {
     return this.#unconfirmed.size > 0;
   }
@@ -251,14 +231,7 @@ class TransactionRun implements Transaction {
 
   async #resultOf<T>(work: (transaction: Transaction) => Promise<T> | T): Promise<Result<T>> {
     try {
-      isInside = true;
-      let running: Promise<T> | T;
-      try {
-        running = work(this);
-      } finally {
-        isInside = false;
-      }
-      const value = await frames[FRAME](running);
+      const value = await runInScope(() => work(this));
       for (const step of lastSteps.get(this) ?? []) await step();
       if (this.#aborted) return this.#aborted;
       if (this.#openCount > 0) {
