@@ -69,6 +69,8 @@ export interface Transaction {
 export interface TransactionPartition<T = Value> {
   /** The value stored under a sort key, or undefined; includes this transaction's own writes. */
   get(sortKey: string): Promise<T | undefined>;
+  /** Whether a sort key has a value. If it has, only its deletion causes a conflict, and no other write does. */
+  has(sortKey: string): Promise<boolean>;
   /** Reads a page of rows; includes this transaction's own writes and deletions. */
   range(range?: RangeOptions): Promise<RangePage<T>>;
   /** Stores a value when the transaction commits. Throws TabringError `invalid-argument`. */

@@ -114,6 +114,8 @@ class TransactionRun implements Transaction {
   /** The timeout of all runs together, including the time that the function takes. */
   readonly #patience: GivingUp;
   readonly #reads = new Map<string, Promise<Read>>();
+  /** The keys of `#reads` whose values the function has not seen: it has only called `has`. */
+  readonly #presences = new Set<string>();
   readonly #seen = new Map<string, Base>();
   /** The part of `#seen` that was read from this tab's own replica alone, and may be outdated. */
   readonly #unconfirmed = new Map<string, Base>();
@@ -219,6 +221,7 @@ class TransactionRun implements Transaction {
   /** Returns `Commit.versionOf`, which does not keep the values of this run in memory. */
   versions(): Commit<unknown>['versionOf'] {
     const [lineage = ''] = this.#lineages;
+    for (const key of this.#presences) this.#seen.delete(key); // They may have later versions.
     return versionsOf([this.#committed, this.#assumed, this.#seen], lineage);
   }
 
@@ -247,8 +250,10 @@ class TransactionRun implements Transaction {
     return this.#get(checkKey(key));
   }
 
-  async #get(key: string): Promise<Value | undefined> {
+  async #get(key: string, isPresence = false): Promise<Value | undefined> {
     this.#check();
+    if (!isPresence) this.#presences.delete(key);
+    else if (!this.#reads.has(key)) this.#presences.add(key);
     const written = this.#writes.get(key);
     if (written !== undefined) return written === null ? undefined : decodeValue(written);
     const known = this.#reads.get(key) ?? this.#read(key);
@@ -310,6 +315,7 @@ class TransactionRun implements Transaction {
     const keyOf = (sortKey: string): string => partition + checkSortKey(sortKey);
     return {
       get: async sortKey => this.#get(keyOf(sortKey)),
+      has: async sortKey => (await this.#get(keyOf(sortKey), true)) !== undefined,
       range: async (range = {}) => this.#range(partition, range),
       put: (sortKey, value) => this.#write(keyOf(sortKey), encodeValue(value)),
       delete: sortKey => this.#write(keyOf(sortKey), null),
@@ -435,10 +441,17 @@ class TransactionRun implements Transaction {
         key,
         base: read?.base ?? null,
         wasAbsent: read?.wasAbsent ?? false,
+        ...(this.#isPresence(key) && { isPresence: true as const }),
         value: hasWrites ? this.#writes.get(key) : undefined,
       };
     });
     return [...items, ...sets, ...(this.#ranges?.items() ?? [])];
+  }
+
+  /** Whether the commit depends only on the key having some value. */
+  #isPresence(key: string): boolean {
+    const isAsked = this.#presences.has(key) && !this.#writes.has(key) && !this.#assumed.has(key);
+    return isAsked && this.#seen.get(key)?.wasAbsent === false;
   }
 
   /** Returns false when the function has to be run again. */

@@ -546,7 +546,10 @@ function planOf(
   const homeView = viewOf(items[home]?.key ?? '');
   if (homeView) groups.set(viewKey(homeView), { view: homeView, number: 0 });
   const planned = items.map(
-    ({ key, base, value, wasAbsent = false, content, ranges, writer, earlier = [], batch }) => {
+    (
+      { key, base, value, wasAbsent = false, content, ranges, writer, earlier = [], batch },
+      number,
+    ) => {
       const view = viewOf(key);
       if (!view) throw new Error('invariant broken: a transaction begins when all views are known');
       const name = viewKey(view);
@@ -560,6 +563,7 @@ function planOf(
         base: base ?? 0,
         group: group.number,
         ...(wasAbsent && { wasAbsent: true as const }),
+        ...(items[number]?.isPresence && { isPresence: true as const }),
         ...(content !== undefined && { content }),
         ...(ranges && { content: RANGES_CONTENT, ranges: [...ranges] }),
         ...(writer !== undefined && { writer }),

@@ -302,11 +302,14 @@ export class Participant {
   }
 
   /** Whether the item was not written here since it was read. A replica with an older version passes, too. */
-  #isAsRead({ key, base, wasAbsent, content, ranges }: PlannedItem, counter: number): boolean {
+  #isAsRead(item: PlannedItem, counter: number): boolean {
+    const { key, base, wasAbsent, isPresence, content, ranges } = item;
     const { items } = this.#parts.replicas;
     if (ranges) return ranges.every(one => items.rangeContent(key, one) === one.content);
     if (content !== undefined) return items.content(key) === content;
     const isThere = (items.get(key)?.value ?? null) !== null;
+    // A committed deletion has reached a majority, so a replica that has missed it cannot decide the vote.
+    if (isPresence && isThere) return true;
     return counter <= base && !(wasAbsent === true && isThere);
   }
 

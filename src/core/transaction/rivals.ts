@@ -1,6 +1,7 @@
 import { partitionOf } from '../replication/content/partition-key.ts';
 import type { LockTable, Part } from '../replication/locks/lock-table.ts';
 import type { Plan } from '../replication/locks/plan.ts';
+import { mayDelete } from '../replication/locks/written.ts';
 import type { TransactionPrepare } from './transaction-message.ts';
 
 /** Larger plans lock item by item, because the joint check takes quadratic time. */
@@ -9,15 +10,21 @@ const JOINT_ITEMS_MAX = 64;
 /** The transactions whose locks keep this one from locking the item. `rows` are the item's keys if it is a batch. */
 export function rivalsOf(
   locks: LockTable,
-  { id, plan }: TransactionPrepare,
+  { id, plan, values }: TransactionPrepare,
   number: number,
   rows: readonly string[] | undefined,
 ): Part[] {
   return lockedWith(plan, number).flatMap(other => {
     const item = plan.items[other];
     if (!item) return [];
+    if (item.isPresence) return locks.deleters(item.key, id);
     const keys = other === number && rows ? rows : [item.key];
-    return keys.flatMap(key => locks.rivals(key, item.op === 'read', id, item.ranges));
+    const keepsValue = (): boolean => !mayDelete(values.find(one => one.item === other));
+    return keys.flatMap(key =>
+      locks
+        .rivals(key, item.op === 'read', id, item.ranges)
+        .filter(rival => !(locks.holdsPresence(rival, key) && keepsValue())),
+    );
   });
 }
 

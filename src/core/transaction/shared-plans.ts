@@ -113,8 +113,8 @@ export class SharedPlans {
   }
 
   #isOutdated({ items }: Unit, nowMs: number): boolean {
-    return items.some(({ key, base }) => {
-      const written = base !== null && this.#written.get(key);
+    return items.some(({ key, base, isPresence }) => {
+      const written = base !== null && !isPresence && this.#written.get(key);
       return written && base < written.counter && nowMs - written.atMs < WRITTEN_MS;
     });
   }
@@ -206,7 +206,7 @@ class Draft {
 
 /** Units that have only read a key, and found the same version, share one item. */
 function isSameRead(a: CommitItem, b: CommitItem): boolean {
-  const areReads = a.value === undefined && b.value === undefined;
+  const areReads = a.value === undefined && b.value === undefined && a.isPresence === b.isPresence;
   return areReads && a.base === b.base && Boolean(a.wasAbsent) === Boolean(b.wasAbsent);
 }
 

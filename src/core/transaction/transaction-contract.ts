@@ -53,6 +53,8 @@ export type CommitItem = {
   readonly base: number | null;
   /** It had no value when it was read. */
   readonly wasAbsent?: boolean;
+  /** It had a value, and only that matters. Never for an item that is written. */
+  readonly isPresence?: true;
   /** Digest of a set that was read as a whole. */
   readonly content?: string;
   /** The ranges of a partition that were read, with their digests. */

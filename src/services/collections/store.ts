@@ -74,6 +74,8 @@ export interface StorePartition {
 
 export interface StoreTransactionPartition {
   get(sortKey: string): Promise<Value | undefined>;
+  /** Whether there is an entry. If there is, only its deletion causes a conflict. */
+  has?(sortKey: string): Promise<boolean>;
   /** Reads a range. The transaction runs again if the range changes before the commit. */
   range(range: StoreRange): Promise<StorePage>;
   put(sortKey: string, value: Value): void;

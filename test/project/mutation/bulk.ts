@@ -130,13 +130,43 @@ const rests = mutantsOf({
   },
 });
 
-/** The rules of shared plans, batches and rests. */
+const presences = mutantsOf({
+  'src/core/transaction/participant.ts': {
+    'presence-outlives-a-deletion': {
+      source: `if (isPresence && isThere) return true;`,
+      replacement: `if (isPresence) return true;`,
+      why: 'A row refers to a parent that was deleted after it was read.',
+    },
+  },
+  'src/core/transaction/rivals.ts': {
+    'presence-ignores-a-locked-deletion': {
+      source: `return locks.deleters(item.key, id);`,
+      replacement: `return [];`,
+      why: 'A row refers to a parent whose deletion is committed, but not applied yet.',
+    },
+    'deletion-ignores-a-presence': {
+      source: ` && keepsValue())`,
+      replacement: `)`,
+      why: 'A parent is deleted while its first child commits.',
+    },
+  },
+  'src/core/transaction/shared-plans.ts': {
+    'presence-stands-in-for-a-read': {
+      source: ` && a.isPresence === b.isPresence`,
+      replacement: ``,
+      why: 'A unit commits after an outdated read.',
+    },
+  },
+});
+
+/** The rules of shared plans, batches, presences and rests. */
 export const bulkArea: Area = {
   name: 'bulk',
   tests: [
     'test/core/transaction/shared-plans.test.ts',
     'test/core/transaction/batches.test.ts',
+    'test/core/transaction/presence.test.ts',
     'test/core/peer/call-queue.test.ts',
   ],
-  mutants: [...units, ...batches, ...rests],
+  mutants: [...units, ...batches, ...presences, ...rests],
 };

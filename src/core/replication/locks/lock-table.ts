@@ -15,7 +15,7 @@ import {
   type Plan,
   type TransactionId,
 } from './plan.ts';
-import { writesOf, type Written } from './written.ts';
+import { mayDelete, writesOf, type Written } from './written.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
 import { isItemOf, partitionOf, type ElementRange } from '../content/partition-key.ts';
@@ -75,7 +75,8 @@ type Waiting = {
 /**
  * The locks of transactions on items at this peer's cells, and the reads and votes that wait for them. A write lock
  * excludes all other locks, a read lock only write locks; a read lock on a partition excludes writers of items in the
- * ranges that were read. Locks belong to the data of a slot: a new owner gets them with it.
+ * ranges that were read. A presence lock and a write lock exclude each other only if the write deletes. Locks belong
+ * to the data of a slot: a new owner gets them with it.
  */
 export class LockTable {
   readonly #placement: Placement;
@@ -173,6 +174,21 @@ export class LockTable {
     }
     if (own) rivals.delete(own);
     return [...rivals];
+  }
+
+  /** Transactions whose locks keep this one from relying on the key having a value. */
+  deleters(key: string, id: TransactionId): Part[] {
+    const own = this.get(id);
+    return [...(this.#holders.get(key) ?? [])].flatMap(([part, number]) =>
+      part !== own && isWrite(part, number) && mayDelete(part.values.get(number)) ? [part] : [],
+    );
+  }
+
+  /** Whether the transaction has locked the key only so that it keeps a value. */
+  holdsPresence(part: Part, key: string): boolean {
+    const number = this.#holders.get(key)?.get(part);
+    if (number === undefined || !part.plan.items[number]?.isPresence) return false;
+    return !this.#readersOf(partitionOf(key) ?? '', key).includes(part);
   }
 
   /** Transactions that have locked items in these ranges of the partition, to write them. */

@@ -51,6 +51,11 @@ const plannedItem = v.object({
    * not know: it does not show whether one of them has got a value since.
    */
   wasAbsent: v.exactOptional(v.literal(true)),
+  /**
+   * The item had a value, and the transaction has only asked whether it has one: other transactions may replace the
+   * value, but not delete it. Earlier releases ignore this, and so check and lock the item like any other read.
+   */
+  isPresence: v.exactOptional(v.literal(true)),
   /** The digest of a set that was read as a whole. Other transactions may make writes that do not change it. */
   content: v.exactOptional(v.pipe(v.string(), v.maxLength(64))),
   /** The ranges of a partition that were read; other transactions may write outside them. */
@@ -101,6 +106,7 @@ export const plan = v.pipe(
   v.check(({ groups, items }) => items.every(({ group }) => group < groups.length)),
   v.check(({ items, home }) => home === undefined || items[home]?.group === 0),
   v.check(({ items }) => new Set(items.map(item => item.key)).size === items.length),
+  v.check(({ items }) => items.every(({ op, isPresence }) => !isPresence || op === 'read')),
   // A partition itself is no item: it can only be read, with a digest of its content.
   v.check(({ items }) =>
     items.every(({ key: name, op, content, ranges }) => {

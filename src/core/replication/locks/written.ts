@@ -62,3 +62,8 @@ export function writesOf(
 export function valuesIn({ value, earlier = [], batch: rows }: Written): (Uint8Array | null)[] {
   return rows?.values ?? [value ?? null, ...earlier];
 }
+
+/** Whether the write leaves its key without a value, if only for one version. An unknown write may. */
+export function mayDelete(write: Written | undefined): boolean {
+  return write === undefined || valuesIn(write).includes(null);
+}

@@ -176,13 +176,16 @@ export class Feed {
    * The versions that the transaction has read. A range has only a digest in the plan, but a range that is locked here
    * has that very content. Versions older than the log are left out: a copy that follows the log has them.
    */
-  #readsOf({ plan, locked }: Part, nowMs: number): LoggedCommit['reads'] {
+  #readsOf({ plan, locked, votes }: Part, nowMs: number): LoggedCommit['reads'] {
     const { items } = this.#parts;
     const reads = new Map<string, [string, number]>();
-    for (const [number, { key, op, base, ranges = [WHOLE] }] of plan.items.entries()) {
+    for (const [number, { key, op, base, isPresence, ranges = [WHOLE] }] of plan.items.entries()) {
       if (op !== 'read') continue;
-      if (partitionOf(key) !== key) reads.set(`key ${key}`, [key, base]);
-      else if (locked.has(number)) {
+      if (partitionOf(key) !== key) {
+        // A presence may have been confirmed by a later version than the one that was read.
+        const voted = [...(votes.get(number)?.values() ?? [])].map(counter => counter ?? 0);
+        reads.set(`key ${key}`, [key, isPresence ? Math.max(base, ...voted) : base]);
+      } else if (locked.has(number)) {
         for (const { key: row, version } of ranges.flatMap(one => [...items.range(key, one)])) {
           if (items.sinceMs(row) + LOG_MS < nowMs) continue;
           // One row of a commit stands for all of them.

@@ -42,9 +42,10 @@ export async function checkParent(
   }
   const key = rowKey(parent);
   const layout = otherLayout(context, rule.collection);
-  const schema = await readAhead(layout, tx, cached => layout.rowsOf(cached).locate(tx, key));
-  const place = schema.number > 0 ? await layout.rowsOf(schema).locate(tx, key) : undefined;
-  if (place?.value === undefined) {
+  const locate = (by: SchemaRecord) => layout.rowsOf(by).locatePresence(tx, key);
+  const schema = await readAhead(layout, tx, locate);
+  const place = schema.number > 0 ? await locate(schema) : undefined;
+  if (!place?.value) {
     await checkComplete(layout, schema, rule.collection);
     throw missingParent(rule, id, parent);
   }

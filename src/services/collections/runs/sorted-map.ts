@@ -59,8 +59,8 @@ export interface RunPlace {
 }
 
 /** The same with what is stored under the key. */
-export interface Place extends RunPlace {
-  readonly value: Value | undefined;
+export interface Place<T = Value | undefined> extends RunPlace {
+  readonly value: T;
 }
 
 interface RunWrites {
@@ -204,10 +204,25 @@ export class SortedMap {
   }
 
   /** Where a key is or belongs. What a transaction does there it does within these bounds, or not at all. */
-  async locate(tx: StoreTransaction, key: string): Promise<Place> {
+  locate(tx: StoreTransaction, key: string): Promise<Place> {
+    return this.#locate(tx, key, run => run.get(key));
+  }
+
+  /** The same with only whether there is an entry, so that other transactions may change it meanwhile. */
+  locatePresence(tx: StoreTransaction, key: string): Promise<Place<boolean>> {
+    return this.#locate(tx, key, async run =>
+      run.has ? run.has(key) : (await run.get(key)) !== undefined,
+    );
+  }
+
+  async #locate<T>(
+    tx: StoreTransaction,
+    key: string,
+    read: (run: StoreTransactionPartition) => Promise<T>,
+  ): Promise<Place<T>> {
     return this.#untilCurrentIn(key, false, async entry => {
       const run = tx.partition(entry.name);
-      const [found, value] = await Promise.all([run.get(BOUNDS), run.get(key)]);
+      const [found, value] = await Promise.all([run.get(BOUNDS), read(run)]);
       const bounds = asBounds(found);
       if (bounds?.isRetired) await this.#onRetired?.();
       return bounds && isWithin(key, bounds)

@@ -24,7 +24,7 @@ export function countedTransaction(tx: Transaction, use: TransactionUse): Transa
       (...args: unknown[]): unknown =>
         Reflect.apply(Reflect.get(target, name) as () => unknown, target, args);
     const members: Record<string, (...args: unknown[]) => unknown> = {};
-    for (const name of ['get', 'getAll', 'range', 'values'].filter(one => one in target)) {
+    for (const name of ['get', 'getAll', 'has', 'range', 'values'].filter(one => one in target)) {
       members[name] = (...args) => use.read(async () => forward(name)(...args));
     }
     for (const name of ['put', 'delete', 'add', 'remove', 'assume'].filter(one => one in target)) {
