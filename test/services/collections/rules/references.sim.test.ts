@@ -36,11 +36,11 @@ describe('a reference', () => {
     withRings({ count: 2 }, async ([ann, bob], sim) => {
       const [other, { lists, cards }] = [boardOf(ann), boardOf(bob)];
       await lists.insert({ id: 'list', title: 'old' });
-      const edit = sim.sleep(1_000).then(() => other.lists.update('list', { title: 'new' }));
+      void sim.sleep(1_000).then(() => other.lists.update('list', { title: 'new' }));
       await bob.transaction(async tx => {
         await cards.in(tx).insert({ id: 'a', list: 'list' });
         const { title } = (await lists.in(tx).get('list'))!;
-        await edit;
+        await sim.sleep(2_000);
         await cards.in(tx).update('a', { title: title! });
       });
       expect(await cards.get('a')).to.include({ title: 'new' });
@@ -62,7 +62,7 @@ describe('a reference', () => {
           for (let id = 0; id < 16; id++) {
             await typist!.lists.insert({ id });
             await sim.sleep(200);
-            const leadMs = 20 * id - 160;
+            const leadMs = 50 * id - 400;
             const [inserted, deleted] = await Promise.all([
               sim
                 .sleep(Math.max(0, leadMs))
