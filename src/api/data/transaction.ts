@@ -160,7 +160,7 @@ class TransactionRun implements Transaction {
   }
 
   get hasUnconfirmedReads(): boolean {
-    return this.#unconfirmed.size > 0;
+    return this.#unconfirmed.size > 0 || this.#ranges?.isUnconfirmed === true;
   }
 
   async run<T>(
@@ -185,7 +185,8 @@ class TransactionRun implements Transaction {
     if (await (isRead ? this.#confirm(attempt) : this.#commit([...items, ...batches], attempt))) {
       return { isDone: true, value };
     }
-    if (batches.length === 0 || !(await this.#areCurrent(this.#unconfirmed))) {
+    const isRefused = batches.length > 0 && !this.#ranges?.isUnconfirmed;
+    if (!isRefused || !(await this.#areCurrent(this.#unconfirmed))) {
       return { isDone: false };
     }
     const text = 'the transaction could not insert its rows as a batch; nothing was written';
@@ -203,6 +204,8 @@ class TransactionRun implements Transaction {
 
   /** Whether all that was read was current at one moment of this run. Writes nothing. */
   async #confirm(attempt: number): Promise<boolean> {
+    const isRangeOnly = this.#seen.size + this.#assumed.size + this.#contents.size === 0;
+    if (isRangeOnly && this.#ranges && !(await this.#ranges.confirmOnly())) return false;
     if (this.#isOneMoment) return this.#areCurrent(this.#unconfirmed);
     return this.#commit(this.#items(false), attempt);
   }
@@ -341,7 +344,10 @@ class TransactionRun implements Transaction {
     try {
       this.#ranges ??= new ReadRanges(async query => {
         this.#checkCount();
-        const result = await this.#call({ type: 'getRange', ...query }, 'repeatable');
+        const result = await this.#call(
+          { type: 'getRange', willConfirm: this.#mayReadOwn, ...query },
+          'repeatable',
+        );
         if (result.type !== 'rows') throw this.#refusalOfRead(result);
         return result;
       });

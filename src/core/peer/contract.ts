@@ -95,7 +95,7 @@ export type PeerOp =
       readonly type: 'get';
       readonly key: string;
       readonly isLocal: boolean;
-      /** The caller confirms the version later, so this peer's own copy will do: see `RegisterClient.getOwn`. */
+      /** The caller confirms the version later, so this browser's copy will do: see `TentativeReads`. */
       readonly willConfirm?: boolean;
     }
   /** Reads the contents of a set; `set` is the key that `setKey` gives. */

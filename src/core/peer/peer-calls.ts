@@ -15,6 +15,7 @@ import type { Transactions } from '../transaction/transactions.ts';
 import { CallLanes, type Priority, type QueueLoad } from './call-lanes.ts';
 import type { CallEnd } from './call-queue.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
+import { learn } from './learn.ts';
 import type { PeerOutbox } from './outbox.ts';
 import type { PaceConfig } from './pace.ts';
 import { review } from './review.ts';
@@ -114,8 +115,8 @@ export class PeerCalls {
     const out = this.#out;
     const end: Done = result => out.emit({ type: 'call.done', call, result });
     // A read of the own copy asks nothing of the ring, so it neither waits nor counts for the pace.
-    const isTentative = op.type === 'get' && op.willConfirm;
-    if (isTentative && this.#parts.replicas()?.keeper.register.getOwn(op.key, end)) {
+    const isTentative = (op.type === 'get' || op.type === 'getRange') && op.willConfirm;
+    if (isTentative && this.#parts.replicas()?.keeper.tentativeReads.readOwn(op, end, out)) {
       return this.#reads.count(op.priority ?? 'normal');
     }
     const queue = this.#queueOf(op);
@@ -255,12 +256,23 @@ export class PeerCalls {
     const replicas = this.#parts.replicas();
     if (!replicas) return onDone({ type: 'nothing' });
     const { keeper, transactions } = replicas;
-    const done: Done = result => onDone(review(op, result, keeper, out));
+    const done: Done = result => {
+      learn(op, result, keeper.tentativeReads, out.now);
+      onDone(review(op, result, keeper, out));
+    };
+    if ((op.type === 'get' || op.type === 'getRange') && op.willConfirm) {
+      const deadlineMs = out.now + timeoutMs;
+      const onFound = (result: PeerResult | null): void => {
+        if (result) return done(result);
+        const leftMs = Math.max(0, deadlineMs - out.now);
+        this.#carryOutOnReplicas({ ...op, willConfirm: false }, leftMs, onDone);
+      };
+      return keeper.tentativeReads.readHolder(op, timeoutMs, onFound, out);
+    }
     const { register, partitions, observing, holderReads } = keeper;
     switch (op.type) {
       case 'get':
         if (op.isLocal) return holderReads.getLocal(op.key, timeoutMs, done, out);
-        if (op.willConfirm) return holderReads.getTentative(op.key, timeoutMs, done, out);
         return register.get(op.key, timeoutMs, done, out);
       case 'getSet':
         return partitions.readSet(op.set, timeoutMs, done, out);

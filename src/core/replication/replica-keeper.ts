@@ -52,6 +52,7 @@ import { Retainer } from './views/retainer.ts';
 import { deletionOf } from './views/slot-records.ts';
 import { HolderReads } from './content/holder-reads.ts';
 import { PartitionReader } from './content/partition-reader.ts';
+import { TentativeReads } from './content/tentative-reads.ts';
 import { SeniorsHalf } from './views/seniors-half.ts';
 import { SlotTable } from './views/slot-table.ts';
 import { Mover } from './views/mover.ts';
@@ -78,6 +79,7 @@ export class ReplicaKeeper {
   readonly readPost: ReadPost;
   readonly partitions: PartitionReader;
   readonly holderReads: HolderReads;
+  readonly tentativeReads: TentativeReads;
   readonly upkeep: Late<ReplicaUpkeep>;
   readonly reports: MergeReports;
   readonly absences: Absences;
@@ -198,6 +200,10 @@ export class ReplicaKeeper {
     this.register = new RegisterClient(this.parts, this.#quorums);
     this.partitions = new PartitionReader(this.parts, this.#quorums, this.register);
     this.holderReads = new HolderReads(this.parts, this.register, this.partitions);
+    this.tentativeReads = new TentativeReads(this.parts, this.holderReads, () => {
+      const holder = this.parts.holder();
+      return holder !== null && placing?.roster.cardOf(holder)?.traits.hasStandby === true;
+    });
     this.reports = new MergeReports(router, placing?.roster ?? null);
     const rollCall = new RollCall(this.parts, finder);
     this.rollCall = rollCall;
@@ -436,6 +442,7 @@ export class ReplicaKeeper {
         this.parts.lastWords.tidy(out);
         this.parts.confirmations.tidy();
         this.standby?.tidy(out);
+        this.tentativeReads.tidy(out.now);
         this.#sweep(out);
         this.upkeep.value?.busyCollector.start(out);
         this.upkeep.value?.collector.start(out);

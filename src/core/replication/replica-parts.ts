@@ -10,7 +10,13 @@ import type { LockTable, Part } from './locks/lock-table.ts';
 import type { Outcome } from './locks/plan.ts';
 import type { OwnerPost } from './views/owner-post.ts';
 import type { Cell, Placement } from './views/placement.ts';
-import type { ItemWriter, ReplicaConfig, ReplicaOut, ReplicaRouter } from './replica-contract.ts';
+import type {
+  ItemWriter,
+  ReplicaConfig,
+  ReplicaOut,
+  ReplicaRouter,
+  StandbyState,
+} from './replica-contract.ts';
 import type { Item, ReplicaAnswer, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
 import type { Fences } from './snapshot/fences.ts';
 import { SlotGroups, slotsOf, type SlotRuns } from './views/slot-runs.ts';
@@ -21,6 +27,7 @@ import type { View } from './views/view.ts';
 export interface StandbyPort {
   /** This peer's copy; null without a consistent one. Only for reads that may be outdated. */
   readonly table: { readonly items: ItemTable; floorOf(slot: number): number } | null;
+  readonly state: StandbyState | null;
   /** The outcome is about to be applied to the part. */
   onDecided(part: Part, outcome: Outcome, out: ReplicaOut): void;
   /** Fills those of the slots that are empty here from the copy, before they are copied from their owners. */

@@ -148,7 +148,7 @@ export function runSimulated(
     read({ type: 'getSet', set }, result => readings.addSet(set, result));
   }
   for (const query of ranges) {
-    read({ type: 'getRange', ...query }, result => readings.addRange(query, result));
+    read({ type: 'getRange', ...query, willConfirm }, result => readings.addRange(query, result));
   }
 }
 

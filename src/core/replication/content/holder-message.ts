@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { count, key, valueBytes } from '../../kernel/schema.ts';
+import { count, key, quantity, valueBytes } from '../../kernel/schema.ts';
+import { lineage } from '../views/view.ts';
 import { elementRange } from './partition-key.ts';
 import { version } from './version.ts';
 
@@ -8,6 +9,9 @@ export const HOLDER_ROWS_MAX = 1_024;
 
 const timeoutMs = v.pipe(count, v.maxValue(2 ** 31 - 1));
 
+/** In an answer for a transaction: the age of the standby copy, if that was read. */
+const ageMs = v.exactOptional(quantity);
+
 /** Asks the holder of the sender's browser to read a key as it does for its own tab. */
 export const holderRead = v.object({
   type: v.literal('holder.read'),
@@ -15,6 +19,8 @@ export const holderRead = v.object({
   timeoutMs,
   /** For a transaction, which confirms the version. Otherwise the read is a local one. */
   willConfirm: v.boolean(),
+  /** With `willConfirm`: the sender's lineage, as counters of another one would confirm nothing. */
+  lineage: v.exactOptional(lineage),
 });
 
 export const holderReadOk = v.object({
@@ -26,6 +32,7 @@ export const holderReadOk = v.object({
       version: v.nullable(version),
       base: count,
       unknown: v.exactOptional(valueBytes),
+      ageMs,
     }),
   ),
 });
@@ -38,6 +45,8 @@ export const holderReadRange = v.object({
   isReverse: v.boolean(),
   countMax: v.pipe(count, v.minValue(1), v.maxValue(HOLDER_ROWS_MAX)),
   timeoutMs,
+  /** For a transaction, which compares the rows. Earlier releases answer with a local read, which does as well. */
+  willConfirm: v.exactOptional(v.literal(true)),
 });
 
 export const holderReadRangeOk = v.object({
@@ -52,6 +61,7 @@ export const holderReadRangeOk = v.object({
       /** There may be more after the last of these. */
       hasMore: v.boolean(),
       collected: count,
+      ageMs,
     }),
   ),
 });

@@ -1,24 +1,33 @@
+import type { PeerId } from '../../kernel/machine.ts';
 import type { From } from '../../routing/router.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRouted } from '../replica-message.ts';
 import { answer, type ReplicaParts } from '../replica-parts.ts';
-import { replicasOf } from '../views/view.ts';
+import { isSameLineage, type Lineage } from '../views/view.ts';
 import { HOLDER_ROWS_MAX, type HolderRead, type HolderReadRange } from './holder-message.ts';
 import { behind } from './partition-reader.ts';
 import type { PartitionReader, RangeQuery, RangeResult, RangeRow } from './partition-reader.ts';
 import type { OnResult, RegisterClient } from './register-client.ts';
+import {
+  readCopiedKey,
+  readCopiedRange,
+  type FoundRows,
+  type FoundValue,
+} from './tentative-copy.ts';
 
 /** The pause before a holder that has not answered is asked again: another tab may be adopting it. */
 const RETRY_MS = 100;
-
-/** A transaction reads from a majority if the holder takes longer than this. */
-const TENTATIVE_MS = 250;
 
 /** The size of the rows in one answer, unless its first row is larger. */
 const PORTION_BYTES = 256 * 1_024;
 
 /** What a row costs in a message besides its key and value. */
 const ROW_BYTES = 96;
+
+type AskRange = (
+  request: Omit<HolderReadRange, 'timeoutMs'>,
+  onReply: (reply: ReplicaRouted | null) => void,
+) => void;
 
 /** One local read. It ends with the first result, from the holder or from any other replica. */
 type Reading = {
@@ -55,23 +64,35 @@ export class HolderReads {
     });
   }
 
-  /** Reads a key for a transaction, which confirms the version: see `RegisterClient.getOwn`. */
-  getTentative(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
-    const { slots, placement, post } = this.#parts;
-    const holder = this.#parts.holder();
-    const view = slots.view(placement.slotOf(key));
-    const cellCount = holder && view && !post.isGone(holder) ? replicasOf(view, holder).length : 0;
-    // A holder with a majority answers an ordinary read alone, and that needs no confirmation.
-    if (!holder || cellCount === 0 || cellCount >= placement.majority) {
-      return this.#register.get(key, timeoutMs, onResult, out);
-    }
-    const [deadlineMs, waitMs] = [out.now + timeoutMs, Math.min(TENTATIVE_MS, timeoutMs / 2)];
-    const request = { type: 'holder.read', key, willConfirm: true, timeoutMs: 0 } as const;
-    post.askByName(holder, request, waitMs, reply => {
-      const found = reply?.type === 'holder.readOk' && reply.found;
-      if (found) onResult({ type: 'value', ...found, isUnconfirmed: true });
-      else this.#register.get(key, Math.max(0, deadlineMs - out.now), onResult, out);
-    });
+  /** Reads the holder's copy of a key for a transaction; null if the holder cannot do that within this time. */
+  getTentative(
+    holder: PeerId,
+    key: string,
+    waitMs: number,
+    onFound: (found: FoundValue | null) => void,
+  ): void {
+    const lineage = this.#lineageOf(key);
+    if (!lineage) return onFound(null);
+    const request = { type: 'holder.read', key, willConfirm: true, lineage, timeoutMs: 0 } as const;
+    this.#parts.post.askByName(holder, request, waitMs, reply =>
+      onFound(reply?.type === 'holder.readOk' ? reply.found : null),
+    );
+  }
+
+  /** The same for a range. */
+  readTentativeRange(
+    holder: PeerId,
+    query: RangeQuery,
+    waitMs: number,
+    out: ReplicaOut,
+    onFound: (found: FoundRows | null) => void,
+  ): void {
+    const untilMs = out.now + waitMs;
+    const ask: AskRange = (portion, onReply) => {
+      const request = { ...portion, willConfirm: true, timeoutMs: 0 } as const;
+      this.#parts.post.askByName(holder, request, Math.max(1, untilMs - out.now), onReply);
+    };
+    readInPortions(query, ask, onFound);
   }
 
   /** See `PartitionReader.readRange`, with `isLocal`. */
@@ -84,47 +105,46 @@ export class HolderReads {
     const [reading, end] = begin(timeoutMs, onResult, out, (leftMs, onOwn) =>
       this.#partitions.readRange(query, leftMs, onOwn, out),
     );
-    const { partition, isReverse } = query;
-    const rows: RangeRow[] = [];
-    const askFor = (range: RangeQuery['range'], fittingCount: number): void => {
-      const countMax = Math.min(query.countMax - rows.length, fittingCount, HOLDER_ROWS_MAX);
-      const request = { type: 'holder.readRange', partition, range, isReverse, countMax } as const;
-      this.#ask(reading, request, out, reply => {
-        if (reply.type !== 'holder.readRangeOk' || !reply.found) return fallBack(reading);
-        const { rows: portion, hasMore, collected } = reply.found;
-        rows.push(...portion);
-        const last = portion.at(-1)?.key.slice(partition.length);
-        if (!hasMore || last === undefined || rows.length >= query.countMax) {
-          return end({ type: 'rows', rows, isSnapshot: false, collected });
-        }
-        // The holder loads all rows that are asked for, so large ones are asked for in small numbers.
-        askFor(behind(range, last, isReverse), 2 * portion.length);
-      });
-    };
-    askFor(query.range, HOLDER_ROWS_MAX);
+    const ask: AskRange = (request, onReply) => this.#ask(reading, request, out, onReply);
+    readInPortions(query, ask, found => {
+      if (found) end({ type: 'rows', ...found, isSnapshot: false });
+      else fallBack(reading);
+    });
   }
 
-  onRead({ key, timeoutMs, willConfirm }: HolderRead, from: From, out: ReplicaOut): void {
-    const { router } = this.#parts;
-    const refuse = (): void => answer(router, from, { type: 'holder.readOk', found: null });
+  onRead({ key, timeoutMs, willConfirm, lineage }: HolderRead, from: From, out: ReplicaOut): void {
+    const reply = (found: FoundValue | null): void =>
+      answer(this.#parts.router, from, { type: 'holder.readOk', found });
+    if (willConfirm) {
+      const own = this.#lineageOf(key);
+      const isSame = !lineage || (own !== undefined && isSameLineage(lineage, own));
+      if (!isSame || !readCopiedKey(this.#parts, key, reply)) reply(null);
+      return;
+    }
     const onResult: OnResult = result => {
-      if (result.type !== 'value') return refuse();
+      if (result.type !== 'value') return reply(null);
       const { value, version, base, unknown } = result;
-      const found = { value, version, base, ...(unknown && { unknown }) };
-      answer(router, from, { type: 'holder.readOk', found });
+      reply({ value, version, base, ...(unknown && { unknown }) });
     };
-    if (!willConfirm) this.#register.getLocal(key, timeoutMs, onResult, out);
-    else if (!this.#register.getOwn(key, onResult)) refuse();
+    this.#register.getLocal(key, timeoutMs, onResult, out);
   }
 
   onReadRange(read: HolderReadRange, from: From, out: ReplicaOut): void {
     const { partition, range, isReverse, countMax, timeoutMs } = read;
-    const onResult = (result: RangeResult): void => {
-      const found = result.type === 'rows' ? portionOf(result, countMax) : null;
+    const reply = (all: FoundRows | null): void => {
+      const found = all && portionOf(all, countMax);
       answer(this.#parts.router, from, { type: 'holder.readRangeOk', found });
     };
     const query = { partition, range, isReverse, countMax, isLocal: true } as const;
-    this.#partitions.readRange(query, timeoutMs, onResult, out);
+    if (!read.willConfirm) {
+      const onResult = (result: RangeResult): void => reply(result.type === 'rows' ? result : null);
+      this.#partitions.readRange(query, timeoutMs, onResult, out);
+    } else if (!readCopiedRange(this.#parts, query, reply)) reply(null);
+  }
+
+  #lineageOf(key: string): Lineage | undefined {
+    const { slots, placement } = this.#parts;
+    return slots.view(placement.slotOf(key))?.lineage;
   }
 
   /** Asks the holder until it answers. While it is out of reach, other replicas are asked, too. */
@@ -177,10 +197,37 @@ function fallBack(reading: Reading): void {
   start?.();
 }
 
+/** Collects the rows of the query from the holder's answers; null if one of them is missing or has none. */
+function readInPortions(
+  query: RangeQuery,
+  ask: AskRange,
+  onFound: (found: FoundRows | null) => void,
+): void {
+  const { partition, isReverse } = query;
+  const rows: RangeRow[] = [];
+  let age: Pick<FoundRows, 'ageMs'> = {};
+  const askFor = (range: RangeQuery['range'], fittingCount: number): void => {
+    const countMax = Math.min(query.countMax - rows.length, fittingCount, HOLDER_ROWS_MAX);
+    ask({ type: 'holder.readRange', partition, range, isReverse, countMax }, reply => {
+      if (reply?.type !== 'holder.readRangeOk' || !reply.found) return onFound(null);
+      const { rows: portion, hasMore, collected, ageMs } = reply.found;
+      if (ageMs !== undefined) age = { ageMs: Math.max(ageMs, age.ageMs ?? 0) };
+      rows.push(...portion);
+      const last = portion.at(-1)?.key.slice(partition.length);
+      if (!hasMore || last === undefined || rows.length >= query.countMax) {
+        return onFound({ rows, collected, ...age });
+      }
+      // The holder loads all rows that are asked for, so large ones are asked for in small numbers.
+      askFor(behind(range, last, isReverse), 2 * portion.length);
+    });
+  };
+  askFor(query.range, HOLDER_ROWS_MAX);
+}
+
 function portionOf(
-  { rows: all, collected }: Extract<RangeResult, { type: 'rows' }>,
+  { rows: all, collected, ageMs }: FoundRows,
   countMax: number,
-): { rows: RangeRow[]; hasMore: boolean; collected: number } {
+): FoundRows & { rows: RangeRow[]; hasMore: boolean } {
   const rows: RangeRow[] = [];
   let bytes = 0;
   for (const { key, version, value } of all) {
@@ -188,5 +235,6 @@ function portionOf(
     if (bytes > PORTION_BYTES && rows.length > 0) break;
     rows.push({ key, version, value });
   }
-  return { rows, hasMore: rows.length < all.length || all.length >= countMax, collected };
+  const hasMore = rows.length < all.length || all.length >= countMax;
+  return { rows, hasMore, collected, ...(ageMs !== undefined && { ageMs }) };
 }

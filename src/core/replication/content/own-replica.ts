@@ -1,9 +1,11 @@
 import type { PeerId } from '../../kernel/machine.ts';
-import { unknownField } from '../lineage/unknown-slots.ts';
+import type { Item } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
 import type { ItemTable } from './item-table.ts';
+import type { HeldItem } from './large-values.ts';
+import type { ElementRange } from './partition-key.ts';
 
 /** Whether this peer has a cell of the slot that answers reads now. */
 export function isActiveHere({ slots }: ReplicaParts, slot: number): boolean {
@@ -44,18 +46,25 @@ export function sourceOf(
   return choice[Math.floor(drawn * choice.length)];
 }
 
-/** Whether a transaction may read this peer's copy of the key, and leave it to its commit to confirm the version. */
-export function mayReadOwn(parts: ReplicaParts, key: string): boolean {
-  const { placement, slots, items, locks, ring, post } = parts;
-  const slot = placement.slotOf(key);
-  const known = slots.get(slot);
-  if (!known || !isActiveHere(parts, slot) || locks.isWriteLocked(key)) return false;
-  // Without a majority, a read fails with nothing written. A commit would take locks, and have no known outcome.
-  const near = known.view.owners.filter(owner => owner === ring.self.peer || !post.isGone(owner));
-  if (near.length < placement.majority) return false;
-  const item = items.get(key);
-  if (item?.value) return true;
-  if (!item && unknownField(items, slot)?.unknown) return false;
-  // A raised floor would hide versions below it that this copy has missed, so the counter would confirm nothing.
-  return known.raised <= Math.max(known.collected, item?.version.counter ?? 0);
+/** The first items of the range that have a value. */
+export function rowsIn(
+  items: ItemTable,
+  query: { partition: string; range: ElementRange; isReverse: boolean; countMax: number },
+): HeldItem[] {
+  const held: HeldItem[] = [];
+  for (const item of items.range(query.partition, query.range, query.isReverse)) {
+    if (item.value !== null && held.push(item) >= query.countMax) break;
+  }
+  return held;
+}
+
+/** Adds the values that are on disk. */
+export function loadRows(
+  { values }: ReplicaParts,
+  held: readonly HeldItem[],
+  onRows: (rows: (Item & { value: Uint8Array })[]) => void,
+): void {
+  values.load(held, filled =>
+    onRows(filled.flatMap(({ value, ...row }) => (value ? [{ ...row, value }] : []))),
+  );
 }

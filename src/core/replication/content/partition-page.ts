@@ -92,10 +92,28 @@ export class ReadRanges {
   readonly #rows = new Map<string, Promise<Rows>>();
   /** Ranges that were returned, and must be unchanged when the transaction commits. */
   readonly #seen = new Map<string, { readonly partition: string; readonly range: ReadRange }>();
+  /** The last query that only this browser's copy has answered, with its rows. */
+  #unconfirmed: { readonly query: RangeQuery; readonly rows: Rows['rows'] } | null = null;
   #areSnapshots = true;
 
   constructor(ask: (query: RangeQuery) => Promise<Rows>) {
     this.#ask = ask;
+  }
+
+  get isUnconfirmed(): boolean {
+    return this.#unconfirmed !== null;
+  }
+
+  /**
+   * If the only query was answered by this browser's copy, asks a majority, which needs no lock. Returns false if the
+   * rows differ.
+   */
+  async confirmOnly(): Promise<boolean> {
+    if (!this.#unconfirmed || this.count > 1) return true;
+    const { query, rows } = this.#unconfirmed;
+    const current = await this.#ask({ ...query, willConfirm: false });
+    this.#areSnapshots = current.isSnapshot;
+    return digestOfItems(current.rows) === digestOfItems(rows);
   }
 
   get count(): number {
@@ -154,7 +172,8 @@ export class ReadRanges {
     if (!known) checkCount(this.#rows);
     const asked = known ?? this.#ask(query);
     this.#rows.set(name, asked);
-    const { rows, isSnapshot } = await asked;
+    const { rows, isSnapshot, isUnconfirmed } = await asked;
+    if (isUnconfirmed) this.#unconfirmed = { query, rows };
     this.#areSnapshots &&= isSnapshot;
     return rows;
   }

@@ -4,8 +4,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaReadRange, ReplicaReadSet } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { View } from '../views/view.ts';
-import type { HeldItem } from './large-values.ts';
-import { sourceOf, wholeCopyOf } from './own-replica.ts';
+import { loadRows, rowsIn, sourceOf, wholeCopyOf } from './own-replica.ts';
 import { withElements, type PortionOk as Ok } from './page-digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts, isIn, next, upTo, WHOLE } from './sort-key.ts';
@@ -30,6 +29,8 @@ export type RangeQuery = {
   readonly wantsSize?: true;
   /** Reads this peer's own copy, or else that of any one replica; it may be outdated. */
   readonly isLocal?: true;
+  /** The caller confirms the rows later, so this browser's copy will do: see `TentativeReads`. */
+  readonly willConfirm?: boolean;
 };
 
 export type RangeRow = {
@@ -47,6 +48,8 @@ export type RangeResult =
       readonly isSnapshot: boolean;
       /** The read took several portions, so it is no snapshot even if nothing was being written. */
       readonly isPieced?: true;
+      /** Only this browser's copy was read, which may be outdated. */
+      readonly isUnconfirmed?: true;
       /** Deletions up to this counter may be forgotten. */
       readonly collected: number;
       /** With `wantsSize`: the largest size that a replica has reported. */
@@ -151,23 +154,14 @@ export class PartitionReader {
   }
 
   /** Returns false if this peer has no whole copy of the partition. */
-  #readOwn(
-    { partition, range, isReverse, countMax }: RangeQuery,
-    onResult: (result: RangeResult) => void,
-  ): boolean {
-    const { placement, values } = this.#parts;
-    const slot = placement.slotOf(partition);
+  #readOwn(query: RangeQuery, onResult: (result: RangeResult) => void): boolean {
+    const slot = this.#parts.placement.slotOf(query.partition);
     const own = wholeCopyOf(this.#parts, slot);
     if (!own || unknownField(own.items, slot)?.unknown) return false;
     const { items, collected } = own;
-    const held: HeldItem[] = [];
-    for (const item of items.range(partition, range, isReverse)) {
-      if (item.value !== null && held.push(item) >= countMax) break;
-    }
-    values.load(held, filled => {
-      const rows = filled.flatMap(({ value, ...row }) => (value ? [{ ...row, value }] : []));
-      onResult({ type: 'rows', rows, isSnapshot: false, collected });
-    });
+    loadRows(this.#parts, rowsIn(items, query), rows =>
+      onResult({ type: 'rows', rows, isSnapshot: false, collected }),
+    );
     return true;
   }
 

@@ -3,8 +3,8 @@ import { unknownField, unknownIn } from '../lineage/unknown-slots.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item, ReplicaInspectOk, ReplicaReadOk } from '../replica-message.ts';
 import type { View } from '../views/view.ts';
-import { counterOf, type ReplicaParts } from '../replica-parts.ts';
-import { mayReadOwn, wholeCopyOf } from './own-replica.ts';
+import type { ReplicaParts } from '../replica-parts.ts';
+import { wholeCopyOf } from './own-replica.ts';
 import type { QuorumAnswers, Quorums } from './quorum.ts';
 import { compareVersions, type Version } from './version.ts';
 
@@ -21,7 +21,7 @@ export type RegisterResult =
       readonly base: number;
       /** The slot's mark, if the key may have a value at missing peers. Applications are refused such a result. */
       readonly unknown?: Uint8Array;
-      /** Only this peer's copy was read, which may be outdated: see `getOwn`. */
+      /** Only this browser's copy was read, which may be outdated: see `TentativeReads`. */
       readonly isUnconfirmed?: true;
     }
   | { readonly type: 'replicas'; readonly replicas: readonly (ReplicaReport | null)[] }
@@ -88,22 +88,6 @@ export class RegisterClient {
       const base = highest && { base: baseOf(highest, answers), isAbsent: !highest.hasValue };
       onBase(base, answers.size);
     });
-  }
-
-  /**
-   * Reads this peer's copy for a transaction, which must confirm the version with a majority before it ends. Returns
-   * false, and does nothing, if the copy is not fit for that.
-   */
-  getOwn(key: string, onResult: OnResult): boolean {
-    const { items, values, placement } = this.#parts;
-    if (!mayReadOwn(this.#parts, key)) return false;
-    items.countRequest(placement.slotOf(key));
-    const { version = null, value = null } = items.get(key) ?? {};
-    const base = counterOf(this.#parts, key);
-    values.loadOne({ value }, filled =>
-      onResult({ type: 'value', ...filled, version, base, isUnconfirmed: true }),
-    );
-    return true;
   }
 
   /** Reads this peer's own copy, or else that of any replica; it may be outdated. */

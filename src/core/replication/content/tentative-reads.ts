@@ -1,0 +1,178 @@
+import type { PeerId } from '../../kernel/machine.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { Item } from '../replica-message.ts';
+import type { ReplicaParts } from '../replica-parts.ts';
+import { replicasOf } from '../views/view.ts';
+import { CopyTrust } from './copy-trust.ts';
+import type { HolderReads } from './holder-reads.ts';
+import { digestOfItems } from './partition-index.ts';
+import { partitionOf } from './partition-key.ts';
+import type { RangeQuery, RangeResult, RangeRow } from './partition-reader.ts';
+import { RecentItems } from './recent-items.ts';
+import type { RegisterResult } from './register-client.ts';
+import {
+  readCopiedKey,
+  readCopiedRange,
+  type FoundRows,
+  type FoundValue,
+} from './tentative-copy.ts';
+
+/** A transaction reads from a majority if the holder takes longer than this. */
+const HOLDER_MS = 250;
+
+export type TentativeRead =
+  | { readonly type: 'get'; readonly key: string }
+  | ({ readonly type: 'getRange' } & RangeQuery);
+
+type Value = Extract<RegisterResult, { type: 'value' }>;
+type Rows = Extract<RangeResult, { type: 'rows' }>;
+
+/** Null if the read must go to a majority. */
+type OnResult = (result: Value | Rows | null) => void;
+
+/**
+ * Answers the reads of a transaction from this browser: from the replica or the standby copy of this peer, or of its
+ * holder. The transaction confirms them with a majority before it ends.
+ *
+ * Invariant: every version that is returned was committed in this lineage. Nothing else matters for safety: an
+ * outdated one fails the confirmation.
+ */
+export class TentativeReads {
+  readonly #parts: ReplicaParts;
+  readonly #holder: HolderReads;
+  readonly #hasHolderStandby: () => boolean;
+  readonly #recent = new RecentItems();
+  readonly #trust = new CopyTrust();
+
+  constructor(parts: ReplicaParts, holder: HolderReads, hasHolderStandby: () => boolean) {
+    this.#parts = parts;
+    this.#holder = holder;
+    this.#hasHolderStandby = hasHolderStandby;
+  }
+
+  /** Whether transactions of this peer may read a standby copy. */
+  get usesStandby(): boolean {
+    return Boolean(this.#parts.standby?.()?.table) || this.#hasHolderStandby();
+  }
+
+  /** Reads this peer's own copy. Returns false, and does nothing, if that is not fit for the read. */
+  readOwn(read: TentativeRead, onResult: (result: Value | Rows) => void, out: ReplicaOut): boolean {
+    const { ring, placement } = this.#parts;
+    if (this.#isDoubted(read, out.now)) return false;
+    if (read.type === 'get') {
+      return readCopiedKey(this.#parts, read.key, found =>
+        onResult(this.#valueOf(read.key, found, out.now)),
+      );
+    }
+    // A peer with a majority answers an ordinary read alone, and that needs no confirmation.
+    if (this.#cellCount(ring.self.peer, read.partition) >= placement.majority) return false;
+    const [query, askedMs] = [this.#widened(read), out.now];
+    return readCopiedRange(this.#parts, query, found =>
+      onResult(this.#rowsOf(read, query, found, askedMs)),
+    );
+  }
+
+  /** Reads the copy of this browser's holder. */
+  readHolder(read: TentativeRead, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
+    const { placement, post } = this.#parts;
+    const holder = this.#parts.holder();
+    if (!holder || post.isGone(holder) || this.#isDoubted(read, out.now)) return onResult(null);
+    const cellCount = this.#cellCount(holder, read.type === 'get' ? read.key : read.partition);
+    const hasCopy = cellCount > 0 || this.#hasHolderStandby();
+    if (!hasCopy || cellCount >= placement.majority) return onResult(null);
+    const [waitMs, askedMs] = [Math.min(HOLDER_MS, timeoutMs / 2), out.now];
+    if (read.type === 'get') {
+      return this.#holder.getTentative(holder, read.key, waitMs, found =>
+        onResult(found && this.#valueOf(read.key, found, out.now)),
+      );
+    }
+    const query = this.#widened(read);
+    this.#holder.readTentativeRange(holder, query, waitMs, out, found =>
+      onResult(found && this.#rowsOf(read, query, found, askedMs)),
+    );
+  }
+
+  /** This peer has committed the item. */
+  onWritten(item: Item, nowMs: number): void {
+    this.#recent.add(item, nowMs);
+    // Only the writes of other tabs speak against the copy.
+    if (this.#trust.answerOf(item.key, nowMs) !== undefined) {
+      this.#trust.note(item.key, item.version.counter, nowMs);
+    }
+    this.#trust.forget(partitionOf(item.key) ?? '');
+  }
+
+  /** A majority has answered a read of the key. */
+  onValue(key: string, { value, version, base }: Value, nowMs: number): void {
+    if (version) this.#recent.add({ key, version, value }, nowMs);
+    const expected = this.#trust.answerOf(key, nowMs);
+    if (expected === undefined) return;
+    this.#trust.note(key, base, nowMs);
+    // The copy learns late which deletions are forgotten, and until then it is wrong for all absent keys of the slot.
+    const isFloor = base > (version?.counter ?? 0);
+    if (isFloor && base !== expected) this.#trust.setDoubted(this.#floorName(key), true, nowMs);
+    else this.#trust.setDoubted(key, base !== expected, nowMs);
+  }
+
+  /** A majority has answered a read of the range. */
+  onRows(query: RangeQuery, { rows }: Rows, nowMs: number): void {
+    const expected = this.#trust.answerOf(query.partition, nowMs);
+    const name = nameOf(query);
+    if (typeof expected !== 'string' || !expected.startsWith(name)) return;
+    const content = name + digestOfItems(rows);
+    this.#trust.note(query.partition, content, nowMs);
+    this.#trust.setDoubted(query.partition, content !== expected, nowMs);
+  }
+
+  tidy(nowMs: number): void {
+    this.#recent.tidy(nowMs);
+  }
+
+  #isDoubted(read: TentativeRead, nowMs: number): boolean {
+    if (read.type === 'getRange') return this.#trust.isDoubted(read.partition, nowMs);
+    const { key } = read;
+    if (this.#trust.isDoubted(key, nowMs)) return true;
+    return this.#trust.isDoubted(this.#floorName(key), nowMs) && !this.#recent.get(key)?.value;
+  }
+
+  /** Stands for all absent keys of the key's slot. A key of the same name would only be read from a majority. */
+  #floorName(key: string): string {
+    return `absent in slot ${this.#parts.placement.slotOf(key)}`;
+  }
+
+  #cellCount(peer: PeerId, key: string): number {
+    const view = this.#parts.slots.view(this.#parts.placement.slotOf(key));
+    return view ? replicasOf(view, peer).length : 0;
+  }
+
+  /** Asks for one more row for each that this peer may have deleted since. */
+  #widened(query: RangeQuery): RangeQuery {
+    const deletedCount = this.#recent.in(query).filter(({ value }) => value === null).length;
+    return { ...query, countMax: query.countMax + deletedCount };
+  }
+
+  #valueOf(key: string, { ageMs, ...copied }: FoundValue, nowMs: number): Value {
+    if (ageMs === undefined) return { type: 'value', ...copied, isUnconfirmed: true };
+    const { value = null, version } = this.#recent.get(key) ?? {};
+    const isNewer = version !== undefined && version.counter > copied.base;
+    const found = isNewer ? { value, version, base: version.counter } : copied;
+    this.#trust.note(key, found.base, nowMs);
+    return { type: 'value', ...found, isUnconfirmed: true };
+  }
+
+  /** `asked`: the query that the copy has answered. */
+  #rowsOf(query: RangeQuery, asked: RangeQuery, found: FoundRows, askedMs: number): Rows {
+    const { collected, ageMs } = found;
+    const all: readonly RangeRow[] =
+      ageMs === undefined ? found.rows : this.#recent.applyTo(asked, found.rows, askedMs - ageMs);
+    const rows = all.slice(0, query.countMax);
+    if (ageMs !== undefined) {
+      this.#trust.note(query.partition, nameOf(query) + digestOfItems(rows), askedMs);
+    }
+    return { type: 'rows', rows, collected, isSnapshot: false, isUnconfirmed: true };
+  }
+}
+
+function nameOf({ range, isReverse, countMax }: RangeQuery): string {
+  return JSON.stringify([range.from, range.to, isReverse, countMax]);
+}
