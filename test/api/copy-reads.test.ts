@@ -182,7 +182,7 @@ describe('a transaction that may read a copy', () => {
   it('gets no counter from a holder that has moved to another lineage', () => {
     const tamper: SimulationOptions['tamper'] = (_from, _to, message) => {
       if (!('payload' in message) || message.payload.type !== 'holder.read') return message;
-      const lineage = { ...message.payload.lineage!, foundedAtMs: 1 };
+      const lineage = { ...message.payload.lineage!, foundedAtMs: 12_345 };
       return { ...message, payload: { ...message.payload, lineage } } as typeof message;
     };
     return inPlace(

@@ -1,5 +1,5 @@
 import type { Tabring } from '../../src/index.ts';
-import type { SimulatedPeer, Simulation } from '../../src/simulation/index.ts';
+import type { Simulation } from '../../src/simulation/index.ts';
 import { Network } from '../../src/simulation/world/network.ts';
 import { untilCurrent } from '../core/replication/standby/meeting.ts';
 import { JOIN, NETWORK, untilWhole, World, type WorldOptions } from '../support/world.ts';
@@ -55,7 +55,7 @@ export async function inPlace(
   const { delayMs } = Object.getOwnPropertyDescriptors(Network.prototype);
   // The simulator's network does not know that the tabs of one browser are close to each other.
   Network.prototype.delayMs = function (from, to) {
-    const [a, b] = [from, to].map(node => (node as SimulatedPeer).profile.browser);
+    const [a, b] = [from, to].map(node => sim.hosts.get(node.id)?.profile?.browser ?? node.id);
     return a === b ? 0.1 : delayMs.value!.call(this, from, to);
   };
   try {
