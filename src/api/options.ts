@@ -39,6 +39,11 @@ export interface CallOptions {
    * imports and other bulk work. It has no effect on messages. Default `'normal'`.
    */
   readonly priority?: Priority | undefined;
+  /**
+   * The call is deliberately not part of the transaction in whose function it is made, and may be repeated with that
+   * function. It is then neither reported nor refused.
+   */
+  readonly outside?: boolean | undefined;
 }
 
 /** Options of `Tabring.send`. */
@@ -63,7 +68,7 @@ export interface AskOptions extends CallOptions {
 }
 
 /** Options of `Tabring.join`. */
-export interface JoinOptions extends Omit<CallOptions, 'priority'> {
+export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   /** Timeout for joining, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number;
   /** Name of the network, 1 to 128 bytes. All tabs with the same name form one ring. */

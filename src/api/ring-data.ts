@@ -1,15 +1,17 @@
+import { checkNesting } from './data/nesting.ts';
+import { isOwnName, reportOutsideWrite } from './data/outside-calls.ts';
 import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../core/kernel/machine.ts';
 import type { Storable, Value } from '../core/kernel/value.ts';
 import type { PeerOp } from '../core/peer/contract.ts';
-import { checkKey, decodeValue, encodeValue, isLocalRead } from './arguments.ts';
+import { checkFunction, checkKey, decodeValue, encodeValue, isLocalRead } from './arguments.ts';
 import type { CallOptions, GetOptions } from './options.ts';
 import type { Versioned } from './data/key-version.ts';
 import type { CommitObserver, Observer, ObserveOptions } from './data/observation.ts';
 import { RingPartition, type Partition } from './data/partition.ts';
 import { RingSet } from './data/sets.ts';
 import { commitTransaction, runTransaction } from './data/transaction.ts';
-import { checkNotNested, isInTransaction } from './data/transaction-scope.ts';
+import { isInTransaction, Scope } from './data/transaction-scope.ts';
 import type { Commit, Transaction, TransactionOptions } from './data/transaction-types.ts';
 import { parseTransactionName } from './data/transaction-name.ts';
 import type { ReplicaSnapshot } from './monitoring/snapshot.ts';
@@ -18,6 +20,7 @@ import type { RingParts } from './ring-parts.ts';
 /** The methods of a `Tabring` that read and write its data. */
 export abstract class RingData extends EventTarget {
   readonly #parts: RingParts;
+  readonly #scope = new Scope(this);
 
   protected constructor(parts: RingParts) {
     super();
@@ -32,7 +35,8 @@ export abstract class RingData extends EventTarget {
    * have no side effects outside its `Transaction`. The values read during a run may be inconsistent with each other;
    * if the function throws in such a run, it also runs again.
    *
-   * @throws TabringError `invalid-argument`, also when the `Transaction` is used after its end; `conflict` and
+   * @throws TabringError `invalid-argument`, also when the `Transaction` is used after its end, and for one that
+   *   writes inside the function of another; `conflict` and
    *   `no-majority` (nothing was written); `outcome-unknown`: ask `outcome` later; `store-full`, `store-failed`,
    *   `timeout`, `aborted`, `left`; and any error that the function throws (nothing was written).
    */
@@ -40,8 +44,7 @@ export abstract class RingData extends EventTarget {
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<T> {
-    checkNotNested();
-    return runTransaction(this.#parts.calls, work, options);
+    return runTransaction(this.#parts.calls, this.#scoped(work, options), options);
   }
 
   /**
@@ -52,8 +55,16 @@ export abstract class RingData extends EventTarget {
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<Commit<T>> {
-    checkNotNested();
-    return commitTransaction(this.#parts.calls, work, options);
+    return commitTransaction(this.#parts.calls, this.#scoped(work, options), options);
+  }
+
+  #scoped<T>(
+    work: (transaction: Transaction) => Promise<T> | T,
+    options: TransactionOptions,
+  ): (transaction: Transaction) => Promise<T> {
+    checkFunction('work', work);
+    const checked = checkNesting(this, work, options);
+    return transaction => this.#scope.run(() => checked(transaction));
   }
 
   /**
@@ -90,6 +101,7 @@ export abstract class RingData extends EventTarget {
   put<T>(key: string, value: T & Storable<T>, options?: CallOptions): Promise<void>;
   put(key: string, value: Value, options?: CallOptions): Promise<void>;
   async put(key: string, value: Value, options: CallOptions = {}): Promise<void> {
+    if (!isOwnName(key)) reportOutsideWrite('ring.put', { instead: 'tx.put', options });
     const bytes = encodeValue(value);
     await this.#parts.calls.write({ type: 'put', key: checkKey(key), value: bytes }, options);
   }
@@ -118,6 +130,7 @@ export abstract class RingData extends EventTarget {
 
   /** Removes the value stored under a key, if there is one. Rejects as `put` does. */
   async delete(key: string, options: CallOptions = {}): Promise<void> {
+    if (!isOwnName(key)) reportOutsideWrite('ring.delete', { instead: 'tx.delete', options });
     await this.#parts.calls.write({ type: 'put', key: checkKey(key), value: null }, options);
   }
 

@@ -1,3 +1,4 @@
+import { reportOutsideWrite } from './data/outside-calls.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import { idOf } from '../core/kernel/identifier.ts';
 import { assert, type PeerId, type PeerRef } from '../core/kernel/machine.ts';
@@ -62,6 +63,7 @@ export abstract class RingMessaging extends RingData {
   send<T>(peer: PeerId, payload: T & Storable<T>, options?: SendOptions): Promise<void>;
   send(peer: PeerId, payload: Value, options?: SendOptions): Promise<void>;
   send(peer: PeerId, payload: Value, options: SendOptions = {}): Promise<void> {
+    reportOutsideWrite('ring.send', { options });
     return this.#parts.services.send(peer, payload, options);
   }
 
@@ -197,6 +199,7 @@ export abstract class RingMessaging extends RingData {
   broadcast<T>(payload: T & Storable<T>, options?: CallOptions): Promise<BroadcastResult>;
   broadcast(payload: Value, options?: CallOptions): Promise<BroadcastResult>;
   broadcast(payload: Value, options: CallOptions = {}): Promise<BroadcastResult> {
+    reportOutsideWrite('ring.broadcast', { options });
     return this.#parts.services.broadcast(payload, options);
   }
 

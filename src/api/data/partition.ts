@@ -1,3 +1,4 @@
+import { isOwnName, reportOutsideWrite } from './outside-calls.ts';
 import { assert } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
 import {
@@ -102,11 +103,13 @@ export class RingPartition<T = Value> implements Partition<T> {
   }
 
   async put(sortKey: string, value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
+    this.#reportIfOutside('put', options);
     const key = this.#keyOf(sortKey);
     await this.#ports.write({ type: 'put', key, value: encodeValue(value) }, options);
   }
 
   async delete(sortKey: string, options: CallOptions = {}): Promise<void> {
+    this.#reportIfOutside('delete', options);
     const key = this.#keyOf(sortKey);
     await this.#ports.write({ type: 'put', key, value: null }, options);
   }
@@ -140,6 +143,11 @@ export class RingPartition<T = Value> implements Partition<T> {
     });
     const { entries, next } = await ranges.read(partitionKey(this.name), options, new Map());
     return { entries: entries.map(([key, value]) => [key, decodeValue(value) as T]), next };
+  }
+
+  #reportIfOutside(method: string, options: CallOptions): void {
+    if (isOwnName(this.name)) return;
+    reportOutsideWrite(`partition.${method}`, { instead: `tx.partition(name).${method}`, options });
   }
 
   #keyOf(sortKey: string): string {

@@ -1,3 +1,4 @@
+import { reportOutsideWrite } from './outside-calls.ts';
 import { isBytes } from '../../core/kernel/flaw.ts';
 import { assert } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
@@ -39,6 +40,7 @@ export class RingSet<T = Value> {
 
   /** Adds a value. Adding one that is already in the set is not an error. Rejects as `Tabring.put` does. */
   async add(value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
+    reportOutsideWrite('set.add', { instead: 'tx.set(name).add', options });
     const bytes = encodeElement(value);
     const key = elementKey(this.#set, bytes);
     await this.#ports.write({ type: 'put', key, value: bytes }, options);
@@ -46,6 +48,7 @@ export class RingSet<T = Value> {
 
   /** Removes a value. Removing one that is not in the set is not an error. Rejects as `Tabring.put` does. */
   async remove(value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
+    reportOutsideWrite('set.remove', { instead: 'tx.set(name).remove', options });
     const key = elementKey(this.#set, encodeElement(value));
     await this.#ports.write({ type: 'put', key, value: null }, options);
   }

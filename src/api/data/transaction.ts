@@ -31,7 +31,6 @@ import { lastSteps } from './last-steps.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
-import { runInScope } from './transaction-scope.ts';
 import type {
   Commit,
   Transaction,
@@ -237,7 +236,7 @@ class TransactionRun implements Transaction {
 
   async #resultOf<T>(work: (transaction: Transaction) => Promise<T> | T): Promise<Result<T>> {
     try {
-      const value = await runInScope(() => work(this));
+      const value = await work(this);
       for (const step of lastSteps.get(this) ?? []) await step();
       if (this.#aborted) return this.#aborted;
       if (this.#openCount > 0) {

@@ -1,3 +1,4 @@
+import { isOwnName, reportOutsideWrite } from '../data/outside-calls.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
 import type { Environment } from '../platform/environment.ts';
@@ -114,6 +115,7 @@ export class Group extends EventTarget {
   publish<T>(payload: T & Storable<T>, options?: CallOptions): Promise<PublishResult>;
   publish(payload: Value, options?: CallOptions): Promise<PublishResult>;
   publish(payload: Value, options: CallOptions = {}): Promise<PublishResult> {
+    if (!isOwnName(this.name)) reportOutsideWrite('group.publish', { options });
     return this.#ports.publish(payload, options);
   }
 }

@@ -1,4 +1,5 @@
 import { base64url } from 'jose';
+import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import type { Files } from '../../services/files/index.ts';
 import type { CallOptions } from '../../index.ts';
 import { waitOf } from '../../kit/waiting.ts';
@@ -33,13 +34,14 @@ export async function createBackup(
   files: Files,
   options: CreateBackupOptions,
 ): Promise<{ readonly backup: Backup; readonly passphrase: string }> {
+  reportOutsideWrite('createBackup');
   const account = accountOf(files, options);
   const { environment } = files.ring;
   const passphrase = generatePassphrase(environment);
   const keys = await Keys.generate(environment);
   const sealed = await keys.seal(passphrase);
   const sortKey = SEALED_KEYS.prefix + base64url.encode(environment.randomBytes(new Uint8Array(9)));
-  await files.ring.transaction(async tx => {
+  await asService(files.ring).transaction(async tx => {
     const partition = tx.partition(partitionOf(account));
     if ((await partition.range(SEALED_KEYS)).entries.length > 0) {
       throw new BackupError('exists', `the account "${account}" already exists`);

@@ -1,3 +1,4 @@
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { FileId, Files } from '../../services/files/index.ts';
 import type { CallOptions } from '../../index.ts';
 import { waitOf, withDeadline } from '../../kit/waiting.ts';
@@ -40,6 +41,7 @@ export class Backup {
    * waits while there are fewer. After an interruption, the next call reuses what was sent.
    */
   async save(folder: BackupFolder, options: SaveOptions = {}): Promise<SavedSnapshot> {
+    reportOutsideWrite('backup.save');
     const { label = '' } = checks.wait(options);
     checkSave(folder, label);
     const [files, keys, records] = [this.#files, this.#keys, this.#records];
@@ -89,6 +91,7 @@ export class Backup {
 
   /** Deletes a snapshot. The packs that no other snapshot uses are freed at once. */
   async forget(snapshot: Snapshot | string, options: CallOptions = {}): Promise<void> {
+    reportOutsideWrite('backup.forget');
     const id = idOf(snapshot);
     const didExist = await this.#records.forget(id, 'saved', options);
     await this.#records.tidy(options);

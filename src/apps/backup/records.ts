@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { FileId, Files } from '../../services/files/index.ts';
 import type { CallOptions, Tabring, Transaction } from '../../index.ts';
 import { sharedTime } from '../../kit/time/index.ts';
+import { asService } from '../../kit/transactions.ts';
 import { waitOf } from '../../kit/waiting.ts';
 import { BackupError } from './errors.ts';
 import type { Keys } from './keys.ts';
@@ -83,7 +84,7 @@ export class Records {
 
   /** Whether there is a record with this id, in any state. */
   has(id: string): Promise<boolean> {
-    return this.#ring.transaction(async tx => (await this.#read(tx, id)) !== null);
+    return asService(this.#ring).transaction(async tx => (await this.#read(tx, id)) !== null);
   }
 
   /** Stores a record in the state `saving`, and pins its files. */
@@ -147,7 +148,7 @@ export class Records {
     state: SnapshotRecord['state'],
     call: CallOptions,
   ): Promise<SnapshotRecord | null> {
-    return this.#ring.transaction(async tx => {
+    return asService(this.#ring).transaction(async tx => {
       const record = await this.#read(tx, id);
       if (record?.state !== from) return null;
       const sealed = await this.#keys.sealRecord({ ...record, state });
@@ -163,7 +164,7 @@ export class Records {
   ): Promise<void> {
     for (let at = 0; at < ids.length; at += PINS_AT_ONCE) {
       const fileIds = ids.slice(at, at + PINS_AT_ONCE);
-      await this.#ring.transaction(tx => work(tx, fileIds), call);
+      await asService(this.#ring).transaction(tx => work(tx, fileIds), call);
     }
   }
 

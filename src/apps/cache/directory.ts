@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import * as v from 'valibot';
+import { asService } from '../../kit/transactions.ts';
 import type { CallOptions, Tabring, Transaction } from '../../index.ts';
 import { Deferred, onAbort } from '../../kit/waiting.ts';
 
@@ -69,7 +70,7 @@ export class Slot {
       tx.put(this.#key, [...bucket.set(this.#hash, entry)].slice(-BUCKET_ENTRIES_MAX));
       return entry;
     };
-    return this.#ring.transaction(work, options);
+    return asService(this.#ring).transaction(work, options);
   }
 
   /** Resolves to the entry once it is no longer a claim, or to undefined after `limitMs` or when `signal` fires. */

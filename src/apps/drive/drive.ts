@@ -1,6 +1,7 @@
 import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded, reporterOf } from '../../kit/listeners.ts';
 import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import {
   onAbort,
   sharedDeadline,
@@ -137,6 +138,7 @@ export class Drive extends Resource {
 
   /** Creates a file or adds a version, and creates missing folders. Unchanged content adds no version. */
   async write(path: string, data: FileData, options: WriteOptions = {}): Promise<FileEntry> {
+    reportOutsideWrite('drive.write');
     const { folder, name, names } = parseEntryPath(path);
     const { ifVersion, keepBoth, modifiedAt = this.#time.now(), onProgress, ...given } = options;
     if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
@@ -170,6 +172,7 @@ export class Drive extends Resource {
     folder: Folder,
     options: WriteAllOptions = {},
   ): Promise<WriteAllResult> {
+    reportOutsideWrite('drive.writeAll');
     const call = this.#begin(checks.wait(options));
     return withDeadline(this.files.ring.environment, call, DriveError, wait =>
       new FolderWriter(this, parsePath(path), { ...options, ...wait }).run(folder),
@@ -178,6 +181,7 @@ export class Drive extends Resource {
 
   /** Creates a folder and the missing ones above it. An existing folder is not an error. */
   async mkdir(path: string, options: StoreCallOptions = {}): Promise<Entry> {
+    reportOutsideWrite('drive.mkdir');
     const names = parsePath(path);
     const row = await this.#edit(options, tx => tx.folder(names, { create: true }));
     return toEntry(row, names.slice(0, -1));
@@ -185,6 +189,7 @@ export class Drive extends Resource {
 
   /** Moves or renames an entry, with all that it contains. `to` is its new path, which must be free. */
   async move(from: string, to: string, options: StoreCallOptions = {}): Promise<Entry> {
+    reportOutsideWrite('drive.move');
     const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
     const moved = await this.#edit(options, async tx => {
       const row = await tx.entry(source.folder, source.name);
@@ -200,6 +205,7 @@ export class Drive extends Resource {
 
   /** Moves an entry to the trash, where it stays for 30 days. */
   async remove(path: string, options: StoreCallOptions = {}): Promise<TrashEntry> {
+    reportOutsideWrite('drive.remove');
     const { folder, name } = parseEntryPath(path);
     return toTrashEntry(
       await this.#edit(options, async tx =>
@@ -216,6 +222,7 @@ export class Drive extends Resource {
 
   /** Adds a new version that has the content of an older one. */
   async restore(path: string, version: string, options: StoreCallOptions = {}): Promise<FileEntry> {
+    reportOutsideWrite('drive.restore');
     const { folder, name, names } = parseEntryPath(path);
     const restored = await this.#edit(options, async tx => {
       const row = await tx.entry(folder, name);
@@ -239,6 +246,7 @@ export class Drive extends Resource {
     id: string,
     options: StoreCallOptions & { readonly to?: string } = {},
   ): Promise<Entry> {
+    reportOutsideWrite('drive.undelete');
     const { to, ...call } = options;
     return this.#edit(call, async tx => {
       const row = await tx.get(id);
@@ -252,6 +260,7 @@ export class Drive extends Resource {
 
   /** Deletes the entries of the trash for good, and returns their number. Contents without another pin are freed at once. */
   async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
+    reportOutsideWrite('drive.emptyTrash');
     const call = this.#begin(options);
     await this.#run().upkeep.beforeWrite(call);
     return emptyTrash(this.#tree, () => true, call);

@@ -2,6 +2,7 @@ import type { RowOperations, StoreCallOptions } from '../../services/collections
 import type { FileId, Pins } from '../../services/files/index.ts';
 import type { Transaction } from '../../index.ts';
 import { codeOf } from '../../kit/errors.ts';
+import { asService } from '../../kit/transactions.ts';
 import { DriveError, pathError } from './errors.ts';
 import { numbered } from './names.ts';
 import { isFolder, isRow, placed, placeOf, ROOT_ROW, type Row } from './rows.ts';
@@ -19,7 +20,7 @@ export async function edit<T>(
 ): Promise<T> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
-      return await tree.files.ring.transaction(
+      return await asService(tree.files.ring).transaction(
         tx => work(new Edit(tree, tx, options, attempt > 0)),
         options,
       );

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type { Closing } from '../../kit/closing.ts';
+import { asService } from '../../kit/transactions.ts';
 import {
   collection,
   type BackgroundOptions,
@@ -94,7 +95,7 @@ export class GrantStore {
   async prune(beforeMs: number, options: StoreCallOptions): Promise<number> {
     const rows = await this.#rows.where({ expires: { to: beforeMs } }).all(options);
     for (const { id } of rows) {
-      await this.#ring.transaction(async tx => {
+      await asService(this.#ring).transaction(async tx => {
         await this.#rows.in(tx).delete(id);
         tx.delete(revocationKey(id));
       }, options);

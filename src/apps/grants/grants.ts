@@ -1,5 +1,6 @@
 import { type Closing, Resource } from '../../kit/closing.ts';
 import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../kit/waiting.ts';
 import type { BackgroundOptions, StoreCallOptions } from '../../services/collections/index.ts';
 import { base64url } from 'jose';
@@ -95,6 +96,7 @@ export class Grants extends Resource {
 
   /** Signs and stores a grant. Rejects with `not-allowed` if `check` would not accept it. */
   async issue(terms: GrantTerms, options: StoreCallOptions = {}): Promise<Grant> {
+    reportOutsideWrite('grants.issue');
     const { environment } = this.#ring;
     const claims = claimsOf(terms, (await this.#readyTime(options)).now());
     // Without a random `jti`, equal terms would repeat the id of a revoked grant.
@@ -112,6 +114,7 @@ export class Grants extends Resource {
 
   /** Revokes a grant, and so all that were delegated from it. Any issuer of its chain may do this. */
   async revoke(grant: Grant | string, options: StoreCallOptions = {}): Promise<void> {
+    reportOutsideWrite('grants.revoke');
     const id = idOf('grant', grant);
     const stored = await this.#store.get(id, options);
     if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
@@ -199,6 +202,7 @@ export class Grants extends Resource {
 
   /** Deletes the grants that expired more than a day ago, and returns their number. */
   async prune(options: StoreCallOptions = {}): Promise<number> {
+    reportOutsideWrite('grants.prune');
     const cutoffMs = (await this.#readyTime(options)).cutoff(EXPIRED_KEPT_MS);
     return this.#store.prune(Math.max(cutoffMs, Number.MIN_SAFE_INTEGER), options);
   }

@@ -4,6 +4,7 @@ import { randomHex } from '../../kit/bytes.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import { codeOf, retryReasonOf } from '../../kit/errors.ts';
 import type { Reporter } from '../../kit/listeners.ts';
+import { asService } from '../../kit/transactions.ts';
 import { unlessAborted, type Wait } from '../../kit/waiting.ts';
 import { SitesError } from './errors.ts';
 import { checkPath } from './paths.ts';
@@ -120,7 +121,7 @@ export class Publisher {
     for (const { id, index } of retired) {
       try {
         for (const batch of batchesOf(await readIndex(files, index, this.#wait))) {
-          await files.ring.transaction(async tx => {
+          await asService(files.ring).transaction(async tx => {
             await Promise.all(batch.map(file => files.in(tx).unpin(file, `site/${id}`)));
           }, this.#wait);
         }
@@ -151,7 +152,7 @@ export class Publisher {
       if (former.current !== null && record.current === null) tx.set(NAMES_KEY).remove(this.#name);
       return record;
     };
-    return this.#files.ring.transaction(work, this.#wait);
+    return asService(this.#files.ring).transaction(work, this.#wait);
   }
 }
 

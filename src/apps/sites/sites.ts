@@ -1,4 +1,5 @@
 import { guarded, reporterOf } from '../../kit/listeners.ts';
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { withDeadline, type Wait, type WaitOptions } from '../../kit/waiting.ts';
 import type { Files } from '../../services/files/index.ts';
 import { checks, SitesError } from './errors.ts';
@@ -16,8 +17,10 @@ export function openSites(files: Files, { onError }: SitesOptions = {}): Sites {
   const reporter = reporterOf(ring.environment, onError);
   const call = async <T>(options: WaitOptions = {}, work: (wait: Wait) => Promise<T>): Promise<T> =>
     withDeadline(ring.environment, checks.wait(options), SitesError, work);
-  const publisherOf = (name: string, wait: Wait): Publisher =>
-    new Publisher(files, checkName(name), wait, reporter);
+  const publisherOf = (name: string, wait: Wait): Publisher => {
+    reportOutsideWrite('change of a site');
+    return new Publisher(files, checkName(name), wait, reporter);
+  };
   const read = async (name: string, wait: Wait): Promise<SiteRecord> =>
     recordOf(name, await ring.get(keyOf(checkName(name)), wait));
   return {

@@ -1,3 +1,4 @@
+import { asService } from '../transactions.ts';
 import {
   TabringError,
   type Commit,
@@ -91,7 +92,7 @@ export class HeadRow<Head extends Claim> {
   ): Promise<Known<Head>> {
     const { change = taken => taken, ...rest } = options;
     const me: PeerId = this.#ring.id;
-    const commit = await this.#ring.commit(async tx => {
+    const commit = await asService(this.#ring).commit(async tx => {
       const head = await this.get(tx);
       const taken = head.epoch === seenEpoch ? change(takenBy(head, me)) : null;
       return taken ? this.put(tx, taken) : head;
@@ -154,7 +155,7 @@ export class HeadRow<Head extends Claim> {
     drafts: Map<string, Result>,
     options: TransactionOptions,
   ): Promise<Known<Head>> {
-    const commit = await this.#ring.commit(async tx => {
+    const commit = await asService(this.#ring).commit(async tx => {
       if (known.version) {
         tx.partition(this.#place.partition).assume(this.#place.sortKey, known.version);
       } else {

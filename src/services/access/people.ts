@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
 import { AccessError, checks } from './errors.ts';
 import { peopleCallSchema, type Answer, type PeopleCall } from './protocol/frames.ts';
@@ -63,6 +64,7 @@ export class People {
 
   /** Creates an invitation. Put its `secret` in the fragment of a link. */
   async invite(options: InviteOptions): Promise<NewInvitation> {
+    reportOutsideWrite('people.invite');
     const {
       level = null,
       person = null,
@@ -89,6 +91,7 @@ export class People {
 
   /** Makes an invitation invalid. Does nothing if it is not open. */
   async revoke(id: string, options: WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('people.revoke');
     await this.#call({ type: 'revoke', id }, options);
   }
 
@@ -98,16 +101,19 @@ export class People {
     level: Exclude<Level, 'visitor'>,
     options: WaitOptions = {},
   ): Promise<void> {
+    reportOutsideWrite('people.setLevel');
     await this.#call({ type: 'setLevel', id, level }, options);
   }
 
   /** Removes a person for good. When it resolves, no write of that person can commit any more. */
   async remove(id: string, options: WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('people.remove');
     await this.#call({ type: 'remove', id }, options);
   }
 
   /** Removes the device with this id for good. Its person keeps the other devices. */
   async removeDevice(id: string, options: WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('people.removeDevice');
     await this.#call({ type: 'removeDevice', id }, options);
   }
 

@@ -1,6 +1,7 @@
 import type { Value } from '../../index.ts';
 import { closing, type Closing, Resource } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
+import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { onAbort, type WaitOptions } from '../../kit/waiting.ts';
 import {
   checkOptions,
@@ -252,6 +253,7 @@ export class Collection<Row, Input = Row> extends Resource {
     fields: readonly IndexField<Row>[] | readonly string[],
     { unique = false, ...options }: WaitOptions & { readonly unique?: boolean } = {},
   ): Promise<boolean> {
+    reportOutsideWrite(`${this.name}.dropIndex`);
     const [index] = declarations({ 'to drop': fields }, unique) as [IndexDeclaration];
     return this.#maintain(options, () => this.#upkeep.drop(index));
   }
@@ -339,6 +341,7 @@ export class Collection<Row, Input = Row> extends Resource {
    * needed after networks merge: indexes are then repaired automatically.
    */
   rebuild(options: WaitOptions = {}): Promise<void> {
+    reportOutsideWrite(`${this.name}.rebuild`);
     return this.#maintain(options, async () => {
       await this.#layout.beginAnew();
       await this.#takeOver.runAll();
@@ -510,11 +513,16 @@ export class Collection<Row, Input = Row> extends Resource {
 
   readonly #commit: RowWrite<RowStep>['commit'] = async (steps, options) => {
     await this.#open(options);
-    return this.#layout.store.transaction(tx => applySteps(this.#context, tx, steps), options);
+    return asService(this.#layout.store).transaction(
+      tx => applySteps(this.#context, tx, steps),
+      options,
+    );
   };
 
   /** A write of its own would be repeated with each attempt of the transaction around it. */
   #checkOutside(): void {
+    // A client has no transactions, but its page may have a ring.
+    if (this.#remote && !isInDraft()) return reportOutsideWrite(`write to ${this.name}`);
     if (!this.#layout.store.isInTransaction && !isInDraft()) return;
     throw invalid(
       `inside a transaction, write with ${this.name}.in(tx): other writes are not part of it, and are repeated when it runs again`,

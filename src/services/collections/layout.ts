@@ -1,5 +1,6 @@
 import type { Environment, Value } from '../../index.ts';
 import { randomHex, utf8Length } from '../../kit/bytes.ts';
+import { asService } from '../../kit/transactions.ts';
 import type { Constraint, Referrer } from './constraints/constraint.ts';
 import { environmentOf, type BackgroundOptions } from './environment.ts';
 import { CollectionError, invalid } from './errors.ts';
@@ -138,7 +139,7 @@ export class Layout {
 
   /** Changes the stored schema. `change` returns undefined to leave it as it is. */
   async update(change: (schema: SchemaRecord) => SchemaRecord | undefined): Promise<void> {
-    await this.store.transaction(async tx => {
+    await asService(this.store).transaction(async tx => {
       const after = change(asSchema(await tx.partition(this.name).get(SCHEMA)));
       if (after) tx.partition(this.name).put(SCHEMA, after);
     });
@@ -149,7 +150,7 @@ export class Layout {
   async require(number: number): Promise<void> {
     for (let from = KEY_START; from !== KEY_END;) {
       const key = from;
-      from = await this.store.transaction(async tx => {
+      from = await asService(this.store).transaction(async tx => {
         const { run, bounds } = await this.rows.runOf(tx, key);
         if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
         return bounds.high;
@@ -173,7 +174,7 @@ export class Layout {
 
   /** Begins with empty maps. The rows are those of another founding then. */
   async beginAnew(): Promise<void> {
-    await this.store.transaction(tx => this.beginAnewIn(tx));
+    await asService(this.store).transaction(tx => this.beginAnewIn(tx));
     await this.readSchema();
   }
 
@@ -258,13 +259,13 @@ export class Layout {
       const dropped = oldest.map(({ id }) => ({ id, isCleared: false }));
       this.#write(tx, without({ ...before, number, key, indexes }, dropped));
     };
-    await this.store.transaction(work);
+    await asService(this.store).transaction(work);
     return this.readSchema();
   }
 
   /** Takes an index out of the schema; `clearDropped` deletes its entries. One that is ready has not failed. */
   async drop(id: string, reason?: DroppedIndex['reason']): Promise<void> {
-    await this.store.transaction(async tx => {
+    await asService(this.store).transaction(async tx => {
       const before = asSchema(await tx.partition(this.name).get(SCHEMA));
       if (!before.indexes.some(index => index.id === id && !(reason && index.isReady))) return;
       const dropped = { id, isCleared: false, ...(reason && { reason }) };

@@ -1,6 +1,7 @@
 import type { Tabring, Transaction } from '../../index.ts';
 import { beginActivity } from '../../kit/activity.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
+import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
@@ -56,6 +57,7 @@ export class TabFiles extends Resource implements api.Files {
 
   async add(data: api.FileData, options: api.AddOptions = {}): Promise<api.AddedFile> {
     const { onProgress, cache, elsewhere } = options;
+    if (!cache) reportOutsideWrite('files.add');
     const copies = checkCopies(options.copies ?? this.copies);
     checks.optional('function', { onProgress });
     checks.optional('boolean', { cache, elsewhere });
@@ -140,15 +142,21 @@ export class TabFiles extends Resource implements api.Files {
     name: string,
     options: api.PinOptions & WaitOptions = {},
   ): Promise<void> {
+    reportOutsideWrite('files.pin', { instead: 'files.in(tx).pin' });
     const wait = waitOf(checks.wait(options));
-    return this.ring.transaction(tx => this.in(tx).pin(id, name, options), wait);
+    return asService(this.ring).transaction(tx => this.in(tx).pin(id, name, options), wait);
   }
 
   async unpin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
-    return this.ring.transaction(tx => this.in(tx).unpin(id, name), waitOf(checks.wait(options)));
+    reportOutsideWrite('files.unpin', { instead: 'files.in(tx).unpin' });
+    return asService(this.ring).transaction(
+      tx => this.in(tx).unpin(id, name),
+      waitOf(checks.wait(options)),
+    );
   }
 
   async free(ids: readonly api.FileId[], options: WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('files.free');
     if (!Array.isArray(ids)) throw checks.refusal('ids', 'an array', ids);
     const checked = ids.map(checkId);
     return this.#call(options, signal => this.#parts.keeping.free(checked, { signal }));

@@ -4,6 +4,7 @@ import type { PeerId, Tabring, Transaction, Value } from '../../index.ts';
 import { closing, onLeave, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { sharedTime } from '../../kit/time/index.ts';
+import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { onAbort, sharedDeadline } from '../../kit/waiting.ts';
 import { checkAttributes, checkWait, checkWhere } from './arguments.ts';
 import { Callers } from './caller/callers.ts';
@@ -165,6 +166,7 @@ class RingSpace extends Resource implements Api.Space {
   }
 
   async create(target: Target, options: Api.CreateOptions = {}): Promise<void> {
+    reportOutsideWrite('space.create');
     const [tab, ref] = [this.#open, refOf(target)];
     const { isStanding } = tab.classes.get(ref.type);
     const wait = sharedDeadline(tab.environment, checkWait(options));
@@ -174,6 +176,7 @@ class RingSpace extends Resource implements Api.Space {
   }
 
   async delete(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('space.delete');
     const ref = refOf(target);
     await assemble(this.#open, assembly => assembly.destroy(ref), options);
   }
@@ -235,6 +238,7 @@ class RingSpace extends Resource implements Api.Space {
     describeSteps: (steps: Api.Reconfiguration) => void,
     options: Api.WaitOptions = {},
   ): Promise<void> {
+    reportOutsideWrite('space.reconfigure');
     const steps = collectSteps(this.#open, describeSteps);
     const run = async (assembly: Assembly): Promise<void> => {
       for (const step of steps) await step(assembly);
@@ -243,6 +247,7 @@ class RingSpace extends Resource implements Api.Space {
   }
 
   async move(target: Target, peer: PeerId, options: Api.WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('space.move');
     if (typeof peer !== 'string' || peer === '' || peer.length > 128) {
       throw checks.refusal('peer', 'a peer id', peer);
     }
@@ -250,10 +255,12 @@ class RingSpace extends Resource implements Api.Space {
   }
 
   async pin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('space.pin');
     await editHead(this.#open, refOf(target), { isPinned: true }, options);
   }
 
   async unpin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
+    reportOutsideWrite('space.unpin');
     await editHead(this.#open, refOf(target), { isPinned: false }, options);
   }
 
@@ -262,6 +269,7 @@ class RingSpace extends Resource implements Api.Space {
     placement: Placement | null,
     options: Api.WaitOptions = {},
   ): Promise<void> {
+    reportOutsideWrite('space.setPlacement');
     if (placement !== null && placement !== 'stationary' && placement !== 'mobile') {
       throw checks.refusal('placement', "'stationary', 'mobile' or null", placement);
     }

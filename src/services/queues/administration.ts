@@ -1,4 +1,5 @@
 import { handedTo } from '../../kit/claims/index.ts';
+import { asService } from '../../kit/transactions.ts';
 import type { CallOptions, PeerId, Tabring, Transaction } from '../../index.ts';
 import { Call } from './call.ts';
 import { SHAPE_KEY, usedLaneCount, type Definition } from './definition.ts';
@@ -63,7 +64,7 @@ export class Administration {
   async setPaused(isPaused: boolean): Promise<void> {
     await this.open();
     const lanes = await this.#eachLane(async lane => lane);
-    await this.#ring.transaction(tx => {
+    await asService(this.#ring).transaction(tx => {
       for (const rows of lanes.map(lane => tx.partition(this.#partition(lane)))) {
         if (isPaused) rows.put('paused', true);
         else rows.delete('paused');
@@ -141,7 +142,7 @@ export class Administration {
         await hold();
         const purge = (tx: Transaction): Promise<number> =>
           this.#purgeRows(tx, lane, sortKeys, mirror);
-        count += await this.#ring.transaction(purge, this.#call.options);
+        count += await asService(this.#ring).transaction(purge, this.#call.options);
       }
     } finally {
       // The hold ends even if the caller has given up. If this fails, it ends by itself.
@@ -183,7 +184,7 @@ export class Administration {
       for (const chunk of chunksOf(sortKeys, DELETE_ROWS_MAX)) {
         const remove = (tx: Transaction): void =>
           chunk.forEach(sortKey => tx.partition(partition).delete(sortKey));
-        await this.#ring.transaction(remove, this.#call.options);
+        await asService(this.#ring).transaction(remove, this.#call.options);
       }
       if (sortKeys.length === 0) return;
     }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { CallOptions, Transaction } from '../../index.ts';
 import { leaveSignal } from '../../kit/closing.ts';
+import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { sizeOf } from '../../kit/value-size.ts';
 import { sleep } from '../../kit/waiting.ts';
 import { checkMajority } from './administration.ts';
@@ -47,6 +48,7 @@ export class QueueDeadLetters implements DeadLetters {
   }
 
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    reportOutsideWrite('queue.dead.retry', { options });
     const { definition } = this.#sender;
     const call = new Call(definition.ring, options);
     await call.wait(() => definition.open());
@@ -54,6 +56,7 @@ export class QueueDeadLetters implements DeadLetters {
   }
 
   async retryAll(options: CallOptions = {}): Promise<number> {
+    reportOutsideWrite('queue.dead.retryAll', { options });
     const { definition } = this.#sender;
     const call = new Call(definition.ring, options);
     checkMajority(definition.ring, 'a change of dead letters');
@@ -67,6 +70,7 @@ export class QueueDeadLetters implements DeadLetters {
   }
 
   discard(id: string, options: CallOptions = {}): Promise<boolean> {
+    reportOutsideWrite('queue.dead.discard', { options });
     return this.#remove(id, options, () => undefined);
   }
 
@@ -113,7 +117,7 @@ export class QueueDeadLetters implements DeadLetters {
     };
     for (const endMs = ring.environment.now() + fullMsMax; ;) {
       try {
-        return await ring.transaction(move, call.options);
+        return await asService(ring).transaction(move, call.options);
       } catch (error) {
         const isFull = error instanceof QueueError && error.code === 'busy';
         if (!isFull || ring.environment.now() >= endMs) throw error;
@@ -137,7 +141,7 @@ export class QueueDeadLetters implements DeadLetters {
     checkName('id', id);
     checkCall(options);
     checkMajority(ring, 'a change of dead letters');
-    return ring.transaction(async tx => {
+    return asService(ring).transaction(async tx => {
       const letters = tx.partition(this.#partition);
       const value = await letters.get(id);
       if (value === undefined) return false;

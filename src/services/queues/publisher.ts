@@ -1,5 +1,6 @@
 import { leaveSignal } from '../../kit/closing.ts';
 import { codeOf, isTransient, mayTakeEffect } from '../../kit/errors.ts';
+import { asService } from '../../kit/transactions.ts';
 import { backoffMs, sleep } from '../../kit/waiting.ts';
 import { TabringError } from '../../index.ts';
 import type { Outgoing } from './arguments.ts';
@@ -51,7 +52,7 @@ export class Publisher {
   async #commit(batch: readonly Publication[]): Promise<void> {
     const subscriptions = this.#subscriptions;
     const { ring } = subscriptions;
-    const results = await ring.transaction(async tx => {
+    const results = await asService(ring).transaction(async tx => {
       const subscribers = await subscriptions.read(tx);
       return TransactionSends.of(ring, tx).buffer(async () => {
         const published = new Map<Publication, PublishResult>();

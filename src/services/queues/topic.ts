@@ -1,5 +1,6 @@
 import { tieTo } from '../../kit/unawaited.ts';
 import { sharedTime } from '../../kit/time/index.ts';
+import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { checkMajority } from './administration.ts';
 import {
@@ -60,14 +61,15 @@ class SubscriptionQueue extends RingQueue {
   }
 
   override async delete(options: CallOptions = {}): Promise<void> {
+    reportOutsideWrite('removal of a subscription', { options });
     const { ring } = this.#subscriptions;
     const call = new Call(ring, options);
     checkMajority(ring, 'delete');
-    await ring.transaction(
+    await asService(ring).transaction(
       tx => this.#subscriptions.rows(tx).delete(this.#subscription),
       call.options,
     );
-    await super.delete(call.options);
+    await super.delete({ ...call.options, outside: true });
   }
 }
 
@@ -85,6 +87,7 @@ class RingTopic implements Topic {
   }
 
   async publish(subject: string, body: Value, options: SendOptions = {}): Promise<PublishResult> {
+    reportOutsideWrite('topic.publish', { instead: 'topic.in(tx).publish', options });
     const outgoing = prepareMessage(this.#ring, { subject, body }, options);
     return this.#publisher.publish(outgoing, options);
   }
@@ -99,6 +102,7 @@ class RingTopic implements Topic {
   }
 
   async subscribe(name: string, options: SubscribeOptions = {}): Promise<Queue> {
+    reportOutsideWrite('topic.subscribe', { options });
     checkName('name', name);
     checkQueueOptions(options);
     const { prefix = '', isDroppable = false } = options;
@@ -107,14 +111,17 @@ class RingTopic implements Topic {
     checks.type('isDroppable', isDroppable, 'boolean');
     const subscriptions = this.#subscriptions;
     // Checked first too, so that a refused subscription leaves no queue behind.
-    const before = await this.#ring.transaction(tx => subscriptions.read(tx), call.options);
+    const before = await asService(this.#ring).transaction(
+      tx => subscriptions.read(tx),
+      call.options,
+    );
     this.#checkRoom(before, name);
     const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
     const shape = await call.wait(() => definition.verify());
     const row: SubscriptionRow = { prefix, isDroppable, shape };
     // Every page subscribes when it starts, and a write would conflict with all publishers.
     if (!before.some(one => one.name === name && isSameRow(one, row))) {
-      await this.#ring.transaction(async tx => {
+      await asService(this.#ring).transaction(async tx => {
         this.#checkRoom(await subscriptions.read(tx), name);
         subscriptions.rows(tx).put(name, row);
       }, call.options);
@@ -128,7 +135,10 @@ class RingTopic implements Topic {
 
   async subscriptions(options: CallOptions = {}): Promise<Subscription[]> {
     checkCall(options);
-    const all = await this.#ring.transaction(tx => this.#subscriptions.read(tx), options);
+    const all = await asService(this.#ring).transaction(
+      tx => this.#subscriptions.read(tx),
+      options,
+    );
     return all.map(({ name, prefix, isDroppable }) => ({ name, prefix, isDroppable }));
   }
 

@@ -31,7 +31,8 @@ export interface MessageOptions {
 }
 
 /** Options of `send` and `publish`. The default timeout is 10 s. */
-export interface SendOptions extends MessageOptions, Pick<CallOptions, 'signal' | 'timeoutMs'> {}
+export interface SendOptions
+  extends MessageOptions, Pick<CallOptions, 'signal' | 'timeoutMs' | 'outside'> {}
 
 /** `duplicate`: a message with this `id` was stored before. `dropped`: see `isDroppable`. */
 export type SendResult = 'stored' | 'duplicate' | 'dropped';

@@ -2,6 +2,7 @@ import type { Environment, Lineage } from '../../../index.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners, reporterOf } from '../../../kit/listeners.ts';
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import {
   devices,
@@ -170,6 +171,7 @@ export class Client extends Resource {
     invitation: string | { readonly secret: string },
     options: WaitOptions = {},
   ): Promise<User> {
+    reportOutsideWrite('client.accept');
     const secret: unknown = typeof invitation === 'object' ? invitation?.secret : invitation;
     if (typeof secret !== 'string') {
       throw checks.refusal('the invitation', 'its secret', invitation);

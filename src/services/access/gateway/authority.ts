@@ -1,6 +1,7 @@
 import type { Tabring, Transaction } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
 import { RECOVERIES } from '../../../kit/recoveries.ts';
+import { asService } from '../../../kit/transactions.ts';
 import type { Wait } from '../../../kit/waiting.ts';
 import { Holds } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
@@ -123,7 +124,7 @@ export class Authority {
     wait: Wait,
     { isUrgent = false } = {},
   ): Promise<T> {
-    return this.#ring.transaction(async tx => {
+    return asService(this.#ring).transaction(async tx => {
       await Holds.of(this.#ring).announce(tx, ROOT_RANGE, isUrgent ? 0 : undefined);
       return work(tx);
     }, wait);

@@ -2,6 +2,7 @@ import type { Tabring } from '../../../index.ts';
 import { closing, onLeave, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withSignals, withTimeout, type Wait, type WaitOptions } from '../../../kit/waiting.ts';
 import { MemoryRecords } from '../../collections/remote/client-side.ts';
 import { isTransient } from '../../collections/remote/gateway-side.ts';
@@ -112,6 +113,7 @@ export class Gateway extends Resource {
   create(
     options: WaitOptions = {},
   ): Promise<{ readonly address: string; readonly isNew: boolean }> {
+    reportOutsideWrite('gateway.create');
     return this.#call(options, async wait => {
       const created = await this.#services.authority.create(wait);
       await this.#check();
@@ -131,6 +133,7 @@ export class Gateway extends Resource {
   resume(
     options: WaitOptions & { readonly newAddress?: boolean | undefined } = {},
   ): Promise<{ readonly address: string }> {
+    reportOutsideWrite('gateway.resume');
     return this.#call(options, async wait => {
       checks.optional('boolean', { newAddress: options.newAddress });
       const address = await this.#services.authority.resume(options.newAddress ?? false, wait);

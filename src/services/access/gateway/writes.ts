@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
 import {
   Receipts,
@@ -113,7 +114,7 @@ export class BatchWriter {
       const others = page.entries.filter(([key]) => key !== lineage);
       return { isDenied: false, receipts: [...others, [lineage, receipt]], results, changes };
     };
-    return ring.transaction(work, { signal, timeoutMs: TIMEOUT_MS });
+    return asService(ring).transaction(work, { signal, timeoutMs: TIMEOUT_MS });
   }
 
   /** The write itself meets the same errors. */

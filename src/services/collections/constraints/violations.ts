@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import { CollectionError } from '../errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../indexes/index-entry.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -43,7 +44,7 @@ export async function findViolations(
       ? await suspectOrphans(context, { field: one.name, parent: one.parent }, options)
       : await suspectOverlaps(context, ruleOf(one.index, one.constraint), options);
     const results = await inGroups(suspicions, check =>
-      context.layout.store.transaction(check, options),
+      asService(context.layout.store).transaction(check, options),
     );
     for (const found of results) if (found) violations.push({ constraint: one.name, ...found });
   }

@@ -1,3 +1,4 @@
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { Collection } from '../collection.ts';
 import { environmentOfCollection } from './contexts.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
@@ -11,6 +12,7 @@ export async function importFile<Row, Input>(
   content: FileContent,
   options: ImportFileOptions = {},
 ): Promise<number> {
+  reportOutsideWrite('importFile');
   const environment = environmentOfCollection(collection);
   const { importRows } = await environment.external(import('./import-file.ts'));
   return importRows(collection, content, options);

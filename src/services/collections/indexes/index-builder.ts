@@ -1,4 +1,5 @@
 import { isContended } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../errors.ts';
 import { withFolded } from './folded.ts';
@@ -61,7 +62,7 @@ export async function buildIndexes(
       return buildSome(context, backlog, tx, entriesMax);
     };
     try {
-      isDone = await layout.store.transaction(step, BACKGROUND);
+      isDone = await asService(layout.store).transaction(step, BACKGROUND);
       failureCount = 0;
     } catch (error) {
       const failed = failureOf(error);

@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import type { Value } from '../../../index.ts';
 import {
   entryOf,
@@ -64,13 +65,18 @@ async function repairIndex(repair: Repair): Promise<void> {
   const keys = new Set(wanted.map(({ key }) => key));
   for (const key of found.keys()) {
     if (!keys.has(key)) {
-      await layout.store.transaction(tx => removeStale(layout, tx, index, key), BACKGROUND);
+      await asService(layout.store).transaction(
+        tx => removeStale(layout, tx, index, key),
+        BACKGROUND,
+      );
     }
   }
   // The builder of an incomplete index adds missing entries itself, and reports duplicates.
   for (const { id, key } of wrong) {
     if (!index.isReady && !found.has(key)) continue;
-    while (!(await layout.store.transaction(tx => restoreEntry(repair, tx, id), BACKGROUND)));
+    while (
+      !(await asService(layout.store).transaction(tx => restoreEntry(repair, tx, id), BACKGROUND))
+    );
   }
 }
 

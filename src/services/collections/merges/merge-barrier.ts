@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { codeOf, isContended } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { inTime } from '../waiting.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
 import { SCHEMA } from '../layout.ts';
@@ -213,7 +214,10 @@ export class MergeBarrier {
 
   #writeNote(key: string, value: Value): Promise<void> {
     const { store } = this.#context.layout;
-    return store.transaction(async tx => tx.partition(REUNIONS).put(key, value), BACKGROUND);
+    return asService(store).transaction(
+      async tx => tx.partition(REUNIONS).put(key, value),
+      BACKGROUND,
+    );
   }
 
   /** Whether repeating the work would fail in the same way. */

@@ -1,4 +1,5 @@
 import { guarded } from '../../../kit/listeners.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { reportLasting } from '../environment.ts';
 import { hashOf } from '../values/hash-value.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
@@ -68,7 +69,7 @@ export class RowConflicts {
   /** Deletes the records of a row. Returns whether there were any. */
   resolve(id: RowId, options: StoreCallOptions): Promise<boolean> {
     const from = encodeKey([hashOf(id)]);
-    return this.#context.layout.store.transaction(async tx => {
+    return asService(this.#context.layout.store).transaction(async tx => {
       const partition = tx.partition(this.#partitionOf(id));
       const entries = await entriesOf(partition, { from, to: behindAll(from) });
       const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);

@@ -1,5 +1,6 @@
 import type { Transaction } from '../../../index.ts';
 import { kindOf } from '../../../kit/checks.ts';
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { checks, invalid } from '../errors.ts';
 import { checkStore, type PartitionStore } from '../store.ts';
 import type { RowChange } from '../undo/row-changes.ts';
@@ -67,6 +68,8 @@ export function actions<
     if (ring.isInTransaction || isInDraft()) {
       throw invalid(`${name}.${action} cannot be called in a transaction, which may run again`);
     }
+    // A client has no transactions, but its page may have a ring.
+    if (ring.isInTransaction === undefined) reportOutsideWrite(`${name}.${action}`);
     const own = copyOf(args);
     const ticket = withEngine(ring, engine => engine.call(group, action, own));
     const result: ActionCall = {

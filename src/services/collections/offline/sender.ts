@@ -1,5 +1,6 @@
 import type { Environment, Transaction } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { CollectionError } from '../errors.ts';
 import { remotes, type Remote } from '../remote/contract.ts';
 import type { PartitionStore } from '../store.ts';
@@ -155,7 +156,7 @@ export class Sender {
     { meta, signal }: Round,
     work: (tx: Transaction, count: number) => Promise<void>,
   ): Promise<readonly SavedAction[]> {
-    return this.#ports.store.transaction(
+    return asService(this.#ports.store).transaction(
       async tx => {
         const partition = tx.partition(receiptsName(meta.browser));
         const receipts = new Receipts(await partition.range({ limit: 1_000 }));

@@ -85,7 +85,7 @@ export class PointerSender {
   /** False when it could not be sent: a later position makes up for it, or the peer is gone. */
   async #try(peer: PeerId, options: SendOptions): Promise<boolean> {
     try {
-      await this.#ring.send(peer, { ...this.#message }, options);
+      await this.#ring.send(peer, { ...this.#message }, { ...options, outside: true });
       return true;
     } catch (error) {
       if (isMistake(error)) this.#ports.onError(error);

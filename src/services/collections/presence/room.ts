@@ -137,7 +137,7 @@ export class Room {
       const word: Word = { isHere, state: isHere ? this.#state : null };
       try {
         if (isHere) await this.#group.join({ timeoutMs: CALL_MS });
-        await this.#group.publish(word, { timeoutMs: CALL_MS });
+        await this.#group.publish(word, { timeoutMs: CALL_MS, outside: true });
         if (!isHere) await this.#group.leave({ timeoutMs: CALL_MS });
       } catch (error) {
         // Whatever else it was, the next round says it again; and who hears nothing asks.

@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { isContended } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { hashOf } from '../values/hash-value.ts';
 import type { Bounds, JournaledRun } from './run-upkeep.ts';
 import { KEY_END } from './sort-key.ts';
@@ -92,7 +93,7 @@ export class RunJournal {
     { lineage }: JournaledRun,
     runs: readonly { readonly name: string }[],
   ): Promise<void> {
-    await this.#store.transaction(async tx => {
+    await asService(this.#store).transaction(async tx => {
       for (const { name } of runs) this.#list(tx, { lineage, run: name });
     });
   }
@@ -124,7 +125,7 @@ export class RunJournal {
     if (known !== undefined) return asBase(known);
     const rows = await entriesOf(run, { to: KEY_END });
     const hashes = rows.map(([rowKey, row]) => [hashOf(rowKey), hashOf(row)]);
-    return this.#store.transaction(async tx => {
+    return asService(this.#store).transaction(async tx => {
       const stored = await tx.partition(origin.run).get(key);
       if (stored !== undefined) return asBase(stored);
       tx.partition(origin.run).put(key, hashes);

@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import { directoryValue, readDirectoryEntry } from './run-directory.ts';
 import { asBounds, BOUNDS, type JournaledRun } from './run-upkeep.ts';
 import { behind, KEY_END, KEY_START } from './sort-key.ts';
@@ -22,7 +23,7 @@ export async function repairRuns(
   const listed = await entriesOf(store.partition(map.name), {});
   const runs = listed.map(entry => readDirectoryEntry(...entry));
   for (const { low } of runs) {
-    await store.transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
+    await asService(store).transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
   }
   const names = new Set(runs.map(({ name }) => name));
   const lineages = new Set(journaled.map(({ lineage }) => lineage));
@@ -32,14 +33,18 @@ export async function repairRuns(
     // The directory lacks a run if the other network has dropped it, or has put a run of its own in its place.
     const isOrphan = !names.has(name);
     // Without bounds, no tab that still has the run in its cache will use it.
-    if (isOrphan && bounds) await store.transaction(async tx => tx.partition(name).delete(BOUNDS));
+    if (isOrphan && bounds)
+      await asService(store).transaction(async tx => tx.partition(name).delete(BOUNDS));
     const from = isOrphan ? KEY_START : (bounds?.high ?? KEY_END);
     if (from === KEY_END) continue;
     const isCopy =
       isOrphan || (bounds?.origin !== undefined && lineages.has(bounds.origin.lineage));
     for await (const strays of pagesOf(run, { from, to: KEY_END, ...BACKGROUND })) {
       for (const [key] of strays) {
-        await store.transaction(tx => moveStray(tx, map, { name, isCopy }, key), BACKGROUND);
+        await asService(store).transaction(
+          tx => moveStray(tx, map, { name, isCopy }, key),
+          BACKGROUND,
+        );
       }
     }
   }

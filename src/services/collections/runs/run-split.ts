@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import type { Value } from '../../../index.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { countLeading } from './count-leading.ts';
@@ -105,7 +106,7 @@ export async function makeRoomIn(
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
     const split = (tx: StoreTransaction): Promise<RunEntry[]> =>
       splitAt(tx, place, feasible(cuts, entries), origin);
-    const runs = await store.transaction(split, options);
+    const runs = await asService(store).transaction(split, options);
     if (origin) await journal?.afterSplit(origin, runs);
     for (const { name: upper, low, high } of runs) {
       const taken = countBelow(all, high) - countBelow(all, low);
@@ -125,7 +126,7 @@ export async function makeRoomIn(
  * would only be in each other's way.
  */
 function claim({ store, directory, name }: Place): Promise<boolean> {
-  return store.transaction(async tx => {
+  return asService(store).transaction(async tx => {
     const claims = tx.partition(claimsOf(directory));
     const leftMs = Number(await claims.get(name)) - environmentOf(store).wallMs();
     // A claim that ends much later comes from another clock. Ignoring it costs at most a conflict.

@@ -1,5 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { environmentOf } from '../environment.ts';
 import { directoryValue, readDirectoryEntry, type RunEntry } from './run-directory.ts';
 import { KEY_END, KEY_START } from './sort-key.ts';
@@ -76,5 +77,5 @@ export async function dropIfEmpty(
     tx.partition(lower.name).put(BOUNDS, { ...lowerBounds, high: bounds.high });
     tx.partition(directory).put(lower.low, directoryValue({ ...lower, high: bounds.high }));
   };
-  await store.transaction(work, { timeoutMs: UPKEEP_TIMEOUT_MS });
+  await asService(store).transaction(work, { timeoutMs: UPKEEP_TIMEOUT_MS });
 }

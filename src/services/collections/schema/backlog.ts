@@ -1,4 +1,5 @@
 import { codeOf } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { withFolded } from '../indexes/folded.ts';
 import type { RowId, StoredRow } from '../indexes/index-entry.ts';
 import type { IndexRecord } from '../layout.ts';
@@ -55,7 +56,7 @@ export async function drainBacklog(
   for (let from = KEY_START; ;) {
     const { entries } = await map.page({ from, to: KEY_END, limit: ROWS_AT_ONCE }, options, onRun);
     const settling = entries.map(([key]) =>
-      layout.store
+      asService(layout.store)
         .transaction(tx => settle(tx, key), options)
         .catch((error: unknown) => {
           if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'invalid-row') throw error;

@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import type { Environment } from '../../../index.ts';
 import { invalid } from '../errors.ts';
 import { inParts } from '../writes/in-parts.ts';
@@ -90,7 +91,7 @@ export class TakeOver {
   async #move(run: string, rows: readonly NewRow[]): Promise<number> {
     await makeRoomFor(this.#layout, rows);
     const { store, name } = this.#layout;
-    const moved = await store.transaction(async tx => {
+    const moved = await asService(store).transaction(async tx => {
       const schema = asSchema(await tx.partition(name).get(SCHEMA));
       const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
       if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
@@ -180,7 +181,7 @@ export class TakeOver {
     const partition = this.#layout.store.partition(run);
     for await (const entries of pagesOf(partition, { to: KEY_END, limit: DELETED_MAX })) {
       if (entries.length === 0) continue;
-      await this.#layout.store.transaction(async tx => {
+      await asService(this.#layout.store).transaction(async tx => {
         for (const [key] of entries) tx.partition(run).delete(key);
       }, BACKGROUND);
     }

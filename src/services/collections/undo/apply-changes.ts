@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import { writeChecked } from '../constraints/checked-write.ts';
 import { CollectionError } from '../errors.ts';
 import { rowKey, versionOf, type StoredRow } from '../indexes/index-entry.ts';
@@ -22,7 +23,7 @@ export async function applyChanges(
     const { layout } = context;
     if (after) await inTime(layout.environment, makeRoomFor(layout, [{ id, row: after }]), options);
   }
-  await store.transaction(async tx => {
+  await asService(store).transaction(async tx => {
     await Promise.all(
       changes.map(({ context, id }) =>
         context.guard(tx, context.layout.rows.locate(tx, rowKey(id))),

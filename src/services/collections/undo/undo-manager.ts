@@ -1,6 +1,7 @@
 import type { Environment } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
+import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
 import { inTime } from '../waiting.ts';
@@ -89,7 +90,8 @@ export class UndoManager {
     work: (transaction: StoreTransaction) => Promise<T>,
     options: StoreCallOptions = {},
   ): Promise<T> {
-    return this.#inTurn(() => this.#record(work, callOptions(options)), options);
+    const checked = checkNesting(this.#store, work);
+    return this.#inTurn(() => this.#record(async tx => checked(tx), callOptions(options)), options);
   }
 
   /**
@@ -115,11 +117,13 @@ export class UndoManager {
    * rejects with `changed`, writes nothing and drops the step.
    */
   undo(options: StoreCallOptions = {}): Promise<boolean> {
+    reportOutsideWrite('undo');
     return this.#move(this.#done, this.#undone, inverse, options);
   }
 
   /** Redoes the last undone step. Returns false if there is none; a new step clears them. Rejects as `undo` does. */
   redo(options: StoreCallOptions = {}): Promise<boolean> {
+    reportOutsideWrite('redo');
     return this.#move(this.#undone, this.#done, step => step, options);
   }
 
@@ -139,7 +143,7 @@ export class UndoManager {
   ): Promise<T> {
     let changes: readonly RowChange[] = [];
     try {
-      const result = await this.#store.transaction(tx => {
+      const result = await asService(this.#store).transaction(tx => {
         changes = recordChanges(tx); // Of the last attempt: what the others have done is not written.
         return work(tx);
       }, options);

@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import { Batches } from './batches.ts';
 import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
 import { rowKey, type StoredRow } from '../indexes/index-entry.ts';
@@ -56,7 +57,7 @@ export async function deleteInBatches(
       const keys = batch.map(({ id }) => rowKey(id));
       await batches.add(keys, async () => {
         for (const key of keys) onWrite(key);
-        const removed = await layout.store.transaction(tx => remove(tx, batch), options);
+        const removed = await asService(layout.store).transaction(tx => remove(tx, batch), options);
         count += removed;
       });
     }

@@ -1,3 +1,4 @@
+import { asService } from '../../../kit/transactions.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { Batches } from './batches.ts';
 import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
@@ -138,7 +139,10 @@ async function writeEach(
     const keys = keysOf(part);
     await batches.add(keys, () => {
       for (const key of keys) job.onWrite(key);
-      return layout.store.transaction(tx => writeRows(job, tx, part), bulkOptions(options));
+      return asService(layout.store).transaction(
+        tx => writeRows(job, tx, part),
+        bulkOptions(options),
+      );
     });
     if (isConstrained(job)) await batches.end();
   }

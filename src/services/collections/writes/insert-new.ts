@@ -1,4 +1,5 @@
 import { codeOf } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { constraintCount } from '../constraints/constraint.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -91,7 +92,7 @@ export async function insertIfNew(
     run.insertAll(entries.map(({ key, value }) => [key, value]));
   };
   try {
-    await layout.store.transaction(async tx => {
+    await asService(layout.store).transaction(async tx => {
       await layout.holds.admit(tx, () => [...runs.values()].flat());
       const used = new Set<string>();
       const inserts = [...runs.values()].map(run => insertRun(tx, run, used));

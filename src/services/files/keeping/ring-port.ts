@@ -1,5 +1,6 @@
 import type { Environment, PeerId, Tabring } from '../../../index.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { RingPort } from './port.ts';
 import { Routine, tolerate } from './routine.ts';
@@ -21,7 +22,7 @@ export function portOf(ring: Tabring, environment: Environment, pollMs: number):
     get lineage() {
       return ring.lineage;
     },
-    transaction: (work, options) => ring.transaction(work, options),
+    transaction: (work, options) => asService(ring).transaction(work, options),
     get: (partition, sortKey, options) => ring.partition(partition).get(sortKey, options),
     range: (partition, range) =>
       ring.partition(partition).range({ ...range, priority: 'background' }),

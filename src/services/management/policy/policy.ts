@@ -3,6 +3,7 @@ import { peerSchema } from '../../../kit/claims/index.ts';
 import { Listeners, type Reporter } from '../../../kit/listeners.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { CallOptions, PeerId, Tabring, Value } from '../../../index.ts';
 import { checks, isExpected, ManagementError } from '../errors.ts';
 import { quantitySchema, finiteSchema } from '../schemas.ts';
@@ -86,10 +87,12 @@ export class StoredPolicy implements PolicyOf<unknown> {
   }
 
   update(patch: unknown, options: CallOptions = {}): Promise<PolicyVersion> {
+    reportOutsideWrite('policy.update', { options });
     return this.#write(patch, old => old, options);
   }
 
   replace(value: unknown, options: CallOptions = {}): Promise<PolicyVersion> {
+    reportOutsideWrite('policy.replace', { options });
     return this.#write(value, () => ({}), options);
   }
 
@@ -110,7 +113,7 @@ export class StoredPolicy implements PolicyOf<unknown> {
   ): Promise<PolicyVersion> {
     const patch = copyPatch(input);
     const ring = this.#ring;
-    const written = await ring.transaction(async tx => {
+    const written = await asService(ring).transaction(async tx => {
       const old = toVersion(await tx.get(POLICY_KEY));
       const value = applyPatch(baseOf(old?.value ?? {}), patch);
       // Sections that the patch leaves alone may be those of another release.

@@ -1,5 +1,6 @@
 import { guarded } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
+import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted, checkWait } from '../arguments.ts';
@@ -17,6 +18,8 @@ import { Call } from './call.ts';
 import { Link } from './link.ts';
 import { runRead } from './reads.ts';
 import type { Network, Route, Wish } from './route.ts';
+
+const IN_TRANSACTION = { instead: 'space.in(tx, object), or this.in(object) in a method' } as const;
 
 const OBJECT_COUNT_MAX = 10_000;
 
@@ -156,6 +159,7 @@ export class Callers {
     const info = this.#tab.classes.get(ref.type);
     info.checkMethod(method);
     const call = new Call(ref, method, args, { ...options, isRead: info.reads.has(method) });
+    if (!call.isRead) reportOutsideWrite(`${ref.type}.${method}`, IN_TRANSACTION);
     const isLocal = options.consistency === 'local' && call.isRead && call.isReady;
     const snapshot = isLocal ? this.#watches.get(keyOf(ref))?.snapshot : null;
     if (!snapshot || !reaches(ref, snapshot.head)) {

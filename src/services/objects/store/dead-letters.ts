@@ -1,4 +1,5 @@
 import { randomName } from '../../../kit/claims/index.ts';
+import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { Transaction } from '../../../index.ts';
 import { checkPage, checkWait } from '../arguments.ts';
 import type { ErrorData } from '../errors.ts';
@@ -25,10 +26,11 @@ export function bury(
 export function deadLetters(tab: Tab, type: string): DeadLetters {
   const { ring, environment } = tab;
   const remove = async (id: string, options: WaitOptions, isRetried: boolean): Promise<boolean> => {
+    reportOutsideWrite(`deadLetters.${isRetried ? 'retry' : 'discard'}`);
     checkName(id, 'id');
     checkOpen(tab);
     checkWritable(tab);
-    return ring.transaction(async tx => {
+    return asService(ring).transaction(async tx => {
       const row = parseRow('dead', await tx.partition(PLACES.dead(type)).get(id));
       if (!row) return false;
       tx.partition(PLACES.dead(type)).delete(id);

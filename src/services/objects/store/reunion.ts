@@ -1,4 +1,5 @@
 import { handedTo } from '../../../kit/claims/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
 import type { ClassInfo } from '../classes.ts';
 import { KEYS, parseRow, PLACES, shardOf, type Head, type StateRow } from '../rows.ts';
@@ -29,7 +30,7 @@ export async function reunite(tab: Tab, ref: Ref): Promise<boolean> {
   const { ring, signal } = tab;
   for (;;) {
     const errors: unknown[] = [];
-    const outcome = await ring.transaction(
+    const outcome = await asService(ring).transaction(
       async tx => {
         errors.length = 0;
         const listed = await readHeads(tx.partition(PLACES.object(ref)));

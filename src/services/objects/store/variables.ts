@@ -1,3 +1,4 @@
+import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
 import { Deferred } from '../../../kit/waiting.ts';
 import { checkWait } from '../arguments.ts';
@@ -26,10 +27,14 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
   return {
     name,
     async bind(data, options = {}) {
+      reportOutsideWrite('variable.bind');
       const reply = packSlot(data, 'the value of a variable');
       checkOpen(tab);
       checkWritable(tab);
-      const error = await tab.ring.transaction(tx => bindIn(tx, name, reply), checkWait(options));
+      const error = await asService(tab.ring).transaction(
+        tx => bindIn(tx, name, reply),
+        checkWait(options),
+      );
       if (error) throw error;
     },
     async value(options = {}) {
@@ -38,6 +43,7 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
       return value as T;
     },
     async delete(options = {}) {
+      reportOutsideWrite('variable.delete');
       checkOpen(tab);
       checkWritable(tab);
       await tab.ring.delete(key, checkWait(options));

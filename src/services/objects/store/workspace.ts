@@ -1,4 +1,5 @@
 import { randomName, UNCLAIMED, type Known } from '../../../kit/claims/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import type { Commit, Transaction, TransactionOptions, Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { ClassInfo } from '../classes.ts';
@@ -170,7 +171,7 @@ export async function transact<T>(
   work: (workspace: Workspace) => Promise<T>,
   options: TransactionOptions,
 ): Promise<{ readonly result: T; readonly workspace: Workspace }> {
-  const commit = await tab.ring.commit(async tx => {
+  const commit = await asService(tab.ring).commit(async tx => {
     const workspace = new Workspace(tab, tx);
     const result = await work(workspace);
     workspace.flush();

@@ -1,4 +1,5 @@
 import { codeOf } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { TabringError, type KeyVersion, type Tabring } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import { DROP_FILL, SESSION_COUNT_MAX } from '../limits.ts';
@@ -114,7 +115,7 @@ export class Intake {
     const { ring, partition, findWaiting } = this.#ports;
     const cached = new Map(segments.map(({ session }) => [session, this.#sessions.get(session)]));
     for (const session of cached.keys()) this.#sessions.delete(session);
-    const { result, versionOf } = await ring.commit(
+    const { result, versionOf } = await asService(ring).commit(
       tx => {
         const assume = (session: string): SessionRow | undefined => {
           const known = cached.get(session);

@@ -1,5 +1,6 @@
 import { isTransient } from '../../../kit/errors.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import { ID_COUNT_MAX, ID_LIFETIME_MS, SESSION_COUNT_MAX, SESSION_IDLE_MS } from '../limits.ts';
@@ -84,7 +85,7 @@ export class Janitor {
     hasUnlisted: boolean,
     options: CallOptions,
   ): Promise<void> {
-    await this.#ports.ring.transaction(async tx => {
+    await asService(this.#ports.ring).transaction(async tx => {
       const rows = tx.partition(this.#ports.partition);
       const sortKeys = [UNLISTED_KEY, ...obsolete.map(([sortKey]) => sortKey)];
       const [flag, ...values] = await Promise.all(sortKeys.map(sortKey => rows.get(sortKey)));

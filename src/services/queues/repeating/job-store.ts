@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import type { CallOptions } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
 import { invalid, QueueError } from '../errors.ts';
@@ -18,7 +19,7 @@ export async function putJob(
   options: CallOptions,
 ): Promise<void> {
   const occurrences = new Occurrences(declared);
-  await ring.transaction(async tx => {
+  await asService(ring).transaction(async tx => {
     await sharedTime(ring).ready();
     const doneMs = Math.floor(sharedTime(ring).now());
     const nextMs = occurrences.after(doneMs);

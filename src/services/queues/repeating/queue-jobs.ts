@@ -1,3 +1,4 @@
+import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { CallOptions } from '../../../index.ts';
 import { checkMajority } from '../administration.ts';
@@ -22,6 +23,7 @@ export class QueueJobs implements RepeatingJobs {
   }
 
   async set(name: string, options: JobOptions): Promise<void> {
+    reportOutsideWrite('queue.repeating.set', { options });
     const definition = this.#definition;
     const call = new Call(definition.ring, options);
     const { cron, timeZone = 'UTC', catchUp = 1, key = name } = options;
@@ -40,11 +42,12 @@ export class QueueJobs implements RepeatingJobs {
   }
 
   async remove(name: string, options: CallOptions = {}): Promise<boolean> {
+    reportOutsideWrite('queue.repeating.remove', { options });
     const { ring, control } = this.#definition;
     const sortKey = JOB_PREFIX + checkName('name', name);
     checkCall(options);
     checkMajority(ring, 'a change of repeating jobs');
-    return ring.transaction(async tx => {
+    return asService(ring).transaction(async tx => {
       const rows = tx.partition(control);
       if ((await rows.get(sortKey)) === undefined) return false;
       rows.delete(sortKey);

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { hasLeft, isRetryable } from '../../../kit/errors.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { ObservedRowChange, Priority, Transaction } from '../../../index.ts';
@@ -107,7 +108,7 @@ export class Timekeeper {
       this.#rewoundMs.set(sortKey, ring.environment.now());
     }
     try {
-      await ring.transaction(tx => this.#advance(tx, sortKey), { signal, priority });
+      await asService(ring).transaction(tx => this.#advance(tx, sortKey), { signal, priority });
     } catch (error) {
       if (hasLeft(error)) throw error;
       // After an unknown outcome the next try reads the job's row, which tells.

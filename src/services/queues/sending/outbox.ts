@@ -2,6 +2,7 @@ import { randomName } from '../../../kit/claims/index.ts';
 import { leaveSignal } from '../../../kit/closing.ts';
 import { isTransient, mayTakeEffect } from '../../../kit/errors.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
+import { asService } from '../../../kit/transactions.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
@@ -224,7 +225,10 @@ export class Outbox {
     let isUnsure = wasTried;
     while (sends.some(send => !send.isSettled)) {
       try {
-        const store = ring.transaction(tx => storeSegments(ring, tx, batch), this.#tryOptions);
+        const store = asService(ring).transaction(
+          tx => storeSegments(ring, tx, batch),
+          this.#tryOptions,
+        );
         const [receipt] = await store;
         if (receipt?.type !== 'stored') return this.#onSessionLost(sends, isUnsure);
         const bytes = sends.reduce((sum, send) => sum + send.bytes, 0);

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { asService } from '../../../kit/transactions.ts';
 import { TabringError, type Tabring } from '../../../index.ts';
 import { checks, StreamError } from '../errors.ts';
 import { address, type Address } from './messages.ts';
@@ -54,7 +55,7 @@ export function replaceClaim(
   change: { readonly next: Claim; allows(current: Claim | null): boolean; signal?: AbortSignal },
 ): Promise<boolean> {
   const [key, { next, signal }] = [keyOf(name), change];
-  return ring.transaction(
+  return asService(ring).transaction(
     async tx => {
       if (!change.allows(parseClaim(await tx.get(key)))) return false;
       tx.put(key, { ...next });

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { asService, reportOutsideWrite } from '../../../../kit/transactions.ts';
 import type { Tabring, Value } from '../../../../index.ts';
 import { sharedDeadline, withTimeout } from '../../../../kit/waiting.ts';
 import {
@@ -70,6 +71,7 @@ export class Deployments {
   }
 
   async deploy(description: DeploymentDescription, given: WaitOptions = {}): Promise<Deployment> {
+    reportOutsideWrite('deploy');
     checkOpen(this.#closing);
     const options = sharedDeadline(this.#ring.environment, checks.wait(given));
     const stored = checkDescription(description);
@@ -102,7 +104,7 @@ export class Deployments {
   }
 
   #store(stored: Stored, options: WaitOptions): Promise<void> {
-    return this.#ring.transaction(async tx => {
+    return asService(this.#ring).transaction(async tx => {
       const value = await tx.get(DEPLOYMENTS_KEY);
       const old = descriptionsIn(value).find(({ name }) => name === stored.name);
       if (JSON.stringify(old) === JSON.stringify(v.parse(STORED, stored))) return;
@@ -147,7 +149,7 @@ export class Deployments {
         return faults.map(({ seat, text }) => `${seat} ${text}`);
       },
       remove: options =>
-        this.#ring.transaction(
+        asService(this.#ring).transaction(
           async tx => tx.put(DEPLOYMENTS_KEY, without(await tx.get(DEPLOYMENTS_KEY), name)),
           options,
         ),

@@ -1,0 +1,23 @@
+import type { TransactionOptions } from '../index.ts';
+
+export { checkNesting } from '../api/data/nesting.ts';
+export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';
+export { isInTransaction, Scope } from '../api/data/transaction-scope.ts';
+
+type Method = 'transaction' | 'commit';
+type Begin = (work: unknown, options: TransactionOptions) => unknown;
+
+/**
+ * The ring for a service's own transactions, which are never refused as nested. A user's function may wait for any of
+ * them, such as the one that builds an index. The service's public calls use `reportOutsideWrite` instead.
+ */
+export function asService<Ring extends { transaction: unknown }>(
+  ring: Ring,
+): Pick<Ring, Method & keyof Ring> {
+  const outside =
+    (method: Method): Begin =>
+    (work, options) =>
+      (ring as unknown as Record<Method, Begin>)[method](work, { ...options, outside: true });
+  const methods = { transaction: outside('transaction'), commit: outside('commit') };
+  return methods as unknown as Pick<Ring, Method & keyof Ring>;
+}
