@@ -81,6 +81,8 @@ export class Holdings {
       {
         write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),
         learnEnds: (...request) => this.transactions?.learnEnds(...request),
+        knownEnds: () => this.transactions?.knownEnds() ?? null,
+        noteEnds: runs => this.transactions?.noteEnds(runs),
         isNeeded: () => this.transactions?.isNeeded === true,
         hasForeground: () => this.transactions?.foreground.isActive(out.now) === true,
         isConnected: () => ring.isConnected,

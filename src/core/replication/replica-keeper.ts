@@ -170,6 +170,7 @@ export class ReplicaKeeper {
       fences: new Fences(() => this.parts),
       holder: () => parts.placing?.roster.holder ?? null,
       standby: () => this.standby,
+      knownEnds: () => ports.knownEnds(),
       apply: (items, durability, out) => this.#stored.apply(items, durability, out),
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
@@ -192,7 +193,7 @@ export class ReplicaKeeper {
     this.#mover = new Mover(this.parts, this.#changer, copier, ports);
     this.#steward = new Steward(this.parts, this.#changer, this.#mover, finder, this.#planner);
     this.#learner = new Learner(this.parts, copier, finder, {
-      learnEnds: (...request) => ports.learnEnds(...request),
+      ...ports,
       patienceMs: () => this.#changer.patienceMs(),
     });
     this.#retainer = new Retainer(this.parts);

@@ -10,6 +10,7 @@ import {
   type ObserveChange,
 } from './observation/observe-message.ts';
 import { pending, transactionId } from './locks/plan.ts';
+import { settledRuns } from './locks/settled.ts';
 import { snapshotAnswers, snapshotRequests } from './snapshot/snapshot-message.ts';
 import { standbyAnswers, standbyRequests } from './standby/standby-message.ts';
 import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
@@ -143,6 +144,7 @@ export const replicaPull = v.object({
   toldTo: v.exactOptional(transactionId),
   /** As in `view.prepare`. */
   knowsBatches: v.exactOptional(v.literal(true)),
+  wantsEnds: v.exactOptional(v.literal(true)),
 });
 
 export const replicaPullOk = v.object({
@@ -171,6 +173,8 @@ export const replicaPullOk = v.object({
    * the rest.
    */
   toldTo: v.exactOptional(transactionId),
+  /** All settled transactions, if they were wanted and fit. That saves the round trip of `transaction.runs`. */
+  ends: v.exactOptional(settledRuns),
 });
 
 export const replicaFetch = v.object({ type: v.literal('replica.fetch'), keys });

@@ -8,6 +8,7 @@ import type { Confirmations } from './views/confirmations.ts';
 import type { LastWords } from './views/last-words.ts';
 import type { LockTable, Part } from './locks/lock-table.ts';
 import type { Outcome } from './locks/plan.ts';
+import type { SettledOf } from './locks/settled.ts';
 import type { OwnerPost } from './views/owner-post.ts';
 import type { Cell, Placement } from './views/placement.ts';
 import type {
@@ -52,6 +53,7 @@ export type ReplicaParts = {
   holder(): PeerId | null;
   /** Null until its code has loaded; missing where there are no standby copies, as in the explorers. */
   standby?(): StandbyPort | null;
+  readonly knownEnds: KeeperPorts['knownEnds'];
   /** Stores the items that are newer than those here. */
   apply(items: readonly Item[], durability: 'strict' | 'relaxed', out: ReplicaOut): void;
   /** This version was committed; a newer one may be here already. */
@@ -82,6 +84,9 @@ export type KeeperPorts = {
   readonly write: ItemWriter;
   /** Asks a peer which transactions it knows to be settled: this is part of the data of its slots. */
   learnEnds(source: PeerId, near: Cell, timeoutMs: number, onDone: (isDone: boolean) => void): void;
+  /** What this peer would answer; null if that takes several messages. */
+  readonly knownEnds: () => SettledOf[] | null;
+  noteEnds(runs: readonly SettledOf[]): void;
   /** Whether others may still need this peer for some transaction. */
   isNeeded(): boolean;
   /** Whether this peer has lately taken part in a commit that a user waits for. */

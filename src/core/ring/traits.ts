@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { fnv } from '../kernel/bytes.ts';
 import { isSamePeer, type PeerId } from '../kernel/machine.ts';
 import type { MessageFamily } from '../kernel/message-family.ts';
 import { count, peerId, peerRef, quantity } from '../kernel/schema.ts';
@@ -133,9 +134,7 @@ export function joinedMsOf({ joinedMs, sinceMs }: Traits): number {
 
 /** Orders browsers that joined in the same millisecond. It is a number, so that placement can add it up. */
 export function tieBreakOf({ browser }: Traits): number {
-  let hash = 0;
-  for (let i = 0; i < browser.length; i++) hash = (31 * hash + browser.charCodeAt(i)) % 2 ** 32;
-  return hash;
+  return fnv(browser) >>> 0;
 }
 
 export function isSameCard({ ref, traits }: Card, other: Card): boolean {

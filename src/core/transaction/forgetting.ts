@@ -1,6 +1,6 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
-import type { SettledOf } from './transaction-message.ts';
+import type { SettledOf } from '../replication/locks/settled.ts';
 
 type Told = { readonly floor: number; readonly atMs: number };
 

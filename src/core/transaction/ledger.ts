@@ -1,13 +1,9 @@
 import { remember, type Change, type PeerId } from '../kernel/machine.ts';
 import { parserOf } from '../kernel/schema.ts';
 import { textOf, type Outcome, type Plan, type TransactionId } from '../replication/locks/plan.ts';
+import { RUNS_MAX, settledOf, type SettledOf } from '../replication/locks/settled.ts';
 import { committedUnits, unitId } from '../replication/locks/units.ts';
-import {
-  RUNS_MAX,
-  settledOf,
-  type SettledOf,
-  type TransactionRunsOk,
-} from './transaction-message.ts';
+import type { TransactionRunsOk } from './transaction-message.ts';
 
 /** Prefix of the store keys of the records of settled transactions. */
 export const SETTLED_PREFIX = 'settled ';

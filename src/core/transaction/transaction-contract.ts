@@ -8,7 +8,8 @@ import type { ReplicaParts } from '../replication/replica-parts.ts';
 import type { Version } from '../replication/content/version.ts';
 import type { ViewFinder } from '../replication/views/view-finder.ts';
 import type { SettledLedger } from './ledger.ts';
-import type { SettledOf, TransactionRequest, TransactionRouted } from './transaction-message.ts';
+import type { SettledOf } from '../replication/locks/settled.ts';
+import type { TransactionRequest, TransactionRouted } from './transaction-message.ts';
 
 export type TransactionConfig = {
   /** Interval at which work in progress is checked. */

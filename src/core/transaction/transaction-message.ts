@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { Hold } from '../kernel/machine.ts';
 import type { MessageFamily, MessageOf } from '../kernel/message-family.ts';
-import { count, key, peerId } from '../kernel/schema.ts';
+import { count, key } from '../kernel/schema.ts';
 import {
   acceptedEnd,
   outcome,
@@ -11,21 +11,9 @@ import {
   votes,
   writtenValues,
 } from '../replication/locks/plan.ts';
+import { settledOf, settledRuns } from '../replication/locks/settled.ts';
 import { slotRuns } from '../replication/views/slot-runs.ts';
 import { ballot, view } from '../replication/views/view.ts';
-
-const counters = v.pipe(v.array(v.pipe(count, v.minValue(1))), v.maxLength(4_096));
-
-/** The settled transactions of one run of a manager: all below `floor`, and those in `settled`. */
-export const settledOf = v.object({
-  manager: peerId,
-  incarnation: count,
-  floor: v.pipe(count, v.minValue(1)),
-  settled: counters,
-});
-
-/** Runs of managers in one message. */
-export const RUNS_MAX = 256;
 
 /** Slots whose views are newer than those of a plan. */
 const newer = v.pipe(v.array(v.object({ slots: slotRuns, view })), v.maxLength(PLAN_ITEMS_MAX));
@@ -255,7 +243,7 @@ export const transactionRuns = v.object({
 
 export const transactionRunsOk = v.object({
   type: v.literal('transaction.runsOk'),
-  runs: v.pipe(v.array(settledOf), v.maxLength(RUNS_MAX)),
+  runs: settledRuns,
   /** Where the next page starts; null at the end. */
   next: v.nullable(v.pipe(v.string(), v.maxLength(256))),
 });
@@ -296,7 +284,6 @@ const transactionAnswers = [
 
 export const transactionSchemas = [...transactionRequests, ...transactionAnswers] as const;
 
-export type SettledOf = v.InferOutput<typeof settledOf>;
 export type TransactionPrepare = v.InferOutput<typeof transactionPrepare>;
 export type TransactionMoved = v.InferOutput<typeof transactionMoved>;
 export type TransactionWithdraw = v.InferOutput<typeof transactionWithdraw>;

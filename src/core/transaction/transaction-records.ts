@@ -6,10 +6,10 @@ import {
   type Plan,
   type TransactionId,
 } from '../replication/locks/plan.ts';
+import type { SettledOf } from '../replication/locks/settled.ts';
 import type { Lineage } from '../replication/views/view.ts';
 import { parseSettled, SETTLED_PREFIX } from './ledger.ts';
 import { CASE_PREFIX, parseCase, type CaseRecord } from './former/replicated-manager.ts';
-import type { SettledOf } from './transaction-message.ts';
 
 /**
  * The record that marks the loss of cases whose names are unknown: this peer cannot know what it had promised and

@@ -4,6 +4,7 @@ import type { Change, PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import { PART_PREFIX, type Part } from '../replication/locks/lock-table.ts';
+import type { SettledOf } from '../replication/locks/settled.ts';
 import type { Cell } from '../replication/views/placement.ts';
 import { OwnerPost } from '../replication/views/owner-post.ts';
 import {
@@ -43,7 +44,6 @@ import {
 import {
   AGREED_ITEMS_MIN,
   type TransactionAgreed,
-  type SettledOf,
   type TransactionAnswer,
   type TransactionDecide,
   type TransactionKnown,
@@ -258,6 +258,16 @@ export class Transactions {
     next();
   }
 
+  /** The settled transactions, for the answer to a learner. Null if they need several messages. */
+  knownEnds(): SettledOf[] | null {
+    const { runs, next } = this.#ledger.runsAfter(null);
+    return next === null ? runs : null;
+  }
+
+  noteEnds(runs: readonly SettledOf[]): void {
+    for (const of of runs) this.#noteSettled(of);
+  }
+
   /** Asks a peer which transactions are settled; it may be the only one that knows of some. */
   learnEnds(
     source: PeerId,
@@ -269,7 +279,7 @@ export class Transactions {
     const ask = (after: string | null): void => {
       post.ask(source, near, { type: 'transaction.runs', after }, timeoutMs, answer => {
         if (answer?.type !== 'transaction.runsOk') return onDone(false);
-        for (const of of answer.runs) this.#noteSettled(of);
+        this.noteEnds(answer.runs);
         const { next } = answer;
         if (next !== null && (after === null || next > after)) ask(next);
         else onDone(true);

@@ -569,6 +569,8 @@ export class HandmadeReplicas {
       {
         write: (item, deadlineMs, onDone) => actor.transactions.write(item, deadlineMs, onDone),
         learnEnds: (...request) => actor.transactions.learnEnds(...request),
+        knownEnds: () => actor.transactions.knownEnds(),
+        noteEnds: runs => actor.transactions.noteEnds(runs),
         isNeeded: () => !actor.transactions.isIdle,
         isConnected: () => true,
       },

@@ -223,6 +223,7 @@ export class ContentServer {
       }
     }
     slots.flush(out);
+    const ends = pull.wantsEnds && this.#parts.knownEnds();
     this.#answerPull(from, different, {
       type: 'replica.pullOk',
       newer: newer.toMessage(),
@@ -234,6 +235,7 @@ export class ContentServer {
       same: toRuns(same),
       pending,
       ...(toldTo && { toldTo }),
+      ...(ends && { ends }),
     });
     this.#parts.wake(out);
   }

@@ -3,6 +3,7 @@ import type { OnAnswer } from '../../routing/router.ts';
 import { contentDigest, isForgotten, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
+import type { SettledOf } from '../locks/settled.ts';
 import type { Item, ReplicaPullOk, ReplicaRequest, ReplicaRouted } from '../replica-message.ts';
 import { ITEMS_MAX } from '../replica-message.ts';
 import { slotsOf } from '../views/slot-runs.ts';
@@ -16,7 +17,11 @@ export type OnCopied = (
   copied: ReadonlyMap<number, readonly Copied[]>,
   /** The pending transactions of the copied slots, as last reported by the source. */
   pending: ReadonlyMap<number, readonly Pending[]>,
+  /** The transactions that were settled at its last report, if it has told them. */
+  ends?: readonly SettledOf[],
 ) => void;
+
+type CopyOptions = { readonly requestTimeoutMs?: number; readonly wantsEnds?: true };
 
 /** Slots requested in one message. */
 const SLOTS_MAX = 1_024;
@@ -37,7 +42,9 @@ type Copy = {
   readonly listed: Map<number, Listed>;
   /** Timeout of each request. */
   readonly requestTimeoutMs: number;
-  readonly onEnd: OnCopied;
+  readonly wantsEnds: boolean;
+  ends?: readonly SettledOf[] | undefined;
+  readonly onEnd: () => void;
 };
 
 /**
@@ -62,7 +69,7 @@ export class Copier {
     slots: Iterable<number>,
     out: ReplicaOut,
     onEnd: OnCopied,
-    requestTimeoutMs: number = this.#parts.config.requestTimeoutMs,
+    { requestTimeoutMs = this.#parts.config.requestTimeoutMs, wantsEnds }: CopyOptions = {},
   ): void {
     const left = new Map<number, View>();
     for (const slot of slots) {
@@ -78,9 +85,10 @@ export class Copier {
       toldTo: new Map(),
       listed: new Map(),
       requestTimeoutMs,
-      onEnd: (copied, pending) => {
+      wantsEnds: wantsEnds ?? false,
+      onEnd: () => {
         this.#running.delete(copy);
-        onEnd(copied, pending);
+        onEnd(copy.done, copy.pending, copy.ends);
       },
     };
     this.#running.add(copy);
@@ -106,7 +114,7 @@ export class Copier {
   #pull(copy: Copy, after: string | null, out: ReplicaOut): void {
     const slots = [...copy.left.keys()].slice(0, after === null ? SLOTS_MAX : 1);
     const first = slots[0];
-    if (first === undefined) return copy.onEnd(copy.done, copy.pending);
+    if (first === undefined) return copy.onEnd();
     const views = new ViewGroups();
     for (const slot of slots) views.add(slot, copy.left.get(slot) as View);
     const groups = views.toMessage();
@@ -119,11 +127,12 @@ export class Copier {
       digests,
       after,
       knowsBatches: true,
+      ...(copy.wantsEnds && { wantsEnds: true as const }),
       ...(toldTo && { toldTo }),
     } as const;
     this.#ask(copy, first, message, answer => {
       if (answer?.type === 'replica.pullOk') this.#onPulled(copy, { asked, after }, answer, out);
-      else copy.onEnd(copy.done, copy.pending);
+      else copy.onEnd();
     });
   }
 
@@ -146,6 +155,7 @@ export class Copier {
   ): void {
     const { slots, placement } = this.#parts;
     const leftCount = copy.left.size;
+    copy.ends = answer.ends;
     for (const { slots: runs, view } of answer.newer) {
       for (const slot of slotsOf(runs)) {
         if (view.owners.length === placement.degree) slots.adopt(slot, view, null);
@@ -169,7 +179,7 @@ export class Copier {
     for (const slot of slotsOf(answer.same)) this.#finish(copy, slot, held);
     if (leftCount > 0 && copy.left.size === leftCount && answer.different.length === 0) {
       out.count('replica.strangeAnswer'); // Another request would get the same answer.
-      return copy.onEnd(copy.done, copy.pending);
+      return copy.onEnd();
     }
     this.#onDifferent(copy, held, answer.different, out);
   }
@@ -185,7 +195,7 @@ export class Copier {
     const before = copy.toldTo.get(slot);
     if (before && textOf(toldTo) <= textOf(before)) {
       out.count('replica.strangeAnswer');
-      return copy.onEnd(copy.done, copy.pending);
+      return copy.onEnd();
     }
     copy.toldTo.set(slot, toldTo);
     this.#pull(copy, after, out);
@@ -238,7 +248,7 @@ export class Copier {
       complete.push({ part, listed });
     }
     this.#fetch(copy, missing, out, isWhole => {
-      if (!isWhole) return copy.onEnd(copy.done, copy.pending);
+      if (!isWhole) return copy.onEnd();
       for (const { part, listed } of complete) {
         if (!copy.left.has(part.slot)) continue;
         // Only once the whole slot is here: missing items would be taken for deleted from then on.

@@ -32,7 +32,7 @@ type Brought = {
   readonly pending: ReadonlyMap<number, readonly Pending[]>;
 };
 
-type Ports = Pick<KeeperPorts, 'learnEnds'> & {
+type Ports = Pick<KeeperPorts, 'learnEnds' | 'noteEnds'> & {
   /** The request timeout, by the time that the phases of view changes have lately taken. */
   patienceMs(): number;
 };
@@ -109,9 +109,10 @@ export class Learner {
         this.#ports.patienceMs(),
         patience(this.#parts.config.requestTimeoutMs, this.#failureCounts.get(source) ?? 0),
       );
-      const onEnd: OnCopied = (copied, pending) => {
+      const onEnd: OnCopied = (copied, pending, ends) => {
         const brought = { copied, pending };
-        if (copied.size === 0) return this.#onCopied(source, lessons, brought, out);
+        if (ends) this.#ports.noteEnds(ends);
+        if (ends || copied.size === 0) return this.#onCopied(source, lessons, brought, out);
         // Asked after the data was copied: transactions missing in it are settled, and are reported now.
         const [slot = 0] = copied.keys();
         const near = this.#parts.placement.cell(slot, 0);
@@ -120,7 +121,7 @@ export class Learner {
         );
       };
       this.#parts.standby?.()?.seed(asked, out);
-      this.#copier.copy(source, asked, out, onEnd, requestTimeoutMs);
+      this.#copier.copy(source, asked, out, onEnd, { requestTimeoutMs, wantsEnds: true });
     }
   }
 

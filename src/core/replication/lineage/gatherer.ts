@@ -168,7 +168,7 @@ export class Gatherer {
       for (const ofSlot of pending.values()) job.pending.push(...ofSlot);
       this.#copyFrom(others, work, out, onDone);
     };
-    copier.copy(source, owned, out, onCopied, COPY_MS);
+    copier.copy(source, owned, out, onCopied, { requestTimeoutMs: COPY_MS });
   }
 
   /** The copy is kept apart from the table, which drops a slot as soon as this peer has no part in it. */

@@ -111,7 +111,7 @@ export class CatchUp {
       }
       onEnd(count);
     };
-    this.#copier.copy(source, slots, out, onCopied, COPY_MS);
+    this.#copier.copy(source, slots, out, onCopied, { requestTimeoutMs: COPY_MS });
   }
 
   #openSlots(): number[] {

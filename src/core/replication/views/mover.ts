@@ -140,8 +140,9 @@ export class Mover {
       this.#parts.wake(out);
     };
     const timeoutMs = patience(config.requestTimeoutMs, failureCount);
+    const requestTimeoutMs = Math.max(timeoutMs, this.#changer.patienceMs());
     this.#parts.standby?.()?.seed(asked, out);
-    this.#copier.copy(source, asked, out, onEnd, Math.max(timeoutMs, this.#changer.patienceMs()));
+    this.#copier.copy(source, asked, out, onEnd, { requestTimeoutMs });
   }
 
   /** The peer to copy from: the owner of a wanted cell. Null if this peer has the data, or if that owner seems gone. */

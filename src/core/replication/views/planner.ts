@@ -14,6 +14,7 @@ import { loadOf } from './load.ts';
 import { Quiet } from './quiet.ts';
 import type { Seat } from './slot-cost.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
+import { learningReplicas } from './slot-table.ts';
 import { isSameEpoch, type View } from './view.ts';
 
 /** An offer that is not repeated within this time is void. Its sender repeats it at least twice as often. */
@@ -205,7 +206,7 @@ export class Planner {
       if (plannedBefore.get(slot) !== view.epoch) {
         for (const peer of awaited) this.census.hurry(peer);
       }
-      if (!move || awaited.length > 0) continue;
+      if (!move || awaited.length > 0 || this.#lacksVoters(slot, verdict)) continue;
       const { peer, ...wish } = move;
       if (peer === ring.self.peer) {
         if (!mayReplace(wishes.get(slot), wish.priority)) continue;
@@ -293,6 +294,18 @@ export class Planner {
     return view.owners.filter(
       (owner, replica) => !doubted.includes(owner) && !this.census.isHolding(slot, replica),
     );
+  }
+
+  /**
+   * Whether no view can be chosen until this peer's cells have learned their data. An attempt would only keep the
+   * remaining owners from sending it.
+   */
+  #lacksVoters(slot: number, { doubted }: Verdict): boolean {
+    const { slots, placement } = this.#parts;
+    const known = doubted.length > 0 ? slots.get(slot) : null;
+    const learningCount = known ? learningReplicas(known).length : 0;
+    const voterCount = placement.degree - doubted.length - learningCount;
+    return learningCount > 0 && voterCount < placement.majority;
   }
 
   /** An owner hears of every change of its slot. Any other host asks the owners of its cells when it has a reason. */

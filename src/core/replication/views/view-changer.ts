@@ -189,8 +189,22 @@ export class ViewChanger {
       else begun.push(change);
     }
     this.#decideAlone(alone, out);
-    const asked = byOwner(begun, ({ arbiter, base }) => (arbiter ? [arbiter] : base.owners));
+    const asked = byOwner(begun, one => (one.arbiter ? [one.arbiter] : this.#votersOf(one)));
     for (const [owner, changes] of asked) this.#prepare(owner, changes, ballot, out);
+  }
+
+  /**
+   * The owners to ask. A request for an owner whose run has ended would search the ring for it, just when all peers are
+   * busy. So the first attempt does without such owners, if it can.
+   */
+  #votersOf({ slot, base }: Change): readonly PeerId[] {
+    const present = base.owners.filter(owner => !this.#hasEnded(owner));
+    const isEnough = present.length >= this.#parts.placement.majority;
+    return isEnough && this.failureCount(slot) === 0 ? present : base.owners;
+  }
+
+  #hasEnded(owner: PeerId): boolean {
+    return this.#census?.doubts.get(owner)?.hasEnded === true;
   }
 
   #prepare(owner: PeerId, changes: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
@@ -226,7 +240,7 @@ export class ViewChanger {
       change.untilMs = out.now + change.requestTimeoutMs;
       granted.push(change);
     }
-    for (const [owner, changes] of byOwner(granted)) {
+    for (const [owner, changes] of byOwner(granted, one => this.#votersOf(one))) {
       if (owner !== senior) this.#prepare(owner, changes, ballot, out);
     }
   }
@@ -313,7 +327,7 @@ export class ViewChanger {
   }
 
   #accept(ready: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
-    for (const [owner, changes] of byOwner(ready)) {
+    for (const [owner, changes] of byOwner(ready, one => this.#votersOf(one))) {
       const groups = new SlotGroups<{ view: View; proposal: Proposal }>();
       for (const { slot, base, proposal } of changes) {
         if (!proposal) continue;
@@ -421,8 +435,7 @@ export class ViewChanger {
       }
       // A learning cell can soon vote, so a new attempt is faster than the timeout of an owner that has ended.
       const isLost = (peer: PeerId, replica: number): boolean =>
-        change.mute.has(replica) ||
-        (!votes(change).has(replica) && this.#census?.doubts.get(peer)?.hasEnded === true);
+        change.mute.has(replica) || (!votes(change).has(replica) && this.#hasEnded(peer));
       const lostCount = change.mute.size > 0 ? change.base.owners.filter(isLost).length : 0;
       if (degree - lostCount >= majority || change.untilMs === Infinity) continue;
       const remaining = this.#remaining(change);
@@ -444,7 +457,7 @@ export class ViewChanger {
       const view = nextView(base, proposal);
       slots.adopt(slot, view, base);
       for (const owner of new Set([...base.owners, ...view.owners])) {
-        if (owner === self) continue;
+        if (owner === self || (this.#hasEnded(owner) && !view.owners.includes(owner))) continue;
         const groups = toTell.get(owner) ?? new ChosenGroups();
         groups.add(slot, view, base);
         toTell.set(owner, groups);
@@ -536,7 +549,7 @@ export class ViewChanger {
 
 function byOwner(
   changes: readonly Change[],
-  ownersOf = ({ base }: Change): readonly PeerId[] => base.owners,
+  ownersOf: (change: Change) => readonly PeerId[],
 ): Map<PeerId, Change[]> {
   const owners = new Map<PeerId, Change[]>();
   for (const change of changes) {

@@ -300,6 +300,8 @@ export class CommitPeer {
       },
       learnEnds: (...request: Parameters<Transactions['learnEnds']>) =>
         this.transactions.learnEnds(...request),
+      knownEnds: () => this.transactions.knownEnds(),
+      noteEnds: (runs: Parameters<Transactions['noteEnds']>[0]) => this.transactions.noteEnds(runs),
       isNeeded: () => !this.transactions.isIdle,
       isConnected: () => true,
     };

@@ -48,6 +48,8 @@ const NO_TRANSACTIONS: KeeperPorts = {
     throw new Error('nobody writes here');
   },
   learnEnds: (_source, _near, _timeoutMs, onDone) => onDone(true),
+  knownEnds: () => null,
+  noteEnds: () => {},
   isNeeded: () => false,
   isConnected: () => true,
 };

@@ -92,6 +92,7 @@ export class ExploredWriter implements ExploredNode {
       whenKept: () => undefined,
       need: () => undefined,
       doubt: () => undefined,
+      knownEnds: () => null,
       copy: () => undefined,
     };
     this.#out = newOut(() => this.#nowMs, {
