@@ -76,7 +76,10 @@ export type ReplicaConfig = {
   readonly returnMs: number;
   /** How long half of a group must have been absent without a goodbye before the senior's half goes on. */
   readonly halfMs: number;
-  /** In compact placement, the senior keeps half of the cells for this time after a member has left. */
+  /**
+   * In compact placement, the senior keeps half of the cells for this time after a member has left. Its crash blocks the
+   * others meanwhile. With half of this time, simulated founders were blocked when several laptops closed.
+   */
   readonly keepHalfMs: number;
   /** It gives the half up after this time even if members keep leaving. */
   readonly keepHalfMsMax: number;
@@ -113,7 +116,7 @@ export const REPLICA_CONFIG: ReplicaConfig = {
   takeoverMs: 1_500,
   returnMs: 5_000,
   halfMs: 3_000,
-  keepHalfMs: 30_000,
+  keepHalfMs: 10_000,
   keepHalfMsMax: 180_000,
   pauseMs: 250,
   quietMs: 2_000,

@@ -133,6 +133,20 @@ describe('compact placement', () => {
       await m.expectRest();
     }));
 
+  it('keeps the senior working when the other owners leave within five round trips', () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFG');
+        for (const name of 'BCDEFG') {
+          m.sim.close(m.of(name));
+          await m.sim.sleep(250);
+        }
+        await Promise.all(KEYS.map(key => m.of('A').put(key, 'alone')));
+        assert.equal(m.owners, 'A:AAAA');
+      },
+      { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
+    ));
+
   it('ends the half after its longest time, although people keep leaving', () =>
     meet(async m => {
       await m.begin('ABCDE');
