@@ -1,10 +1,10 @@
-import type { Tabring } from '../../src/index.ts';
+import type { PeerId, Tabring } from '../../src/index.ts';
 import type { Simulation } from '../../src/simulation/index.ts';
 import { Network } from '../../src/simulation/world/network.ts';
 import { untilCurrent } from '../core/replication/standby/meeting.ts';
 import { JOIN, NETWORK, untilWhole, World, type WorldOptions } from '../support/world.ts';
 
-const TRIP_MS = 50;
+export const TRIP_MS = 50;
 
 export const PLACES = ['owner', 'sibling of an owner', 'standby', 'sibling of a standby'] as const;
 
@@ -23,7 +23,7 @@ export type Scene = {
 };
 
 /** Runs a test among five browsers: four owners, and one with a standby copy. */
-export async function inPlace(
+export function inPlace(
   place: Place,
   test: (scene: Scene) => Promise<void>,
   options: WorldOptions = {},
@@ -52,14 +52,25 @@ export async function inPlace(
     await Promise.all(Array.from({ length: 32 }, (_, i) => ring.get(`warm ${i}`)));
     await test({ sim, ring, other: rings[0]!, settle, tripsOf });
   };
-  const { delayMs } = Object.getOwnPropertyDescriptors(Network.prototype);
   // The simulator's network does not know that the tabs of one browser are close to each other.
+  const browserOf = (id: PeerId): string => sim.hosts.get(id)?.profile?.browser ?? id;
+  return withDelays(
+    (from, to, usualMs) => (browserOf(from) === browserOf(to) ? 0.1 : usualMs),
+    () => sim.drive(run, { withinMs: 3_600_000 }),
+  );
+}
+
+/** Changes the delays of single links while the test runs. */
+export async function withDelays(
+  delayOf: (from: PeerId, to: PeerId, usualMs: number) => number,
+  test: () => Promise<void>,
+): Promise<void> {
+  const { delayMs } = Object.getOwnPropertyDescriptors(Network.prototype);
   Network.prototype.delayMs = function (from, to) {
-    const [a, b] = [from, to].map(node => sim.hosts.get(node.id)?.profile?.browser ?? node.id);
-    return a === b ? 0.1 : delayMs.value!.call(this, from, to);
+    return delayOf(from.id, to.id, delayMs.value!.call(this, from, to));
   };
   try {
-    await sim.drive(run, { withinMs: 3_600_000 });
+    await test();
   } finally {
     Object.defineProperty(Network.prototype, 'delayMs', delayMs);
   }

@@ -5,6 +5,7 @@ import {
   peersOf,
   RANGES_CONTENT,
   textOf,
+  URGENT_ATTEMPT,
   type Outcome,
   type Plan,
   type PlannedItem,
@@ -35,6 +36,7 @@ import type {
   TransactionPrepare,
   TransactionVote,
 } from './transaction-message.ts';
+import { VoteTimes } from './vote-times.ts';
 
 /** One call of `commit`. */
 export type CommitCall = {
@@ -114,6 +116,7 @@ export class TransactionManager {
   readonly #unsettled = new Map<number, number>();
   /** Time from a transaction's first message to each vote. */
   readonly #usualVote = new UsualTime();
+  readonly #voteTimes = new VoteTimes();
   readonly #lateVotes = new Map<PeerId, number>();
   readonly #absentees: Absentees;
   #nextCounter = 1;
@@ -171,7 +174,9 @@ export class TransactionManager {
       if (out.now - sinceMs > this.#votePatienceMs) {
         remember(this.#lateVotes, by, this.lateVotesOf(by) + 1, VOTER_COUNT_MAX);
       }
-      this.#usualVote.measure(Math.min(out.now - sinceMs, VOTE_MS_MAX));
+      const tookMs = Math.min(out.now - sinceMs, VOTE_MS_MAX);
+      this.#usualVote.measure(tookMs);
+      this.#voteTimes.measure(by, tookMs);
     }
     const running = this.#running.get(textOf(id));
     if (!running) return;
@@ -196,8 +201,13 @@ export class TransactionManager {
       !(plan.units && (wanted.isPartial || !wanted.isCommitted)) &&
       (tally.halved.length > 0 || this.#silent(running).some(peer => !this.#isAway(running, peer)));
     const leftMs = running.askedMs + this.#votePatienceMs - out.now;
-    if (isAwaited && leftMs > 0) return this.#parts.wake(leftMs);
-    if (isAwaited) for (const peer of this.#silent(running)) this.#absentees.onMissed(peer);
+    // The last vote can still overtake the proposal, and end the transaction.
+    const isSlow = (peer: PeerId): boolean =>
+      this.#voteTimes.isSlow(peer, out.now - running.sinceMs);
+    const isSooner = wanted.isCommitted && !wanted.isPartial && this.#silent(running).some(isSlow);
+    if (isAwaited && leftMs > 0 && !isSooner) return this.#parts.wake(leftMs);
+    if (isAwaited && leftMs <= 0)
+      for (const peer of this.#silent(running)) this.#absentees.onMissed(peer);
     running.isProposed = true;
     log.add('propose', null, out.now);
     this.#leader.propose({ id, plan }, wanted, out, result => this.#onLed(running, result, out));
@@ -574,7 +584,7 @@ function planOf(
   );
   return {
     by,
-    attempt: Math.min(attempt, 1_000),
+    attempt: Math.min(attempt, URGENT_ATTEMPT),
     groups: [...groups.values()].map(({ view }) => view),
     items: planned,
     home,

@@ -15,6 +15,9 @@ export const PLAN_ITEMS_MAX = 256;
  */
 export const RANGES_MAX = 128;
 
+/** The highest priority. While such a write waits for a key, the owners grant no new read lock on it. */
+export const URGENT_ATTEMPT = 1_000;
+
 /** The digest of a range of a partition when it was read: see `ItemTable.rangeContent`. */
 const readRange = v.object({
   ...elementRange.entries,
@@ -78,7 +81,7 @@ export const plan = v.pipe(
   v.object({
     by: peerRef,
     /** Earlier attempts at the same work. More attempts give a higher priority. */
-    attempt: v.pipe(count, v.maxValue(1_000)),
+    attempt: v.pipe(count, v.maxValue(URGENT_ATTEMPT)),
     groups: v.pipe(v.array(view), v.minLength(1), v.maxLength(PLAN_ITEMS_MAX)),
     items: v.pipe(v.array(plannedItem), v.minLength(1), v.maxLength(PLAN_ITEMS_MAX)),
     /**
