@@ -247,6 +247,7 @@ export class Participant {
     const item = plan.items[number];
     if (!item) return null;
     if (!this.#parts.replicas.fences.admits(item, out.now)) return { counter: null };
+    if (item.op === 'read' && locks.isUrgentlyAwaited(item.key)) return { counter: null };
     const counter = counterOf(this.#parts.replicas, item.key);
     // Cells of one peer that vote later vote like the earlier ones, or refuse.
     const [earlier] = locks.get(id)?.votes.get(number)?.values() ?? [];

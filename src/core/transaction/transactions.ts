@@ -3,12 +3,14 @@ import type { LateCode } from '../kernel/late.ts';
 import type { Change, PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
+import { isReunionKey } from '../replication/lineage/reunions.ts';
 import { PART_PREFIX, type Part } from '../replication/locks/lock-table.ts';
 import type { SettledOf } from '../replication/locks/settled.ts';
 import type { Cell } from '../replication/views/placement.ts';
 import { OwnerPost } from '../replication/views/owner-post.ts';
 import {
   textOf,
+  URGENT_ATTEMPT,
   type Outcome,
   type Plan,
   type TransactionId,
@@ -230,7 +232,9 @@ export class Transactions {
 
   /** Writes one item if it is unchanged since it was read. */
   readonly write: ItemWriter = (item, deadlineMs, onDone) => {
-    this.manager.commit({ items: [item], attempt: 0, deadlineMs }, this.#out, result => {
+    // Every commit of a collection has a read lock on the note of the last merge.
+    const attempt = isReunionKey(item.key) ? URGENT_ATTEMPT : 0;
+    this.manager.commit({ items: [item], attempt, deadlineMs }, this.#out, result => {
       const version = result.type === 'committed' ? (result.versions[0] ?? null) : null;
       onDone(version ? 'written' : result.type === 'conflict' ? 'changed' : 'failed');
     });

@@ -8,6 +8,7 @@ import {
   outcome,
   pending,
   textOf,
+  URGENT_ATTEMPT,
   votes,
   type AcceptedEnd,
   type Outcome,
@@ -448,6 +449,15 @@ export class LockTable {
     } else queue[index] = waiting;
     this.#waiting.set(place, queue);
     return true;
+  }
+
+  /** Whether an urgent write waits for the key. Read locks that overlap in time would keep it waiting for ever. */
+  isUrgentlyAwaited(key: string): boolean {
+    return (this.#waiting.get(partitionOf(key) ?? key) ?? []).some(
+      ({ by }) =>
+        by?.plan.attempt === URGENT_ATTEMPT &&
+        by.plan.items.some(item => item.key === key && item.op !== 'read'),
+    );
   }
 
   /** Retries all requests that waited for these keys: reads first, then votes by priority. */

@@ -5,6 +5,7 @@ import { inTime } from '../waiting.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
 import { SCHEMA } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { isCompact } from './placement.ts';
 import type { RowConflicts } from './row-conflicts.ts';
 import { BACKGROUND, callOptions, type StoreCallOptions, type StoreTransaction } from '../store.ts';
 import type { SortedMap } from '../runs/sorted-map.ts';
@@ -29,15 +30,17 @@ type Pass = {
   readonly rows: SortedMap;
   readonly done: Promise<void>;
   isStale: boolean;
+  isDone: boolean;
 };
 
 /**
  * Holds calls back until the collection has taken over the rows of all completed merges and rebuilds, and has repaired
  * its indexes.
  *
- * An observer hears of a merge too late for this, so each call reads `merged` itself. That is one linearizable read,
- * which runs beside the call's own reads and takes no part in its commit. A call that started before the merge was
- * complete may take a value of a merged row, which then becomes a conflict.
+ * An observer hears of a merge too late for this, so each call reads `merged` itself. In compact placement a transaction
+ * reads it like any other key, which costs no round trip of its own. Otherwise it is one linearizable read beside the
+ * call's own reads. A call that started before the merge was complete may take a value of a merged row, which then
+ * becomes a conflict.
  */
 export class MergeBarrier {
   readonly #context: OperationContext;
@@ -100,7 +103,7 @@ export class MergeBarrier {
     reading: Promise<unknown>,
     options: StoreCallOptions = {},
   ): Promise<void> {
-    const check = this.#checks.get(tx) ?? this.#checkIn(tx, options);
+    const check = this.#checks.get(tx) ?? this.#checkAtCommit(tx, options);
     this.#checks.set(tx, check);
     const { layout } = this.#context;
     const { rows } = layout;
@@ -116,6 +119,23 @@ export class MergeBarrier {
   /** Resolves when this map has got the rows of the maps that it has replaced. */
   async untilComplete(rows: SortedMap): Promise<void> {
     if (rows !== this.#complete) await this.beforeWrite({}, rows);
+  }
+
+  /**
+   * If the work for the known history is done, the transaction reads `merged` itself, and its commit confirms it. In
+   * spread placement that would involve the owners of this one key in the commits of all tabs.
+   */
+  async #checkAtCommit(tx: StoreTransaction, options: StoreCallOptions): Promise<string | null> {
+    const [pass, { rows, store }] = [this.#pass, this.#context.layout];
+    const isReady = pass?.isDone === true && !pass.isStale && pass.rows === rows;
+    // A continuation may have no copy of the key.
+    if (isReady && !store.lineage?.isContinuation && isCompact(store)) {
+      const merged = (await tx.partition(REUNIONS).get(MERGED)) ?? null;
+      const history: History = [this.#lineage, merged];
+      const isCurrent = pass === this.#pass && !pass.isStale;
+      if (isCurrent && JSON.stringify(history) === pass.history) return history[0];
+    }
+    return this.#checkIn(tx, options);
   }
 
   /** The shared reads have their own timeout. Only the transaction's timeout may end the transaction. */
@@ -160,9 +180,13 @@ export class MergeBarrier {
       rows,
       done: last ? last.done.then(work, work) : work(),
       isStale: false,
+      isDone: false,
     };
     pass.done.then(
-      () => (this.#complete = rows),
+      () => {
+        this.#complete = rows;
+        pass.isDone = true;
+      },
       (error: unknown) => (pass.isStale ||= !this.#isLasting(error)),
     );
     this.#pass = pass;

@@ -8,7 +8,7 @@ import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { Receipts, receiptsName } from './receipts.ts';
-import type { Meta, Rejection, SavedAction } from './records.ts';
+import { idOf, type Meta, type Rejection, type SavedAction } from './records.ts';
 import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
 import type { Table } from './table.ts';
 
@@ -21,8 +21,9 @@ export interface SynchronizerPorts extends SenderPorts {
 /**
  * Exchanges actions and rows with the ring, in rounds. One tab of a browser runs a round at a time, under the lock.
  *
- * 1. A round commits some actions, reads the changed rows, and then reads the receipts. It stores the rows only if they
- *    were read after all commits that the receipts list. So the stored rows include exactly the settled actions.
+ * 1. A round commits some actions, reads the changed rows, and then reads the receipts unless it has committed all
+ *    pending actions itself. It stores the rows only if they were read after all commits that the receipts list. So the
+ *    stored rows include exactly the settled actions.
  * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
  * 3. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
  */
@@ -214,9 +215,15 @@ export class Synchronizer {
     { meta, signal }: Round,
   ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {
     const { store, mirror } = this.#ports;
+    const isSent = (action: SavedAction): boolean => sent.some(one => idOf(one) === idOf(action));
     // The tables have heard of the rows that this tab's transaction has written.
     for (let expected = sent.at(-1)?.position ?? 0; ;) {
       await Promise.all(tables.map(({ ring }) => ring.read()));
+      // The receipts could only repeat what this tab's own commit has just said.
+      if (sent.length > 0 && !remotes.has(store) && mirror.actions.every(isSent)) {
+        checkLineage(store, meta.lineage);
+        return { actions: [...mirror.actions], rejections: [] };
+      }
       const receipts = await this.#readReceipts(meta, signal);
       checkLineage(store, meta.lineage);
       const [actions, rejections]: [SavedAction[], Rejection[]] = [[], []];

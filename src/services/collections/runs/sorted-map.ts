@@ -23,6 +23,8 @@ const STALE_COUNT_MAX = 50;
 /** A local read tries the run that this tab knows, and then the one that the local directory names. */
 const LOCAL_COUNT_MAX = 2;
 
+const LOCAL: StoreReadOptions = { consistency: 'local' };
+
 /** With more keys the whole directory is read, in a few pages. */
 const MANY_COUNT = 200;
 
@@ -350,7 +352,8 @@ export class SortedMap {
     attempt: (entry: RunEntry) => Promise<{ readonly result: T } | null>,
   ): Promise<T> {
     const tried = new Set<string>();
-    return this.#untilCurrent(key, isBelow, {}, async entry => {
+    // The directory only suggests a run: the transaction reads its bounds.
+    return this.#untilCurrent(key, isBelow, LOCAL, async entry => {
       if (!tried.has(entry.name)) {
         tried.add(entry.name);
         return attempt(entry);
