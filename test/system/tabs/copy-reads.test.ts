@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { withLab, type Tab } from './harness.ts';
+import { get, openPeer, untilPerfect, withServer } from './rings.ts';
+
+/** Adds a row by a transaction that reads a key and a range. Returns how many of its reads went to other browsers. */
+function increment(tab: Tab, options: { attempts?: number } = {}): Promise<number> {
+  return tab.evaluate(async given => {
+    const { send } = Object.getOwnPropertyDescriptors(RTCDataChannel.prototype);
+    let readCount = 0;
+    RTCDataChannel.prototype.send = function (this: RTCDataChannel, data: unknown) {
+      const text = typeof data === 'string' ? data : new TextDecoder().decode(data as Uint8Array);
+      if (text.includes('replica.read') && text.includes('tally')) readCount += 1;
+      Reflect.apply(send.value!, this, [data]);
+    };
+    try {
+      await window.ring!.transaction(async tx => {
+        const count = (await tx.get<number>('tally')) ?? 0;
+        const { entries } = await tx.partition('tally').range();
+        tx.partition('tally').put(`row ${count}`, entries.length);
+        tx.put('tally', entries.length + 1);
+      }, given);
+    } finally {
+      Object.defineProperty(RTCDataChannel.prototype, 'send', send);
+    }
+    return readCount;
+  }, options);
+}
+
+describe('transactions in a browser with a standby copy', () => {
+  it('read keys and ranges without asking other browsers, in the holder and in its sibling', () =>
+    withLab({ signaling: true }, async lab => {
+      const options = { ...withServer(lab), role: 'member', placement: 'auto' };
+      const browser = await lab.launch();
+      const owners: Tab[] = [];
+      while (owners.length < 4) {
+        owners.push(await openPeer(browser, options, await browser.newContext()));
+      }
+      const context = await browser.newContext();
+      const holder = await openPeer(browser, options, context);
+      const sibling = await openPeer(browser, options, context);
+      await untilPerfect([...owners, holder, sibling]);
+      let count = 0;
+      for (const tab of [holder, sibling]) {
+        await holder.waitFor(
+          async (wanted: number) =>
+            window.ring?.snapshot().standby?.isCurrent === true &&
+            ((await window.ring.get('tally', { consistency: 'local' })) ?? 0) === wanted,
+          { arg: count, what: 'the copy is current', timeoutMs: 60_000 },
+        );
+        assert.ok((await increment(tab, { attempts: 1 })) > 0, 'a single attempt asks a majority');
+        for (let i = 0; i < 3; i++) assert.equal(await increment(tab), 0);
+        count += 4;
+      }
+      assert.equal(await get(owners[0]!, 'tally'), count);
+    }));
+});
