@@ -121,6 +121,12 @@ for (const place of ['standby', 'sibling of a standby'] as const) {
         expect(runCount).to.equal(11);
       }));
 
+    it('does not delay a read of a range outside a transaction', () =>
+      inPlace(place, async ({ ring, other, tripsOf }) => {
+        await other.partition('rows').put('a', 1);
+        expect(await tripsOf(() => ring.partition('rows').range())).to.equal(1);
+      }));
+
     it('uses what its tab has just read from a majority', () =>
       inPlace(place, async ({ ring, other, tripsOf }) => {
         await other.put('count', 1);

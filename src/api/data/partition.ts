@@ -122,6 +122,7 @@ export class RingPartition<T = Value> implements Partition<T> {
       this.#ports,
       async tx => tx.partition<T>(this.name).range(range) as Promise<RangePage<T>>,
       range,
+      'majority',
     );
   }
 

@@ -49,6 +49,9 @@ const ATTEMPTS_MAX = 100;
 /** The encoded value of a key; null if it has none. */
 type Read = Uint8Array | null;
 
+/** Where the first attempt reads. A single read gains nothing from the own copy, as a majority must confirm it. */
+type ReadSource = 'own copy' | 'majority';
+
 export type TransactionPorts = Pick<Calls, 'environment' | 'callWithin' | 'refusal'>;
 
 /**
@@ -58,8 +61,9 @@ export async function runTransaction<T>(
   ports: TransactionPorts,
   work: (transaction: Transaction) => Promise<T> | T,
   options: TransactionOptions,
+  source: ReadSource = 'own copy',
 ): Promise<T> {
-  return (await commitTransaction(ports, work, options)).result;
+  return (await commitTransaction(ports, work, options, source)).result;
 }
 
 /** Like `runTransaction`, but also returns the versions of the keys. */
@@ -67,6 +71,7 @@ export async function commitTransaction<T>(
   ports: TransactionPorts,
   work: (transaction: Transaction) => Promise<T> | T,
   options: TransactionOptions,
+  source: ReadSource = 'own copy',
 ): Promise<Commit<T>> {
   checkFunction('work', work);
   const priority = checkPriority(options);
@@ -88,7 +93,10 @@ export async function commitTransaction<T>(
       const { leftMs } = patience;
       const ended = new Promise<void>(resolve => (endAttempt = resolve));
       // With `attempts: 1` the caller relies on a single run, which an outdated copy must not waste.
-      const reading = { priority, mayReadOwn: attempt === 0 && attempts > 1 };
+      const reading = {
+        priority,
+        mayReadOwn: attempt === 0 && attempts > 1 && source === 'own copy',
+      };
       const run = new TransactionRun(ports, patience, reading, { conflictCount: attempt, ended });
       const outcome = await run.run(work, attempt);
       endAttempt();
