@@ -79,7 +79,8 @@ export function continuationOf(
   );
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
-  const origins = originsOf(items, placement, { by: peer, of: lineageOf(former) });
+  const inherited = isForGood ? items : withoutUnconfirmed(items, found, open, gathered);
+  const origins = originsOf(inherited, placement, { by: peer, of: lineageOf(former) });
   for (const item of origins) own.set(item.key, item);
   let terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
   if (isForGood) terms = endRecovery(own, terms, floors.size < placement.slotCount);
@@ -164,6 +165,30 @@ function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
     }
   }
   return [...latest.values()];
+}
+
+/**
+ * The items as the former network probably has them. A transaction that is undecided although its manager is here was
+ * cut off before its commit. Its writes count as changes of the new network, whose users see them: as inherited items
+ * they would vanish in the merge.
+ */
+function withoutUnconfirmed(
+  items: readonly Item[],
+  found: readonly Item[],
+  open: readonly Open[],
+  { managers }: Gathered,
+): Item[] {
+  const decided = new Set(open.flatMap(({ id, outcome }) => (outcome ? textOf(id) : [])));
+  const isCutOff = ({ id }: Open): boolean =>
+    managers?.has(id.manager) === true && !decided.has(textOf(id));
+  const byKey = (list: readonly Item[]) => new Map(list.map(item => [item.key, item]));
+  const unconfirmed = byKey(latestItems([], open.filter(isCutOff)));
+  const others = open.filter(one => !isCutOff(one));
+  const before = byKey(unconfirmed.size > 0 ? latestItems(found, others) : []);
+  return items.flatMap(item => {
+    const version = unconfirmed.get(item.key)?.version ?? null;
+    return compareVersions(item.version, version) === 0 ? (before.get(item.key) ?? []) : item;
+  });
 }
 
 /**

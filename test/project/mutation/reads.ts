@@ -6,6 +6,7 @@ export const readsArea: Area = {
   tests: [
     'test/api/own-reads.test.ts',
     'test/api/copy-reads.test.ts',
+    'test/services/collections/offline/lineages.test.ts',
     'test/services/collections/merges.sim.test.ts',
     'test/services/collections/round-trips.test.ts',
   ],
@@ -43,6 +44,13 @@ export const readsArea: Area = {
         source: `(await tx.partition(REUNIONS).get(MERGED)) ?? null;`,
         replacement: `(JSON.parse(pass.history) as History)[1];`,
         why: 'A write takes a unique value of a row that a complete merge has brought.',
+      },
+    },
+    'src/core/peer/continuation.ts': {
+      'cut-off-commit-is-inherited': {
+        source: `originsOf(inherited, placement,`,
+        replacement: `originsOf(items, placement,`,
+        why: 'An action that was committed in a continuation vanishes in the reunion.',
       },
     },
     'src/core/transaction/participant.ts': {

@@ -33,6 +33,8 @@ export type Gathered = {
   readonly copies: ReadonlyMap<number, SlotCopy>;
   /** Open transactions at other peers. */
   readonly pending: readonly Pending[];
+  /** The managers of open transactions that this peer can reach. */
+  readonly managers?: ReadonlySet<PeerId>;
   /** The youngest standby copy. */
   readonly standby?: FoundCopy | null;
   /** The peers that block the network. */
@@ -89,7 +91,8 @@ export class Gatherer {
       this.#round(job, this.#allSlots, 1, out, () => {
         this.#jobCount -= 1;
         const [{ copies, pending }, holders] = [job, this.#holders(job, missing)];
-        const gathered = { type: 'gathered', copies, pending, missing, holders } as const;
+        const managers = this.#reachableManagers(pending);
+        const gathered = { type: 'gathered', copies, pending, managers, missing, holders } as const;
         const { standby } = this.#tools;
         job.onRead = () => {
           if (!standby) return onResult(gathered);
@@ -98,6 +101,12 @@ export class Gatherer {
         if (job.readingCount === 0) job.onRead();
       });
     });
+  }
+
+  #reachableManagers(pending: readonly Pending[]): Set<PeerId> {
+    const { locks, ring, post } = this.#parts;
+    const managers = [...locks.all(), ...pending].map(({ id }) => id.manager);
+    return new Set(managers.filter(peer => peer === ring.self.peer || !post.isGone(peer)));
   }
 
   get #allSlots(): number[] {
