@@ -70,10 +70,10 @@ describe('sets in one page', function () {
       ring.transaction(tx => {
         for (let i = 0; i < count; i++) tx.set('many').add(i);
       });
-    await expectCode(() => addMany(257), 'invalid-argument');
+    await expectCode(() => addMany(16_001), 'invalid-argument');
     expect(await set.values()).to.deep.equal([]);
-    await addMany(256);
-    expect(await ring.set('many').values()).to.have.length(256);
+    await addMany(300);
+    expect(await ring.set('many').values()).to.have.length(300);
     let late: (() => void) | undefined;
     await ring.transaction(tx => {
       const own = tx.set('tags');

@@ -93,11 +93,11 @@ describe('transactions in one page', function () {
   it('writes nothing of what it has refused', async () => {
     const ring = await join();
     await ring.transaction(tx => {
-      tx.put('a', new Uint8Array(900_000));
-      expect(() => tx.put('b', new Uint8Array(900_000))).to.throw(TabringError, '1.5 MiB');
+      for (let i = 0; i < 4; i++) tx.put(`a ${i}`, new Uint8Array(900_000));
+      expect(() => tx.put('b', new Uint8Array(900_000))).to.throw(TabringError, '4 MiB');
       tx.put('c', 1);
-      for (let i = 0; i < 254; i++) tx.put(`key ${i}`, i);
-      expect(() => tx.put('d', 1)).to.throw(TabringError, '256 keys');
+      for (let i = 0; i < 15_995; i++) tx.put(`key ${i}`, i);
+      expect(() => tx.put('d', 1)).to.throw(TabringError, '16,000 keys');
       tx.put('c', 2); // One that is there already.
     });
     const values = await Promise.all(['b', 'c', 'd'].map(key => ring.get(key)));

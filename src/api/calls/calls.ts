@@ -203,6 +203,13 @@ export class Calls {
     if (result.type === 'busy') {
       return new TabringError('busy', 'this peer has too many transactions in progress');
     }
+    if (result.type === 'tooLarge') {
+      const text =
+        result.limit === 'keys'
+          ? 'this transaction uses too many rows with long keys. The limit is 2 MiB for the keys of all rows and index entries: use several transactions'
+          : 'this transaction uses too many rows for the tabs of release 0.4.0 or earlier that keep its data. Their limit is about 50 rows with three indexes (256 keys, 128 ranges and 1.5 MiB): update these tabs, or use several transactions';
+      return new TabringError('invalid-argument', text);
+    }
     if (result.type === 'full') {
       const text =
         'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values, 512 MiB in memory, or their disks): delete data first';

@@ -4,7 +4,7 @@ import type { Value } from '../../core/kernel/value.ts';
 import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
 import type { Priority } from '../../core/peer/call-lanes.ts';
 import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
-import { PLAN_ITEMS_MAX } from '../../core/replication/locks/plan.ts';
+import { LARGE_ITEMS_MAX, LARGE_VALUE_BYTES_MAX } from '../../core/replication/locks/plan.ts';
 import { isItemOf } from '../../core/replication/content/partition-key.ts';
 import {
   ReadRanges,
@@ -38,13 +38,14 @@ import type {
   TransactionOptions,
   TransactionPartition,
 } from './transaction-types.ts';
+import { TransactionWrites } from './transaction-writes.ts';
 
 export type { Transaction, TransactionOptions };
 
-/** Maximum size of all writes of a transaction, which must fit into one message. */
-const WRITTEN_BYTES_MAX = 1.5 * 2 ** 20;
-
 const ATTEMPTS_MAX = 100;
+
+/** With more reads, a round trip for each could outlast the timeout: later runs read the browser's own copy, too. */
+const MANY_READS = 64;
 
 /** The encoded value of a key; null if it has none. */
 type Read = Uint8Array | null;
@@ -82,6 +83,7 @@ export async function commitTransaction<T>(
   const patience = giveUpAfter(checkCall(options), signal, ports.environment);
   let endAttempt = (): void => {};
   let runCountMax = attempts;
+  let hasManyReads = false;
   try {
     for (let attempt = 0; ; attempt++) {
       if (attempt >= runCountMax || (attempt > 0 && patience.leftMs <= 0)) {
@@ -95,13 +97,15 @@ export async function commitTransaction<T>(
       // With `attempts: 1` the caller relies on a single run, which an outdated copy must not waste.
       const reading = {
         priority,
-        mayReadOwn: attempt === 0 && attempts > 1 && source === 'own copy',
+        mayReadOwn: (attempt === 0 || hasManyReads) && attempts > 1 && source === 'own copy',
       };
       const run = new TransactionRun(ports, patience, reading, { conflictCount: attempt, ended });
       const outcome = await run.run(work, attempt);
       endAttempt();
       if (outcome.isDone) return { result: outcome.value, versionOf: run.versions() };
-      if (run.hasUnconfirmedReads) runCountMax += 1;
+      if (run.hasUnconfirmedReads && attempt === 0) runCountMax += 1;
+      hasManyReads ||= run.hasManyReads;
+      if (hasManyReads) await run.refreshReads();
       await run.checkAssumptions();
       const pauseMs = conflictPauseMs({ attempt, tookMs: leftMs - patience.leftMs });
       await pause(ports.environment, ports.environment.random() * pauseMs, signal);
@@ -135,7 +139,7 @@ class TransactionRun implements Transaction {
   /** The lineages of all reads, assumed versions and commits. Counters of different ones cannot be compared. */
   readonly #lineages = new Set<string>();
   readonly #priority: Priority;
-  readonly #writes = new Map<string, Uint8Array | null>();
+  readonly #writes = new TransactionWrites();
   /** Sets that are read as a whole, by their keys. */
   readonly #sets = new Map<string, Promise<ReadonlyMap<string, Uint8Array>>>();
   /** The contents of those sets whose reads have completed. */
@@ -168,6 +172,15 @@ class TransactionRun implements Transaction {
 
   get hasUnconfirmedReads(): boolean {
     return this.#unconfirmed.size > 0 || this.#ranges?.isUnconfirmed === true;
+  }
+
+  get hasManyReads(): boolean {
+    return this.#reads.size + (this.#ranges?.count ?? 0) > MANY_READS;
+  }
+
+  /** Reads all keys at once from a majority, which repairs the browser's own copy where that is behind. */
+  async refreshReads(): Promise<void> {
+    if (this.#patience.leftMs > 0) await this.#areCurrent(this.#unconfirmed);
   }
 
   async run<T>(
@@ -358,7 +371,7 @@ class TransactionRun implements Transaction {
         if (result.type !== 'rows') throw this.#refusalOfRead(result);
         return result;
       });
-      const page = await this.#ranges.read(partition, options, this.#writes);
+      const page = await this.#ranges.read(partition, options, this.#writes.in(partition));
       const entries = page.entries.map(([key, value]) => [key, decodeValue(value)] as const);
       return { ...page, entries };
     } finally {
@@ -435,8 +448,9 @@ class TransactionRun implements Transaction {
    * each element that is written.
    */
   #checkCount(): void {
-    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < PLAN_ITEMS_MAX) return;
-    throw invalid(`a transaction can use at most ${PLAN_ITEMS_MAX} keys, set elements and ranges`);
+    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < LARGE_ITEMS_MAX)
+      return;
+    throw invalid('a transaction can use at most 16,000 keys, set elements and ranges');
   }
 
   #items(hasWrites: boolean): CommitItem[] {
@@ -501,8 +515,8 @@ class TransactionRun implements Transaction {
 }
 
 function checkBytes(bytes: number): number {
-  if (bytes <= WRITTEN_BYTES_MAX) return bytes;
-  throw invalid(`a transaction can write at most 1.5 MiB; this one would write ${bytes} bytes`);
+  if (bytes <= LARGE_VALUE_BYTES_MAX) return bytes;
+  throw invalid(`a transaction can write at most 4 MiB; this one would write ${bytes} bytes`);
 }
 
 function olderOf(a: Base | undefined, b: Base | undefined): Base | undefined {

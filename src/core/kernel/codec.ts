@@ -13,6 +13,9 @@ export const CODEC_VERSION = 1;
  */
 export const ENCODED_BYTES_MAX = 2 * 2 ** 20;
 
+/** The same for a message between peers and for a record of a store, which may hold a large plan. */
+export const LARGE_BYTES_MAX = 32 * 2 ** 20;
+
 /** Maximum nesting depth, checked on both sides, so that the result does not depend on a peer's stack size. */
 export const DEPTH_MAX = 64;
 
@@ -37,8 +40,11 @@ export function encode(value: Value, roomBytes = 0): Uint8Array {
 }
 
 /** The value that `encode` was given, or null for anything that it cannot have made. Never throws. */
-export function decode(bytes: Uint8Array): { readonly value: Value } | null {
-  if (bytes.length < 2 || bytes.length > ENCODED_BYTES_MAX || bytes[0] !== CODEC_VERSION) {
+export function decode(
+  bytes: Uint8Array,
+  bytesMax: number = ENCODED_BYTES_MAX,
+): { readonly value: Value } | null {
+  if (bytes.length < 2 || bytes.length > bytesMax || bytes[0] !== CODEC_VERSION) {
     return null;
   }
   const body = bytes.subarray(1);

@@ -5,6 +5,9 @@ import { isBulk, isStrange, type PeerMessage } from './protocol.ts';
 /** A message with values that needs more than one frame is bulk. */
 const LARGE_BYTES = 16_000;
 
+/** The messages of a large plan are bulk from this size on, also without values. */
+const LARGE_PLAN_BYTES = 128_000;
+
 /** Minimum interval between two reports of the same messages. */
 const REPORT_MS = 500;
 
@@ -43,7 +46,10 @@ export class BulkQueue {
   /** How a message is sent; `duplicate`: not at all, because its first copy is on its way. `bytes`: null if unknown. */
   classify(message: PeerMessage, bytes: Uint8Array | null): 'usual' | 'bulk' | 'duplicate' {
     const { type } = 'payload' in message && 'trail' in message ? message.payload : message;
-    const isLarge = bytes !== null && bytes.length > LARGE_BYTES && VALUE_TYPES.test(type);
+    const length = bytes?.length ?? 0;
+    const isLarge =
+      (length > LARGE_BYTES && VALUE_TYPES.test(type)) ||
+      (length > LARGE_PLAN_BYTES && type.startsWith('transaction.'));
     const topic = this.#entries.length > 0 ? topicOf(message) : null;
     const isFollowing = topic !== null && this.#entries.some(entry => entry.topic === topic);
     if (!isLarge && !isFollowing && !isBulk(message)) return 'usual';

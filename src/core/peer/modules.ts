@@ -170,6 +170,7 @@ export class PeerModules {
           isOlder: peer =>
             this.roster.isOlder(peer) || (links.isOpen(peer) && !this.roster.cardOf(peer)),
           locate: (peer, onFound) => this.#locate(peer, onFound),
+          link: peer => this.#link(peer),
         },
         placing: {
           roster: this.roster,
@@ -216,6 +217,17 @@ export class PeerModules {
       onFound(ref?.position ?? null);
     };
     this.directory.locate(peer, onAnswer, this.out);
+  }
+
+  #link(peer: PeerId): void {
+    const { links, directory, ring, out } = this;
+    if (peer === ring.state.self.peer || links.isOpen(peer)) return;
+    const onFound = (ref: PeerRef | null): void => {
+      if (!ref) return;
+      const { position, incarnation } = ref;
+      links.connect(peer, { path: this.#pathTo(ref), position, incarnation }, out);
+    };
+    directory.locate(peer, onFound, out);
   }
 
   #makeLineages(environment: PeerEnvironment): Lineages {

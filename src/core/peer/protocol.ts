@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { decode, encode } from '../kernel/codec.ts';
+import { decode, encode, LARGE_BYTES_MAX } from '../kernel/codec.ts';
 import { assert, type Hold } from '../kernel/machine.ts';
 import {
   typeOf,
@@ -110,7 +110,7 @@ export function encodeMessage(message: PeerMessage): Uint8Array {
 
 /** Decodes the bytes received over a link; null if they are not a valid message. Never throws. */
 export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
-  const decoded = decode(bytes);
+  const decoded = decode(bytes, LARGE_BYTES_MAX);
   if (!decoded || !isValid(LINKED, decoded.value)) return null;
   const message = decoded.value as PeerMessage;
   const isRouted = message.type === 'route.forward' || message.type === 'route.answer';

@@ -83,6 +83,8 @@ export const viewPrepare = v.object({
   groups: groups(slotsOfView),
   /** The proposer can take over the locks of batches. Release 0.2.0 cannot. */
   knowsBatches: v.exactOptional(v.literal(true)),
+  /** The proposer can read large plans. Releases up to 0.4.0 cannot. */
+  knowsLargePlans: v.exactOptional(v.literal(true)),
   /** Asks the senior for the slots' turn, for this time: see `Turns`. Earlier releases ignore it. */
   turnMs: v.exactOptional(count),
 });
@@ -142,6 +144,8 @@ export const replicaPull = v.object({
   after: v.nullable(key),
   /** The first slot's transactions up to this one have been sent, in the order of `textOf`. */
   toldTo: v.exactOptional(transactionId),
+  /** As in `view.prepare`. */
+  knowsLargePlans: v.exactOptional(v.literal(true)),
   /** As in `view.prepare`. */
   knowsBatches: v.exactOptional(v.literal(true)),
   wantsEnds: v.exactOptional(v.literal(true)),

@@ -1,8 +1,10 @@
 import { remember, type PeerId } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import {
+  isLarge,
   managersOf,
   peersOf,
+  PLAN_ITEMS_MAX,
   RANGES_CONTENT,
   textOf,
   URGENT_ATTEMPT,
@@ -21,8 +23,10 @@ import { Absentees } from './absentees.ts';
 import type { LeadResult } from './ballots.ts';
 import { CommitLog } from './commit-log.ts';
 import type { Forgetting } from './forgetting.ts';
+import { extraMsOf, needsLargePlan } from './large-plans.ts';
 import type { Leader } from './leader.ts';
 import { onlyOf } from './ledger.ts';
+import { reserve } from './reserver.ts';
 import type { Settler } from './settler.ts';
 import { VoteTally } from './tally.ts';
 import type {
@@ -48,6 +52,8 @@ export type CommitCall = {
   readonly isSeparate?: boolean;
   /** Independent transactions, as the numbers of their items: those that failed have no versions in the result. */
   readonly units?: number[][];
+  /** Set once the owners are reserved for a large plan. */
+  readonly reservation?: number;
 };
 
 /** `refused`: in a plan with units, the items that met a conflict. */
@@ -159,7 +165,12 @@ export class TransactionManager {
         const { majority } = this.#parts.replicas.placement;
         return onResult({ type: 'noMajority', answerCount: 0, neededCount: majority });
       }
-      this.#begin(call, views, out, onResult);
+      if (!needsLargePlan(call.items)) return this.#begin(call, views, out, onResult);
+      reserve(this.#parts, call, views, out, {
+        onReserved: reservation => this.#begin({ ...call, reservation }, views, out, onResult),
+        again: () => this.commit(call, out, onResult),
+        onResult,
+      });
     });
   }
 
@@ -169,8 +180,8 @@ export class TransactionManager {
     const isOwn = id.manager === peer && id.incarnation === incarnation;
     const sinceMs = isOwn ? this.#unsettled.get(id.counter) : undefined;
     this.#absentees.onVote(by);
-    // Votes that arrive after the decision are measured, too.
-    if (sinceMs !== undefined) {
+    // Votes that arrive after the decision are measured, too. Those on a large plan say nothing about others.
+    if (sinceMs !== undefined && votes.length <= PLAN_ITEMS_MAX) {
       if (out.now - sinceMs > this.#votePatienceMs) {
         remember(this.#lateVotes, by, this.lateVotesOf(by) + 1, VOTER_COUNT_MAX);
       }
@@ -193,7 +204,8 @@ export class TransactionManager {
     const { decided } = tally;
     if (decided) return this.#decide(running, decided, out);
     if (running.isProposed) return;
-    if (!plan.units && this.#withdraw(running)) running.askedMs = out.now;
+    // Each withdrawal makes an owner store the whole plan again.
+    if (!plan.units && !isLarge(plan) && this.#withdraw(running)) running.askedMs = out.now;
     const { wanted } = tally;
     if (!wanted) return;
     // Once a unit has failed, no further vote or withdrawal spares the proposal.
@@ -419,7 +431,8 @@ export class TransactionManager {
       if (value === undefined) return;
       values.set(item, { value, ...(earlier.length > 0 && { earlier: [...earlier] }) });
     });
-    const leadMs = Math.max(this.#parts.config.leadMs, LEAD_COUNT * this.#repeatMs);
+    const leadMs =
+      Math.max(this.#parts.config.leadMs, LEAD_COUNT * this.#repeatMs) + extraMsOf(plan);
     const running: Running = {
       id,
       plan,
@@ -432,11 +445,11 @@ export class TransactionManager {
       takingAgreed: new Set(),
       withdrawn: new Set(),
       movingMs: new Map(),
-      askedMs: out.now,
+      askedMs: out.now + extraMsOf(plan),
       isProposed: false,
       onResult,
       leadMs: out.now + Math.min(leadMs, LEAD_SHARE * (deadlineMs - out.now)),
-      repeatMs: out.now + this.#repeatMs,
+      repeatMs: out.now + this.#repeatMs + extraMsOf(plan),
       repeatCount: 0,
     };
     this.#running.set(textOf(id), running);
@@ -511,7 +524,7 @@ export class TransactionManager {
     log.add('decided', null, out.now);
     const tookMs = out.now - running.sinceMs;
     // The time of a long transfer says nothing about other transactions.
-    const isTransfer = running.movingMs.size > 0 && tookMs > MOVING_MS;
+    const isTransfer = isLarge(plan) || (running.movingMs.size > 0 && tookMs > MOVING_MS);
     if (!isTransfer) this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
     this.#parts.ledger.noteOutcome(id, outcome, plan);
     if (outcome.isPresumed) this.#giveUp(running);
@@ -546,7 +559,7 @@ export class TransactionManager {
 }
 
 function planOf(
-  { items, attempt, isSeparate, units }: CommitCall,
+  { items, attempt, isSeparate, units, reservation }: CommitCall,
   by: Plan['by'],
   viewOf: (key: string) => View | undefined,
 ): Plan {
@@ -590,5 +603,6 @@ function planOf(
     home,
     ...(isSeparate && { isSeparate: true as const }),
     ...(units && { units }),
+    ...(reservation !== undefined && { reservation }),
   };
 }

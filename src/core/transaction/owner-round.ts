@@ -1,8 +1,9 @@
 import type { PeerId } from '../kernel/machine.ts';
 import type { CastVotes } from '../replication/locks/cast-votes.ts';
-import type { Plan, Vote } from '../replication/locks/plan.ts';
+import { isLarge, type Plan, type Vote } from '../replication/locks/plan.ts';
 import { adoptViews } from '../replication/replica-parts.ts';
 import { replicasOf, type View } from '../replication/views/view.ts';
+import { extraMsOf } from './large-plans.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type {
   TransactionAccept,
@@ -93,7 +94,9 @@ export class OwnerRound {
     this.#openCount += toAsk.size;
     for (const [owner, near] of toAsk) {
       const { post, config } = this.#parts;
-      post.ask(owner, near, this.#message, config.requestTimeoutMs, answer => {
+      const { plan } = this.#of;
+      if (isLarge(plan)) post.link(owner);
+      post.ask(owner, near, this.#message, config.requestTimeoutMs + extraMsOf(plan), answer => {
         this.#openCount -= 1;
         if (this.#isOver) return;
         if (answer) this.#onAnswer(owner, answer);

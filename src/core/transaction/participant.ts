@@ -2,6 +2,7 @@ import { castVote, votesOn, type CastVotes } from '../replication/locks/cast-vot
 import type { Part } from '../replication/locks/lock-table.ts';
 import {
   comparePriorities,
+  isLarge,
   replicasAt,
   textOf,
   type Outcome,
@@ -18,6 +19,7 @@ import { partitionOf } from '../replication/content/partition-key.ts';
 import { compareVersions, type Version } from '../replication/content/version.ts';
 import { isSameEpoch } from '../replication/views/view.ts';
 import { activeCells } from './active-cells.ts';
+import { valuesOf } from './prepared-values.ts';
 import { rivalsOf } from './rivals.ts';
 import { hasRoom, isWithinLimits } from './room.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
@@ -58,6 +60,8 @@ export class Participant {
   readonly #over = new Map<string, Outcome | null>();
   /** Keys whose committed values are fetched from other owners. */
   readonly #fetching = new Set<string>();
+  /** For large plans, the items that wait for locks. */
+  readonly #waiting = new WeakMap<TransactionPrepare, number[]>();
   /** Whether a lock has made this peer refuse a transaction since the last `refuseUnstored`. */
   #didMeetLock = false;
 
@@ -121,7 +125,7 @@ export class Participant {
     const { slots, placement, locks } = this.#parts.replicas;
     const part = locks.get(id);
     // Only parts that were voted on here are measured: those that came with a slot's data are older.
-    if (part && !part.outcome && part.isVoted) {
+    if (part && !part.outcome && part.isVoted && !isLarge(part.plan)) {
       const tookMs = out.now - part.sinceMs;
       this.#parts.usual.measure(Math.min(tookMs, this.#parts.config.orphanMs));
     }
@@ -242,7 +246,7 @@ export class Participant {
     number: number,
     out: TransactionOut,
   ): { readonly counter: number | null; readonly isFull?: true } | null {
-    const { id, plan, values } = prepare;
+    const { id, plan } = prepare;
     const { locks, items } = this.#parts.replicas;
     const item = plan.items[number];
     if (!item) return null;
@@ -252,7 +256,7 @@ export class Participant {
     // Cells of one peer that vote later vote like the earlier ones, or refuse.
     const [earlier] = locks.get(id)?.votes.get(number)?.values() ?? [];
     const isSame = earlier === undefined || earlier === counter;
-    const written = values.find(one => one.item === number);
+    const written = valuesOf(prepare).byItem.get(number);
     const rows = written?.batch && writesOf(item.key, written).map(({ key }) => key);
     let isYes = isSame && (item.op === 'blind' || this.#isAsRead(item, counter));
     if (rows) isYes &&= this.#mayInsert(item, rows, counter);
@@ -264,11 +268,9 @@ export class Participant {
       const rivals = rivalsOf(locks, prepare, number, rows);
       const isFirst = rivals.every(rival => comparePriorities(prepare, rival) > 0);
       // A transaction with priority over all holders of the lock waits for them, as they never wait for it.
-      const again = (): void => this.#onFree(prepare, number, out);
-      const waiting = { by: prepare, name: `${number} ${textOf(id)}`, again };
       // One of many separate writes or units would make all the others wait, too.
       const mayWait = rivals.length > 0 && isFirst && !plan.isSeparate && !plan.units;
-      if (mayWait && locks.wait(item.key, waiting)) return null;
+      if (mayWait && this.#wait(prepare, number, out)) return null;
       isYes = rivals.length === 0;
       this.#didMeetLock ||= !isYes;
     }
@@ -282,12 +284,27 @@ export class Participant {
     return { counter };
   }
 
+  /** Returns false if too many are waiting. The items of a large plan vote together, as each vote stores the plan. */
+  #wait(prepare: TransactionPrepare, number: number, out: TransactionOut): boolean {
+    const { id, plan } = prepare;
+    const numbers = this.#waiting.get(prepare) ?? [];
+    if (isLarge(plan)) this.#waiting.set(prepare, numbers);
+    numbers.push(number);
+    const name = isLarge(plan) ? textOf(id) : `${number} ${textOf(id)}`;
+    const again = (): void => this.#onFree(prepare, numbers.splice(0), out);
+    return this.#parts.replicas.locks.wait(plan.items[number]?.key ?? '', {
+      by: prepare,
+      name,
+      again,
+    });
+  }
+
   /** A lock that was waited for has ended. */
-  #onFree(prepare: TransactionPrepare, number: number, out: TransactionOut): void {
+  #onFree(prepare: TransactionPrepare, numbers: readonly number[], out: TransactionOut): void {
     const { ledger, replicas } = this.#parts;
     const { id } = prepare;
     if (this.#isOver(id) || isDecided(replicas.locks.get(id))) return;
-    if (!ledger.isSettled(id)) this.#vote(prepare, [number], out);
+    if (!ledger.isSettled(id)) this.#vote(prepare, numbers, out);
   }
 
   /** The planned replicas that are active in the plan's epoch. */

@@ -2,6 +2,7 @@ import { partitionOf } from '../replication/content/partition-key.ts';
 import type { LockTable, Part } from '../replication/locks/lock-table.ts';
 import type { Plan } from '../replication/locks/plan.ts';
 import { mayDelete } from '../replication/locks/written.ts';
+import { valuesOf } from './prepared-values.ts';
 import type { TransactionPrepare } from './transaction-message.ts';
 
 /** Larger plans lock item by item, because the joint check takes quadratic time. */
@@ -10,16 +11,17 @@ const JOINT_ITEMS_MAX = 64;
 /** The transactions whose locks keep this one from locking the item. `rows` are the item's keys if it is a batch. */
 export function rivalsOf(
   locks: LockTable,
-  { id, plan, values }: TransactionPrepare,
+  prepare: TransactionPrepare,
   number: number,
   rows: readonly string[] | undefined,
 ): Part[] {
+  const { id, plan } = prepare;
   return lockedWith(plan, number).flatMap(other => {
     const item = plan.items[other];
     if (!item) return [];
     if (item.isPresence) return locks.deleters(item.key, id);
     const keys = other === number && rows ? rows : [item.key];
-    const keepsValue = (): boolean => !mayDelete(values.find(one => one.item === other));
+    const keepsValue = (): boolean => !mayDelete(valuesOf(prepare).byItem.get(other));
     return keys.flatMap(key =>
       locks
         .rivals(key, item.op === 'read', id, item.ranges)

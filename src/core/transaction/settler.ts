@@ -1,5 +1,11 @@
 import { remember, type PeerId } from '../kernel/machine.ts';
-import { textOf, type Outcome, type Plan, type TransactionId } from '../replication/locks/plan.ts';
+import {
+  isLarge,
+  textOf,
+  type Outcome,
+  type Plan,
+  type TransactionId,
+} from '../replication/locks/plan.ts';
 import { replicasOf } from '../replication/views/view.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type { TransactionDecide, TransactionRouted } from './transaction-message.ts';
@@ -10,6 +16,10 @@ const ROUND_GROWTH_MAX = 5;
 
 /** After so many rounds the slots may have new owners, which are looked up. */
 const LOOK_ROUNDS = 2;
+
+/** After so many rounds a majority settles a large plan: if all other owners are gone, and in any case. */
+const GONE_ROUNDS = 3;
+const SILENT_ROUNDS = 8;
 
 const SILENT_COUNT_MAX = 1_024;
 
@@ -110,6 +120,10 @@ export class Settler {
     for (const telling of [...this.#tellings.values()]) {
       if (againCount >= AGAIN_COUNT_MAX) return;
       if (telling.dueMs > out.now || this.#isWaiting(telling)) continue;
+      if (this.#isSettledByMajority(telling)) {
+        this.#settle(telling);
+        continue;
+      }
       this.#tell(telling, out);
       againCount += 1;
     }
@@ -151,6 +165,7 @@ export class Settler {
       const message = agreed?.peers.has(peer)
         ? ({ type: 'transaction.agreed', id, counters: agreed.counters } as const)
         : decide;
+      if (isLarge(plan)) post.link(peer);
       telling.told.add(peer);
       telling.open.add(peer);
       const onAnswer = (answer: TransactionRouted | null): void => {
@@ -235,6 +250,25 @@ export class Settler {
     return telling.plan.items.every((_, item) => this.#isDone(telling, item));
   }
 
+  /**
+   * A large plan must not wait for the replacement of an absent owner: that may be a peer of an earlier release, which
+   * gets no cells until the plan is settled. A majority is safe, because every later read, copy and takeover meets a
+   * cell that has applied the outcome. The absent cells then count as behind, and are repaired.
+   */
+  #isSettledByMajority(telling: Telling): boolean {
+    const { plan, done, roundCount } = telling;
+    if (!isLarge(plan) || roundCount < GONE_ROUNDS) return false;
+    const { post, replicas } = this.#parts;
+    const areGone = [...this.#unsure(telling).keys()].every(peer => post.isGone(peer));
+    if (!areGone && roundCount < SILENT_ROUNDS) return false;
+    return plan.items.every(({ group }, item) => {
+      const epochs = [...(done.get(item)?.values() ?? [])];
+      const isCommon = (epoch: number): boolean =>
+        epochs.filter(other => other === epoch).length >= replicas.placement.majority;
+      return epochs.some(epoch => epoch >= (plan.groups[group]?.epoch ?? 0) && isCommon(epoch));
+    });
+  }
+
   /** Whether all cells of the item have applied the outcome in one epoch. */
   #isDone({ plan, done }: Telling, item: number): boolean {
     const view = plan.groups[plan.items[item]?.group ?? -1];
@@ -257,8 +291,9 @@ export class Settler {
     const { finder, replicas } = this.#parts;
     const open = telling.plan.items.filter((_, item) => !this.#isDone(telling, item));
     const first = telling.roundCount % Math.max(1, open.length);
-    for (const { key } of [...open.slice(first), ...open.slice(0, first)]) {
-      finder.refresh(replicas.placement.slotOf(key), out);
+    const ordered = [...open.slice(first), ...open.slice(0, first)];
+    for (const slot of new Set(ordered.map(({ key }) => replicas.placement.slotOf(key)))) {
+      finder.refresh(slot, out);
     }
   }
 }

@@ -87,6 +87,8 @@ export type CommitResult =
   | { readonly type: 'noMajority'; readonly answerCount: number; readonly neededCount: number }
   /** A partition would exceed its limits; nothing was written. */
   | { readonly type: 'full' }
+  /** It exceeds the limit of its keys' size, or the limits of an owner of an earlier release; nothing was written. */
+  | { readonly type: 'tooLarge'; readonly limit: 'keys' | 'older' }
   /** This peer has too many open transactions; nothing was written. */
   | { readonly type: 'busy' }
   /** It may have been committed, or may still be: `outcome` tells later. */

@@ -6,17 +6,18 @@ import {
   acceptedEnd,
   outcome,
   plan,
-  PLAN_ITEMS_MAX,
+  LARGE_ITEMS_MAX,
   transactionId,
   votes,
   writtenValues,
 } from '../replication/locks/plan.ts';
 import { settledOf, settledRuns } from '../replication/locks/settled.ts';
-import { slotRuns } from '../replication/views/slot-runs.ts';
+import { RESERVED_MS_MAX } from '../replication/locks/reservations.ts';
+import { groups, slotRuns } from '../replication/views/slot-runs.ts';
 import { ballot, view } from '../replication/views/view.ts';
 
 /** Slots whose views are newer than those of a plan. */
-const newer = v.pipe(v.array(v.object({ slots: slotRuns, view })), v.maxLength(PLAN_ITEMS_MAX));
+const newer = v.pipe(v.array(v.object({ slots: slotRuns, view })), v.maxLength(LARGE_ITEMS_MAX));
 
 /**
  * Manager to participants: lock these items if they are unchanged since they were read, and vote. `values`: only for
@@ -29,6 +30,23 @@ export const transactionPrepare = v.object({
   floor: count,
   plan,
   values: writtenValues,
+});
+
+/**
+ * Manager to the owners, before a large plan: give no cells to peers of earlier releases until the plan arrives, at most
+ * for this time. A time of 0 ends the reservation.
+ */
+export const transactionReserve = v.object({
+  type: v.literal('transaction.reserve'),
+  reservation: count,
+  forMs: v.pipe(count, v.maxValue(RESERVED_MS_MAX)),
+  groups: groups(v.object({ slots: slotRuns, view })),
+});
+
+export const transactionReserveOk = v.object({
+  type: v.literal('transaction.reserveOk'),
+  isReserved: v.boolean(),
+  newer,
 });
 
 /** Participant to manager: the cells have a newer view, and do not vote in the plan's. */
@@ -53,7 +71,7 @@ export const transactionVote = v.object({
 export const transactionWithdraw = v.object({
   type: v.literal('transaction.withdraw'),
   id: transactionId,
-  item: v.pipe(count, v.maxValue(PLAN_ITEMS_MAX - 1)),
+  item: v.pipe(count, v.maxValue(LARGE_ITEMS_MAX - 1)),
 });
 
 /**
@@ -77,7 +95,7 @@ export const transactionClaimOk = v.object({
   /** The highest ballot promised here: the one asked for, or a higher one. */
   promised: ballot,
   /** The votes of this peer's active cells, by epoch. */
-  cells: v.pipe(v.array(votedCells), v.maxLength(PLAN_ITEMS_MAX)),
+  cells: v.pipe(v.array(votedCells), v.maxLength(LARGE_ITEMS_MAX)),
   accepted: v.nullable(acceptedEnd),
   newer,
 });
@@ -171,7 +189,7 @@ export const AGREED_ITEMS_MIN = 6;
 export const transactionAgreed = v.object({
   type: v.literal('transaction.agreed'),
   id: transactionId,
-  counters: v.pipe(v.array(count), v.maxLength(PLAN_ITEMS_MAX)),
+  counters: v.pipe(v.array(count), v.maxLength(LARGE_ITEMS_MAX)),
 });
 
 /** These replicas have applied the outcome, in these epochs. */
@@ -179,7 +197,7 @@ export const transactionDecideOk = v.object({
   type: v.literal('transaction.decideOk'),
   done: v.pipe(
     v.array(v.object({ item: count, epoch: count, replicas: v.array(count) })),
-    v.maxLength(PLAN_ITEMS_MAX),
+    v.maxLength(LARGE_ITEMS_MAX),
   ),
 });
 
@@ -197,7 +215,7 @@ export const transactionResolve = v.object({
 export const transactionKnown = v.object({
   type: v.literal('transaction.known'),
   id: transactionId,
-  item: v.pipe(count, v.maxValue(PLAN_ITEMS_MAX - 1)),
+  item: v.pipe(count, v.maxValue(LARGE_ITEMS_MAX - 1)),
   key,
 });
 
@@ -251,6 +269,7 @@ export const transactionRunsOk = v.object({
 export const transactionForgetOk = v.object({ type: v.literal('transaction.forgetOk') });
 
 const transactionRequests = [
+  transactionReserve,
   transactionPrepare,
   transactionMoved,
   transactionVote,
@@ -269,6 +288,7 @@ const transactionRequests = [
 ] as const;
 
 const transactionAnswers = [
+  transactionReserveOk,
   transactionClaimOk,
   transactionAcceptOk,
   transactionEnded,
@@ -285,6 +305,8 @@ const transactionAnswers = [
 export const transactionSchemas = [...transactionRequests, ...transactionAnswers] as const;
 
 export type TransactionPrepare = v.InferOutput<typeof transactionPrepare>;
+export type TransactionReserve = v.InferOutput<typeof transactionReserve>;
+export type TransactionReserveOk = v.InferOutput<typeof transactionReserveOk>;
 export type TransactionMoved = v.InferOutput<typeof transactionMoved>;
 export type TransactionWithdraw = v.InferOutput<typeof transactionWithdraw>;
 export type TransactionClaim = v.InferOutput<typeof transactionClaim>;

@@ -34,6 +34,7 @@ import { SettledLedger, onlyOf } from './ledger.ts';
 import { TransactionManager } from './manager.ts';
 import { Orphans } from './orphans.ts';
 import { Participant } from './participant.ts';
+import { onReserve } from './reserver.ts';
 import { Settler } from './settler.ts';
 import { outcomeAgreed } from './tally.ts';
 import {
@@ -320,6 +321,8 @@ export class Transactions {
         this.foreground.onPrepare(payload.plan, out.now);
         return this.#onPrepare(payload);
       }
+      case 'transaction.reserve':
+        return this.#answer(delivery, onReserve(this.#parts.replicas, payload, out.now));
       case 'transaction.vote':
         if (payload.hasOthers) this.foreground.onReport(out.now);
         return this.manager.onVotes(payload, by, out);

@@ -66,8 +66,8 @@ export interface Link {
   close(): void;
 }
 
-/** The largest message: a value of 1 MiB with its envelope, and room to spare. */
-export const MESSAGE_BYTES_MAX = 2 * 2 ** 20;
+/** The largest message, which has a large plan. All others have at most 2 MiB, the limit of releases up to 0.4.0. */
+export const MESSAGE_BYTES_MAX = 15 * 2 ** 20;
 
 /** The largest `media` message, which is sent as one unconfirmed frame. */
 export const MEDIA_BYTES_MAX = 16_000;

@@ -1,4 +1,4 @@
-import { decode, encode, ENCODED_BYTES_MAX, isValue } from '../../core/kernel/codec.ts';
+import { decode, encode, LARGE_BYTES_MAX, isValue } from '../../core/kernel/codec.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, StoreTable } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
@@ -27,13 +27,13 @@ export type SealedChange = {
  * Encodes a value for the disk: four bytes of CRC-32C, little-endian, over the names of its table and key and the
  * bytes that follow; then the value as the codec writes it. So a record that is damaged, truncated, or found in the
  * place of another is rejected. Null for values that the codec could not decode: invalid ones, or those of more than
- * 2 MiB.
+ * 32 MiB.
  */
 export function seal(table: string, key: string, value: unknown): Uint8Array | null {
   if (!isValue(value)) return null;
   const bytes = encode(value, CHECKSUM_BYTES);
   const body = bytes.subarray(CHECKSUM_BYTES);
-  if (body.length > ENCODED_BYTES_MAX) return null;
+  if (body.length > LARGE_BYTES_MAX) return null;
   new DataView(bytes.buffer).setUint32(0, checksum(table, key, body), true);
   return bytes;
 }
@@ -81,7 +81,7 @@ function bodyOf(table: string, key: string, stored: unknown): Uint8Array | null 
 }
 
 function decodeBody(body: Uint8Array): { readonly value: Value } | null {
-  const decoded = decode(body);
+  const decoded = decode(body, LARGE_BYTES_MAX);
   // Decoded bytes are views of the record, which would keep the whole record in memory.
   return decoded && { value: copyValue(decoded.value) };
 }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { decode, encode, ENCODED_BYTES_MAX } from '../../core/kernel/codec.ts';
+import { decode, encode, LARGE_BYTES_MAX } from '../../core/kernel/codec.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { count, peerId } from '../../core/kernel/schema.ts';
 import type { Value } from '../../core/kernel/value.ts';
@@ -48,7 +48,7 @@ const record = v.object({
 /**
  * Encodes a store file: magic, version byte; then the header and each record, each as its length (four bytes, little
  * endian) followed by the codec's bytes; then the CRC-32C of all that, little endian. Throws `TabringError`
- * `store-failed` for a record above 2 MiB, which no peer writes.
+ * `store-failed` for a record above 32 MiB, which no peer writes.
  */
 export function writeStoreFile(file: StoreFile): Uint8Array {
   const { network, peer, incarnation, madeAtMs, records, damaged } = file;
@@ -56,7 +56,7 @@ export function writeStoreFile(file: StoreFile): Uint8Array {
   const parts: Uint8Array[] = [MAGIC, Uint8Array.of(FILE_VERSION)];
   const add = (value: Value): void => {
     const body = encode(value);
-    if (body.length > ENCODED_BYTES_MAX) {
+    if (body.length > LARGE_BYTES_MAX) {
       throw new TabringError('store-failed', 'a record is too large for a file');
     }
     const length = new Uint8Array(LENGTH_BYTES);
@@ -114,7 +114,7 @@ function parts(bytes: Uint8Array): Value[] {
     const isWhole = at + LENGTH_BYTES <= bytes.length;
     const from = at + LENGTH_BYTES;
     const to = isWhole ? from + view.getUint32(at, true) : Infinity;
-    const decoded = to <= bytes.length ? decode(bytes.slice(from, to)) : null;
+    const decoded = to <= bytes.length ? decode(bytes.slice(from, to), LARGE_BYTES_MAX) : null;
     if (!decoded) throw invalid('has contents that are not valid in a tabring peer export');
     values.push(decoded.value);
     at = to;

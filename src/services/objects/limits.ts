@@ -6,7 +6,7 @@ export const LIMITS = {
   valueBytes: 32 * 1024,
   /** Leaves room for the rows and messages around a value, which may have 64 levels. */
   depth: 48,
-  /** A transaction has 256 keys. */
+  /** Owners of all releases take 256 keys in a transaction. */
   objectsPerCall: 32,
   postsPerCall: 1_000,
   postBytesPerCall: 256 * 1024,

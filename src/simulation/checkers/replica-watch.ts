@@ -285,14 +285,15 @@ export function hasLocked({ store }: SimulatedPeer, key: string, version: Versio
     if (!part) continue;
     const isLocked = part.locked.some(number => {
       const item = part.plan.items[number];
+      if (item?.key !== key) return false;
       const counter = part.votes.find(vote => vote.item === number)?.counter;
       // An owner that received the lock from another one has not voted, and does not know the counter of a blind
       // write.
-      const before = item?.op === 'blind' ? (counter ?? version.counter - 1) : item?.base;
+      const before = item.op === 'blind' ? (counter ?? version.counter - 1) : item.base;
       const hasValue = part.values.some(value => value.item === number);
-      const last = (before ?? 0) + 1 + (item?.earlierCount ?? 0);
-      const isBetween = version.counter > (before ?? 0) && version.counter <= last;
-      return item?.key === key && hasValue && isBetween;
+      const last = before + 1 + (item.earlierCount ?? 0);
+      const isBetween = version.counter > before && version.counter <= last;
+      return hasValue && isBetween;
     });
     if (isLocked) return true;
   }

@@ -159,14 +159,46 @@ const presences = mutantsOf({
   },
 });
 
-/** The rules of shared plans, batches, presences and rests. */
+const largePlans = mutantsOf({
+  'src/core/replication/content/content-server.ts': {
+    'large-plan-is-copied-by-older-peer': {
+      source: `if (!pull.knowsLargePlans && locks.hasLarge(slot)) continue;`,
+      replacement: ``,
+      why: 'A peer of release 0.4.0 rejects the whole answer, also for other slots.',
+    },
+  },
+  'src/core/replication/views/view-server.ts': {
+    'older-peer-takes-a-large-plan': {
+      source: `if (isKeptOut) continue;`,
+      replacement: ``,
+      why: 'The decision needs cells that cannot read the plan, so its locks never end.',
+    },
+  },
+  'src/core/replication/locks/reservations.ts': {
+    'reserves-during-an-older-change': {
+      source: `if (nowMs < this.#changeMs + CHANGE_MS) return false;`,
+      replacement: ``,
+      why: 'A peer that cannot read the plan becomes an owner while it is locked.',
+    },
+  },
+  'src/core/transaction/settler.ts': {
+    'minority-settles-a-large-plan': {
+      source: `.length >= replicas.placement.majority;`,
+      replacement: `.length > 0;`,
+      why: 'A majority drops its locks without their values, and the commit is lost.',
+    },
+  },
+});
+
+/** The rules of shared plans, batches, presences, large plans and rests. */
 export const bulkArea: Area = {
   name: 'bulk',
   tests: [
     'test/core/transaction/shared-plans.test.ts',
     'test/core/transaction/batches.test.ts',
     'test/core/transaction/presence.test.ts',
+    'test/core/transaction/large-plans.test.ts',
     'test/core/peer/call-queue.test.ts',
   ],
-  mutants: [...units, ...batches, ...presences, ...rests],
+  mutants: [...units, ...batches, ...presences, ...largePlans, ...rests],
 };

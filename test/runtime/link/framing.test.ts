@@ -36,7 +36,7 @@ function frame(fields: {
 const size = fc.oneof(
   { weight: 4, arbitrary: fc.integer({ min: 1, max: 3 * PAYLOAD_BYTES_MAX }) },
   { weight: 4, arbitrary: borderOf(4) },
-  { weight: 1, arbitrary: borderOf(MESSAGE_BYTES_MAX / PAYLOAD_BYTES_MAX) },
+  { weight: 1, arbitrary: borderOf(2 ** 21 / PAYLOAD_BYTES_MAX) },
 );
 
 function borderOf(framesMax: number): fc.Arbitrary<number> {

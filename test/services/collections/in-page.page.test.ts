@@ -54,6 +54,31 @@ describe('two peers in a page', () => {
     expect(await query.all({ consistency: 'local' })).to.deep.equal(shown);
   });
 
+  it('delete a list with 1,000 cards in one transaction', async () => {
+    const [mine, theirs] = [here, there].map(ring => {
+      const lists = collection(ring, 'lists');
+      const options = {
+        indexes: { rank: ['rank'], state: ['state'] },
+        references: { list: lists },
+      };
+      return { lists, cards: collection(ring, 'cards', options) };
+    });
+    const { lists, cards } = mine!;
+    await lists.insert({ id: 'list' });
+    const card = { list: 'list', state: 'new', title: 'x'.repeat(500) };
+    const filling = here.transaction(async tx => {
+      for (let id = 0; id < 1_000; id++) await cards.in(tx).insert({ ...card, id, rank: id });
+    });
+    await Promise.all([filling, theirs!.lists.update('list', { title: 'edited meanwhile' })]);
+    expect(await theirs!.cards.where({ state: 'new' }).count()).to.equal(1_000);
+    await here.transaction(async tx => {
+      for (let id = 0; id < 1_000; id++) await cards.in(tx).delete(id);
+      await lists.in(tx).delete('list');
+    });
+    expect(await theirs!.cards.where({ list: 'list' }).count()).to.equal(0);
+    expect(await theirs!.lists.get('list')).to.equal(undefined);
+  });
+
   it('import what they have exported', async () => {
     const from = collection(here, 'from', { row: TASK });
     const to = collection(there, 'to', { row: TASK });

@@ -176,11 +176,11 @@ describe('calls of objects', () => {
       await writer.note('n');
       expect(await codeOf(writer.note('n'))).to.equal('duplicate');
       // The first fails only when the turn adds its own rows, the second in the method.
-      for (const keyCount of [255, 300]) {
-        expect((await failureOf(writer.fill(keyCount))).message).to.match(/at most 256 keys/);
+      for (const keyCount of [15_999, 16_100]) {
+        expect((await failureOf(writer.fill(keyCount))).message).to.match(/at most 16,000 keys/);
       }
       expect(await space.ring.get('key 0')).to.equal(undefined);
-      await Promise.all([writer.fill(254), a.add(1), b.add(1)]);
+      await Promise.all([writer.fill(15_998), a.add(1), b.add(1)]);
       expect(await notes.where({}).all()).to.deep.equal([{ id: 'n' }]);
       await notes.close();
     }));

@@ -192,11 +192,15 @@ describe('transact', () => {
   it('grows its batches, and cuts them at the limit of a transaction', () =>
     withTabs(1, async ([ring], sim) => {
       const jobs = queue<number>(ring, 'jobs', { attempts: 1 });
-      await Promise.all([...range(300).map(() => jobs.send(3)), jobs.send(250), jobs.send(300)]);
+      await Promise.all([
+        ...range(300).map(() => jobs.send(3)),
+        jobs.send(15_990),
+        jobs.send(16_100),
+      ]);
       jobs.transact(({ id, body }, tx) => range(body).forEach(i => tx.put(`${id}/${i}`, i)));
       expect(await drained(sim, jobs)).to.include({ done: 301, dead: 1 });
       expect(ring.metrics().calls.background.writes.started).to.be.within(5, 25);
-      expect((await jobs.dead.list())[0]!.error.message).to.include('256 keys');
+      expect((await jobs.dead.list())[0]!.error.message).to.include('16,000 keys');
     }));
 
   it('grows its batches on links so slow that one read takes a fifth of a second', () =>

@@ -39,7 +39,7 @@ export function runLinkConformance(name: string, makePair: () => Promise<LinkPai
     describe('messages', () => {
       const sizes = [
         1, 2, 1_000, FRAME_BYTES_MAX - 9, FRAME_BYTES_MAX - 8, FRAME_BYTES_MAX - 7, 2 ** 16, 2 ** 18,
-        2 ** 18 + 1, 2 ** 20, MESSAGE_BYTES_MAX - 1, MESSAGE_BYTES_MAX,
+        2 ** 18 + 1, 2 ** 20, 2 ** 21 - 1, 2 ** 21 + 1,
       ]; // prettier-ignore
 
       it('cross whole at every size, in order, both ways at once', async () => {

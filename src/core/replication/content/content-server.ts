@@ -194,6 +194,7 @@ export class ContentServer {
         if (own.length === 0) continue;
         // The asker could not take over the lock. It asks again, or copies from other cells.
         if (!pull.knowsBatches && locks.hasBatch(slot)) continue;
+        if (!pull.knowsLargePlans && locks.hasLarge(slot)) continue;
         for (const holder of own) {
           holders.add(`${holder.epoch} ${holder.replicas.join()}`, slot, holder);
         }

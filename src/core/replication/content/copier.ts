@@ -126,6 +126,7 @@ export class Copier {
       groups,
       digests,
       after,
+      knowsLargePlans: true,
       knowsBatches: true,
       ...(copy.wantsEnds && { wantsEnds: true as const }),
       ...(toldTo && { toldTo }),

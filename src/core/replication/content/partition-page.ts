@@ -1,7 +1,7 @@
 import { TabringError } from '../../kernel/errors.ts';
 import { utf8Length } from '../../kernel/bytes.ts';
 import { pushTo } from '../../kernel/machine.ts';
-import { RANGES_MAX, type ReadRange } from '../locks/plan.ts';
+import { LARGE_RANGES_MAX, type ReadRange } from '../locks/plan.ts';
 import { digestOfItems } from './partition-index.ts';
 import type { ElementRange } from './partition-key.ts';
 import type { RangeQuery, RangeResult } from './partition-reader.ts';
@@ -181,7 +181,7 @@ export class ReadRanges {
 
 /** Throws if there is no room for one range more. */
 function checkCount({ size }: ReadonlyMap<string, unknown>): void {
-  if (size >= RANGES_MAX) throw invalid(`a transaction may read at most ${RANGES_MAX} ranges`);
+  if (size >= LARGE_RANGES_MAX) throw invalid('a transaction may read at most 4,000 ranges');
 }
 
 function isOf(partition: string, range: ElementRange, key: string): boolean {

@@ -5,6 +5,7 @@ import { allVotes, castVote, votesOn, type CastVotes } from './cast-votes.ts';
 import type { Placement } from '../views/placement.ts';
 import {
   comparePriorities,
+  isLarge,
   outcome,
   pending,
   textOf,
@@ -16,6 +17,7 @@ import {
   type Plan,
   type TransactionId,
 } from './plan.ts';
+import { Reservations } from './reservations.ts';
 import { mayDelete, writesOf, type Written } from './written.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';
@@ -80,6 +82,7 @@ type Waiting = {
  * to the data of a slot: a new owner gets them with it.
  */
 export class LockTable {
+  readonly reservations = new Reservations();
   readonly #placement: Placement;
   readonly #parts = new Map<string, Part>();
   /**
@@ -149,6 +152,7 @@ export class LockTable {
       hasRecord: false,
     };
     this.#parts.set(textOf(id), part);
+    if (plan.reservation !== undefined) this.reservations.end(plan.reservation);
     return part;
   }
 
@@ -170,7 +174,9 @@ export class LockTable {
     const partition = partitionOf(key);
     if (partition !== null) {
       const isWhole = partition === key;
-      const others = isWhole ? this.writersIn(partition, ranges) : this.#readersOf(partition, key);
+      const others = isWhole
+        ? this.writersIn(partition, ranges, own)
+        : this.#readersOf(partition, key);
       for (const part of others) rivals.add(part);
     }
     if (own) rivals.delete(own);
@@ -193,10 +199,15 @@ export class LockTable {
   }
 
   /** Transactions that have locked items in these ranges of the partition, to write them. */
-  writersIn(partition: string, ranges: readonly ElementRange[] = [WHOLE]): Part[] {
+  writersIn(
+    partition: string,
+    ranges: readonly ElementRange[] = [WHOLE],
+    except: Part | null = null,
+  ): Part[] {
     const slot = this.#placement.slotOf(partition);
     const inSlot = this.#bySlot.get(slot) ?? new Map<Part, Set<number>>();
     return [...inSlot].flatMap(([part, numbers]) => {
+      if (part === except) return [];
       const isWriter = [...numbers].some(
         number =>
           isWrite(part, number) &&
@@ -210,9 +221,9 @@ export class LockTable {
 
   /** Transactions that have locked a range of the partition in which this item is. */
   #readersOf(partition: string, key: string): Part[] {
-    return [...(this.#holders.get(partition)?.keys() ?? [])].filter(({ plan: { items } }) => {
-      const { ranges = [WHOLE] } = items.find(item => item.key === partition) ?? {};
-      return isInAny(ranges, partition, key);
+    return [...(this.#holders.get(partition) ?? [])].flatMap(([part, number]) => {
+      const { ranges = [WHOLE] } = part.plan.items[number] ?? {};
+      return isInAny(ranges, partition, key) ? [part] : [];
     });
   }
 
@@ -237,6 +248,17 @@ export class LockTable {
     return [...(this.#bySlot.get(slot) ?? [])].some(([{ rowKeys }, numbers]) =>
       [...numbers].some(number => rowKeys.has(number)),
     );
+  }
+
+  /** Whether a new owner of the slot would have to know a large plan. Releases up to 0.4.0 cannot read it. */
+  hasLarge(slot: number): boolean {
+    const parts = [this.#bySlot.get(slot)?.keys(), this.#led.get(slot), this.#ended.get(slot)];
+    return parts.some(some => [...(some ?? [])].some(({ plan }) => isLarge(plan)));
+  }
+
+  /** Whether a large plan is announced here, or not settled. */
+  expectsLarge(nowMs: number): boolean {
+    return this.reservations.hasAny(nowMs) || [...this.all()].some(({ plan }) => isLarge(plan));
   }
 
   /** The lowest counter that a transaction holding the key's lock may write; Infinity without one. */

@@ -7,13 +7,19 @@ import { version, type Version, type VersionCommit } from '../content/version.ts
 import { ballot, isSameLineage, replicasOf, view, type Lineage } from '../views/view.ts';
 import { EARLIER_MAX, written } from './written.ts';
 
-/** Maximum number of items that one transaction reads and writes. */
+/** The limits of a plan that all releases accept: with them, each of its messages has at most 2 MiB. */
 export const PLAN_ITEMS_MAX = 256;
+export const RANGES_MAX = 128;
+export const PLAN_VALUE_BYTES_MAX = 1.5 * 2 ** 20;
 
 /**
- * Maximum number of ranges of partitions that one transaction reads: with their bounds they must fit into a message.
+ * The limits of a large plan. Its largest message has the values, each key twice, and less than 400 bytes more for each
+ * item, which fits into `MESSAGE_BYTES_MAX`.
  */
-export const RANGES_MAX = 128;
+export const LARGE_ITEMS_MAX = 16_000;
+export const LARGE_RANGES_MAX = 4_000;
+export const LARGE_VALUE_BYTES_MAX = 4 * 2 ** 20;
+export const LARGE_KEY_BYTES_MAX = 2 * 2 ** 20;
 
 /** The highest priority. While such a write waits for a key, the owners grant no new read lock on it. */
 export const URGENT_ATTEMPT = 1_000;
@@ -30,7 +36,7 @@ const readRange = v.object({
  */
 export const RANGES_CONTENT = 'ranges';
 
-const itemNumber = v.pipe(count, v.maxValue(PLAN_ITEMS_MAX - 1));
+const itemNumber = v.pipe(count, v.maxValue(LARGE_ITEMS_MAX - 1));
 const replicas = v.pipe(v.array(v.pipe(count, v.maxValue(7))), v.maxLength(8));
 const optionalCounter = v.nullable(count);
 
@@ -62,7 +68,9 @@ const plannedItem = v.object({
   /** The digest of a set that was read as a whole. Other transactions may make writes that do not change it. */
   content: v.exactOptional(v.pipe(v.string(), v.maxLength(64))),
   /** The ranges of a partition that were read; other transactions may write outside them. */
-  ranges: v.exactOptional(v.pipe(v.array(readRange), v.minLength(1), v.maxLength(RANGES_MAX))),
+  ranges: v.exactOptional(
+    v.pipe(v.array(readRange), v.minLength(1), v.maxLength(LARGE_RANGES_MAX)),
+  ),
   /** The number of its replica group in the plan. */
   group: itemNumber,
   /** The writer recorded in the new version, if not the manager. */
@@ -82,8 +90,8 @@ export const plan = v.pipe(
     by: peerRef,
     /** Earlier attempts at the same work. More attempts give a higher priority. */
     attempt: v.pipe(count, v.maxValue(URGENT_ATTEMPT)),
-    groups: v.pipe(v.array(view), v.minLength(1), v.maxLength(PLAN_ITEMS_MAX)),
-    items: v.pipe(v.array(plannedItem), v.minLength(1), v.maxLength(PLAN_ITEMS_MAX)),
+    groups: v.pipe(v.array(view), v.minLength(1), v.maxLength(LARGE_ITEMS_MAX)),
+    items: v.pipe(v.array(plannedItem), v.minLength(1), v.maxLength(LARGE_ITEMS_MAX)),
     /**
      * The item whose cells decide if the votes alone do not; its group is the first one. Without it the transaction is
      * of an earlier release, and the owners that the first group names decide it.
@@ -104,7 +112,10 @@ export const plan = v.pipe(
         v.maxLength(PLAN_ITEMS_MAX),
       ),
     ),
+    /** Marks a large plan, which releases up to 0.4.0 cannot read: the number of its `transaction.reserve`. */
+    reservation: v.exactOptional(count),
   }),
+  v.check(({ items, reservation }) => items.length <= PLAN_ITEMS_MAX || reservation !== undefined),
   v.check(({ items, units = [] }) => units.flat().every(item => item < items.length)),
   v.check(({ groups, items }) => items.every(({ group }) => group < groups.length)),
   v.check(({ items, home }) => home === undefined || items[home]?.group === 0),
@@ -128,7 +139,7 @@ export const writtenValues = v.pipe(
       v.check(({ value, batch }) => (value === undefined) !== (batch === undefined)),
     ),
   ),
-  v.maxLength(PLAN_ITEMS_MAX),
+  v.maxLength(LARGE_ITEMS_MAX),
 );
 
 /** The equal votes of some replicas of an item: yes, with the counter that they have; or no (null). */
@@ -139,7 +150,7 @@ export const vote = v.object({
   /** The vote is no because the item's partition would exceed its limits. */
   isFull: v.exactOptional(v.literal(true)),
 });
-export const votes = v.pipe(v.array(vote), v.maxLength(8 * PLAN_ITEMS_MAX));
+export const votes = v.pipe(v.array(vote), v.maxLength(8 * LARGE_ITEMS_MAX));
 
 /** How a transaction ended, with the versions of written items; null for items that were only read. */
 export const outcome = v.object({
@@ -153,7 +164,7 @@ export const outcome = v.object({
       v.object({ key, version: v.nullable(version), isBatch: v.exactOptional(v.literal(true)) }),
     ),
     v.minLength(1),
-    v.maxLength(PLAN_ITEMS_MAX),
+    v.maxLength(LARGE_ITEMS_MAX),
   ),
 });
 
@@ -167,7 +178,7 @@ export const pending = v.object({
   id: transactionId,
   plan,
   /** The numbers of the locked items. */
-  locked: v.pipe(v.array(itemNumber), v.maxLength(PLAN_ITEMS_MAX)),
+  locked: v.pipe(v.array(itemNumber), v.maxLength(LARGE_ITEMS_MAX)),
   values: writtenValues,
   votes: v.exactOptional(votes),
   /** From cells of the transaction's home: no ballot below this one is accepted any more. */
@@ -234,6 +245,10 @@ export function comparePriorities(
   const order = hash(aText, 0x811c9dc5) - hash(bText, 0x811c9dc5);
   if (order !== 0) return order;
   return aText === bText ? 0 : aText < bText ? -1 : 1;
+}
+
+export function isLarge({ reservation }: Plan): boolean {
+  return reservation !== undefined;
 }
 
 /** Whether the transaction is one of this network. No peer looks after transactions of a network that it has left. */

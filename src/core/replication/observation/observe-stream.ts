@@ -14,6 +14,9 @@ type Reached = { readonly counter: number; readonly sinceMs: number; latest: num
 /** The approximate size of a change without its value. */
 const CHANGE_BYTES = 200;
 
+/** With its envelope, such a commit fits into a message of any release. */
+const COMMIT_BYTES_MAX = 1.75 * 2 ** 20;
+
 /**
  * The changes that an owner has to send to one observer. One message is under way at a time, so that a slow observer
  * gets fewer and larger ones. An observer that is far behind does not get every version, which it can tell by the next
@@ -68,7 +71,8 @@ export class OutgoingStream {
     return this.#queue.length + this.#underway.length + this.#reached.size === 0;
   }
 
-  push(change: ObserveChange): void {
+  push(given: ObserveChange): void {
+    const change = isTooLarge(given) ? withoutFloor(given) : given;
     this.#queue.push(change);
     this.#bytes += bytesOf(change);
     const { queueCountMax, queueBytesMax } = this.#config;
@@ -158,6 +162,12 @@ function withoutFloor(change: ObserveChange): ObserveChange {
   if (change.type !== 'version' || change.version === null) return change;
   const { floor: _, ...rest } = change;
   return rest;
+}
+
+/** Whether a commit has changed more of a range than one message may report. The observer then reads the range again. */
+function isTooLarge(change: ObserveChange): boolean {
+  if (change.type !== 'commit') return false;
+  return change.items.length > KEYS_MAX || bytesOf(change) > COMMIT_BYTES_MAX;
 }
 
 function sumOf(changes: readonly ObserveChange[]): number {

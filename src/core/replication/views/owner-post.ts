@@ -41,23 +41,30 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.isOlder?.(peer) ?? false;
   }
 
-  /** Asks this peer only; null if it has not answered in time. */
+  /** Opens a link to the peer, unless there is one. */
+  link(peer: PeerId): void {
+    this.#whereabouts.link?.(peer);
+  }
+
+  /** Asks this peer only; null if it has not answered in time. `onUnknown`: as in `RequestOptions`. */
   ask(
     owner: PeerId,
     near: Cell,
     payload: Request,
     timeoutMs: number,
     onAnswer: (answer: Routed | null) => void,
+    onUnknown?: () => void,
   ): void {
     const anchor = this.#whereabouts.positionOf?.(owner) ?? this.#placement.anchor(near);
+    const to = { only: owner, ...(onUnknown && { onUnknown }) };
     if (!this.isGone(owner) || timeoutMs <= ANCHOR_MS) {
-      return this.#router.request(anchor, payload, { timeoutMs, only: owner }, onAnswer);
+      return this.#router.request(anchor, payload, { timeoutMs, ...to }, onAnswer);
     }
-    this.#router.request(anchor, payload, { timeoutMs: ANCHOR_MS, only: owner }, answer => {
+    this.#router.request(anchor, payload, { timeoutMs: ANCHOR_MS, ...to }, answer => {
       if (answer) return onAnswer(answer);
       this.#whereabouts.locate(owner, position => {
         if (position === null) return onAnswer(null);
-        const rest = { timeoutMs: timeoutMs - ANCHOR_MS, only: owner };
+        const rest = { timeoutMs: timeoutMs - ANCHOR_MS, ...to };
         this.#router.request(position, payload, rest, onAnswer);
       });
     });

@@ -216,6 +216,7 @@ export class ViewChanger {
       type: 'view.prepare',
       ballot,
       groups: groups.toMessage(),
+      knowsLargePlans: true,
       knowsBatches: true,
       ...(turns.length > 0 && { turnMs: Math.ceil(TURN_PHASE_COUNT * timeoutMs) }),
     } as const;

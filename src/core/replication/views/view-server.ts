@@ -49,7 +49,8 @@ export class ViewServer {
   }
 
   onPrepare(prepare: ViewPrepare, from: From, card: Card | undefined, out: ReplicaOut): void {
-    const { ballot, groups, knowsBatches, turnMs } = prepare;
+    const { ballot, groups, knowsBatches, knowsLargePlans, turnMs } = prepare;
+    const isKeptOut = !knowsLargePlans && this.#parts.locks.expectsLarge(out.now);
     const { slots, router } = this.#parts;
     const promised = new SlotGroups<{ replicas: number[]; accepted: Accepted | null }>();
     const refused = new SlotGroups<Ballot>();
@@ -61,6 +62,7 @@ export class ViewServer {
         if (!known || replicas.length === 0) continue; // Learning cells have no vote.
         // Its new cells could not copy the slot before the batch is decided, and the decision might need them.
         if (!knowsBatches && this.#parts.locks.hasBatch(slot)) continue;
+        if (isKeptOut) continue;
         // A proposer that owns no cell needs a majority.
         if (!view.owners.includes(ballot.peer)) this.#parts.need(slot, out);
         if (compareBallots(ballot, known.promised) < 0 && known.promised) {
@@ -76,6 +78,7 @@ export class ViewServer {
         if (known.promised && compareBallots(ballot, known.promised) > 0) {
           for (const owner of view.owners) this.#parts.doubt(owner, out);
         }
+        if (!knowsLargePlans) this.#parts.locks.reservations.onOlderChange(out.now);
         known.proposedMs = out.now;
         known.promised = ballot;
         slots.touch(slot);

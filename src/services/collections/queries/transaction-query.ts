@@ -121,7 +121,7 @@ export class TransactionQuery<Row> {
     try {
       return await read();
     } catch (cause) {
-      const isFull = /^a transaction \w+ \w+ at most \d+ (keys|ranges)/.test(messageOf(cause));
+      const isFull = /^a transaction \w+ \w+ at most [\d,]+ (keys|ranges)/.test(messageOf(cause));
       if (!isFull || codeOf(cause) !== 'invalid-argument') throw cause;
       const subject = `this query of ${this.#ports.context.name} reads too many rows for its transaction`;
       const text = `${subject}: narrow its conditions, or use first or page (${messageOf(cause)})`;

@@ -1,5 +1,6 @@
 import { asService } from '../../../kit/transactions.ts';
 import type { Value } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { countLeading } from './count-leading.ts';
 import { environmentOf } from '../environment.ts';
@@ -13,7 +14,13 @@ import {
   type JournaledRun,
 } from './run-upkeep.ts';
 import { compareKeys, KEY_END } from './sort-key.ts';
-import { entriesOf, leftSignal, type PartitionStore, type StoreTransaction } from '../store.ts';
+import {
+  entriesOf,
+  leftSignal,
+  type PartitionStore,
+  type StoreCallOptions,
+  type StoreTransaction,
+} from '../store.ts';
 import { sizeOf } from '../values/value-size.ts';
 
 /** A run is split when it has more, or is about to. */
@@ -44,12 +51,17 @@ const CLAIM_MS = 3_000;
 const CLAIMED_PAUSE_MS = 200;
 
 /**
- * A split writes each entry that it moves twice, here and there, and some items for each new run: at most 256 in a
- * transaction, whose 1.5 MiB have room for one row of the largest size, too.
+ * A split writes each entry that it moves twice, here and there, and some items for each new run. Owners of all
+ * releases take 256 of them in a transaction, and 1.5 MiB, which has room for one row of the largest size, too.
  */
-const MOVED_ROWS_MAX = 116;
-const MOVED_BYTES_MAX = 2 ** 19;
+const SMALL_MOVE: Move = { rowsMax: 116, bytesMax: 2 ** 19 };
 const NEW_RUNS_MAX = 100;
+
+/** For a run that one transaction has overfilled. Many small splits would keep conflicting with the next one. */
+const LARGE_MOVE: Move = { rowsMax: 2_000, bytesMax: 2 * 2 ** 20 };
+
+/** What one split moves at most. */
+type Move = { readonly rowsMax: number; readonly bytesMax: number };
 
 type Entry = readonly [key: string, value: Value];
 
@@ -57,6 +69,12 @@ type Entry = readonly [key: string, value: Value];
 export interface PlannedWrite {
   readonly key: string;
   readonly byteCount: number;
+}
+
+interface Cut {
+  readonly cuts: readonly string[];
+  readonly move: Move;
+  readonly origin: JournaledRun | null;
 }
 
 interface Place {
@@ -86,6 +104,7 @@ export async function makeRoomIn(
   const room = new Map<string, number>();
   const options = overfills(writes) ? {} : { timeoutMs: UPKEEP_TIMEOUT_MS };
   let coming = writes;
+  let mayMoveMany = true;
   // A partition has at most 10,000 entries: as many splits are enough for any run.
   for (let count = 0; count < 100; count++) {
     const entries = await entriesOf(store.partition(name), { to: KEY_END, ...options });
@@ -104,9 +123,18 @@ export async function makeRoomIn(
       continue;
     }
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
-    const split = (tx: StoreTransaction): Promise<RunEntry[]> =>
-      splitAt(tx, place, feasible(cuts, entries), origin);
-    const runs = await asService(store).transaction(split, options);
+    const split = (move: Move, call: StoreCallOptions): Promise<RunEntry[]> => {
+      const cut = { cuts: feasible(cuts, entries, move), move, origin };
+      return asService(store).transaction(tx => splitAt(tx, place, cut), call);
+    };
+    let runs: RunEntry[] | undefined;
+    try {
+      if (mayMoveMany && entries.length > FULL_COUNT_MAX) runs = await split(LARGE_MOVE, {});
+    } catch (error) {
+      if (codeOf(error) !== 'invalid-argument') throw error;
+      mayMoveMany = false; // Owners of earlier releases have lower limits.
+    }
+    runs ??= await split(SMALL_MOVE, options);
     if (origin) await journal?.afterSplit(origin, runs);
     for (const { name: upper, low, high } of runs) {
       const taken = countBelow(all, high) - countBelow(all, low);
@@ -196,23 +224,27 @@ function bytesOf([key, value]: Entry): number {
 }
 
 /** The last cuts, as many as one transaction can make. */
-function feasible(cuts: readonly string[], entries: readonly Entry[]): readonly string[] {
+function feasible(
+  cuts: readonly string[],
+  entries: readonly Entry[],
+  move: Move,
+): readonly string[] {
   let first = cuts.length - 1;
   const isFeasible = (at: number): boolean => {
     if (cuts.length - at > NEW_RUNS_MAX) return false;
     const above = entries.filter(([key]) => compareKeys(key, cuts[at] ?? '') >= 0);
-    return movable(above, cuts.length - at).length === above.length;
+    return movable(above, cuts.length - at, move).length === above.length;
   };
   while (first > 0 && isFeasible(first - 1)) first -= 1;
   return cuts.slice(first);
 }
 
 /** The last entries, as many as one transaction can move to so many new runs. One is moved however large. */
-function movable(entries: readonly Entry[], runCount: number): readonly Entry[] {
+function movable(entries: readonly Entry[], runCount: number, move: Move): readonly Entry[] {
   let [count, bytes] = [0, 0];
-  for (const entry of entries.toReversed().slice(0, MOVED_ROWS_MAX - runCount)) {
+  for (const entry of entries.toReversed().slice(0, move.rowsMax - runCount)) {
     bytes += bytesOf(entry);
-    if (count > 0 && bytes > MOVED_BYTES_MAX) break;
+    if (count > 0 && bytes > move.bytesMax) break;
     count += 1;
   }
   return count === 0 ? [] : entries.slice(-count);
@@ -225,8 +257,7 @@ function movable(entries: readonly Entry[], runCount: number): readonly Entry[] 
 async function splitAt(
   tx: StoreTransaction,
   { store, directory, name }: Place,
-  cuts: readonly string[],
-  origin: JournaledRun | null,
+  { cuts, move, origin }: Cut,
 ): Promise<RunEntry[]> {
   const run = tx.partition(name);
   const bounds = asBounds(await run.get(BOUNDS));
@@ -235,7 +266,7 @@ async function splitAt(
   if (!bounds || bounds.isRetired || from === undefined || from === bounds.low) return [];
   if (!cuts.every(cut => isWithin(cut, bounds))) return [];
   const entries = await entriesOf(run, { from, to: KEY_END });
-  const moved = movable(entries, cuts.length); // Others may have added some.
+  const moved = movable(entries, cuts.length, move); // Others may have added some.
   const first = moved.length < entries.length ? (moved[0]?.[0] ?? from) : from;
   const lows = [first, ...cuts.filter(cut => compareKeys(cut, first) > 0)];
   const runs = lows.map((low, at): RunEntry => {

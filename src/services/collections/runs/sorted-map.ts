@@ -92,6 +92,8 @@ export class SortedMap {
   readonly #looks: RunLooks;
   /** Runs that this tab is splitting, or looking at. */
   readonly #making = new Map<string, Promise<void>>();
+  /** The runs that a transaction has prepared to write. They may look empty only to that transaction. */
+  readonly #written = new WeakMap<StoreTransaction, Set<string>>();
   readonly #onRetired: MapOptions['onRetired'];
 
   constructor(store: PartitionStore, name: string, { isJournaled, onRetired }: MapOptions = {}) {
@@ -177,7 +179,8 @@ export class SortedMap {
       const entries = page.entries.filter(([key]) => isWithin(key, bounds));
       const next = entries.length < page.entries.length ? null : page.next;
       // This makes the transaction run again. Otherwise empty runs would use up its ranges for good.
-      if (page.entries.length === 0) await this.#dropIfCovered(entry, bounds, range);
+      const isEmpty = page.entries.length === 0 && !this.#written.get(tx)?.has(entry.name);
+      if (isEmpty) await this.#dropIfCovered(entry, bounds, range);
       const rest = reverse
         ? { from, to: next ?? bounds.low }
         : { from: next === null ? bounds.high : behind(next), to };
@@ -199,6 +202,7 @@ export class SortedMap {
   async runOf(tx: StoreTransaction, key: string): Promise<RunPlace> {
     return this.#untilCurrentIn(key, false, async entry => {
       const run = tx.partition(entry.name);
+      this.#written.set(tx, (this.#written.get(tx) ?? new Set<string>()).add(entry.name));
       const bounds = asBounds(await run.get(BOUNDS));
       if (bounds?.isRetired) await this.#onRetired?.();
       return bounds && isWithin(key, bounds) ? { result: { name: entry.name, run, bounds } } : null;

@@ -19,7 +19,7 @@ import { sizeOf } from '../values/value-size.ts';
 /** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
 export type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
 
-/** A transaction has at most 256 keys. */
+/** Owners of all releases take 256 keys in a transaction. */
 const KEYS_MAX = 200;
 
 /** Entries of an index that are deleted at once. */

@@ -15,7 +15,7 @@ import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../store.ts';
 import { newCreation } from '../values/creation.ts';
 
-/** A transaction has at most 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
+/** Owners of all releases take 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
 const KEYS_MAX = 240;
 const BYTES_MAX = 2 ** 20;
 

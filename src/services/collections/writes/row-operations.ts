@@ -9,6 +9,7 @@ import { readWhere } from '../queries/query-steps.ts';
 import type { Conditions, WhereOptions } from '../queries/query-types.ts';
 import { TransactionQuery, type LocalRows } from '../queries/transaction-query.ts';
 import { checkId, visible } from '../schema/row-validator.ts';
+import { inRows } from './row-limit.ts';
 import { keepRoomFor, prepareRow, type NewRow } from './row-writer.ts';
 import type { StoreTransaction } from '../store.ts';
 import { changesOf } from '../undo/row-changes.ts';
@@ -106,7 +107,7 @@ export async function applySteps(
   const { layout, validator } = context;
   const [{ id, row: known }] = steps as [RowStep];
   await context.open();
-  if (known) await keepRoomFor(layout, { id, row: known });
+  if (known) await keepRoomFor(layout, { id, row: known }, tx);
   await context.guard(
     tx,
     known ? prepareRow(layout, tx, { id, row: known }) : layout.rows.locate(tx, rowKey(id)),
@@ -130,7 +131,7 @@ export async function applySteps(
         results.push({ status: 'rejected', reason });
       }
     }
-    if (row && !known) await keepRoomFor(layout, { id, row });
+    if (row && !known) await keepRoomFor(layout, { id, row }, tx);
     return row;
   });
   // Copies, as the caller may write to what it has given or is given.
@@ -154,8 +155,12 @@ export async function applyStep(
     };
     return draft.apply(context, { ...step, change });
   }
-  const [result] = await applySteps(context, tx, [step]);
-  return (result as PromiseFulfilledResult<unknown>).value;
+  try {
+    const [result] = await applySteps(context, tx, [step]);
+    return (result as PromiseFulfilledResult<unknown>).value;
+  } catch (error) {
+    throw inRows(tx, error);
+  }
 }
 
 /** Reads and writes rows inside a transaction. All its writes commit together or not at all. */

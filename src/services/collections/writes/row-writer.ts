@@ -14,6 +14,7 @@ import {
 import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import type { WrittenKey } from '../holds.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
+import { countRow, inRows } from './row-limit.ts';
 import { RowTurns } from './row-turns.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { leftSignal, type StoreTransaction } from '../store.ts';
@@ -64,9 +65,14 @@ export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Prom
  * The same for one row, without keeping the caller waiting: a split takes longer than what it is about to write. A few
  * large rows fill a run, though, so for them there must be room first.
  */
-export async function keepRoomFor(layout: Layout, row: NewRow): Promise<void> {
+export async function keepRoomFor(
+  layout: Layout,
+  row: NewRow,
+  tx?: StoreTransaction,
+): Promise<void> {
   if (sizeOf(row.row) > LARGE_BYTES) return makeRoomFor(layout, [row]);
   sleep(layout.environment, UPKEEP_PAUSE_MS, leftSignal(layout.store))
+    .then(() => tx?.attempt?.ended) // A split would make a long transaction conflict with its own upkeep.
     .then(() => makeRoomFor(layout, [row]))
     .catch((error: unknown) => {
       // The write itself reports a bad row, and the next write a fault of the ring.
@@ -114,8 +120,9 @@ export async function writeRow(
       try {
         for (const write of writes) write();
       } catch (error) {
-        tx.abort(error); // The transaction is full, and must not commit the row without its entries.
+        tx.abort(inRows(tx, error)); // The transaction is full, and must not commit the row without its entries.
       }
+      countRow(tx);
       return true;
     });
     if (isWritten) return after;

@@ -6,7 +6,7 @@ import {
   ReadRanges,
 } from '../../../../src/core/replication/content/partition-page.ts';
 import type { RangeQuery } from '../../../../src/core/replication/content/partition-reader.ts';
-import { RANGES_MAX } from '../../../../src/core/replication/locks/plan.ts';
+import { LARGE_RANGES_MAX as RANGES_MAX } from '../../../../src/core/replication/locks/plan.ts';
 
 const PARTITION = partitionKey('room');
 const VALUE = Uint8Array.of(1);
@@ -32,8 +32,13 @@ describe('the ranges that a transaction reads', () => {
     const results: string[] = [];
     // Each new row is before all others, and ends the page that is read again.
     for (let i = RANGES_MAX; i >= 0; i--) {
-      writes.set(`${PARTITION}a${String(i).padStart(3, '0')}`, VALUE);
-      const reading = ranges.read(PARTITION, { limit: 1 }, writes);
+      const keys = [i + 1, i].map(row => `${PARTITION}a${String(row).padStart(4, '0')}`);
+      writes.set(keys[1]!, VALUE);
+      const reading = ranges.read(
+        PARTITION,
+        { limit: 1 },
+        new Map(keys.filter(key => writes.has(key)).map(key => [key, VALUE])),
+      );
       results.push(
         await reading.then(
           () => 'read',

@@ -194,17 +194,20 @@ describeInLabs('a query in a transaction', (it, lab) => {
 
 describe('the limits of a query in a transaction', () => {
   it('refuse too many large rows with advice, and still let it count them', () =>
-    withRings({ count: 1, settleMs: 0, degree: 3 }, async ([ring]) => {
-      const rows = bookingsOf(ring);
+    inVirtualTime(async () => {
+      const store = new MemoryStore(); // It has the limits of release 0.4.0.
+      const rows = bookingsOf(store);
       await rows.insertAll(
         Array.from({ length: 260 }, (_, i) => ({ ...booking(`${i}`, i), ...LARGE })),
       );
       const hall = (tx: StoreTransaction) => rows.in(tx).where({ room: 'hall' });
-      const error = await errorOf(ring.transaction(tx => hall(tx).all()));
+      const error = await errorOf(store.transaction(tx => hall(tx).all()));
       expect(error.code).to.equal('invalid-argument');
       expect(error.message).to.match(/too many rows.*use first or page.*at most 256/);
-      expect(await ring.transaction(tx => hall(tx).count())).to.equal(260);
-      expect((await ring.transaction(tx => hall(tx).page({ size: 240 }))).rows).to.have.length(240);
+      expect(await store.transaction(tx => hall(tx).count())).to.equal(260);
+      expect((await store.transaction(tx => hall(tx).page({ size: 240 }))).rows).to.have.length(
+        240,
+      );
     }));
 
   long(it)('allow 20,000 rows, and refuse 30,000', () =>
