@@ -31,6 +31,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     balance: () => rings.balance(),
     moves: () => rings.moves(),
     turnover: async () => (await import('./turnover.ts')).measure(countOf('SEEDS') ?? 10),
+    orders: async () => (await import('./orders/measure.ts')).measure(countOf('SEEDS') ?? 3),
     commits: () => rings.commits(),
     priority: async () =>
       (await import('./imports.ts')).measurePriority(countOf('RECORDS') ?? 3_000),

@@ -20,6 +20,7 @@ const WITH_WORDS = new Set([
   'access',
   'snapshots',
   'turnover',
+  'orders',
 ]);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
@@ -75,6 +76,7 @@ Only by name
   access              a client's write against a peer's, a removal under load, and one change for many clients
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
+  orders [SEEDS]      eight simulated clerks in an order system after TPC-C (default 3 seeds)
   standby             what standby copies add to a put among twelve simulated browsers
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed

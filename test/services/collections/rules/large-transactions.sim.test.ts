@@ -87,7 +87,7 @@ describe('one transaction with many rows that have two indexes and a reference',
       await household.until(() => outbox(ring).state.status === 'offline');
       const calls = [board.fill(count), board.gather(count)];
       await Promise.all(calls.map(({ saved }) => saved));
-      expect(await cards.where({ list: 0 }).count()).to.equal(count);
+      expect(await cards.where({ list: 0 }).count({ optimistic: true })).to.equal(count);
       household.sim.heal();
       await Promise.all(calls.map(({ committed }) => committed));
       expect(await boardOf(host).cards.where({ list: 0 }).count()).to.equal(count);
