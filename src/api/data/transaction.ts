@@ -448,8 +448,9 @@ class TransactionRun implements Transaction {
    * each element that is written.
    */
   #checkCount(): void {
-    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < LARGE_ITEMS_MAX)
+    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < LARGE_ITEMS_MAX) {
       return;
+    }
     throw invalid('a transaction can use at most 16,000 keys, set elements and ranges');
   }
 

@@ -218,8 +218,9 @@ export class TransactionManager {
       this.#voteTimes.isSlow(peer, out.now - running.sinceMs);
     const isSooner = wanted.isCommitted && !wanted.isPartial && this.#silent(running).some(isSlow);
     if (isAwaited && leftMs > 0 && !isSooner) return this.#parts.wake(leftMs);
-    if (isAwaited && leftMs <= 0)
+    if (isAwaited && leftMs <= 0) {
       for (const peer of this.#silent(running)) this.#absentees.onMissed(peer);
+    }
     running.isProposed = true;
     log.add('propose', null, out.now);
     this.#leader.propose({ id, plan }, wanted, out, result => this.#onLed(running, result, out));

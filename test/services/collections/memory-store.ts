@@ -351,8 +351,9 @@ class TransactionRun implements StoreTransaction {
 
   #count(id: string): void {
     this.#ids.add(id);
-    if (this.#ids.size > TRANSACTION_KEYS_MAX)
+    if (this.#ids.size > TRANSACTION_KEYS_MAX) {
       throw refused('a transaction can use at most 256 keys');
+    }
   }
 
   #writtenTo(name: string): Map<string, Uint8Array | null> {

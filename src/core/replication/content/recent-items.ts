@@ -1,6 +1,7 @@
+import { addTo, removeFrom } from '../../kernel/machine.ts';
 import type { Item } from '../replica-message.ts';
 import { itemBytes } from './item-table.ts';
-import { isItemOf } from './partition-key.ts';
+import { partitionOf } from './partition-key.ts';
 import type { RangeQuery, RangeRow } from './partition-reader.ts';
 import { compareTexts, isIn, upTo } from './sort-key.ts';
 import { compareVersions } from './version.ts';
@@ -18,6 +19,8 @@ const BYTES_MAX = 4 * 2 ** 20;
 export class RecentItems {
   /** Oldest first. */
   readonly #items = new Map<string, { readonly item: Item; readonly atMs: number }>();
+  /** Their keys by partition: a transaction may read thousands of ranges. */
+  readonly #keys = new Map<string | null, Set<string>>();
   #bytes = 0;
 
   add(item: Item, nowMs: number): void {
@@ -25,6 +28,7 @@ export class RecentItems {
     if (known && compareVersions(known.version, item.version) >= 0) return;
     if (known) this.#delete(known);
     this.#items.set(item.key, { item, atMs: nowMs });
+    addTo(this.#keys, partitionOf(item.key), item.key);
     this.#bytes += itemBytes(item);
     this.tidy(nowMs);
   }
@@ -43,9 +47,10 @@ export class RecentItems {
   /** The items of the range that were added at this time or later. */
   in({ partition, range }: Pick<RangeQuery, 'partition' | 'range'>, sinceMs = -Infinity): Item[] {
     const items: Item[] = [];
-    for (const [key, { item, atMs }] of this.#items) {
-      if (atMs < sinceMs || !isItemOf(partition, key)) continue;
-      if (isIn(range, key.slice(partition.length))) items.push(item);
+    for (const key of this.#keys.get(partition) ?? []) {
+      const known = this.#items.get(key);
+      if (!known || known.atMs < sinceMs) continue;
+      if (isIn(range, key.slice(partition.length))) items.push(known.item);
     }
     return items;
   }
@@ -66,6 +71,7 @@ export class RecentItems {
 
   #delete(item: Item): void {
     this.#items.delete(item.key);
+    removeFrom(this.#keys, partitionOf(item.key), item.key);
     this.#bytes -= itemBytes(item);
   }
 }

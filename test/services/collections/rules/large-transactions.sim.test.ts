@@ -24,12 +24,14 @@ function boardOf(ring: Tabring, offline = false) {
   });
   const work = {
     async fill(tx: Transaction, count: number) {
-      for (const id of idsTo(count))
+      for (const id of idsTo(count)) {
         await cards.in(tx).insert({ id, list: id, rank: id, state: 'new' });
+      }
     },
     async gather(tx: Transaction, count: number) {
-      for (const id of idsTo(count))
+      for (const id of idsTo(count)) {
         await cards.in(tx).update(id, { list: 0, rank: -id, state: 'moved' });
+      }
     },
     async drop(tx: Transaction, list: number) {
       for (const { id } of await cards.in(tx).where({ list }).all()) await cards.in(tx).delete(id);
@@ -62,8 +64,9 @@ describe('one transaction with many rows that have two indexes and a reference',
       await lists.insert({ id: 0 });
       const fill = (state: string) =>
         ring.transaction(async tx => {
-          for (let id = 0; id < 5_000; id++)
+          for (let id = 0; id < 5_000; id++) {
             await cards.in(tx).insert({ id, list: 0, rank: 0, state });
+          }
         });
       const [many, large] = [await errorOf(fill('')), await errorOf(fill('x'.repeat(700)))];
       expect([many.code, large.code]).to.eql(['invalid-argument', 'invalid-argument']);
