@@ -1,3 +1,4 @@
+import { runs } from './data/last-steps.ts';
 import { checkNesting } from './data/nesting.ts';
 import { isOwnName, reportOutsideWrite } from './data/outside-calls.ts';
 import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
@@ -64,7 +65,10 @@ export abstract class RingData extends EventTarget {
   ): (transaction: Transaction) => Promise<T> {
     checkFunction('work', work);
     const checked = checkNesting(this, work, options);
-    return transaction => this.#scope.run(() => checked(transaction));
+    return transaction => {
+      runs.add(transaction);
+      return this.#scope.run(() => checked(transaction));
+    };
   }
 
   /**

@@ -4,6 +4,7 @@ import type { CallOptions, PeerId, Tabring, Transaction } from '../../index.ts';
 import { Call } from './call.ts';
 import { SHAPE_KEY, usedLaneCount, type Definition } from './definition.ts';
 import { QueueError } from './errors.ts';
+import { IdArchive } from './id-archive.ts';
 import { messageCountOf, Mirror } from './mirror.ts';
 import { askHolder, type Question, type Reply } from './protocol.ts';
 import { addCounts, countBits, headRowOf, NEW_HEAD, partitionOf } from './rows.ts';
@@ -90,7 +91,11 @@ export class Administration {
     const { control } = this.#definition;
     await this.#call.wait(() => this.#definition.forget());
     await this.#ring.partition(control).delete(SHAPE_KEY, this.#call.options);
-    await this.#eachLane(lane => this.#clear(this.#partition(lane)));
+    await this.#eachLane(async lane => {
+      await this.#clear(this.#partition(lane));
+      const { partitions } = new IdArchive(this.#ring, this.#definition.name, lane);
+      await Promise.all(partitions.map(partition => this.#clear(partition)));
+    });
     await this.#clear(this.#partition('dead'));
     await this.#clear(control);
   }

@@ -20,6 +20,7 @@ export const SEGMENT_BYTES_MAX: number = 62 * 2 ** 10;
 /** Each id costs one of a transaction's 256 keys. */
 export const SEGMENT_IDS_MAX = 100;
 
+/** Ids with a row in their lane. Older ones move to its archive until their lifetime ends. */
 export const ID_COUNT_MAX = 2_000;
 export const ID_LIFETIME_MS: number = 10 * 60_000;
 export const SESSION_COUNT_MAX = 1_000;

@@ -8,6 +8,7 @@ import { QueueError } from './errors.ts';
 import type { LaneSummary } from './protocol.ts';
 import {
   addCounts,
+  ARCHIVED_KEY,
   countBits,
   fillOf,
   hasBit,
@@ -97,6 +98,10 @@ export class Mirror {
 
   get hasUnlisted(): boolean {
     return this.#bytes.has(UNLISTED_KEY);
+  }
+
+  get hasArchive(): boolean {
+    return this.#bytes.has(ARCHIVED_KEY);
   }
 
   /** The senders' ids of the messages that have neither ended nor expired. */

@@ -18,6 +18,8 @@ const segment = v.custom<Segment>(value => v.is(name, value) && v.is(segmentSche
 const question = v.variant('type', [
   /** Store this segment, unless the lane is too full for it. */
   v.object({ type: v.literal('store'), segment, hasDroppable: v.boolean() }),
+  /** The same, with the next number of the lane's sequence. Earlier releases answer `absent`. */
+  v.object({ type: v.literal('append'), segment, hasDroppable: v.boolean() }),
   /** Does the lane still run? The tab that asks consumes `load` lanes, and could take it. */
   v.object({ type: v.literal('check'), load: countSchema }),
   /** Which of these ids belong to messages that still wait? Earlier releases answer `absent`. */

@@ -4,12 +4,14 @@
  *   head/<lineage>        the claim, the counters, and what is done of partly handled segments
  *   s/<session>/<number>  a segment: messages of one sender
  *   p/<session>           the number of that sender's last segment
+ *   sequence/<lineage>    the name and the last number of the session for all segments that have a key
  *   w/<name>              a bin: parked messages, which are delayed or wait for a retry
  *   id/<id>               the time at which a message with this id was stored
  *   unlisted              a flag: some waiting messages have an id but no `id/` row
+ *   archived              a flag: some recent ids have moved to the lane's `IdArchive`
  *   paused, probe         the flag of `pause`, and a barrier for the consumer's observer
  *
- * Heads and sessions belong to one lineage, so no row collides when two networks merge.
+ * Heads, sequences and sessions belong to one lineage, so no row collides when two networks merge.
  */
 
 import * as v from 'valibot';
@@ -30,6 +32,7 @@ import type { DeadLetterError, EndCounts, Message } from './types.ts';
 import { copyBody } from './values.ts';
 
 export const UNLISTED_KEY = 'unlisted';
+export const ARCHIVED_KEY = 'archived';
 
 /** The rows of repeating jobs in the control partition start with this. */
 export const JOB_PREFIX = 'job/';
@@ -50,8 +53,27 @@ export type StoredMessage = Valid<typeof messageSchema>;
 export const segmentSchema = v.object({
   lineage: v.string(),
   messages: v.pipe(listSchema(messageSchema), v.nonEmpty(), v.maxLength(SEGMENT_MESSAGES_MAX)),
+  /** In the lane's sequence: the session that has sent it, and the time of its commit. */
+  sender: v.exactOptional(v.string()),
+  atMs: v.exactOptional(v.number()),
 });
 export type SegmentRow = Valid<typeof segmentSchema>;
+
+/** Whether the value is a segment with a key. It may be damaged. */
+export function hasKey(value: unknown): boolean {
+  const { messages } = (value ?? {}) as { messages?: unknown };
+  return Array.isArray(messages) && messages.some(message => message?.key !== undefined);
+}
+
+export const sequenceSchema = v.object({
+  session: v.pipe(v.string(), v.regex(/^l[\da-f]{24}$/)),
+  last: countSchema,
+});
+export type SequenceRow = Valid<typeof sequenceSchema>;
+
+export function sequenceKey(lineage: string): string {
+  return `sequence/${lineage}`;
+}
 
 export const sessionSchema = v.object({
   last: countSchema,
@@ -130,7 +152,10 @@ export function parseRow<Row>(schema: v.GenericSchema<Row>, sortKey: string, val
   throw damaged(sortKey);
 }
 
-export function partitionOf(queue: string, part: number | 'control' | 'dead'): string {
+export function partitionOf(
+  queue: string,
+  part: number | 'control' | 'dead' | `ids-${string}`,
+): string {
   return `tabring/queues/${part}/${queue}`;
 }
 

@@ -18,7 +18,7 @@ export interface QueueOptions {
 
 /** Options of one message. */
 export interface MessageOptions {
-  /** Messages with the same key are handled one at a time, in their sender's order. `''` is no key. */
+  /** Messages with the same key are handled one at a time, in the order in which they were stored. `''` is no key. */
   readonly key?: string;
   /** A second message with this id is not stored while the first waits, and for at least ten minutes. */
   readonly id?: string;

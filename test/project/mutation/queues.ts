@@ -3,13 +3,24 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What makes a message take effect exactly once, and the contract of services. (src/services/queues) */
 export const queuesArea: Area = {
   name: 'queues',
-  tests: ['test/services/queues/exactly-once.test.ts', 'test/services/queues/contract.test.ts'],
+  tests: [
+    'test/services/queues/exactly-once.test.ts',
+    'test/services/queues/order.test.ts',
+    'test/services/queues/contract.test.ts',
+  ],
   mutants: mutantsOf({
     'src/services/queues/sending/store-segments.ts': {
       'queue-blind-send': {
         source: `if (before.last >= segment.number) return`,
         replacement: `if (false) return`,
         why: 'A sender that repeats its segment brings back messages that have been consumed.',
+      },
+    },
+    'src/services/queues/consuming/rotation.ts': {
+      'queue-senders-overtake': {
+        source: `this.#takeFrom(this.#firstBefore(turn))`,
+        replacement: `this.#takeFrom(turn)`,
+        why: "A sender's message overtakes an earlier one of its key from another sender.",
       },
     },
     'src/services/queues/consuming/transact-runner.ts': {

@@ -103,7 +103,7 @@ describe('a message takes effect once', () => {
         await sim.sleep(6_000);
         sim.heal();
         await until(sim, () => a.partition('effects').get('run 2'));
-        await b.put('reconnected', true);
+        await b.put('reconnected', true, { outside: true });
       });
     }));
 });

@@ -3,7 +3,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { queue, type Message } from '../../../src/services/queues/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 import { long } from '../../support/scale.ts';
-import { untilWhole } from '../../support/world.ts';
+import { SPREAD, untilWhole } from '../../support/world.ts';
 import {
   append,
   codeOf,
@@ -105,7 +105,7 @@ describe('queues among several tabs', () => {
           .to.include('no error')
           .and.to.include('no-majority');
       },
-      { degree: 3, slotCount: 16 },
+      { degree: 3, slotCount: 16, join: SPREAD },
     ),
   );
 });
@@ -135,8 +135,9 @@ describe('queues in two networks', () => {
       sim.heal();
       await until(sim, () => !a.lineage.isContinuation);
       await jobs.send('after');
-      expect(await drained(sim, jobs)).to.include({ done: 3 });
-      expect(await runsOf(b, ['before', 'apart', 'after'])).to.deep.equal([1, 1, 1]);
+      expect(await drained(sim, jobs)).to.include({ done: 4 });
+      const bodies = ['before', 'unsettled', 'apart', 'after'];
+      expect(await runsOf(b, bodies)).to.deep.equal([1, 1, 1, 1]);
     }));
 
   it('merge with what each has half done, waiting and delayed', async () => {

@@ -1,16 +1,25 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { queue, topic } from '../../../src/services/queues/index.ts';
-import { partitionOf, UNLISTED_KEY } from '../../../src/services/queues/rows.ts';
+import { IdArchive } from '../../../src/services/queues/id-archive.ts';
+import { ARCHIVED_KEY, partitionOf, UNLISTED_KEY } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
-import { consuming, drained, ignore, range, skipTime, until, withTabs } from './world.ts';
+import { codeOf, consuming, drained, ignore, range, skipTime, until, withTabs } from './world.ts';
 
 const HOUR_MS = 3_600_000;
+const LANE = partitionOf('jobs', 0);
 
 /** The results of sending a message with this id, by `send` and in a transaction. */
 async function resend(ring: Tabring, id: string): Promise<string[]> {
   const jobs = queue(ring, 'jobs');
   return [await jobs.send(1, { id }), await ring.transaction(tx => jobs.in(tx).send(1, { id }))];
+}
+
+async function rowCountOf(ring: Tabring): Promise<{ lane: number; archive: number }> {
+  const names = [LANE, ...new IdArchive(ring, 'jobs', 0).partitions];
+  const sizes = await Promise.all(names.map(name => ring.partition(name).size()));
+  const [lane = 0, ...others] = sizes.map(({ rows }) => rows);
+  return { lane, archive: others.reduce((a, b) => a + b) };
 }
 
 describe('the id of a message', () => {
@@ -63,6 +72,51 @@ describe('the id of a message', () => {
       await sim.sleep(61_000);
       expect(await lane.get(UNLISTED_KEY), 'senders still search the lane').to.equal(undefined);
       expect(await resend(ring, 'x')).to.eql(['stored', 'duplicate']);
+    }));
+
+  it('is in use for ten minutes behind thousands of others, which take no capacity and are removed then', () =>
+    withTabs(1, async ([first], sim) => {
+      const open = (ring: Tabring) => queue(ring, 'jobs', { capacity: 65_536 });
+      open(first).work(ignore);
+      const ids = range(2_300).map(i => `a rather long id, number ${i}`);
+      const sendAll = async (ring: Tabring): Promise<Set<string>> =>
+        new Set(await Promise.all(ids.map(id => open(ring).send(1, { id, timeoutMs: 60_000 }))));
+      expect(await sendAll(first)).to.eql(new Set(['stored']));
+      await drained(sim, open(first));
+      await until(sim, async () => (await rowCountOf(first)).lane < 2_110);
+      expect(await resend(first, ids[0]!)).to.eql(DUPLICATES);
+
+      const ring = await sim.reload(first);
+      await open(ring).ready(); // A lone browser's time counts only while a service uses it.
+      await sim.sleep(500_000);
+      expect(await sendAll(ring), 'without a consumer').to.eql(new Set(['duplicate']));
+      expect(await open(ring).send(0, { isDroppable: true })).to.equal('stored');
+      await sim.sleep(160_000);
+      expect(await resend(ring, ids[0]!)).to.eql(['stored', 'duplicate']);
+      open(ring).work(ignore);
+      await until(sim, async () => !(await ring.partition(LANE).get(ARCHIVED_KEY)));
+      await until(sim, async () => (await rowCountOf(ring)).lane < 10);
+      expect((await rowCountOf(ring)).archive).to.equal(0);
+    }));
+
+  long(it)('does not fill a lane so far that no consumer can claim it', () =>
+    withTabs(1, async ([ring], sim) => {
+      const jobs = queue(ring, 'jobs');
+      const sends = range(10_000).map(i => jobs.send(1, { id: `#${i}`, timeoutMs: 2_000 }));
+      const codes = new Set(await Promise.all(sends.map(codeOf)));
+      expect(codes).to.eql(new Set(['no error', 'busy']));
+      await consuming(sim, jobs.work(ignore));
+    }),
+  );
+
+  it('is free again after the queue was deleted, even if it was archived', () =>
+    withTabs(1, async ([ring]) => {
+      const archive = new IdArchive(ring, 'jobs', 0);
+      await queue(ring, 'jobs').ready();
+      await ring.transaction(tx => archive.add(tx, [['x', ring.environment.wallMs()]], 0));
+      expect(await resend(ring, 'x')).to.eql(DUPLICATES);
+      await queue(ring, 'jobs').delete();
+      expect(await rowCountOf(ring)).to.eql({ lane: 0, archive: 0 });
     }));
 
   long(it)('is in use for more waiting messages than a partition has rows', () =>

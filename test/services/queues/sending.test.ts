@@ -3,7 +3,7 @@ import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import { queue, topic, type Message } from '../../../src/services/queues/index.ts';
 import { partitionOf } from '../../../src/services/queues/rows.ts';
 import { long } from '../../support/scale.ts';
-import { codeOf, consuming, drained, ignore, range, until, withTabs } from './world.ts';
+import { codeOf, consuming, drained, ignore, range, withTabs } from './world.ts';
 
 const SMALL = { capacity: 65_536 } as const;
 const KIB = 'x'.repeat(1_000);
@@ -109,26 +109,6 @@ describe('sending to a queue', () => {
       expect(inTransaction).to.deep.equal(['duplicate', 'stored', 'duplicate']);
       expect(await drained(sim, jobs)).to.include({ done: 2 });
     }));
-
-  long(it)('remembers the last 2,000 ids for ten minutes, and they take no capacity', () =>
-    withTabs(1, async ([ring], sim) => {
-      const jobs = queue(ring, 'jobs', SMALL);
-      const rowCount = async () => (await ring.partition(partitionOf('jobs', 0)).size()).rows;
-      const send = (i: number) => jobs.send(i, { id: `a rather long id, number ${i}` });
-      const consumer = jobs.work(ignore);
-      await Promise.all(range(2_200).map(send));
-      await drained(sim, jobs);
-      await until(sim, async () => (await rowCount()) < 2_110);
-      expect([await send(0), await send(200)]).to.deep.equal(['stored', 'duplicate']);
-      await consumer.stop();
-      await sim.sleep(1_000);
-      expect(await jobs.send(0, { isDroppable: true })).to.equal('stored');
-      await sim.sleep(600_000);
-      expect(await send(200)).to.equal('stored');
-      jobs.work(ignore);
-      await until(sim, async () => (await rowCount()) < 10);
-    }),
-  );
 
   it('continues under a new name when its row has been removed', () =>
     withTabs(2, async ([ring], sim) => {

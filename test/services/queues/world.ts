@@ -1,8 +1,8 @@
 import type { Tabring, Transaction, Value } from '../../../src/index.ts';
 import { sharedTime } from '../../../src/kit/time/index.ts';
 import type { Consumer, Queue, QueueStats } from '../../../src/services/queues/index.ts';
-import type { Simulation, SimulationOptions } from '../../../src/simulation/index.ts';
-import { until, withRings, type Rings } from '../../support/world.ts';
+import type { Simulation } from '../../../src/simulation/index.ts';
+import { until, withRings, type Rings, type WorldOptions } from '../../support/world.ts';
 
 export { codeOf } from '../../support/errors.ts';
 export { JOIN, until, type Rings } from '../../support/world.ts';
@@ -13,7 +13,7 @@ const skipped = new WeakMap<Simulation, number>();
 export function withTabs(
   count: number,
   test: (rings: Rings, sim: Simulation) => Promise<void>,
-  options: Partial<SimulationOptions> = {},
+  options: WorldOptions = {},
 ): Promise<void> {
   return withRings(
     { count, settleMs: count > 1 ? 4_000 : 0, withinMs: 3_600_000, ...options },

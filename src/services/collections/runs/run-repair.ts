@@ -33,8 +33,9 @@ export async function repairRuns(
     // The directory lacks a run if the other network has dropped it, or has put a run of its own in its place.
     const isOrphan = !names.has(name);
     // Without bounds, no tab that still has the run in its cache will use it.
-    if (isOrphan && bounds)
+    if (isOrphan && bounds) {
       await asService(store).transaction(async tx => tx.partition(name).delete(BOUNDS));
+    }
     const from = isOrphan ? KEY_START : (bounds?.high ?? KEY_END);
     if (from === KEY_END) continue;
     const isCopy =

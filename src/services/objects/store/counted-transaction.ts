@@ -1,3 +1,4 @@
+import { standFor } from '../../../kit/before-commit.ts';
 import type { Transaction } from '../../../index.ts';
 
 /** What a method does with its transaction. */
@@ -42,5 +43,6 @@ export function countedTransaction(tx: Transaction, use: TransactionUse): Transa
     abort: (reason: unknown) => use.abort(reason),
   };
   counted.add(wrapped);
+  standFor(wrapped, tx, () => use.onWrite());
   return wrapped as Transaction;
 }

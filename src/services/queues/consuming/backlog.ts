@@ -61,6 +61,8 @@ export class Backlog {
       const isSuspect = state === 'suspect';
       const item = { ...newItem(message, { bin, order }), order, attempts, dueMs, isSuspect };
       this.#nextOrder = order + 1;
+      // A delayed message that was due when this one was sent has been in line before it.
+      this.#schedule.releaseDue(Math.min(message.atMs, this.#settings.time.now()));
       if (state === 'delayed') this.#schedule.delay(item);
       else this.#schedule.add(item);
     }
@@ -143,6 +145,7 @@ export class Backlog {
     if (dueMs <= this.#settings.time.now()) this.#schedule.add(item);
     else {
       item.dueMs = this.#atMost(Math.min(dueMs, endMs), dueMs - atMs);
+      this.#schedule.parkLine(item.message.key);
       this.#park(item, 'delayed');
       this.#schedule.delay(item);
     }

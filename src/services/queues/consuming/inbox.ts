@@ -1,20 +1,19 @@
 import * as v from 'valibot';
-import type { RangeOptions, RangePage, Value } from '../../../index.ts';
+import type { ObservedRowChange, RangeOptions, RangePage, Value } from '../../../index.ts';
 import type { Segment } from '../protocol.ts';
 import {
   damaged,
-  hasBit,
+  hasKey,
   OVERLAPPING,
   parseSegmentKey,
   segmentKey,
   segmentSchema,
   type SegmentName,
 } from '../rows.ts';
-import { Fifo } from '../support/fifo.ts';
-import { newItem, type HeldSegment, type Item } from './item.ts';
+import type { Added } from '../sending/store-segments.ts';
+import type { HeldSegment, Item } from './item.ts';
+import { Rotation } from './rotation.ts';
 
-/** Senders that take turns message by message. Each one keeps a partly handled segment in the head. */
-const TURN_COUNT_MAX = 32;
 const READ_COUNT_MAX = 16;
 const READ_ROWS_MAX = 200;
 /** How far back a read begins for transactions that overlap, and so may commit out of order. */
@@ -34,39 +33,55 @@ export interface InboxPorts {
   onError(error: unknown): void;
 }
 
-/** What the consumer knows of one sender. */
+/** What the consumer knows of one session: a sender, or the lane's sequence. */
 type Source = {
   readonly session: string;
   /** Numbers of segments that the observer has reported, and that have not been read. */
   readonly hints: Set<number>;
   /** Numbers of segments that are in memory and not deleted yet. */
   readonly held: Set<number>;
-  /** The held segments that have messages left to take. */
-  readonly segments: Fifo<HeldSegment>;
-  /** The next message of the first of them. */
-  index: number;
+  /** How many of those have messages left to take. */
+  openCount: number;
   /** All segments up to this number have been seen. */
   floor: number;
-  /** The segment that this tab is storing now; 0 if none. */
-  expected: number;
+  /** Its segments are read at once, because they decide the order of other senders' messages. */
+  hasKeys: boolean;
+  /** This tab is storing its next segments. */
+  isStoring: boolean;
   isReading: boolean;
 };
 
+/** Segments that wait until those of other sessions are read, so that all can be sorted. */
+type Gathering = {
+  /** For each session, the highest number that is still awaited. */
+  readonly awaited: Map<Source, number>;
+  readonly segments: { readonly segment: HeldSegment; readonly atMs: number }[];
+  readonly latestMs: Map<Source, number>;
+};
+
 /**
- * The segments of a lane, taken sender by sender in turn.
+ * Brings the segments of a lane into memory, those of each session in order.
  *
  * An observer can report a segment late, out of order, or after it was deleted. So its reports are only
- * hints: a segment enters memory from this tab's own commit, or from a read of its sender's range up
+ * hints: a segment enters memory from this tab's own commit, or from a read of its session's range up
  * to the hint. That range ends before the rows that are being written, so it does not conflict.
+ *
+ * Usually only the lane's sequence has keys. Senders of earlier releases and merged networks add further such
+ * sessions. Only the times of their segments tell the order among those.
  */
 export class Inbox {
   readonly #ports: InboxPorts;
   readonly #sources = new Map<string, Source>();
-  /** Sources with messages to take: those whose turn it is, and the others. */
-  readonly #inTurn = new Fifo<Source>();
-  readonly #queued = new Fifo<Source>();
-  /** Sources that have run out of messages and have hints. */
+  readonly #rotation = new Rotation(({ session }) => {
+    const source = this.#source(session);
+    source.openCount -= 1;
+    this.#review(source);
+  });
+  /** Sources that need a read. */
   readonly #unread = new Set<Source>();
+  /** Sources with keys and hints. */
+  readonly #incomplete = new Set<Source>();
+  #gathering: Gathering | null = null;
   #readCount = 0;
 
   constructor(ports: InboxPorts) {
@@ -74,36 +89,44 @@ export class Inbox {
   }
 
   get isEmpty(): boolean {
-    return this.#inTurn.size + this.#queued.size + this.#unread.size + this.#readCount === 0;
+    const isLoading = this.#unread.size + this.#incomplete.size + this.#readCount > 0;
+    return this.#rotation.isEmpty && !isLoading;
   }
 
-  hint(names: readonly SegmentName[]): void {
+  /** The observer has reported that these rows were written. */
+  hint(rows: readonly ObservedRowChange[]): void {
     const sources = new Set<Source>();
-    for (const { session, number } of names) {
-      const source = this.#source(session);
-      const isSeen = number <= source.floor && !session.startsWith(OVERLAPPING);
-      if (!isSeen && !source.held.has(number)) source.hints.add(number);
+    for (const { sortKey, value } of rows) {
+      const name = parseSegmentKey(sortKey);
+      if (!name) continue;
+      const source = this.#source(name.session);
+      const isSeen = name.number <= source.floor && !name.session.startsWith(OVERLAPPING);
+      if (!isSeen && !source.held.has(name.number)) source.hints.add(name.number);
+      source.hasKeys ||= hasKey(value);
       sources.add(source);
     }
     for (const source of sources) this.#review(source);
   }
 
-  /** This tab is about to store the segment, so its hint needs no read. */
-  expect({ session, number }: SegmentName): void {
-    this.#source(session).expected = number;
+  /** This tab is about to store segments of these sessions, so their hints may need no read. */
+  expect(sessions: readonly string[]): void {
+    for (const session of sessions) this.#source(session).isStoring = true;
   }
 
-  /** The commit has ended. `added` is what it wrote, and the number of the sender's segment before. */
-  settle(session: string, added: { segment: Segment; previous: number } | null): void {
-    const source = this.#source(session);
-    source.expected = 0;
-    if (added && added.previous <= source.floor && added.segment.number > source.floor) {
-      const { number, messages } = added.segment;
-      source.floor = number;
-      source.hints.delete(number);
-      if (messages.length > 0) this.#hold(source, added.segment);
+  /** The commit has ended, and has written `added`. */
+  settle(expected: readonly string[], added: readonly Added[]): void {
+    for (const { segment, previous } of added) {
+      const source = this.#source(segment.session);
+      if (previous > source.floor || segment.number <= source.floor) continue;
+      source.floor = segment.number;
+      source.hints.delete(segment.number);
+      if (segment.messages.length > 0) this.#hold(source, segment);
     }
-    this.#review(source);
+    for (const session of new Set([...expected, ...added.map(({ segment }) => segment.session)])) {
+      const source = this.#source(session);
+      source.isStoring = false;
+      this.#review(source);
+    }
     this.#ports.onChange();
   }
 
@@ -116,44 +139,56 @@ export class Inbox {
 
   /** Takes the next message; null if none is in memory. */
   next(): Item | null {
-    for (;;) {
-      const entering = this.#inTurn.size < TURN_COUNT_MAX ? this.#queued.shift() : undefined;
-      if (entering) this.#inTurn.push(entering);
-      const source = this.#inTurn.shift();
-      const segment = source?.segments.at(0);
-      if (!source || !segment) return null;
-      const index = source.index++;
-      if (source.index < segment.messages.length) this.#inTurn.push(source);
-      else this.#onSegmentTaken(source);
-      const message = segment.messages[index];
-      if (!message || hasBit(segment.takenBefore, index)) continue;
-      const id = message.id ?? `${segment.session}-${segment.number}-${index}`;
-      return newItem({ ...message, id }, { segment, index });
-    }
+    return this.#rotation.next();
   }
 
-  #onSegmentTaken(source: Source): void {
-    source.segments.shift();
-    source.index = 0;
-    if (source.segments.size > 0) this.#queued.push(source);
-    else this.#review(source);
-  }
-
-  #hold(source: Source, { number, messages }: Pick<Segment, 'number' | 'messages'>): void {
-    const name = { session: source.session, number };
+  #hold(source: Source, stored: Omit<Segment, 'session'>): void {
+    const { session } = source;
+    const { number, messages, sender = session, atMs = messages.at(-1)?.atMs ?? 0 } = stored;
+    const sortKey = segmentKey({ session, number });
+    const takenBefore = this.#ports.takenOf(sortKey);
+    const segment = { session, number, sender, sortKey, messages, takenBefore };
     source.held.add(number);
-    const sortKey = segmentKey(name);
-    source.segments.push({ ...name, sortKey, messages, takenBefore: this.#ports.takenOf(sortKey) });
-    if (source.segments.size === 1) this.#queued.push(source);
+    source.openCount += 1;
+    source.hasKeys ||= hasKey(stored);
+    const gathering = source.hasKeys ? (this.#gathering ??= this.#gather(source)) : null;
+    if (!gathering) return this.#rotation.add(segment);
+    // A wrong clock must not change the order within a session.
+    const latestMs = Math.max(atMs, gathering.latestMs.get(source) ?? atMs);
+    gathering.latestMs.set(source, latestMs);
+    gathering.segments.push({ segment, atMs: latestMs });
+  }
+
+  /** Null if no other session has unread segments with keys. Later hints are not awaited, so a gathering ends. */
+  #gather(source: Source): Gathering | null {
+    const sources = [...this.#incomplete];
+    if (sources.every(other => other === source)) return null;
+    const awaited = new Map(sources.map(other => [other, Math.max(...other.hints)]));
+    return { awaited, segments: [], latestMs: new Map() };
+  }
+
+  #endGathering(source: Source): void {
+    const gathering = this.#gathering;
+    const last = gathering?.awaited.get(source);
+    if (!gathering || last === undefined) return;
+    if ([...source.hints].some(number => number <= last)) return;
+    gathering.awaited.delete(source);
+    if (gathering.awaited.size > 0) return;
+    this.#gathering = null;
+    gathering.segments.sort((a, b) => a.atMs - b.atMs);
+    for (const { segment } of gathering.segments) this.#rotation.add(segment);
   }
 
   /** Notes whether the source needs a read, or forgets it if it is idle. Then starts reads. */
   #review(source: Source): void {
-    const { hints, held, expected, isReading, segments } = source;
-    const hasHints = hints.size > (hints.has(expected) ? 1 : 0);
-    if (hasHints && !isReading && segments.size === 0) this.#unread.add(source);
+    const { hints, held, openCount, hasKeys } = source;
+    const isBusy = source.isReading || source.isStoring;
+    if (hints.size > 0 && !isBusy && (hasKeys || openCount === 0)) this.#unread.add(source);
     else this.#unread.delete(source);
-    const isIdle = !isReading && hints.size + held.size + segments.size + expected === 0;
+    if (hints.size > 0 && hasKeys) this.#incomplete.add(source);
+    else this.#incomplete.delete(source);
+    this.#endGathering(source);
+    const isIdle = !isBusy && hints.size + held.size + openCount === 0;
     if (isIdle && this.#sources.size > IDLE_SOURCE_COUNT_MAX) this.#sources.delete(source.session);
     for (const next of this.#unread) {
       if (this.#readCount >= READ_COUNT_MAX) break;
@@ -203,10 +238,10 @@ export class Inbox {
       session,
       hints: new Set<number>(),
       held: new Set<number>(),
-      segments: new Fifo<HeldSegment>(),
-      index: 0,
+      openCount: 0,
       floor: 0,
-      expected: 0,
+      hasKeys: false,
+      isStoring: false,
       isReading: false,
     };
     this.#sources.set(session, source);

@@ -3,6 +3,8 @@ import type { DeadRow, Parked, SegmentName, StoredMessage } from '../rows.ts';
 /** A segment that the consumer holds in memory. */
 export type HeldSegment = SegmentName & {
   readonly sortKey: string;
+  /** The session that has sent it, even if the lane has numbered it. */
+  readonly sender: string;
   readonly messages: readonly StoredMessage[];
   /** The messages that earlier consumers took. The head forgets them when the segment is deleted. */
   readonly takenBefore: Uint8Array | undefined;

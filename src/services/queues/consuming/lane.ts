@@ -7,14 +7,7 @@ import type { CallOptions, ObservedRowChange, Transaction, Value } from '../../.
 import { QueueError } from '../errors.ts';
 import { Mirror } from '../mirror.ts';
 import type { LaneSummary } from '../protocol.ts';
-import {
-  binSchema,
-  damaged,
-  isSendersId,
-  parseSegmentKey,
-  type Head,
-  type Parked,
-} from '../rows.ts';
+import { binSchema, damaged, isSendersId, type Head, type Parked } from '../rows.ts';
 import { Wakeup } from '../support/wakeup.ts';
 import { Backlog } from './backlog.ts';
 import { Inbox } from './inbox.ts';
@@ -54,6 +47,7 @@ export class Lane {
   constructor(settings: Settings, place: LanePlace, known: Known<Head>) {
     const { ring, definition, concurrency, onError } = settings;
     const { partition } = place;
+    const { archive } = settings.sender.gauge(place.index);
     const onChange = (): void => this.wakeup.notify();
     const tenure = new Tenure(settings, place, known, onChange);
     const spawn = (task: Promise<void>): void => tenure.spawn(task);
@@ -71,11 +65,12 @@ export class Lane {
     this.tenure = tenure;
     this.backlog = new Backlog(settings, inbox, onChange);
     const findWaiting = async (ids: readonly string[]): Promise<string[]> => this.findWaiting(ids);
-    this.intake = new Intake({ ring, partition, inbox, findWaiting, fill, spawn });
+    this.intake = new Intake({ ring, partition, inbox, archive, findWaiting, fill, spawn });
     this.#inbox = inbox;
     this.#janitor = new Janitor({
       ring,
       partition,
+      archive,
       mirror: this.#mirror,
       waitingIds: () => this.#waitingIds(),
     });
@@ -254,7 +249,7 @@ export class Lane {
     if (head ? head.epoch > tenure.head.epoch : this.#isObserving) return tenure.abort();
     for (const other of heads.keys()) tenure.admits(other);
     this.#probe = written.find(({ sortKey }) => sortKey === 'probe')?.value ?? this.#probe;
-    this.#inbox.hint(written.flatMap(({ sortKey }) => parseSegmentKey(sortKey) ?? []));
+    this.#inbox.hint(written);
     this.#isObserving = true;
     this.#janitor.onChange();
     this.wakeup.notify();

@@ -206,12 +206,13 @@ export class QueueConsumer extends Resource implements Consumer, Route {
       seat.hold(request.forMs);
       return { type: 'running' };
     }
-    if (request.type === 'store' && seat.isLoading) {
+    const hasSegment = request.type === 'store' || request.type === 'append';
+    if (hasSegment && seat.isLoading) {
       await seat.awaitLoad();
       if (seat.isLoading) return { type: 'loading' };
     }
     if (!seat.lane) return { type: 'absent' };
-    if (request.type === 'store') return seat.lane.intake.offer(request, context.deadlineMs);
+    if (hasSegment) return seat.lane.intake.offer(request, context.deadlineMs);
     if (request.type === 'find') return { type: 'found', ids: seat.lane.findWaiting(request.ids) };
     const summary = await seat.lane.summarize(context.signal);
     return summary ? { type: 'summary', summary } : { type: 'absent' };

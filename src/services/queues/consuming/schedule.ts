@@ -69,6 +69,12 @@ export class Schedule {
     this.#offer(line);
   }
 
+  /** Parks the messages of a key that are in line, so that a new consumer finds them before one that is parked next. */
+  parkLine(key: string | undefined): void {
+    const line = key === undefined ? undefined : this.#lines.get(key);
+    if (line && !line.isBlocked) this.#parkAll(line);
+  }
+
   /** Adds a parked message when its `dueMs` has come. */
   delay(item: Item): void {
     this.#waiting.push({ item, blocked: null });
@@ -77,7 +83,7 @@ export class Schedule {
   /** The next message that may run; null if there is none now. */
   take(): Item | null {
     const nowMs = this.#ports.time.now();
-    this.#releaseDue(nowMs);
+    this.releaseDue(nowMs);
     for (let line = this.#ready.shift(); line; line = this.#ready.shift()) {
       line.isReady = false;
       const item = this.#nextOf(line);
@@ -128,6 +134,10 @@ export class Schedule {
   #block(line: Line, first: Item): void {
     line.isBlocked = true;
     this.#waiting.push({ item: first, blocked: line });
+    this.#parkAll(line);
+  }
+
+  #parkAll(line: Line): void {
     for (const item of line.items) {
       if (item.order === null && !item.hasEnded) this.#ports.park(item, 'waiting');
     }
@@ -144,7 +154,8 @@ export class Schedule {
     this.#ready.push(line);
   }
 
-  #releaseDue(nowMs: number): void {
+  /** Puts the messages that are due at this time in line. */
+  releaseDue(nowMs: number): void {
     for (let next = this.#waiting.first; next && next.item.dueMs <= nowMs;) {
       this.#waiting.shift();
       if (next.blocked) {

@@ -44,6 +44,7 @@ export interface SeatPorts {
 /** This tab's part in one lane: it stands by, takes the lane over, runs it, and releases it. */
 export class Seat {
   readonly #settings: Settings;
+  readonly #index: number;
   readonly #partition: string;
   readonly #ports: SeatPorts;
   readonly #stopping = new AbortController();
@@ -65,6 +66,7 @@ export class Seat {
 
   constructor(settings: Settings, lane: number, ports: SeatPorts) {
     this.#settings = settings;
+    this.#index = lane;
     this.#partition = partitionOf(settings.definition.name, lane);
     this.#ports = ports;
   }
@@ -144,7 +146,7 @@ export class Seat {
   #place(): LanePlace {
     const { ring } = this.#settings;
     const [partition, lineage] = [this.#partition, ring.lineage.id];
-    return { partition, lineage, row: headRowOf(ring, partition, lineage) };
+    return { index: this.#index, partition, lineage, row: headRowOf(ring, partition, lineage) };
   }
 
   async #round(): Promise<void> {

@@ -10,6 +10,7 @@ const MERGE_POLL_MS = 1_000;
 
 /** A lane in one lineage. */
 export interface LanePlace {
+  readonly index: number;
   readonly partition: string;
   readonly lineage: string;
   readonly row: HeadRow<Head>;

@@ -38,6 +38,8 @@ type Run = {
   isInHandler: boolean;
   /** The transaction has failed, so no further handler may start. */
   isOver: boolean;
+  /** It has sent a message with a key. */
+  hasOrdered: boolean;
   tookMs: number;
 };
 
@@ -100,7 +102,9 @@ export class TransactRunner {
     const runs: Run[] = [];
     const work = (tx: Transaction): Promise<Plan> => {
       const before = runs.at(-1);
-      if (before) this.#size = Math.ceil(before.count / 2); // The run before has conflicted.
+      // The run before has conflicted. A smaller batch would not conflict less on the sequence of the next queue.
+      const isExpected = runs.length === 1 && before?.hasOrdered;
+      if (before && !isExpected) this.#size = Math.ceil(before.count / 2);
       const plan = lane.newPlan(BATCH_ROWS_MAX);
       for (const item of batch.slice(0, this.#size)) {
         if (plan.hasRoom) plan.add(item, { type: 'done' });
@@ -110,6 +114,7 @@ export class TransactRunner {
         index: null,
         isInHandler: false,
         isOver: false,
+        hasOrdered: false,
         tookMs: 0,
       };
       runs.push(run);
@@ -125,40 +130,42 @@ export class TransactRunner {
       return this.#onError(error, batch, runs.at(-1));
     }
     this.#failureCount = 0;
-    if (runs.length === 1 && runs[0]) this.#resize(runs[0], environment.now() - startMs);
+    const [first] = runs;
+    const isSmooth = runs.length <= (first?.hasOrdered ? 2 : 1);
+    if (first && isSmooth) this.#resize(first, (environment.now() - startMs) / runs.length);
   }
 
   #runHandlers(tx: Transaction, plan: Plan, run: Run): Promise<Plan> {
     const { ring, definition } = this.#lane.settings;
-    // The lane is the sender, so that the order of what its handlers send survives a takeover.
+    // The lane is the sender, so that its numbers continue after a takeover.
     const { birth, revision } = this.#lane.tenure.head;
     let number = revision * SEGMENTS_PER_REVISION;
-    const nextSegment = () => ({ session: `l${birth}`, number: ++number });
+    const origin = { session: `l${birth}`, nextNumber: () => ++number, queue: definition.name };
+    const sends = new TransactionSends(ring, tx, origin);
     const startMs = ring.environment.now();
-    return new TransactionSends(ring, tx, { nextSegment, queue: definition.name }).buffer(
-      async () => {
-        let sliceMs = startMs;
-        for (const [index, item] of plan.items.entries()) {
-          run.index = index;
-          run.isInHandler = true;
-          try {
-            await this.#handler(toMessage(item.message, item.attempts + 1), tx);
-            checkAwaited(tx);
-          } finally {
-            run.isInHandler = false;
-            if (run.isOver) this.#lane.wakeup.notify();
-          }
-          if (ring.environment.now() - sliceMs >= SLICE_MS) {
-            await sleep(ring.environment, 0);
-            sliceMs = ring.environment.now();
-          }
-          if (run.isOver) return plan;
+    return sends.buffer(async () => {
+      let sliceMs = startMs;
+      for (const [index, item] of plan.items.entries()) {
+        run.index = index;
+        run.isInHandler = true;
+        try {
+          await this.#handler(toMessage(item.message, item.attempts + 1), tx);
+          checkAwaited(tx);
+        } finally {
+          run.isInHandler = false;
+          if (run.isOver) this.#lane.wakeup.notify();
         }
-        run.index = null;
-        run.tookMs = ring.environment.now() - startMs;
-        return plan;
-      },
-    );
+        if (ring.environment.now() - sliceMs >= SLICE_MS) {
+          await sleep(ring.environment, 0);
+          sliceMs = ring.environment.now();
+        }
+        if (run.isOver) return plan;
+      }
+      run.index = null;
+      run.hasOrdered = sends.hasOrdered;
+      run.tookMs = ring.environment.now() - startMs;
+      return plan;
+    });
   }
 
   /** On slow links one read takes longer than `BATCH_MS`, so the time of the commit counts too. */

@@ -2,6 +2,7 @@ import { leaveSignal } from '../../../kit/closing.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { CallOptions, PeerId } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
+import { IdArchive } from '../id-archive.ts';
 import { DROP_FILL } from '../limits.ts';
 import { fillOf, headRowOf, partitionOf, type Head } from '../rows.ts';
 
@@ -17,6 +18,7 @@ const TAKEOVER_MS = 2_000;
 export class Gauge {
   readonly lane: number;
   readonly partition: string;
+  readonly archive: IdArchive;
   readonly #definition: Definition;
   #fill = 0;
   #addedFill = 0;
@@ -32,6 +34,7 @@ export class Gauge {
     this.#definition = definition;
     this.lane = lane;
     this.partition = partitionOf(definition.name, lane);
+    this.archive = new IdArchive(definition.ring, definition.name, lane);
   }
 
   get isFresh(): boolean {

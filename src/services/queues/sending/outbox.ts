@@ -4,7 +4,7 @@ import { isTransient, mayTakeEffect } from '../../../kit/errors.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
 import { asService } from '../../../kit/transactions.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
-import type { CallOptions, Tabring } from '../../../index.ts';
+import type { CallOptions, Tabring, Transaction } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
 import {
   DROP_FILL,
@@ -14,13 +14,13 @@ import {
   SEGMENT_MESSAGES_MAX,
 } from '../limits.ts';
 import { askHolder, type Segment } from '../protocol.ts';
-import type { SessionRow } from '../rows.ts';
+import { hasKey, type SessionRow } from '../rows.ts';
 import { corrected, needsTime, untilTimeKnown } from '../stamps.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
 import { HolderWatch } from './holder-watch.ts';
 import { gather, laneFull, outcomeUnknown, type Pending } from './pending.ts';
-import { storeSegments } from './store-segments.ts';
+import { storeSegments, type Stored } from './store-segments.ts';
 import { searchLane } from './used-ids.ts';
 
 /** After this time without a reply from the consumer, the sender commits its segment itself. */
@@ -133,7 +133,11 @@ export class Outbox {
     this.#ports.onSegment();
     const { name, lineage } = session;
     const messages = sends.map(send => corrected(this.#ring, send));
-    await this.#deliver({ session: name, number: ++session.number, lineage, messages }, sends);
+    await this.#deliver(
+      { session: name, number: ++session.number, lineage, messages },
+      sends,
+      false,
+    );
   }
 
   /** Each try draws a new name: a repeated write under one name could reset its number. */
@@ -195,44 +199,55 @@ export class Outbox {
     return sends;
   }
 
-  async #deliver(segment: Segment, sends: readonly Send[]): Promise<void> {
+  /** `wasTried`: an earlier commit of the segment may take effect. */
+  async #deliver(segment: Segment, sends: readonly Send[], wasTried: boolean): Promise<void> {
     const gauge = this.#gauge;
-    if (gauge.holder === null) return this.#commit(segment, sends, false);
+    if (gauge.holder === null) return this.#commit(segment, sends, wasTried);
     const place = { queue: this.#definition.name, lane: gauge.lane };
     const hasDroppable = sends.some(send => send.isDroppable);
-    const request = { ...place, type: 'store', segment, hasDroppable } as const;
+    const type = hasKey(segment) ? 'append' : 'store';
+    const request = { ...place, type, segment, hasDroppable } as const;
     const lost = this.#watch.signalFor(gauge.holder);
     const asking = askHolder(this.#ring, gauge.holder, request, SILENCE_MS, lost);
     const reply = await asking.catch(error => {
-      for (const send of sends) send.reject(error); // An interceptor has refused the request.
+      // An interceptor has refused the request.
+      for (const send of sends) send.reject(wasTried ? outcomeUnknown(error) : error);
       throw error;
     });
     if ('fill' in reply) gauge.set(reply.fill);
     if (reply.type === 'stored') return this.#confirm(sends, reply.duplicates);
-    if (reply.type === 'refused' || reply.type === 'loading') return this.#putBack(sends);
-    if (reply.type === 'no-session') return this.#onSessionLost(sends, false);
-    gauge.onSilence();
-    this.#watch.stop();
-    if (reply.type === 'absent') return this.#putBack(sends);
+    if (reply.type === 'no-session') return this.#onSessionLost(sends, wasTried);
+    const isRefused = reply.type === 'refused' || reply.type === 'loading';
+    if (!isRefused) {
+      gauge.onSilence();
+      this.#watch.stop();
+    }
+    if (!wasTried && (isRefused || reply.type === 'absent')) return this.#putBack(sends);
     return this.#commit(segment, sends, true);
   }
 
-  /** `wasTried`: another commit of the segment may take effect. */
   async #commit(segment: Segment, sends: readonly Send[], wasTried: boolean): Promise<void> {
     const ring = this.#ring;
     const findWaiting = searchLane(this.#definition, this.#gauge);
-    const batch = { partition: this.#gauge.partition, segments: [segment], findWaiting };
+    const { partition, archive } = this.#gauge;
+    const segments = [{ ...segment, isOrdered: hasKey(segment) }];
+    const batch = { partition, segments, archive, findWaiting };
+    const store = async (tx: Transaction): Promise<Stored | null> => {
+      if (!tx.attempt?.conflictCount || !hasKey(segment)) return storeSegments(ring, tx, batch);
+      // A new consumer may be advancing the sequence all the time. It can take this segment along.
+      this.#gauge.prefetch();
+      return this.#gauge.holder === null ? storeSegments(ring, tx, batch) : null;
+    };
     let isUnsure = wasTried;
     while (sends.some(send => !send.isSettled)) {
       try {
-        const store = asService(ring).transaction(
-          tx => storeSegments(ring, tx, batch),
-          this.#tryOptions,
-        );
-        const [receipt] = await store;
+        const stored = await asService(ring).transaction(store, this.#tryOptions);
+        if (!stored) break;
+        const [receipt] = stored.receipts;
         if (receipt?.type !== 'stored') return this.#onSessionLost(sends, isUnsure);
         const bytes = sends.reduce((sum, send) => sum + send.bytes, 0);
-        this.#gauge.add(bytes, 1);
+        // Without a consumer, nothing removes the rows of ids. They must not fill the partition between two readings.
+        this.#gauge.add(bytes, 1 + sends.filter(send => send.message.id !== undefined).length);
         return this.#confirm(sends, receipt.session.duplicates);
       } catch (error) {
         isUnsure ||= mayTakeEffect(error);
@@ -243,6 +258,7 @@ export class Outbox {
         await this.#onFailure(error);
       }
     }
+    if (sends.some(send => !send.isSettled)) return this.#deliver(segment, sends, isUnsure);
   }
 
   #confirm(sends: readonly Send[], duplicates: readonly number[]): void {

@@ -1,19 +1,39 @@
 import { sharedTime } from '../../../kit/time/index.ts';
-import type { Tabring, Transaction } from '../../../index.ts';
+import type { Tabring, Transaction, Value } from '../../../index.ts';
 import type { Segment } from '../protocol.ts';
-import { parseRow, segmentKey, sessionSchema, type SessionRow } from '../rows.ts';
-import { readUsedIds, type FindWaiting } from './used-ids.ts';
+import {
+  parseRow,
+  segmentKey,
+  sequenceKey,
+  sessionSchema,
+  type SequenceRow,
+  type SessionRow,
+} from '../rows.ts';
+import { Sequence } from './sequence.ts';
+import { readUsedIds, type IdSources } from './used-ids.ts';
+
+/** A segment to store. `isOrdered`: it takes the lane's next number, which senders of earlier releases do not expect. */
+export type Offered = Segment & { readonly isOrdered: boolean };
+
+/** A segment that a commit has written, and the number before it in its session. Without messages it has no row. */
+export type Added = { readonly segment: Segment; readonly previous: number };
 
 /** What a commit has done with a segment. */
 export type Receipt =
   /** The sender's row is gone, so it is not known whether the segment was stored before. */
-  | { readonly type: 'no-session' }
-  | {
-      readonly type: 'stored';
-      readonly session: SessionRow;
-      /** What was written, and the sender's number before it. Null if it was stored before. */
-      readonly added: { readonly segment: Segment; readonly previous: number } | null;
-    };
+  { readonly type: 'no-session' } | { readonly type: 'stored'; readonly session: SessionRow };
+
+export interface Stored {
+  readonly receipts: readonly Receipt[];
+  /** In the order of their numbers. A segment that was stored before is missing. */
+  readonly added: readonly Added[];
+  /** The lane's counter before and after the commit; null if no segment is ordered. */
+  readonly sequence: {
+    readonly sortKey: string;
+    readonly before: SequenceRow;
+    readonly after: SequenceRow;
+  } | null;
+}
 
 /** The number of a transaction's keys that storing the segment takes. */
 export function keyCountOf({ messages }: Segment): number {
@@ -27,31 +47,36 @@ export function keyCountOf({ messages }: Segment): number {
 export async function storeSegments(
   ring: Tabring,
   tx: Transaction,
-  batch: {
+  batch: IdSources & {
     readonly partition: string;
     /** At most one of each session. */
-    readonly segments: readonly Segment[];
-    readonly findWaiting: FindWaiting;
-    /** Returns a session's row if the transaction need not read it. */
-    readonly assume?: (session: string) => SessionRow | undefined;
+    readonly segments: readonly Offered[];
+    /** Returns the value of a row if the transaction need not read it. */
+    readonly assume?: (sortKey: string) => Value | undefined;
   },
-): Promise<Receipt[]> {
+): Promise<Stored> {
   const time = sharedTime(ring);
   const rows = tx.partition(batch.partition);
   const readSession = async ({ session }: Segment): Promise<SessionRow | undefined> => {
-    const value = batch.assume?.(session) ?? (await rows.get(`p/${session}`));
+    const value = batch.assume?.(`p/${session}`) ?? (await rows.get(`p/${session}`));
     return value === undefined ? undefined : parseRow(sessionSchema, `p/${session}`, value);
   };
+  const readSequence = async (lineage: string): Promise<Sequence> => {
+    const known = batch.assume?.(sequenceKey(lineage));
+    return known ? new Sequence(ring, rows, lineage, known) : Sequence.read(ring, rows);
+  };
   const ids = batch.segments.flatMap(({ messages }) => messages.flatMap(({ id }) => id ?? []));
-  const [sessions, usedIds] = await Promise.all([
+  const [sessions, usedIds, sequence] = await Promise.all([
     Promise.all(batch.segments.map(readSession)),
-    readUsedIds(rows, ids, { time, findWaiting: batch.findWaiting }),
+    readUsedIds(rows, ids, time, batch),
+    batch.segments.some(({ isOrdered }) => isOrdered) ? readSequence(ring.lineage.id) : null,
   ]);
-  return batch.segments.map((segment, i): Receipt => {
+  const [first, added] = [sequence?.row, [] as Added[]];
+  const receipts = batch.segments.map(({ isOrdered, ...segment }, i): Receipt => {
     const before = sessions[i];
     // A copy of the row in another lineage does not tell what was committed in the sender's.
     if (!before || segment.lineage !== ring.lineage.id) return { type: 'no-session' };
-    if (before.last >= segment.number) return { type: 'stored', session: before, added: null };
+    if (before.last >= segment.number) return { type: 'stored', session: before };
     const atMs = Math.round(time.now());
     const duplicates: number[] = [];
     const messages = segment.messages.filter(({ id }, index) => {
@@ -66,8 +91,16 @@ export async function storeSegments(
     });
     const session: SessionRow = { last: segment.number, atMs, duplicates };
     rows.put(`p/${segment.session}`, session);
-    if (messages.length > 0) rows.put(segmentKey(segment), { lineage: segment.lineage, messages });
-    const added = { segment: { ...segment, messages }, previous: before.last };
-    return { type: 'stored', session, added };
+    const own = isOrdered ? [] : messages;
+    if (own.length > 0) rows.put(segmentKey(segment), { lineage: segment.lineage, messages });
+    added.push({ segment: { ...segment, messages: own }, previous: before.last });
+    if (sequence && isOrdered && messages.length > 0) {
+      const ordered = sequence.append(segment.session, messages);
+      added.push({ segment: ordered, previous: ordered.number - 1 });
+    }
+    return { type: 'stored', session };
   });
+  if (!sequence || !first) return { receipts, added, sequence: null };
+  const sortKey = sequenceKey(sequence.lineage);
+  return { receipts, added, sequence: { sortKey, before: first, after: sequence.row } };
 }

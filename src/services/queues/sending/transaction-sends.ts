@@ -1,28 +1,23 @@
-import { beforeCommit } from '../../../kit/before-commit.ts';
+import { forLaterWrite } from '../../../kit/before-commit.ts';
 import { randomName } from '../../../kit/claims/index.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
 import type { Tabring, Transaction, Value } from '../../../index.ts';
 import type { Outgoing } from '../arguments.ts';
 import { DROP_FILL, SEGMENT_BYTES_MAX, SEGMENT_MESSAGES_MAX } from '../limits.ts';
-import {
-  isSendersId,
-  laneOf,
-  OVERLAPPING,
-  segmentKey,
-  type SegmentName,
-  type StoredMessage,
-} from '../rows.ts';
-import { corrected, needsTime, untilTimeKnown } from '../stamps.ts';
+import { isSendersId, laneOf, OVERLAPPING, segmentKey, type StoredMessage } from '../rows.ts';
+import { corrected, needsTime } from '../stamps.ts';
 import type { SendResult } from '../types.ts';
 import type { Gauge } from './gauge.ts';
+import { OrderedSends } from './ordered-sends.ts';
 import { laneFull } from './pending.ts';
 import type { Sender } from './sender.ts';
 import { readUsedIds, searchLane, type FindWaiting } from './used-ids.ts';
 
 /** The sender of a transaction's messages. */
 export interface Origin {
-  /** Returns the name of the sender's next segment in a lane. */
-  nextSegment(partition: string): SegmentName;
+  readonly session: string;
+  /** Returns the number of the sender's next segment in a lane. */
+  nextNumber(partition: string): number;
   /** The queue whose consumer runs the transaction. Waiting for room in it would never end. */
   readonly queue?: string;
 }
@@ -47,13 +42,13 @@ function originOf(ring: Tabring): Origin {
   if (known) return known;
   const session = OVERLAPPING + randomName(ring.environment);
   const numbers = new Map<string, number>();
-  const nextSegment = (partition: string): SegmentName => {
+  const nextNumber = (partition: string): number => {
     const number = (numbers.get(partition) ?? 0) + 1;
     numbers.set(partition, number);
-    return { session, number };
+    return number;
   };
-  tabOrigins.set(ring, { nextSegment });
-  return { nextSegment };
+  tabOrigins.set(ring, { session, nextNumber });
+  return { session, nextNumber };
 }
 
 /** The messages that one run of a transaction sends: one segment for each lane, more if it is full. */
@@ -68,8 +63,7 @@ export class TransactionSends {
   /** The `id/` rows written here. Two reads that overlap do not see each other's write. */
   readonly #ids = new Set<string>();
   readonly #searches = new Map<Gauge, FindWaiting>();
-  /** Messages with a delay or an expiry that were added before the shared time was known. */
-  readonly #guesses: { draft: Draft; index: number; outgoing: Outgoing }[] = [];
+  #hasOrdered = false;
   #isBuffering = false;
 
   static of(ring: Tabring, tx: Transaction): TransactionSends {
@@ -81,6 +75,11 @@ export class TransactionSends {
     this.#tx = tx;
     this.#origin = origin;
     byTransaction.set(tx, this);
+  }
+
+  /** Whether the transaction advances the sequence of a lane, and so conflicts with the lane's other senders. */
+  get hasOrdered(): boolean {
+    return this.#hasOrdered;
   }
 
   /** Runs `work`, and writes each segment once at its end instead of after every message. */
@@ -129,7 +128,10 @@ export class TransactionSends {
       };
       const rows = this.#tx.partition(gauge.partition);
       const [used] = await Promise.all([
-        readUsedIds(rows, id === undefined ? [] : [id], { time, findWaiting }),
+        readUsedIds(rows, id === undefined ? [] : [id], time, {
+          archive: gauge.archive,
+          findWaiting,
+        }),
         reading,
       ]);
       return { sender, outgoing, gauge, id, used, row: JSON.stringify([gauge.partition, id]) };
@@ -146,6 +148,7 @@ export class TransactionSends {
       this.#append(gauge, outgoing);
       if (id === undefined) continue;
       this.#ids.add(row);
+      gauge.add(0, 1);
       this.#put(gauge.partition, `id/${id}`, Math.round(time.now()));
     }
     return verdicts.map(({ result }) => result);
@@ -173,22 +176,29 @@ export class TransactionSends {
   }
 
   #append(gauge: Gauge, outgoing: Outgoing): void {
+    const isGuess = needsTime(outgoing) && !sharedTime(this.#ring).isReady;
+    const ordered = outgoing.message.key !== undefined || isGuess ? this.#ordered(gauge) : null;
+    if (ordered) {
+      this.#hasOrdered = true;
+      ordered.add(gauge, outgoing);
+      if (!this.#isBuffering) ordered.count();
+      return;
+    }
     const draft = this.#draftFor(gauge, outgoing.bytes);
-    const index = draft.messages.push(corrected(this.#ring, outgoing)) - 1;
+    draft.messages.push(corrected(this.#ring, outgoing));
     draft.bytes += outgoing.bytes;
     if (!this.#isBuffering) this.#write(draft);
-    const isGuess = needsTime(outgoing) && !sharedTime(this.#ring).isReady;
-    if (isGuess && this.#guesses.push({ draft, index, outgoing }) === 1) {
-      beforeCommit(this.#tx, () => this.#correctGuesses());
-    }
   }
 
-  async #correctGuesses(): Promise<void> {
-    await untilTimeKnown(this.#ring);
-    for (const { draft, index, outgoing } of this.#guesses) {
-      draft.messages[index] = corrected(this.#ring, outgoing);
+  /** Null if the application has wrapped the transaction in an object of its own. The messages must not be lost then. */
+  #ordered({ partition }: Gauge): OrderedSends | null {
+    try {
+      this.#tx.partition(partition); // Throws where a write would.
+      const tx = forLaterWrite(this.#tx);
+      return tx && OrderedSends.of(this.#ring, tx, this.#origin.session);
+    } catch (error) {
+      return this.#tx.abort(error);
     }
-    for (const draft of new Set(this.#guesses.map(guess => guess.draft))) this.#putSegment(draft);
   }
 
   #draftFor(gauge: Gauge, bytes: number): Draft {
@@ -196,22 +206,19 @@ export class TransactionSends {
     const hasRoom = last && last.messages.length < SEGMENT_MESSAGES_MAX;
     if (hasRoom && last.bytes + bytes <= SEGMENT_BYTES_MAX) return last;
     if (last) this.#write(last);
-    const sortKey = segmentKey(this.#origin.nextSegment(gauge.partition));
+    const { session, nextNumber } = this.#origin;
+    const sortKey = segmentKey({ session, number: nextNumber(gauge.partition) });
     const draft: Draft = { gauge, sortKey, messages: [], bytes: 0, writtenBytes: 0 };
     this.#drafts.set(gauge.partition, draft);
     return draft;
   }
 
   #write(draft: Draft): void {
-    const { gauge, bytes, writtenBytes } = draft;
+    const { gauge, sortKey, messages, bytes, writtenBytes } = draft;
     if (bytes === writtenBytes) return;
-    this.#putSegment(draft);
+    this.#put(gauge.partition, sortKey, { lineage: this.#ring.lineage.id, messages });
     gauge.add(bytes - writtenBytes, writtenBytes === 0 ? 1 : 0);
     draft.writtenBytes = bytes;
-  }
-
-  #putSegment({ gauge, sortKey, messages }: Draft): void {
-    this.#put(gauge.partition, sortKey, { lineage: this.#ring.lineage.id, messages });
   }
 
   /** A refused write ends the transaction, even if the caller catches it: half a send must not commit. */

@@ -2,10 +2,11 @@ import { codeOf } from '../../../kit/errors.ts';
 import { sharedTime, type SharedTime } from '../../../kit/time/index.ts';
 import { TabringError, type TransactionPartition } from '../../../index.ts';
 import type { Definition } from '../definition.ts';
+import type { IdArchive } from '../id-archive.ts';
 import { ID_LIFETIME_MS } from '../limits.ts';
 import { Mirror } from '../mirror.ts';
 import { askHolder } from '../protocol.ts';
-import { UNLISTED_KEY } from '../rows.ts';
+import { ARCHIVED_KEY, UNLISTED_KEY } from '../rows.ts';
 import type { Gauge } from './gauge.ts';
 
 const ASK_MS = 1_000;
@@ -13,19 +14,31 @@ const ASK_MS = 1_000;
 /** Resolves to those of the ids whose messages still wait in a lane. */
 export type FindWaiting = (ids: readonly string[]) => Promise<readonly string[]>;
 
+/** Where to look for an id that has no recent row. */
+export interface IdSources {
+  readonly archive: IdArchive;
+  readonly findWaiting: FindWaiting;
+}
+
 /**
- * Those of the ids that make a new message a duplicate. A recent `id/` row decides by itself. The lane's messages are
- * searched only for an id whose row is old, or may have been removed to make room. With any id, it also waits
- * for the shared time.
+ * Those of the ids that make a new message a duplicate. A recent time in its `id/` row or in the archive decides by
+ * itself. The lane's messages are searched only for an id whose time is old, or may have been removed. With any id, it
+ * also waits for the shared time.
  */
 export async function readUsedIds(
   rows: TransactionPartition,
   ids: readonly string[],
-  { time, findWaiting }: { readonly time: SharedTime; readonly findWaiting: FindWaiting },
+  time: SharedTime,
+  { archive, findWaiting }: IdSources,
 ): Promise<Set<string>> {
   if (ids.length === 0) return new Set();
-  const sortKeys = [UNLISTED_KEY, ...ids.map(id => `id/${id}`)];
-  const [hasUnlisted, ...times] = await Promise.all(sortKeys.map(sortKey => rows.get(sortKey)));
+  const sortKeys = [UNLISTED_KEY, ARCHIVED_KEY, ...ids.map(id => `id/${id}`)];
+  const [hasUnlisted, hasArchive, ...listed] = await Promise.all(
+    sortKeys.map(key => rows.get(key)),
+  );
+  const times = hasArchive
+    ? await Promise.all(ids.map(async (id, i) => listed[i] ?? archive.timeOf(id)))
+    : listed;
   await time.ready();
   const oldMs = times.some(atMs => atMs !== undefined) ? time.cutoff(ID_LIFETIME_MS) : 0;
   const [recent, doubtful]: [string[], string[]] = [[], []];

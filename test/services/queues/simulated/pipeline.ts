@@ -25,18 +25,20 @@ type Body = { readonly number: number; readonly kind: 'good' | 'flaky' | 'bad' }
 
 type Sent = Body & {
   readonly key: string;
-  /** Messages with the same sender and key must keep their order. Null if no order is promised. */
-  readonly sender: string | null;
+  readonly tab: number;
+  /** Messages with the same sender and key keep their order even if their calls overlap. Null for other messages. */
+  readonly sender: number | null;
   readonly hasId: boolean;
   /** The true time before which it must not be handled. */
   readonly dueMs: number;
+  /** How many messages had been sent when its call resolved. All later ones of its key must follow it. */
+  storedAt: number;
   outcome: 'stored' | 'refused' | 'unsure';
 };
 
 type Page = {
   readonly name: number;
   readonly stages: readonly Queue<Body>[];
-  isInTransaction: boolean;
 };
 
 const orders = (ring: Tabring): Queue<Body> => queue(ring, 'orders', { lanes: 2, ...RETRIES });
@@ -55,6 +57,8 @@ export class Pipeline {
     repeatedWork: 0,
     deadLetters: 0,
     ticks: 0,
+    /** Pairs of messages from two tabs whose order was checked. */
+    orderedPairs: 0,
   };
   readonly #random: Random;
   readonly #trueMs: () => number;
@@ -113,7 +117,7 @@ export class Pipeline {
     };
     pager.work(page, { concurrency: 4 });
     const stages = [orders(ring), bills(ring), pager];
-    this.#pages.set(ring, { name: this.#pages.size, stages, isInTransaction: false });
+    this.#pages.set(ring, { name: this.#pages.size, stages });
   }
 
   isOpen(ring: Tabring): boolean {
@@ -126,10 +130,19 @@ export class Pipeline {
     const kind = random.pick(['bad', 'flaky', 'flaky', ...Array(17).fill('good')]) as Body['kind'];
     const [body, key] = [{ number: this.#sent.length, kind }, random.pick(KEYS)];
     const way = random.pick(['plain', 'plain', 'plain', 'id', 'delayed', 'transaction']);
-    const isInTransaction = way === 'transaction' && !tab.isInTransaction;
-    const sender = way === 'delayed' ? null : `${tab.name} ${isInTransaction}`;
+    const isInTransaction = way === 'transaction';
+    const sender = way === 'delayed' || isInTransaction ? null : tab.name;
     const dueMs = way === 'delayed' ? this.#trueMs() + DELAY_MS : 0;
-    const sent: Sent = { ...body, key, sender, hasId: way === 'id', dueMs, outcome: 'unsure' };
+    const sent: Sent = {
+      ...body,
+      key,
+      tab: tab.name,
+      sender,
+      hasId: way === 'id',
+      dueMs,
+      storedAt: Infinity,
+      outcome: 'unsure',
+    };
     this.#sent.push(sent);
     const options = {
       key,
@@ -138,11 +151,10 @@ export class Pipeline {
     };
     const send = () =>
       orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
-    tab.isInTransaction ||= isInTransaction;
     const code = await codeOf(
       isInTransaction ? ring.transaction(tx => orders(ring).in(tx).send(body, options)) : send(),
     );
-    if (isInTransaction) tab.isInTransaction = false;
+    if (code === 'no error' && way !== 'delayed') sent.storedAt = this.#sent.length;
     if (code === 'no error') sent.outcome = 'stored';
     else if (REFUSED.has(code)) sent.outcome = 'refused';
     else if (!UNSURE.has(code)) {
@@ -183,7 +195,7 @@ export class Pipeline {
         faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
       compare('the second stage', second, first);
       compare('the pager', paged, first.filter(isAlert));
-      faults.push(...this.#auditKey(key, first, dead));
+      faults.push(...this.#auditKey(key, first, dead), ...this.#auditOrder(first));
       doneCount += first.length;
       alertCount += first.filter(isAlert).length;
     }
@@ -211,9 +223,21 @@ export class Pipeline {
     return isFirstRight && ticks.every(isRight) ? [] : [`the job has ticked at ${ticks.join()}`];
   }
 
+  /** A message that was stored before another one was sent must be handled first, whichever tabs sent them. */
+  #auditOrder(log: readonly number[]): string[] {
+    const handled = log.map(number => this.#sent[number]!);
+    return handled.flatMap((early, i) =>
+      handled.slice(i + 1).flatMap(late => {
+        if (early.storedAt <= late.number && early.tab !== late.tab) this.counts.orderedPairs += 1;
+        if (late.storedAt > early.number) return [];
+        return `message ${early.number} has overtaken message ${late.number}`;
+      }),
+    );
+  }
+
   #auditKey(key: string, log: readonly number[], dead: readonly number[]): string[] {
     const faults: string[] = [];
-    const lastOf = new Map<string | null, number>();
+    const lastOf = new Map<number, number>();
     for (const { number, kind, sender, outcome } of this.#sent.filter(one => one.key === key)) {
       const [right, wrong] = kind === 'bad' ? [dead, log] : [log, dead];
       const count = right.filter(one => one === number).length;

@@ -10,6 +10,7 @@ describe('queues on simulated tabs', () => {
       const report = await runStorm(seed);
       expect(report.violations).to.deep.equal([]);
       expect(report.counts['stored']).to.be.above(0);
+      expect(report.counts['orderedPairs']).to.be.above(0);
       expect(report.counts['faults']).to.be.above(0);
       expect(report.counts['wrongClocks']).to.be.above(0);
       if (isLong) expect(await runStorm(seed)).to.deep.equal(report);
