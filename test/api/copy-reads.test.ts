@@ -15,6 +15,11 @@ const increment = (ring: Tabring, onRun = (): unknown => null): Promise<void> =>
     tx.put('count', ((await tx.get<number>('count')) ?? 0) + 1);
   });
 
+const withPayload = <Message extends { payload: object }>(message: Message, fields: object) => ({
+  ...message,
+  payload: { ...message.payload, ...fields },
+});
+
 for (const place of PLACES) {
   describe(`a transaction at the ${place}`, () => {
     it('reads keys and ranges without a round trip', () =>
@@ -152,10 +157,11 @@ describe('a transaction that may read a copy', () => {
   it('wastes one attempt at most on deletions that only the owners have forgotten', () => {
     let isDeaf = false;
     // Without the floors, the copy does not learn which deletions are forgotten.
-    const tamper: SimulationOptions['tamper'] = (_from, _to, message) =>
-      isDeaf && 'payload' in message && message.payload.type === 'standby.followOk'
-        ? ({ ...message, payload: { ...message.payload, floors: [] } } as typeof message)
-        : message;
+    const tamper: SimulationOptions['tamper'] = (_from, _to, message) => {
+      if (!isDeaf || message.type !== 'route.answer') return message;
+      const { payload } = message;
+      return payload.type === 'standby.followOk' ? withPayload(message, { floors: [] }) : message;
+    };
     return inPlace(
       'standby',
       async ({ sim, ring, other }) => {
@@ -189,7 +195,7 @@ describe('a transaction that may read a copy', () => {
     const tamper: SimulationOptions['tamper'] = (_from, _to, message) => {
       if (!('payload' in message) || message.payload.type !== 'holder.read') return message;
       const lineage = { ...message.payload.lineage!, foundedAtMs: 12_345 };
-      return { ...message, payload: { ...message.payload, lineage } } as typeof message;
+      return withPayload(message, { lineage });
     };
     return inPlace(
       'sibling of an owner',

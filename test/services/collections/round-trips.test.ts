@@ -62,19 +62,19 @@ describe('the round trips of a collection', () => {
 describe('tabs that write rows without a pause', () => {
   /** Starts two writers in each tab. The returned function stops them, and counts their commits. */
   function keepWriting(sim: Simulation, rings: readonly Tabring[]): () => Promise<number> {
-    let [count, isOver] = [0, false];
+    const state = { count: 0, isOver: false };
     const writers = [...rings, ...rings].map(async (ring, writer) => {
       await sim.sleep(writer * 7); // Their commits overlap, so that some lock is always held.
       const bookings = bookingsOf(ring);
       const id = `writer ${writer}`;
-      for (let turn = 0; !isOver; turn++, count++) {
+      for (let turn = 0; !state.isOver; turn++, state.count++) {
         await bookings.put({ id, room: `${id} ${turn % 2}` });
       }
     });
     return async () => {
-      isOver = true;
+      state.isOver = true;
       await Promise.all(writers);
-      return count;
+      return state.count;
     };
   }
 
