@@ -149,6 +149,8 @@ export const replicaPull = v.object({
   /** As in `view.prepare`. */
   knowsBatches: v.exactOptional(v.literal(true)),
   wantsEnds: v.exactOptional(v.literal(true)),
+  /** The asker takes over no locks. Large plans are left out, as each would be sent again for every slot. */
+  isForItems: v.exactOptional(v.literal(true)),
 });
 
 export const replicaPullOk = v.object({

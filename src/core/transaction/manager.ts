@@ -193,6 +193,10 @@ export class TransactionManager {
     if (!running) return;
     running.tally.add(by, votes);
     if (takesAgreed) running.takingAgreed.add(by);
+    // The proposal for a large plan would take as long again, and its bytes would delay the last votes.
+    if (isLarge(running.plan) && running.tally.wanted?.isCommitted) {
+      running.askedMs = Math.max(running.askedMs, 2 * out.now - running.sinceMs);
+    }
     const isRefusal = votes.some(({ counter }) => counter === null);
     running.log.add('accepted', by, out.now, { voters: [by], refusers: isRefusal ? [by] : [] });
     this.#look(running, out);
@@ -215,7 +219,7 @@ export class TransactionManager {
     const leftMs = running.askedMs + this.#votePatienceMs - out.now;
     // The last vote can still overtake the proposal, and end the transaction.
     const isSlow = (peer: PeerId): boolean =>
-      this.#voteTimes.isSlow(peer, out.now - running.sinceMs);
+      !isLarge(plan) && this.#voteTimes.isSlow(peer, out.now - running.sinceMs);
     const isSooner = wanted.isCommitted && !wanted.isPartial && this.#silent(running).some(isSlow);
     if (isAwaited && leftMs > 0 && !isSooner) return this.#parts.wake(leftMs);
     if (isAwaited && leftMs <= 0) {

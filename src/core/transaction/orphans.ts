@@ -8,6 +8,7 @@ import {
 } from '../replication/locks/plan.ts';
 import { distinctOwners } from '../replication/views/view.ts';
 import { epochSum } from './ballots.ts';
+import { extraMsOf } from './large-plans.ts';
 import type { TransactionOut, TransactionParts } from './transaction-contract.ts';
 import type { TransactionRouted } from './transaction-message.ts';
 
@@ -17,6 +18,9 @@ const RESOLVE_GROWTH_MAX = 4;
 
 /** A lock held for so many times the usual duration of a commit may have lost its manager. */
 export const ORPHAN_COUNT = 10;
+
+/** The question about a large plan carries that plan, so it waits for so many times the plan's extra time. */
+const LARGE_COUNT = 3;
 
 /** The longest time before a manager is asked about an old lock, however busy the peers are. */
 const ASK_MS_MAX = 10_000;
@@ -79,7 +83,8 @@ export class Orphans {
       const isOwn = part.id.manager === replicas.ring.self.peer && !ledger.isFormer(part.id);
       if (isOwn) continue; // This peer is its manager, which ends it anyway.
       // Asking the manager is cheap, and other transactions may wait for the lock.
-      const lockedMs = this.#hasEnded(part) ? 0 : this.#isAlone(part) ? config.suspectMs : oldMs;
+      const busyMs = oldMs + LARGE_COUNT * extraMsOf(part.plan);
+      const lockedMs = this.#hasEnded(part) ? 0 : this.#isAlone(part) ? config.suspectMs : busyMs;
       const patienceMs = part.outcome ? TIDY_MS : lockedMs;
       if (out.now - part.sinceMs >= patienceMs + this.#rankMs(part)) this.#resolve(part, out);
     }

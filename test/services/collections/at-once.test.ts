@@ -50,8 +50,8 @@ describeInLabs('several changes in one transaction', (it, lab) => {
     const ring = await lab.openTab();
     const tasks = tasksOf(ring);
     const full = ring.transaction(async tx => {
-      // Leaves room for the five keys that the insert reads, and none for its entry in the agenda.
-      for (let i = 0; i < 251; i++) tx.partition('other').put(String(i), i);
+      // Leaves room for the six keys that the insert reads, and none for its entry in the agenda.
+      for (let i = 0; i < 15_995; i++) tx.put(String(i), i);
       await codeOf(tasks.in(tx).insert(task('a')));
     });
     expect(await codeOf(full)).to.equal('invalid-argument');

@@ -1,7 +1,7 @@
 import type { From } from '../../routing/router.ts';
 import { itemBytes } from './item-table.ts';
 import type { HeldItem } from './large-values.ts';
-import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
+import { isLarge, textOf, type Pending, type TransactionId } from '../locks/plan.ts';
 import { valuesIn } from '../locks/written.ts';
 import { answer, contentDigest, ViewGroups, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -201,6 +201,7 @@ export class ContentServer {
         if (toldTo) continue;
         const locked = locks
           .pendingIn(slot)
+          .filter(({ plan }) => !(pull.isForItems && isLarge(plan)))
           .filter(isBehind(index === 0 ? pull.toldTo : undefined));
         const bytes = locked.reduce((sum, of) => sum + pendingBytes(of), 0);
         if (bytes > pendingBytesLeft || pending.length + locked.length > ITEMS_MAX) {

@@ -21,7 +21,12 @@ export type OnCopied = (
   ends?: readonly SettledOf[],
 ) => void;
 
-type CopyOptions = { readonly requestTimeoutMs?: number; readonly wantsEnds?: true };
+type CopyOptions = {
+  readonly requestTimeoutMs?: number;
+  readonly wantsEnds?: true;
+  /** The caller makes no use of the pending transactions. */
+  readonly isForItems?: true;
+};
 
 /** Slots requested in one message. */
 const SLOTS_MAX = 1_024;
@@ -43,6 +48,7 @@ type Copy = {
   /** Timeout of each request. */
   readonly requestTimeoutMs: number;
   readonly wantsEnds: boolean;
+  readonly isForItems: boolean;
   ends?: readonly SettledOf[] | undefined;
   readonly onEnd: () => void;
 };
@@ -69,7 +75,11 @@ export class Copier {
     slots: Iterable<number>,
     out: ReplicaOut,
     onEnd: OnCopied,
-    { requestTimeoutMs = this.#parts.config.requestTimeoutMs, wantsEnds }: CopyOptions = {},
+    {
+      requestTimeoutMs = this.#parts.config.requestTimeoutMs,
+      wantsEnds,
+      isForItems,
+    }: CopyOptions = {},
   ): void {
     const left = new Map<number, View>();
     for (const slot of slots) {
@@ -86,6 +96,7 @@ export class Copier {
       listed: new Map(),
       requestTimeoutMs,
       wantsEnds: wantsEnds ?? false,
+      isForItems: isForItems ?? false,
       onEnd: () => {
         this.#running.delete(copy);
         onEnd(copy.done, copy.pending, copy.ends);
@@ -128,6 +139,7 @@ export class Copier {
       after,
       knowsLargePlans: true,
       knowsBatches: true,
+      ...(copy.isForItems && { isForItems: true as const }),
       ...(copy.wantsEnds && { wantsEnds: true as const }),
       ...(toldTo && { toldTo }),
     } as const;

@@ -41,6 +41,6 @@ export class Repair {
     }
     const [source, asked] = first;
     if (this.#parts.post.isSuspected(source)) return this.#next(rest, out);
-    this.#copier.copy(source, asked, out, () => this.#next(rest, out));
+    this.#copier.copy(source, asked, out, () => this.#next(rest, out), { isForItems: true });
   }
 }

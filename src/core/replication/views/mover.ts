@@ -142,7 +142,7 @@ export class Mover {
     const timeoutMs = patience(config.requestTimeoutMs, failureCount);
     const requestTimeoutMs = Math.max(timeoutMs, this.#changer.patienceMs());
     this.#parts.standby?.()?.seed(asked, out);
-    this.#copier.copy(source, asked, out, onEnd, { requestTimeoutMs });
+    this.#copier.copy(source, asked, out, onEnd, { requestTimeoutMs, isForItems: true });
   }
 
   /** The peer to copy from: the owner of a wanted cell. Null if this peer has the data, or if that owner seems gone. */

@@ -33,7 +33,15 @@ export function writeChecked(
     if (!hasChecks(planned)) return write();
     const own = turns.get(tx) ?? new Turns();
     turns.set(tx, own);
-    return own.take(() => check(context, tx, planned).then(write));
+    // Otherwise each of many parents would cost a round trip. The check in its turn decides.
+    const ahead = own.isBusy
+      ? Promise.allSettled([check(context, tx, planned, 'references')])
+      : null;
+    return own.take(async () => {
+      if (ahead) await ahead;
+      await check(context, tx, planned);
+      return write();
+    });
   };
   return writeRow(context.layout, tx, id, change, gate);
 }
@@ -65,15 +73,18 @@ async function check(
   context: OperationContext,
   tx: StoreTransaction,
   planned: PlannedChange,
+  only?: 'references',
 ): Promise<void> {
   const { schema, id, after } = planned;
   const checks = after
     ? schema.indexes.flatMap(index =>
-        (index.constraints ?? []).map(constraint =>
-          constraint.type === 'noOverlap'
-            ? checkNoOverlap(context, tx, { index, rule: ruleOf(index, constraint) }, planned)
-            : checkParent(context, tx, { ...constraint, field: index.fields[0] ?? '' }, planned),
-        ),
+        (index.constraints ?? [])
+          .filter(({ type }) => type === (only ?? type))
+          .map(constraint =>
+            constraint.type === 'noOverlap'
+              ? checkNoOverlap(context, tx, { index, rule: ruleOf(index, constraint) }, planned)
+              : checkParent(context, tx, { ...constraint, field: index.fields[0] ?? '' }, planned),
+          ),
       )
     : (schema.referrers ?? []).map(referrer => checkNoChildren(context, tx, referrer, id));
   for (const result of await Promise.allSettled(checks)) {

@@ -1,7 +1,7 @@
 import type { Value } from '../../../index.ts';
 import { countLeading } from './count-leading.ts';
 import { CollectionError } from '../errors.ts';
-import { behind, compareKeys } from './sort-key.ts';
+import { behind, compareKeys, KEY_END, KEY_START } from './sort-key.ts';
 import {
   callOptions,
   entriesOf,
@@ -9,6 +9,9 @@ import {
   type StoreCallOptions,
   type StoreReadOptions,
 } from '../store.ts';
+
+/** With more look-ups at a time, as for the rows of a large transaction, the rest share one read of all runs. */
+const LOOK_UPS_MAX = 16;
 
 /** A run holds the entries from `low` to below `high`, in the partition `name`. */
 export interface RunEntry {
@@ -36,6 +39,8 @@ export class RunDirectory {
   readonly name: string;
   /** In their order; they do not overlap. */
   #known: RunEntry[] = [];
+  #openCount = 0;
+  #listing: Promise<unknown> | null = null;
 
   constructor(store: PartitionStore, name: string) {
     this.#store = store;
@@ -44,8 +49,26 @@ export class RunDirectory {
 
   /** The run with this key; with `isBelow` the one with the keys right below it. */
   async find(key: string, isBelow: boolean, options: StoreCallOptions): Promise<RunEntry> {
+    let known = this.#knownRun(key, isBelow);
+    // A call with limits of its own cannot wait for a shared read.
+    const mayShare = options.signal === undefined && options.timeoutMs === undefined;
+    if (!known && mayShare && this.#openCount >= LOOK_UPS_MAX) {
+      this.#listing ??= this.list(KEY_START, KEY_END, options).finally(() => (this.#listing = null));
+      await this.#listing;
+      known = this.#knownRun(key, isBelow);
+    }
+    if (known) return known;
+    this.#openCount += 1;
+    try {
+      return await this.#lookUp(key, isBelow, options);
+    } finally {
+      this.#openCount -= 1;
+    }
+  }
+
+  #knownRun(key: string, isBelow: boolean): RunEntry | undefined {
     const known = this.#known[this.#indexOf(key, isBelow)];
-    return known && isWithin(key, known, isBelow) ? known : this.#lookUp(key, isBelow, options);
+    return known && isWithin(key, known, isBelow) ? known : undefined;
   }
 
   async #lookUp(key: string, isBelow: boolean, options: StoreReadOptions): Promise<RunEntry> {

@@ -58,6 +58,16 @@ describe('one transaction with many rows that have two indexes and a reference',
       expect([await cards.where({}).count(), await other.lists.where({}).count()]).to.eql([0, 0]);
     }));
 
+  it('inserts 1,000 at once in a browser without the data, at round trips of 100 ms', () =>
+    withRings({ count: 1, settleMs: 0, network: ROUND_TRIP_100_MS }, async ([ann], sim) => {
+      await boardOf(ann).lists.insertAll(idsTo(1_000).map(id => ({ id })));
+      const guest = await sim.join({ ...JOIN, role: 'guest' });
+      const { cards } = boardOf(guest);
+      const rows = idsTo(1_000).map(id => ({ id, list: id, rank: id, state: 'new' }));
+      await guest.transaction(tx => Promise.all(rows.map(row => cards.in(tx).insert(row))));
+      expect(await cards.where({ state: 'new' }).count()).to.equal(1_000);
+    }));
+
   it('names rows and the limit when it is full, and writes nothing', () =>
     withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
       const { lists, cards } = boardOf(ring);
