@@ -62,7 +62,7 @@ describe('partitions in one page', function () {
     const works: ((room: TransactionPartition) => unknown)[] = [
       room => room.insertAll([...rows(2), ...rows(1)]),
       room => room.insertAll(rows(4_097)),
-      room => room.insertAll(rows(4, new Uint8Array(2 ** 19))),
+      room => room.insertAll(rows(9, new Uint8Array(2 ** 19))),
       room => room.insertAll([['', 0]]),
       room => [room.insertAll(rows(1)), room.insertAll([['more', 0]])],
       room => [room.insertAll(rows(2)), room.put('1', 0)],

@@ -102,7 +102,7 @@ const mutants = mutantsOf({
   },
   'src/core/transaction/room.ts': {
     'tab-has-no-limit': {
-      source: `if (!isLarge && items.valueCount < config.valueCountMax) return true;`,
+      source: `if (!isAtLimit && items.valueCount < config.valueCountMax) return true;`,
       replacement: `return true;`,
       why: 'A tab grows until the browser ends it.',
     },

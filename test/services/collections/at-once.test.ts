@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Tabring } from '../../../src/index.ts';
 import { describeInLabs } from './labs.ts';
 import { codeOf, task, tasksOf, type Task } from './tasks.ts';
 
@@ -49,9 +50,10 @@ describeInLabs('several changes in one transaction', (it, lab) => {
   it('commit no row without its entries, though the caller catches that they do not fit', async () => {
     const ring = await lab.openTab();
     const tasks = tasksOf(ring);
+    const keyCountMax = ring instanceof Tabring ? 16_000 : 256;
     const full = ring.transaction(async tx => {
-      // Leaves room for the six keys that the insert reads, and none for its entry in the agenda.
-      for (let i = 0; i < 15_995; i++) tx.put(String(i), i);
+      // Leaves room for the five keys that the insert reads, and none for its entry in the agenda.
+      for (let i = 0; i < keyCountMax - 5; i++) tx.partition('other').put(String(i), i);
       await codeOf(tasks.in(tx).insert(task('a')));
     });
     expect(await codeOf(full)).to.equal('invalid-argument');
