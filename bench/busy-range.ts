@@ -16,8 +16,6 @@ export interface BusyRangeOptions {
   readonly delayMs: readonly [min: number, max: number];
   /** Tabs that run the query at the same time. Default 1. */
   readonly readerCount?: number;
-  /** False is the control: the queries announce no holds. */
-  readonly hasHolds?: boolean;
 }
 
 export interface BusyRangeResult {
@@ -30,7 +28,7 @@ const open = (ring: Tabring) => collection(ring, 'rows', { row: ROW, indexes: { 
 
 /** Simulated tabs keep changing the rows of a range, while a transaction reads all of them and stores their sum. */
 export function runBusyRange(options: BusyRangeOptions): Promise<BusyRangeResult> {
-  const { seed, writesPerSecond, delayMs, readerCount = 1, hasHolds = true } = options;
+  const { seed, writesPerSecond, delayMs, readerCount = 1 } = options;
   const latency = { type: 'uniform', minMs: delayMs[0], maxMs: delayMs[1] } as const;
   const sim = new Simulation({ seed, slotCount: 4, hasCodec: false, network: { latency } });
   const random = sim.random.fork();
@@ -40,11 +38,7 @@ export function runBusyRange(options: BusyRangeOptions): Promise<BusyRangeResult
     let attempts = 0;
     const work = async (tx: StoreTransaction): Promise<void> => {
       attempts += 1;
-      const plain = { partition: tx.partition.bind(tx), abort: tx.abort.bind(tx) };
-      const all = await rows
-        .in(hasHolds ? tx : plain)
-        .where({ room: 'hall' })
-        .all();
+      const all = await rows.in(tx).where({ room: 'hall' }).all();
       tx.partition('sums').put(
         ring.id,
         all.reduce((sum, { count }) => sum + count, 0),

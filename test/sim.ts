@@ -17,6 +17,7 @@ and --count the number of seeds (1). The layers and their options:
     --rows N        no faults, but 1,000 to 1,000,000 rows, and what calls cost among them
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
+    --placement P   auto or spread; every second seed then has a tab of release 0.4.0
   offline           people edit offline collections, crash, and return in any order
   access            clients write and read, and are removed, while gateways crash and are cut off
     --control NAME  trust an observed permission for writes or reads, so that seeds fail
@@ -97,14 +98,16 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       ),
   },
   queries: {
-    options: ['control'],
-    async run(seed, { control }) {
+    options: ['control', 'placement'],
+    async run(seed, values) {
+      const { control } = values;
       const { CONTROLS } = await import('./services/collections/rules/bookings.ts');
       const { runStorm } = await import('./services/collections/rules/storm/storm.ts');
       const controls = Object.fromEntries(CONTROLS.map(name => [name, name]));
       return runStorm(
         seed,
         control === undefined ? control : named('--control', controls, control),
+        placementOf(values),
       );
     },
   },

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
-import type { PeerEnvironment } from '../../src/core/peer/contract.ts';
+import type { PeerEnvironment, PeerInput } from '../../src/core/peer/contract.ts';
 import type { Peer } from '../../src/core/peer/peer.ts';
 import type { SimulatedPeer, Simulation, SimulationOptions } from '../../src/simulation/index.ts';
 
@@ -33,7 +33,29 @@ function load(release: OlderRelease): CreateCore {
   const { peer } = new simulation.Simulation({ seed: 1 }).addPeer();
   const Core = peer?.constructor as typeof Peer;
   const second = { [SECOND_PARTS[release]]: secondPartOf() };
-  return environment => new Core({ ...environment, ...second });
+  return environment => withTodaysCalls(new Core({ ...environment, ...second }));
+}
+
+/** The page above an older core is today's, and expects two things that the core lacks. */
+function withTodaysCalls(peer: Peer): Peer {
+  const step = peer.step.bind(peer);
+  peer.step = input => {
+    const effects = step(withoutTurn(input, peer));
+    const { keeper } = peer;
+    if (keeper && !Reflect.has(keeper, 'reachableCopy')) {
+      Object.assign(keeper, { reachableCopy: () => null });
+    }
+    return effects;
+  };
+  return peer;
+}
+
+/** Any other result than a turn makes the caller pause and try again, as the pages of these releases do. */
+function withoutTurn(input: PeerInput, { ring }: Peer): PeerInput {
+  if (input.type !== 'command' || input.command.type !== 'call') return input;
+  if (!['takeTurn', 'endTurn'].includes(input.command.op.type)) return input;
+  const op = { type: 'resolve', peer: ring.state.self.peer } as const;
+  return { ...input, command: { ...input.command, op } };
 }
 
 const loaded = new Map<OlderRelease, CreateCore>();

@@ -157,8 +157,7 @@ export class Calls {
   async read(op: PeerOp, options: CallOptions, guard?: LineageGuard): Promise<PeerResult> {
     const result = await this.call(op, options, 'repeatable', guard);
     const { type } = result;
-    const isRefused = type === 'noMajority' || type === 'waited' || type === 'nothing';
-    if (isRefused) throw this.refusal(result);
+    if (['noMajority', 'late', 'waited', 'nothing'].includes(type)) throw this.refusal(result);
     return result;
   }
 
@@ -193,6 +192,11 @@ export class Calls {
           ? 'the network continues without the tabs that have a copy of this key, so the key can only be written or deleted'
           : `too few replicas answered in time: got ${answerCount}, need ${neededCount}`;
       return new TabringError('no-majority', text);
+    }
+    if (result.type === 'late') {
+      const text =
+        'the time ran out while the owners of the data were answering; nothing was written';
+      return new TabringError('timeout', text);
     }
     if (result.type === 'waited') {
       const { forMs, aheadCount, isMajorityMissing } = result;

@@ -53,6 +53,7 @@ import type {
   TransactionConfig,
   TransactionEvent,
 } from '../transaction/transaction-contract.ts';
+import type { TurnRequest, TurnResult } from '../transaction/turns/turn-client.ts';
 import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
 import type { Lineage } from '../replication/views/view.ts';
@@ -109,7 +110,12 @@ export type PeerOp =
       readonly items: readonly CommitItem[];
       /** Number of earlier attempts of the same transaction. */
       readonly attempt: number;
+      /** The name of its turn. */
+      readonly turn?: string;
     }
+  /** Waits for the turn of a transaction that has conflicted, at most for `waitMs`. */
+  | ({ readonly type: 'takeTurn'; readonly waitMs: number } & TurnRequest)
+  | { readonly type: 'endTurn'; readonly name: string }
   /** Asks for the outcome of a transaction of any peer; `managers` come with its id. */
   | {
       readonly type: 'outcome';
@@ -138,6 +144,7 @@ export type PeerResult =
   | GatherResult
   | WriteResult
   | CommitResult
+  | TurnResult
   | OutcomeResult
   | MessagingResult
   | ObserveResult
@@ -146,6 +153,8 @@ export type PeerResult =
   | { readonly type: 'members'; readonly members: readonly SurveyMember[] }
   /** The call was never begun. */
   | Waited
+  /** The deadline has passed before a majority answered, although no majority is missing. Nothing was written. */
+  | { readonly type: 'late' }
   /** The deadline has passed, or the peer is not on a ring. */
   | { readonly type: 'nothing' };
 

@@ -75,6 +75,7 @@ export class Holdings {
     const out = this.#out;
     const { upkeep } = this;
     const { onDisk, config = {} } = this.#environment;
+    const wallMs = (): number => this.#environment.wallMs?.() ?? out.now;
     const keeper = new ReplicaKeeper(
       { ring: ring.state, router: replicaRouter, whereabouts, placing, upkeep },
       this.#records.replicas,
@@ -88,7 +89,7 @@ export class Holdings {
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
         nowMs: () => this.#environment.now(),
-        wallMs: () => this.#environment.wallMs?.() ?? out.now,
+        wallMs,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
       { ...REPLICA_CONFIG, ...config.replicas },
@@ -104,6 +105,7 @@ export class Holdings {
         router: transactionRouter,
         whereabouts,
         upkeep,
+        wallMs,
         takeBackVotes: id => this.#environment.takeBackVotes?.(id) ?? false,
       },
       this.#records.transactions,

@@ -169,6 +169,8 @@ export class PeerModules {
           positionOf: peer => this.roster.positionOf(peer),
           isOlder: peer =>
             this.roster.isOlder(peer) || (links.isOpen(peer) && !this.roster.cardOf(peer)),
+          isEarlier: peer => this.roster.isEarlier(peer),
+          silenceMs: peer => detector.silenceMs(peer, out.now),
           locate: (peer, onFound) => this.#locate(peer, onFound),
           link: peer => this.#link(peer),
         },

@@ -202,6 +202,8 @@ export class PeerCalls {
       case 'getRange':
       case 'put':
       case 'commit':
+      case 'takeTurn':
+      case 'endTurn':
       case 'outcome':
       case 'inspect':
       case 'gather':
@@ -256,9 +258,10 @@ export class PeerCalls {
     const replicas = this.#parts.replicas();
     if (!replicas) return onDone({ type: 'nothing' });
     const { keeper, transactions } = replicas;
+    const beganMs = out.now;
     const done: Done = result => {
       learn(op, result, keeper.tentativeReads, out.now);
-      onDone(review(op, result, keeper, out));
+      onDone(review({ op, result, waitedMs: out.now - beganMs }, keeper, out));
     };
     if ((op.type === 'get' || op.type === 'getRange') && op.willConfirm) {
       const deadlineMs = out.now + timeoutMs;
@@ -282,7 +285,12 @@ export class PeerCalls {
       case 'put':
         return transactions.client.gather(op.key, op.value, timeoutMs, done, out);
       case 'commit':
-        return transactions.client.commit(op.items, op.attempt, timeoutMs, done, out);
+        return transactions.client.commit(op, timeoutMs, done, out);
+      case 'takeTurn':
+        return transactions.turns.take(op, op.waitMs, done);
+      case 'endTurn':
+        transactions.turns.end(op.name);
+        return done({ type: 'nothing' });
       case 'outcome':
         return transactions.outcome(op.id, op.managers, done);
       case 'inspect':
@@ -325,5 +333,5 @@ function bulkItemCount(op: RankedOp): number {
 
 function hasEnded({ type }: PeerResult): CallEnd {
   if (type === 'noMajority') return 'noMajority';
-  return type === 'unknown' || type === 'nothing' || type === 'busy' ? 'failed' : 'done';
+  return ['unknown', 'nothing', 'busy', 'late'].includes(type) ? 'failed' : 'done';
 }

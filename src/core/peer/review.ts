@@ -2,10 +2,9 @@ import type { ReplicaOut } from '../replication/replica-contract.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
 
-/** Refuses the read of an unknown key, and makes the peer look for the missing peers behind a refusal. */
+/** Refuses the read of an unknown key. Tells a missing majority from a lack of time, and looks for the missing peers. */
 export function review(
-  op: PeerOp,
-  result: PeerResult,
+  { op, result, waitedMs }: { op: PeerOp; result: PeerResult; waitedMs: number },
   { absences, placement }: ReplicaKeeper,
   out: ReplicaOut,
 ): PeerResult {
@@ -14,10 +13,11 @@ export function review(
     absences.onUnknown(unknown, out);
     return { type: 'noMajority', answerCount: 0, neededCount: placement.majority, unknown };
   }
-  if (result.type === 'noMajority') {
-    for (const key of keysOf(op)) absences.onRefused(placement.slotOf(key), out);
-  }
-  return result;
+  if (result.type !== 'noMajority') return result;
+  const slots = [...new Set(keysOf(op).map(key => placement.slotOf(key)))];
+  const isLate = slots.length > 0 && !slots.some(slot => absences.lacksOwners(slot, waitedMs));
+  for (const slot of slots) absences.onRefused(slot, out);
+  return isLate ? { type: 'late' } : result;
 }
 
 function keysOf(op: PeerOp): string[] {

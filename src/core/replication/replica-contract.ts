@@ -166,6 +166,10 @@ export interface Whereabouts {
   link?(peer: PeerId): void;
   /** Whether the peer seems to run release 0.2.0. Only a hint. */
   isOlder?(peer: PeerId): boolean;
+  /** Whether the peer is known to run release 0.4.0 or an earlier one. */
+  isEarlier?(peer: PeerId): boolean;
+  /** The time since the last message over the link to the peer. */
+  silenceMs?(peer: PeerId): number;
 }
 
 /**

@@ -125,6 +125,12 @@ export class Roster {
     return this.#cards.get(peer) === 'older';
   }
 
+  /** Whether the peer is known to run release 0.4.0 or an earlier one. */
+  isEarlier(peer: PeerId): boolean {
+    const card = peer === this.#ring.self.peer ? null : this.cardOf(peer);
+    return card ? !card.traits.placement : this.isOlder(peer);
+  }
+
   /** The last known position of a peer; null if there is none. */
   positionOf(peer: PeerId): Id | null {
     return this.#positions.get(peer) ?? this.cardOf(peer)?.ref.position ?? null;

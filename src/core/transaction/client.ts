@@ -18,6 +18,8 @@ import {
   SharedPlans,
   type Unit,
 } from './shared-plans.ts';
+import type { TurnClient } from './turns/turn-client.ts';
+import { OPEN_ATTEMPT } from './turns/turn-server.ts';
 
 /** The result of writing one item. */
 export type WriteResult =
@@ -41,6 +43,8 @@ type Write = {
   readonly next: Write | null;
   /** It met a conflict when it was written together with others. */
   readonly isReturned?: true;
+  /** The name of its turn, once it has asked for one. */
+  readonly turn?: string;
 };
 
 /** How long returned writes wait for the next group at most; most find one sooner. */
@@ -54,12 +58,22 @@ export class TransactionClient {
   readonly #parts: TransactionParts;
   readonly #manager: TransactionManager;
   readonly #register: RegisterClient;
+  readonly #turns: TurnClient;
   readonly #shared: SharedPlans;
   /** Writes that wait for the next group after a conflict. */
   readonly #returned: Write[] = [];
+  #turnCount = 0;
   readonly #gathered = new Map<string, (Put & { readonly deadlineMs: number })[]>();
 
-  constructor(parts: TransactionParts, manager: TransactionManager, register: RegisterClient) {
+  constructor(
+    parts: TransactionParts,
+    {
+      manager,
+      register,
+      turns,
+    }: { manager: TransactionManager; register: RegisterClient; turns: TurnClient },
+  ) {
+    this.#turns = turns;
     this.#parts = parts;
     this.#manager = manager;
     this.#register = register;
@@ -162,7 +176,8 @@ export class TransactionClient {
   }
 
   /** Reports to each put its own version, and starts the writes that did not fit. */
-  #end({ puts, next }: Write, result: WriteResult, out: TransactionOut): void {
+  #end({ puts, next, turn }: Write, result: WriteResult, out: TransactionOut): void {
+    if (turn) this.#turns.end(turn);
     puts.forEach(({ onResult }, i) => {
       if (result.type !== 'written') return onResult(result);
       const { version } = result;
@@ -174,19 +189,19 @@ export class TransactionClient {
 
   /** One attempt of a transaction, without retries after a conflict. `startGathered` carries it out. */
   commit(
-    items: readonly CommitItem[],
-    attempt: number,
+    { items, attempt, turn }: { items: readonly CommitItem[]; attempt: number; turn?: string },
     timeoutMs: number,
     onResult: (result: CommitResult) => void,
     out: TransactionOut,
   ): void {
     const deadlineMs = out.now + timeoutMs;
+    const ticket = this.#turns.ticketOf(turn);
     if (items.some(({ batch }) => batch)) {
       // An owner of release 0.2.0 would not vote, and the locks would stay until a timeout.
       const isOlder = ({ key, batch }: CommitItem): boolean =>
         batch !== undefined && this.#ownersOf(key).some(owner => this.#parts.post.isOlder(owner));
       if (items.some(isOlder)) return onResult({ type: 'conflict', id: null, isMixed: false });
-      return this.#manager.commit({ items, attempt, deadlineMs }, out, onResult);
+      return this.#manager.commit({ items, attempt, deadlineMs, ticket }, out, onResult);
     }
     // The content of a partition can only be compared under a lock, which fixes one moment for all of its items.
     const isRead = items.every(
@@ -194,17 +209,18 @@ export class TransactionClient {
         value === undefined && content === undefined && ranges === undefined,
     );
     if (isRead && attempt < CHECK_COUNT) return this.#check(items, timeoutMs, onResult, out);
-    this.#shared.add({ items, attempt, deadlineMs, onResult });
+    this.#shared.add({ items, attempt, deadlineMs, ticket, onResult });
   }
 
-  #commitAlone({ items, attempt, deadlineMs, onResult }: Unit, out: TransactionOut): void {
-    this.#manager.commit({ items, attempt, deadlineMs }, out, result => {
+  #commitAlone({ onResult, ...call }: Unit, out: TransactionOut): void {
+    const { items, deadlineMs } = call;
+    this.#manager.commit(call, out, result => {
       const isMixed = result.type === 'conflict' && result.isMixed && deadlineMs > out.now;
       if (!isMixed) return onResult(result);
       // There was no conflict: the replicas differ, so the counters to build on are sent with the items.
       this.#based(items, deadlineMs, out, based => {
         if (!based) return onResult(result);
-        this.#manager.commit({ items: based, attempt, deadlineMs }, out, onResult);
+        this.#manager.commit({ ...call, items: based }, out, onResult);
       });
     });
   }
@@ -258,7 +274,8 @@ export class TransactionClient {
     const { slots, placement } = this.#parts.replicas;
     const epochOf = (): number | undefined => slots.view(placement.slotOf(write.key))?.epoch;
     const epoch = epochOf();
-    this.#manager.commit({ items: [item], attempt, deadlineMs }, out, result => {
+    const ticket = this.#turns.ticketOf(write.turn);
+    this.#manager.commit({ items: [item], attempt, deadlineMs, ticket }, out, result => {
       if (result.type === 'committed') {
         const version = result.versions[0];
         if (!version) throw new Error('invariant broken: a write that is committed has a version');
@@ -273,11 +290,20 @@ export class TransactionClient {
     });
   }
 
-  /** Retries after a conflict. */
-  #again(write: Write, attempt: number, out: TransactionOut): void {
+  /** Retries after a conflict. Most conflicts of puts pass by themselves, so only the second one takes a turn. */
+  #again(failed: Write, attempt: number, out: TransactionOut): void {
     const tookMs = this.#parts.usual.meanMs ?? 0;
     const pauseMs = conflictPauseMs({ attempt, tookMs }) * out.random();
-    this.#parts.after(pauseMs, () => this.#write(write, attempt + 1, out));
+    const retry = (write: Write, inMs: number): void =>
+      this.#parts.after(inMs, () => this.#write(write, attempt + 1, out));
+    if (attempt + 1 < OPEN_ATTEMPT) return retry(failed, pauseMs);
+    const write = { turn: `put ${++this.#turnCount}`, ...failed };
+    const request = { name: write.turn, items: [{ ...written(write), base: null }], tookMs };
+    // The commit needs time, too: without it, the outcome would be unknown.
+    this.#turns.take(request, write.deadlineMs - out.now - tookMs, ({ type }) => {
+      if (type === 'notYet') this.#end(write, { type: 'conflict', id: null, isMixed: false }, out);
+      else retry(write, type === 'turn' && !failed.turn ? 0 : pauseMs);
+    });
   }
 
   /** Whether a majority of the key's owners seems reachable now. */

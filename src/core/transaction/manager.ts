@@ -5,7 +5,6 @@ import {
   managersOf,
   peersOf,
   PLAN_ITEMS_MAX,
-  RANGES_CONTENT,
   textOf,
   URGENT_ATTEMPT,
   type Outcome,
@@ -20,6 +19,7 @@ import type { View } from '../replication/views/view.ts';
 import { BLOCK_SLOTS } from '../replication/views/view-finder.ts';
 import { MOVING_MS, type RoutingMoving } from '../routing/routing-message.ts';
 import { Absentees } from './absentees.ts';
+import { claimOf } from './as-read.ts';
 import type { LeadResult } from './ballots.ts';
 import { CommitLog } from './commit-log.ts';
 import type { Forgetting } from './forgetting.ts';
@@ -48,6 +48,8 @@ export type CommitCall = {
   /** Earlier attempts at the same work. */
   readonly attempt: number;
   readonly deadlineMs: number;
+  /** The ticket of its turn, if it has one. */
+  readonly ticket?: number | undefined;
   /** Independent writes that only share messages: those that failed have no version in the result. */
   readonly isSeparate?: boolean;
   /** Independent transactions, as the numbers of their items: those that failed have no versions in the result. */
@@ -82,6 +84,7 @@ type Running = {
   readonly id: TransactionId;
   readonly plan: Plan;
   readonly values: ReadonlyMap<number, Written>;
+  readonly ticket: number | undefined;
   readonly tally: VoteTally;
   readonly sinceMs: number;
   readonly deadlineMs: number;
@@ -442,6 +445,7 @@ export class TransactionManager {
       id,
       plan,
       values,
+      ticket: call.ticket,
       tally: new VoteTally(id, plan),
       sinceMs: out.now,
       deadlineMs,
@@ -464,7 +468,7 @@ export class TransactionManager {
   }
 
   #prepare(running: Running, to: PeerId, isAgain: boolean, out: TransactionOut): void {
-    const { id, plan, values, log } = running;
+    const { id, plan, values, ticket, log } = running;
     const { placement } = this.#parts.replicas;
     let near = 0;
     const own: TransactionPrepare['values'] = [];
@@ -479,7 +483,7 @@ export class TransactionManager {
     const floor = this.floor;
     this.#forgetting.onTold(to, floor, out);
     const message = { type: 'transaction.prepare', id, floor, plan, values: own } as const;
-    this.#parts.post.tell(to, near, message, isAgain);
+    this.#parts.post.tell(to, near, ticket ? { ...message, ticket } : message, isAgain);
   }
 
   /** Repeats the request to owners whose votes are missing. */
@@ -573,33 +577,22 @@ function planOf(
   const home = Math.max(0, written);
   const homeView = viewOf(items[home]?.key ?? '');
   if (homeView) groups.set(viewKey(homeView), { view: homeView, number: 0 });
-  const planned = items.map(
-    (
-      { key, base, value, wasAbsent = false, content, ranges, writer, earlier = [], batch },
-      number,
-    ) => {
-      const view = viewOf(key);
-      if (!view) throw new Error('invariant broken: a transaction begins when all views are known');
-      const name = viewKey(view);
-      const group = groups.get(name) ?? { view, number: groups.size };
-      groups.set(name, group);
-      const op: PlannedItem['op'] =
-        value === undefined && !batch ? 'read' : base === null ? 'blind' : 'write';
-      return {
-        key,
-        op,
-        base: base ?? 0,
-        group: group.number,
-        ...(wasAbsent && { wasAbsent: true as const }),
-        ...(items[number]?.isPresence && { isPresence: true as const }),
-        ...(content !== undefined && { content }),
-        ...(ranges && { content: RANGES_CONTENT, ranges: [...ranges] }),
-        ...(writer !== undefined && { writer }),
-        ...(earlier.length > 0 && { earlierCount: earlier.length }),
-        ...(batch && { rowCount: batch.elements.length }),
-      };
-    },
-  );
+  const planned = items.map((item): PlannedItem => {
+    const { key, isPresence, writer, earlier = [], batch } = item;
+    const view = viewOf(key);
+    if (!view) throw new Error('invariant broken: a transaction begins when all views are known');
+    const name = viewKey(view);
+    const group = groups.get(name) ?? { view, number: groups.size };
+    groups.set(name, group);
+    return {
+      ...claimOf(item),
+      group: group.number,
+      ...(isPresence && { isPresence }),
+      ...(writer !== undefined && { writer }),
+      ...(earlier.length > 0 && { earlierCount: earlier.length }),
+      ...(batch && { rowCount: batch.elements.length }),
+    };
+  });
   return {
     by,
     attempt: Math.min(attempt, URGENT_ATTEMPT),

@@ -19,6 +19,7 @@ import { partitionOf } from '../replication/content/partition-key.ts';
 import { compareVersions, type Version } from '../replication/content/version.ts';
 import { isSameEpoch } from '../replication/views/view.ts';
 import { activeCells } from './active-cells.ts';
+import { isAsRead } from './as-read.ts';
 import { valuesOf } from './prepared-values.ts';
 import { rivalsOf } from './rivals.ts';
 import { hasRoom, isWithinLimits } from './room.ts';
@@ -39,6 +40,9 @@ const OVER_COUNT_MAX = 1_024;
 type Ports = VotePorts & {
   /** Tells the manager which views are newer than the plan's. */
   moved(id: TransactionId, plan: Plan, newer: ViewGroups): void;
+  /** Whether no other transaction's turn keeps this one from the item, or from these rows of a batch. */
+  isInTurn(prepare: TransactionPrepare, number: number, rows?: string[]): boolean;
+  refused(prepare: TransactionPrepare): void;
 };
 
 /**
@@ -198,6 +202,7 @@ export class Participant {
     for (const item of numbers) votes.push(...this.#votesOn(prepare, item, newer, out));
     slots.flush(out);
     if (votes.length > 0) this.#ports.voted(id, plan, votes);
+    if (votes.some(({ counter }) => counter === null)) this.#ports.refused(prepare);
     if (!newer.isEmpty) this.#ports.moved(id, plan, newer);
   }
 
@@ -258,7 +263,8 @@ export class Participant {
     const isSame = earlier === undefined || earlier === counter;
     const written = valuesOf(prepare).byItem.get(number);
     const rows = written?.batch && writesOf(item.key, written).map(({ key }) => key);
-    let isYes = isSame && (item.op === 'blind' || this.#isAsRead(item, counter));
+    if (!this.#ports.isInTurn(prepare, number, rows)) return { counter: null };
+    let isYes = isSame && (item.op === 'blind' || isAsRead(items, item, counter));
     if (rows) isYes &&= this.#mayInsert(item, rows, counter);
     const isFull =
       isYes &&
@@ -317,18 +323,6 @@ export class Participant {
     const cells = activeCells(replicas, item.key, view, newer, out);
     if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];
     return planned.filter(replica => cells.replicas.includes(replica));
-  }
-
-  /** Whether the item was not written here since it was read. A replica with an older version passes, too. */
-  #isAsRead(item: PlannedItem, counter: number): boolean {
-    const { key, base, wasAbsent, isPresence, content, ranges } = item;
-    const { items } = this.#parts.replicas;
-    if (ranges) return ranges.every(one => items.rangeContent(key, one) === one.content);
-    if (content !== undefined) return items.content(key) === content;
-    const isThere = (items.get(key)?.value ?? null) !== null;
-    // A committed deletion has reached a majority, so a replica that has missed it cannot decide the vote.
-    if (isPresence && isThere) return true;
-    return counter <= base && !(wasAbsent === true && isThere);
   }
 
   /** Whether none of the batch's rows has a value here, and one new counter is right for all of them. */

@@ -26,6 +26,8 @@ export type Unit = {
   readonly items: readonly CommitItem[];
   readonly attempt: number;
   readonly deadlineMs: number;
+  /** A plan has one ticket, so a transaction in its turn shares none. */
+  readonly ticket?: number | undefined;
   readonly onResult: (result: CommitResult) => void;
 };
 
@@ -99,8 +101,9 @@ export class SharedPlans {
     return [...new Set(items.map(({ key }) => this.#ports.quorumOf(key)))].sort().join('\n');
   }
 
-  #mayShare({ items, attempt, deadlineMs }: Unit, nowMs: number): boolean {
+  #mayShare({ items, attempt, deadlineMs, ticket }: Unit, nowMs: number): boolean {
     return (
+      ticket === undefined &&
       attempt < SHARED_ATTEMPTS &&
       deadlineMs - nowMs >= SHARED_MS_MIN &&
       items.length <= UNIT_ITEMS_MAX &&
@@ -120,12 +123,21 @@ export class SharedPlans {
   }
 
   #commit({ units, items, numbers, followers }: Draft, out: TransactionOut): void {
+    const lost = new Map<string, number>();
     const end = (unit: Unit, result: CommitResult): void => {
+      for (const { key, base, value } of result.type === 'conflict' ? unit.items : []) {
+        if (base !== null && value !== undefined) lost.set(key, base);
+      }
       this.#noteWrites(unit, result, out.now);
       unit.onResult(result);
     };
     const goOn = (): void => {
-      if (followers.length > 0) this.#ports.soon(() => this.#start(followers, out));
+      // These would meet the same rival, one round trip after the other. Their callers take a turn instead.
+      const isLost = ({ items: own }: Unit): boolean =>
+        own.some(({ key, base, value }) => value !== undefined && lost.get(key) === base);
+      for (const unit of followers) if (isLost(unit)) unit.onResult(CONFLICT);
+      const left = followers.filter(unit => !isLost(unit));
+      if (left.length > 0) this.#ports.soon(() => this.#start(left, out));
     };
     const [first] = units;
     if (first && units.length === 1) {

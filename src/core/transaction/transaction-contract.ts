@@ -1,4 +1,4 @@
-import type { Outbox, PeerId } from '../kernel/machine.ts';
+import type { Outbox, PeerId, PeerRef } from '../kernel/machine.ts';
 import type { UsualTime } from '../kernel/usual-time.ts';
 import type { OwnerPost } from '../replication/views/owner-post.ts';
 import type { ReadRange, TransactionId } from '../replication/locks/plan.ts';
@@ -165,6 +165,12 @@ export type TransactionParts = {
    * are busy.
    */
   readonly usual: UsualTime;
+  /** False if the peer is known to run release 0.4.0 or an earlier one. */
+  knowsTurns(peer: PeerId): boolean;
+  /** Milliseconds since the epoch. */
+  wallMs(): number;
+  /** Sends once. A message to this peer itself arrives in a later step. */
+  tell(to: PeerRef, payload: TransactionRequest): void;
   /** Forgets transactions that are settled. */
   noteSettled(of: SettledOf): void;
   /** Schedules the next check of work in progress. */

@@ -15,6 +15,7 @@ import { settledOf, settledRuns } from '../replication/locks/settled.ts';
 import { RESERVED_MS_MAX } from '../replication/locks/reservations.ts';
 import { groups, slotRuns } from '../replication/views/slot-runs.ts';
 import { ballot, view } from '../replication/views/view.ts';
+import { ticket, transactionAskTurn, transactionTurn } from './turns/turn-message.ts';
 
 /** Slots whose views are newer than those of a plan. */
 const newer = v.pipe(v.array(v.object({ slots: slotRuns, view })), v.maxLength(LARGE_ITEMS_MAX));
@@ -30,6 +31,8 @@ export const transactionPrepare = v.object({
   floor: count,
   plan,
   values: writtenValues,
+  /** The manager's turn: see `TurnServer`. */
+  ticket: v.exactOptional(ticket),
 });
 
 /**
@@ -285,6 +288,8 @@ const transactionRequests = [
   transactionKnown,
   transactionForget,
   transactionRuns,
+  transactionAskTurn,
+  transactionTurn,
 ] as const;
 
 const transactionAnswers = [
@@ -334,6 +339,7 @@ export type TransactionRouted = TransactionRequest | TransactionAnswer;
 /** What a message waits for before it leaves. Acknowledgements of outcomes can wait for the next group commit. */
 function transactionHold({ type }: TransactionRouted, isAnswer: boolean): Hold {
   if (type === 'transaction.decideOk' || type === 'transaction.forgetOk') return 'lazy';
+  if (type === 'transaction.askTurn' || type === 'transaction.turn') return 'none';
   return isAnswer || type === 'transaction.vote' ? 'durable' : 'none';
 }
 

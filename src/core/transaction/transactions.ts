@@ -1,6 +1,6 @@
 import { Alarm } from '../kernel/alarm.ts';
 import type { LateCode } from '../kernel/late.ts';
-import type { Change, PeerId } from '../kernel/machine.ts';
+import type { Change, PeerId, PeerRef } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import { isReunionKey } from '../replication/lineage/reunions.ts';
@@ -62,6 +62,8 @@ import {
   ofNetwork,
   type TransactionRecords,
 } from './transaction-records.ts';
+import { TurnClient } from './turns/turn-client.ts';
+import { TurnServer } from './turns/turn-server.ts';
 
 /**
  * A peer's part in transactions: the roles of the commit protocol, side by side, and what happens between them. The
@@ -71,9 +73,11 @@ import {
 export class Transactions {
   readonly manager: TransactionManager;
   readonly client: TransactionClient;
+  readonly turns: TurnClient;
   readonly foreground = new Foreground();
   readonly #parts: TransactionParts;
   readonly #participant: Participant;
+  readonly #turnServer: TurnServer;
   readonly #held: HeldRequests;
   readonly #acceptor: Acceptor;
   readonly #orphans: Orphans;
@@ -97,6 +101,7 @@ export class Transactions {
       readonly whereabouts: Whereabouts;
       readonly upkeep: LateCode<{ readonly FormerLeader: typeof FormerLeader }>;
       readonly takeBackVotes?: (id: TransactionId) => boolean;
+      readonly wallMs?: () => number;
     },
     records: TransactionRecords,
     out: TransactionOut,
@@ -122,6 +127,9 @@ export class Transactions {
       ledger: this.#ledger,
       config,
       usual: new UsualTime(),
+      knowsTurns: peer => !whereabouts.isEarlier?.(peer),
+      wallMs: by.wallMs ?? (() => out.now),
+      tell: (to, payload) => this.#tell(to, payload),
       noteSettled: of => this.#noteSettled(of),
       wake: inMs => this.#wake(inMs),
       after: (delayMs, go) => {
@@ -129,6 +137,8 @@ export class Transactions {
         this.#wake(delayMs);
       },
     };
+    this.turns = new TurnClient(this.#parts, out);
+    this.#turnServer = new TurnServer(this.#parts, out);
     this.#leader = new Leader(this.#parts);
     this.#settler = new Settler(this.#parts);
     this.#forgetting = new Forgetting(this.#parts, () => this.manager.floor);
@@ -139,10 +149,12 @@ export class Transactions {
     });
     this.#participant = new Participant(this.#parts, records.lostParts, {
       voted: (id, plan, votes) => this.#vote(id, plan, votes),
+      isInTurn: (...item) => this.#turnServer.admits(...item),
+      refused: prepare => this.#turnServer.onRefused(prepare),
       takeBack: id => by.takeBackVotes?.(id) ?? false,
       moved: (id, plan, newer) => {
         const moved = { type: 'transaction.moved', id, newer: newer.toMessage() } as const;
-        this.#tell(plan.by.peer, plan.by.position, moved);
+        this.#tell(plan.by, moved);
       },
     });
     this.#held = new HeldRequests(replicas);
@@ -183,7 +195,11 @@ export class Transactions {
     // these cells.
     replicas.slots.flush(out);
     if (changes.length > 0) out.persist(changes, 'strict');
-    this.client = new TransactionClient(this.#parts, this.manager, by.register);
+    this.client = new TransactionClient(this.#parts, {
+      manager: this.manager,
+      register: by.register,
+      turns: this.turns,
+    });
     this.#wake(0);
   }
 
@@ -328,6 +344,10 @@ export class Transactions {
         return this.manager.onVotes(payload, by, out);
       case 'transaction.moved':
         return this.manager.onMoved(payload, by, out);
+      case 'transaction.askTurn':
+        return this.#turnServer.onAsk(payload);
+      case 'transaction.turn':
+        return this.turns.onAnswer(payload, by);
       case 'transaction.withdraw':
         return this.#participant.onWithdraw(payload, out);
       case 'transaction.claim':
@@ -366,6 +386,8 @@ export class Transactions {
     const due = this.#pauses.filter(({ dueMs }) => dueMs <= out.now);
     this.#pauses = this.#pauses.filter(({ dueMs }) => dueMs > out.now);
     for (const { go } of due) go();
+    this.#turnServer.advance();
+    this.turns.advance();
     this.manager.advance(out);
     this.#orphans.advance(out);
     this.#former.advance(out);
@@ -373,7 +395,8 @@ export class Transactions {
     this.#forgetting.advance(out);
     this.#flush();
     for (const { dueMs } of this.#pauses) this.#wake(Math.max(0, dueMs - out.now));
-    if (!this.isIdle) this.#wake(this.#parts.config.tickMs);
+    const hasTurns = !this.turns.isIdle || !this.#turnServer.isIdle;
+    if (!this.isIdle || hasTurns) this.#wake(this.#parts.config.tickMs);
   }
 
   #wake(inMs: number): void {
@@ -422,7 +445,7 @@ export class Transactions {
   }
 
   /** Sends to this peer itself as an answer, which waits for the disk as messages to others do. */
-  #tell(peer: PeerId, position: Plan['by']['position'], payload: TransactionRequest): void {
+  #tell({ peer, position }: PeerRef, payload: TransactionRequest): void {
     const { router } = this.#parts;
     if (peer === this.#self) router.answer({ trail: [], request: null, payload });
     else router.send(position, payload, peer);
@@ -435,7 +458,7 @@ export class Transactions {
     const hasOthers = this.foreground.hasOthers(plan, this.#out.now);
     const short = plan.items.length >= AGREED_ITEMS_MIN && { takesAgreed: true as const };
     const vote = { type: 'transaction.vote' as const, id, votes: [...votes], ...short };
-    this.#tell(by.peer, by.position, { ...vote, ...(hasOthers && { hasOthers }) });
+    this.#tell(by, { ...vote, ...(hasOthers && { hasOthers }) });
   }
 
   /** A participant has old locks of a transaction. */
@@ -488,6 +511,7 @@ export class Transactions {
     const { id, outcome, plan = this.#parts.replicas.locks.get(id)?.plan } = decide;
     this.#ledger.noteOutcome(id, outcome, plan);
     const done = this.#participant.onDecide(decide, out);
+    if (outcome.isCommitted) this.#turnServer.onCommitted(id.manager);
     this.#former.onDecided(id, outcome, out);
     if (id.manager === this.#self) this.manager.onDecided(id, outcome, out);
     this.#flush();

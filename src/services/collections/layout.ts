@@ -4,7 +4,6 @@ import { asService } from '../../kit/transactions.ts';
 import type { Constraint, Referrer } from './constraints/constraint.ts';
 import { environmentOf, type BackgroundOptions } from './environment.ts';
 import { CollectionError, invalid } from './errors.ts';
-import { Holds } from './holds.ts';
 import { isFolded } from './indexes/folded.ts';
 import type { StoredRow } from './values/stored-row.ts';
 import { isSameValue } from './values/same-value.ts';
@@ -85,7 +84,6 @@ export class Layout {
   readonly environment: Environment;
   /** The partition with the schema. */
   readonly name: string;
-  readonly holds: Holds;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
   /** Whether this tab has ever read a stored schema. */
@@ -103,7 +101,6 @@ export class Layout {
     this.store = store;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
-    this.holds = Holds.of(store);
   }
 
   /** The rows, once the schema is known. */

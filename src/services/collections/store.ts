@@ -86,7 +86,6 @@ export interface StoreTransactionPartition {
 
 /** The part of a transaction that collections use. */
 export interface StoreTransaction {
-  /** Without it, the transaction's queries announce no holds. */
   readonly attempt?: TransactionAttempt;
   partition(name: string): StoreTransactionPartition;
   /** Throws `reason`; the transaction writes nothing, even if its function catches that. */

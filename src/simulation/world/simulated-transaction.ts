@@ -28,6 +28,8 @@ export type SimulatedTransaction = {
   write(values: ReadValues): ReadonlyMap<string, string | null>;
   /** The batches to insert. Called after `write`. */
   readonly inserts?: () => readonly SimulatedBatch[];
+  /** The name of the turn that the caller has taken. */
+  readonly turn?: string;
 };
 
 /** The elements of a set; null when it was not read. */
@@ -46,6 +48,8 @@ export type TransactionEnd = {
   readonly outcome: TransactionOutcome;
   readonly isConflict: boolean;
   readonly values: ReadValues | null;
+  /** The items of its commit, if it had one. */
+  readonly items?: readonly CommitItem[];
 };
 
 /** The values that a transaction has read, which must be unchanged when it commits. */
@@ -104,7 +108,7 @@ class Readings {
 export function runSimulated(
   sim: Simulation,
   host: SimulatedPeer,
-  { reads, sets = [], ranges = [], write, inserts }: SimulatedTransaction,
+  { reads, sets = [], ranges = [], write, inserts, turn }: SimulatedTransaction,
   attempt: number,
   timeoutMs: number,
   onEnd: (end: TransactionEnd) => void,
@@ -123,9 +127,9 @@ export function runSimulated(
       return onEnd({ outcome: 'committed', isConflict: false, values });
     }
     const items = [...readings.items(reads, written), ...batches.map(batchItem)];
-    const op = { type: 'commit', items, attempt } as const;
+    const op = { type: 'commit', items, attempt, ...(turn && { turn }) } as const;
     const onResult = (result: PeerResult): void =>
-      onEnd({ outcome: outcomeOf(result), isConflict: result.type === 'conflict', values });
+      onEnd({ outcome: outcomeOf(result), isConflict: result.type === 'conflict', values, items });
     sim.call(host, op, onResult, Math.max(1, untilMs - sim.nowMs));
   };
   let openCount = readCount;
@@ -180,5 +184,5 @@ export function outcomeOf(result: PeerResult): TransactionOutcome {
 
 /** Whether certainly nothing was written. `nothing`: the peer had no place, and has not begun. */
 export function isInVain({ type }: PeerResult): boolean {
-  return ['conflict', 'noMajority', 'busy', 'full', 'nothing'].includes(type);
+  return ['conflict', 'noMajority', 'late', 'busy', 'full', 'nothing'].includes(type);
 }

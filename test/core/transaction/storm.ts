@@ -28,20 +28,25 @@ export function runStorm(
     durationMs: STORM_MS,
     faults: [...FAULT_KINDS, ...STORE_FAULT_KINDS],
     hasBlocks: true,
+    hasCrowd: true,
     hasCodec: seed % 5 === 0,
     ...(placement && { placement, restMs: REST_MS, ...companyOf(seed, placement) }),
     ...options,
   });
-  const { transactionsCommitted: committed = 0 } = work;
+  const { transactionsCommitted: committed = 0, turns = 0 } = work;
   const faultCount = Object.values(faults).reduce((sum, count) => sum + count, 0);
   const violations = found.map(({ text }) => text);
-  return { violations, counts: { committed, faults: faultCount }, traceHash };
+  return { violations, counts: { committed, turns, faults: faultCount }, traceHash };
 }
 
-/** Of seven seeds, two have tabs of 10975ca3, and with automatic placement two have a guest that asks for spread placement. */
+/** Of seven seeds, four have tabs of 10975ca3. With automatic placement, two others have a guest that asks for spread placement. */
 function companyOf(seed: number, placement: Placed['placement']): Partial<OverlayRunOptions> {
   const random = new Random(seed);
   const kind = seed % 7;
+  // These are callers of an earlier release beside new owners.
+  if (kind === 0 || kind === 2) {
+    return { guestCount: 2, coreOf: olderCores('10975ca3', host => host.profile.role === 'guest') };
+  }
   if (kind === 3) return { coreOf: olderCores('10975ca3') };
   // This peer is upgraded by its first restart.
   if (kind === 4) {

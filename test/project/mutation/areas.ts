@@ -25,6 +25,7 @@ import { standbyArea } from './standby.ts';
 import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
+import { turnsArea } from './turns.ts';
 import { viewsArea } from './views.ts';
 
 /** All of them: a new part of the source brings its own file, and is added here. */
@@ -42,6 +43,7 @@ export const AREAS: readonly Area[] = [
   standbyArea,
   registersArea,
   readsArea,
+  turnsArea,
   observersArea,
   storeArea,
   transactionsArea,

@@ -11,7 +11,7 @@ export const readsArea: Area = {
     'test/services/collections/round-trips.test.ts',
   ],
   mutants: mutantsOf({
-    'src/api/data/transaction.ts': {
+    'src/api/data/transaction-run.ts': {
       'own-read-is-not-confirmed': {
         source: `if (this.#isOneMoment) return this.#areCurrent(this.#unconfirmed);`,
         replacement: `if (this.#isOneMoment) return true;`,

@@ -18,6 +18,9 @@ const CHECK_MS = 1_000;
 /** The interval of checks while slots are blocked doubles up to this. */
 const CHECK_MS_MAX = 4_000;
 
+/** Owners that are present answer within this time, also over the ring. */
+const ANSWER_MS = 400;
+
 /** How long a refused read of an unknown key in another peer's slot is reported. */
 const UNKNOWN_MS = 30_000;
 
@@ -127,6 +130,23 @@ export class Absences {
     this.#reached.delete(peer);
     this.#lost = peer;
     this.#check.setIn(CHECK_MS, out);
+  }
+
+  /**
+   * Whether missing owners explain why a request has had too few answers in this time. Otherwise its time was too short,
+   * or it has waited for a lock.
+   */
+  lacksOwners(slot: number, waitedMs: number): boolean {
+    const { post, lastWords, ring } = this.#parts;
+    const owners = this.#rollCall.ownersOf(slot).filter(owner => owner !== ring.self.peer);
+    const isBlocked = this.#blockOf(slot) !== null || this.#hasTooFewOwners(slot);
+    if (waitedMs < ANSWER_MS) {
+      // An owner without a link may only be far away.
+      const isLost = (owner: PeerId) => post.isSuspected(owner) || lastWords.hasSaidGoodbye(owner);
+      return isBlocked && (this.#watched.has(slot) || owners.some(isLost) || ring.isAlone);
+    }
+    const silentMs = Math.min(waitedMs, CHECK_MS);
+    return isBlocked || owners.some(one => this.#isAway(one) || post.silenceMs(one) >= silentMs);
   }
 
   /** A request for the slot has found no majority. */

@@ -163,10 +163,10 @@ export class LockTable {
   rivals(
     key: string,
     isRead: boolean,
-    id: TransactionId,
+    id: TransactionId | null,
     ranges?: readonly ElementRange[],
   ): Part[] {
-    const own = this.get(id);
+    const own = id && this.get(id);
     const rivals = new Set<Part>();
     for (const [part, number] of this.#holders.get(key) ?? []) {
       if (!isRead || isWrite(part, number)) rivals.add(part);

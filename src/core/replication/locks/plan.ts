@@ -51,7 +51,7 @@ export const transactionId = v.object({
  * `base` is the counter that the item had when it was read: nothing may have been written since. A `blind` write has
  * not read anything, and follows the version on which a majority agrees.
  */
-const plannedItem = v.object({
+export const plannedItem = v.object({
   key,
   op: v.picklist(['read', 'write', 'blind']),
   base: count,

@@ -37,6 +37,10 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.isGone(peer);
   }
 
+  silenceMs(peer: PeerId): number {
+    return this.#whereabouts.silenceMs?.(peer) ?? 0;
+  }
+
   isOlder(peer: PeerId): boolean {
     return this.#whereabouts.isOlder?.(peer) ?? false;
   }

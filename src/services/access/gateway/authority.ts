@@ -3,12 +3,11 @@ import { randomHex } from '../../../kit/bytes.ts';
 import { RECOVERIES } from '../../../kit/recoveries.ts';
 import { asService } from '../../../kit/transactions.ts';
 import type { Wait } from '../../../kit/waiting.ts';
-import { Holds } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import type { User } from '../protocol/levels.ts';
 import { Rounds } from '../rounds.ts';
 import { createAddress } from './keys.ts';
-import { readAll, readUser, ROOT_KEY, ROOT_RANGE, type Root } from './records.ts';
+import { readAll, readUser, ROOT_KEY, type Root } from './records.ts';
 
 /** Why a gateway that reads the root record serves or not. */
 export type Verdict = 'serving' | 'no-address' | 'outdated' | 'needs-review';
@@ -108,26 +107,9 @@ export class Authority {
       : new AccessError('unreachable', 'the gateway has stopped serving');
   }
 
-  /** To be awaited before a client's write reads the root record. It lets a starving change of that record go first. */
-  yieldToChanges(tx: Transaction): Promise<void> {
-    return Holds.of(this.#ring).admit(tx, () => [
-      { map: { name: ROOT_RANGE.map }, key: ROOT_RANGE.from },
-    ]);
-  }
-
-  /**
-   * Runs a transaction that may write the root record, which all writes of clients read. With `isUrgent`, it delays
-   * these writes from its first attempt on.
-   */
-  change<T>(
-    work: (tx: Transaction) => Promise<T>,
-    wait: Wait,
-    { isUrgent = false } = {},
-  ): Promise<T> {
-    return asService(this.#ring).transaction(async tx => {
-      await Holds.of(this.#ring).announce(tx, ROOT_RANGE, isUrgent ? 0 : undefined);
-      return work(tx);
-    }, wait);
+  /** Runs a transaction that may write the root record, which all writes of clients read. */
+  change<T>(work: (tx: Transaction) => Promise<T>, wait: Wait): Promise<T> {
+    return asService(this.#ring).transaction(work, wait);
   }
 
   async create(wait: Wait): Promise<{ address: string; isNew: boolean }> {

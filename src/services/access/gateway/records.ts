@@ -7,9 +7,6 @@ import { hashOf } from '../protocol/proof.ts';
 
 export const ROOT_KEY = 'tabring/access/root';
 
-/** The root record as the holds of collections name it. */
-export const ROOT_RANGE = { map: ROOT_KEY, from: 'root', to: 'root0' };
-
 /** The changes that the root record lists. */
 const CHANGE_COUNT_MAX = 32;
 

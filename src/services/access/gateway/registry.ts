@@ -55,38 +55,34 @@ export class Registry {
     const time = sharedTime(this.#ring);
     // A removal does not depend on the time, and must not wait for other clocks.
     if (call.type === 'invite' || call.type === 'invitations') await time.ready();
-    return this.#authority.change(
-      async tx => {
-        const root = await this.#authority.rootIn(tx, { isPeer: device === null });
-        const actor = device === null ? null : await personOf(tx, root, device);
-        if (actor === undefined) throw denied();
-        const step: Step = {
-          tx,
-          root,
-          nowMs: time.now(),
-          actor,
-          isAdmin: actor === null || actor.level === 'admin',
-        };
-        switch (call.type) {
-          case 'invite':
-            return { items: [], value: { ...(await invite(step, call, id)), secret } };
-          case 'list':
-            return { items: await list(step), value: null };
-          case 'invitations':
-            return { items: await invitations(step), value: null };
-          case 'revoke':
-            return revoke(step, call.id).then(() => DONE);
-          case 'setLevel':
-            return setLevel(step, call).then(() => DONE);
-          case 'remove':
-            return remove(step, call.id).then(() => DONE);
-          case 'removeDevice':
-            return removeDevice(step, call.id).then(() => DONE);
-        }
-      },
-      wait,
-      { isUrgent: ['setLevel', 'remove', 'removeDevice'].includes(call.type) },
-    );
+    return this.#authority.change(async tx => {
+      const root = await this.#authority.rootIn(tx, { isPeer: device === null });
+      const actor = device === null ? null : await personOf(tx, root, device);
+      if (actor === undefined) throw denied();
+      const step: Step = {
+        tx,
+        root,
+        nowMs: time.now(),
+        actor,
+        isAdmin: actor === null || actor.level === 'admin',
+      };
+      switch (call.type) {
+        case 'invite':
+          return { items: [], value: { ...(await invite(step, call, id)), secret } };
+        case 'list':
+          return { items: await list(step), value: null };
+        case 'invitations':
+          return { items: await invitations(step), value: null };
+        case 'revoke':
+          return revoke(step, call.id).then(() => DONE);
+        case 'setLevel':
+          return setLevel(step, call).then(() => DONE);
+        case 'remove':
+          return remove(step, call.id).then(() => DONE);
+        case 'removeDevice':
+          return removeDevice(step, call.id).then(() => DONE);
+      }
+    }, wait);
   }
 }
 

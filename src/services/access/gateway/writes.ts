@@ -84,7 +84,6 @@ export class BatchWriter {
     const { browser, lineage, doubted, person } = this.#batch;
     const work = async (tx: Transaction): Promise<Outcome> => {
       this.#doneCount = null;
-      await authority.yieldToChanges(tx);
       const partition = tx.partition(receiptsOf(device, browser));
       const [user, page] = await Promise.all([
         authority.userIn(tx, reading, device, this.#caller.user.id),

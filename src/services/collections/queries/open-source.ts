@@ -28,10 +28,7 @@ export async function openSource(
   const { layout } = context;
   await context.open();
   const guess = sourceIn(context, await layout.schema(1), wanted);
-  if (guess) {
-    await drainOnce(context, tx, guess); // Before the hold, which would delay its writes.
-    await layout.holds.announce(tx, { map: mapOf(guess).name, from: range.from, to: range.to });
-  }
+  if (guess) await drainOnce(context, tx, guess);
   // A transaction reads nothing twice, so reading ahead by the cached schema saves a round trip. If that schema is
   // right, the real reads meet the same errors.
   const backlog = guess && backlogOf(context, guess);
@@ -71,7 +68,8 @@ async function drainOnce(
   { index }: Source,
 ): Promise<void> {
   const backlog = index && context.backlogOf(index);
-  if (!backlog) return;
+  // A later attempt has the turn on what it reads, so a drain would have to wait for it.
+  if (!backlog || tx.attempt?.conflictCount) return;
   const own = drains.get(tx) ?? new Map<IndexDeclaration, Promise<void>>();
   const drain = own.get(backlog) ?? context.catchUp(index, {});
   drains.set(tx, own.set(backlog, drain));

@@ -1,6 +1,5 @@
 /* What a gateway needs in order to read and write for its clients. Not part of the package's API. */
 
-export { Holds } from '../holds.ts';
 export { contexts } from '../import-export/contexts.ts';
 export { rowKey } from '../indexes/index-entry.ts';
 export { definitions } from '../offline/actions.ts';

@@ -93,7 +93,6 @@ export async function insertIfNew(
   };
   try {
     await asService(layout.store).transaction(async tx => {
-      await layout.holds.admit(tx, () => [...runs.values()].flat());
       const used = new Set<string>();
       const inserts = [...runs.values()].map(run => insertRun(tx, run, used));
       await guard(tx, Promise.all(inserts), options);

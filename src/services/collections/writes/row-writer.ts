@@ -12,7 +12,6 @@ import {
   type StoredRow,
 } from '../indexes/index-entry.ts';
 import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
-import type { WrittenKey } from '../holds.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { countRow, inRows } from './row-limit.ts';
 import { RowTurns } from './row-turns.ts';
@@ -112,7 +111,6 @@ export async function writeRow(
       writes.push(await journal.prepare(tx, place, key, after));
     }
     const planned = { schema, id, before, after };
-    await layout.holds.admit(tx, () => writtenKeys(layout, planned));
     const isWritten = await gate(planned, () => {
       if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) return false;
       if (after) place.run.put(key, after);
@@ -130,16 +128,6 @@ export async function writeRow(
   throw invalid(
     `the row ${JSON.stringify(id)} keeps changing within this transaction: an update function must not write its own row`,
   );
-}
-
-/** The places of the row, before and after the change. */
-function writtenKeys(layout: Layout, { schema, id, before, after }: PlannedChange): WrittenKey[] {
-  const entries = schema.indexes.flatMap(index =>
-    [before, after].flatMap(row =>
-      row ? { map: layout.entries(index), key: indexKey(index, row, id) } : [],
-    ),
-  );
-  return [{ map: layout.rows, key: rowKey(id) }, ...entries];
 }
 
 /** Notes the index of an error in `refusedBy`. */

@@ -55,6 +55,10 @@ export type OverlayRunOptions = {
    * storm, and may be negative.
    */
   readonly spreadVisit?: { readonly fromMs: number; readonly toMs: number };
+  /** The last so many of the peers are guests. */
+  readonly guestCount?: number;
+  /** After the faults, all peers compete without a pause, and none may starve. */
+  readonly hasCrowd?: boolean;
   /** How long the ring is watched at rest. Default: ten seconds. */
   readonly restMs?: number;
   readonly hasCodec?: boolean;
@@ -152,6 +156,8 @@ const KEY_COUNT = 16;
 
 /** Time limit for one piece of work. */
 const WORK_MS_MAX = 15_000;
+
+const CROWD_MS_MAX = 60_000;
 
 /** Deletions are collected during the storm, not a minute after it. */
 export const COLLECTING = { deletedMs: 2_000, repairMs: 4_000 };
@@ -282,11 +288,11 @@ class OverlayRun {
   }
 
   #grow(): boolean {
-    const { nodes, placement = 'spread' } = this.#options;
+    const { nodes, placement = 'spread', guestCount = 0 } = this.#options;
     const sim = this.#sim;
     const intervalMs = Math.min(Math.max(GROW_MS / nodes, JOIN_MS_MIN), JOIN_MS_MAX);
     for (let i = 0; i < nodes; i++) {
-      sim.addPeer({ placement });
+      sim.addPeer({ placement, ...(i >= nodes - guestCount && { role: 'guest' }) });
       sim.run(i === 0 ? 500 : intervalMs);
       if (i % 50 === 0) this.#tell('growing', (0.3 * i) / nodes);
     }
@@ -347,6 +353,10 @@ class OverlayRun {
       sim.run(CALM_WORK_MS);
     }
     sim.runUntil(() => this.#work?.isIdle ?? true, WORK_MS_MAX);
+    if (this.#options.hasCrowd) {
+      this.#work?.crowd?.();
+      sim.runUntil(() => this.#work?.isIdle ?? true, CROWD_MS_MAX);
+    }
     this.#work?.finish();
     return true;
   }

@@ -33,6 +33,9 @@ const BURST_COUNT = 4;
 
 const ATTEMPTS_MAX = 40;
 
+/** In the crowd after the storm, each member runs at least this many transactions. */
+const CROWD_COUNT = 3;
+
 /** The pause before a transaction is repeated; doubles each time. */
 const PAUSE_MS = 10;
 const PAUSE_GROWTH_MAX = 5;
@@ -52,6 +55,14 @@ const OPEN_ATTEMPTS = 10;
 
 export type TransactionKind = 'append' | 'bank' | 'set' | 'range';
 
+/** A transaction with all its attempts. `next` creates the run for each, with new elements to append. */
+type Call = Caller & {
+  readonly next: () => Run;
+  readonly turn: string;
+  readonly beganMs: number;
+  readonly onEnd: () => void;
+};
+
 /** An open run, with its caller. */
 type OpenRun = Caller & { readonly run: Run; readonly id: string; readonly invokedMs: number };
 
@@ -60,7 +71,7 @@ type OpenRun = Caller & { readonly run: Run; readonly id: string; readonly invok
  * that are read and appended to; the history must be strictly serializable (`checkSerializability`). `bank`:
  * transfers between accounts, and snapshots of all of them, whose total must never change (`checkBank`). `set`: sets
  * that are read, added to and removed from, several in one transaction (`checkSets`). `range`: rows that are read by
- * ranges, put and deleted (`checkRanges`). In calm every transaction commits; at rest no records of any are left.
+ * ranges, put and deleted (`checkRanges`). In calm every transaction commits, also in a crowd; at rest no records of any are left.
  */
 export class TransactionWorkload implements Workload {
   readonly perSecond = 15;
@@ -78,6 +89,7 @@ export class TransactionWorkload implements Workload {
   readonly #ranges: RangeWork;
   readonly #setPlanners: ReadonlyMap<string, SetPlanner>;
   readonly #open = new Set<OpenRun>();
+  readonly #retrying = new Set<Call>();
   readonly #counts: Record<TransactionOutcome, number> = { committed: 0, aborted: 0, unknown: 0 };
   readonly #answerMs = new Tally();
   readonly #attempts = new Tally();
@@ -86,6 +98,7 @@ export class TransactionWorkload implements Workload {
   #actCount = 0;
   #sharedCount = 0;
   #batchCount = 0;
+  #turnCount = 0;
   /** When the faults ended. */
   #calmMs = Infinity;
 
@@ -119,7 +132,7 @@ export class TransactionWorkload implements Workload {
     const host = this.#sim.anyMember(this.#random);
     if (!host || this.#sim.isPaused(host)) return;
     const count = ++this.#actCount % BURST_EVERY === 0 ? BURST_COUNT : 1;
-    for (let i = 0; i < count; i++) this.#begin(host, this.#work(), 0);
+    for (let i = 0; i < count; i++) this.#begin(host);
   }
 
   onHealing(): void {
@@ -131,9 +144,19 @@ export class TransactionWorkload implements Workload {
     this.#calmMs = this.#sim.nowMs;
   }
 
+  /** All members run transactions without a pause, until the slowest has had a few. So none can wait for quiet. */
+  crowd(): void {
+    const slow = new Set(this.#sim.members);
+    const repeat = (host: SimulatedPeer, count: number): void => {
+      if (count >= CROWD_COUNT) slow.delete(host);
+      if (slow.size > 0) this.#begin(host, () => repeat(host, count + 1));
+    };
+    for (const host of [...slow]) repeat(host, 0);
+  }
+
   /** Whether all transactions are answered, except those whose callers are gone. */
   get isIdle(): boolean {
-    return ![...this.#open].some(isThere);
+    return ![...this.#open, ...this.#retrying].some(isThere);
   }
 
   faults(): readonly string[] {
@@ -182,41 +205,64 @@ export class TransactionWorkload implements Workload {
       transactionAttemptsMax: this.#attempts.max,
       aimedCrashes: this.#crashes.count,
       sharedPlans: this.#sharedCount,
+      turns: this.#turnCount,
       batchCommits: this.#batchCount,
       views: this.#replicas.viewCount,
     };
   }
 
-  /** Begins a run. `next` creates the run for each attempt, with new elements to append. */
-  #begin(host: SimulatedPeer, next: () => Run, attempt: number, beganMs = this.#sim.nowMs): void {
+  #begin(host: SimulatedPeer, onEnd = (): void => {}): void {
+    const [turn, beganMs] = [`turn ${this.#runCount}`, this.#sim.nowMs];
+    this.#attempt(
+      { host, incarnation: host.incarnation, next: this.#work(), turn, beganMs, onEnd },
+      0,
+    );
+  }
+
+  #attempt(call: Call, attempt: number): void {
     const sim = this.#sim;
-    const { incarnation } = host;
+    const { host, incarnation, turn, beganMs } = call;
     const [id, invokedMs] = [`t${++this.#runCount}`, sim.nowMs];
-    const open: OpenRun = { run: next(), host, incarnation, id, invokedMs };
+    const open: OpenRun = { run: call.next(), host, incarnation, id, invokedMs };
     this.#open.add(open);
-    const leftMs = beganMs + TRANSACTION_MS - sim.nowMs;
-    runSimulated(sim, host, open.run.transaction, attempt, leftMs, end => {
+    const leftMs = (): number => beganMs + TRANSACTION_MS - sim.nowMs;
+    const transaction = { ...open.run.transaction, turn };
+    runSimulated(sim, host, transaction, attempt, Math.max(1, leftMs()), end => {
       this.#open.delete(open);
       this.#record(open, end, sim.nowMs);
-      if (end.outcome === 'committed' && open.run.transaction.inserts?.().length) {
-        this.#batchCount += 1;
+      if (end.outcome === 'committed' && transaction.inserts?.().length) this.#batchCount += 1;
+      if (!end.isConflict || attempt >= ATTEMPTS_MAX || leftMs() < 1_000) {
+        return this.#onEnd(call, end.outcome, attempt);
       }
-      if (!end.isConflict || attempt >= ATTEMPTS_MAX || leftMs < 1_000) {
-        return this.#onEnd(open, end.outcome, attempt, beganMs);
-      }
-      const pauseMs = PAUSE_MS * 2 ** Math.min(attempt, PAUSE_GROWTH_MAX) * this.#random.next();
-      sim.after(pauseMs, () => {
-        if (isThere(open)) this.#begin(host, next, attempt + 1, beganMs);
+      const request = { name: turn, items: end.items ?? [], tookMs: sim.nowMs - invokedMs };
+      this.#retrying.add(call);
+      sim.call(host, { type: 'takeTurn', ...request, waitMs: leftMs() }, ({ type }) => {
+        const isNow = type === 'turn' && attempt === 0;
+        const pauseMs = PAUSE_MS * 2 ** Math.min(attempt, PAUSE_GROWTH_MAX) * this.#random.next();
+        if (type === 'turn') this.#turnCount += 1;
+        sim.after(isNow ? 0 : pauseMs, () => {
+          this.#retrying.delete(call);
+          if (!isThere(call)) return;
+          if (type === 'notYet') this.#onEnd(call, 'aborted', attempt);
+          else this.#attempt(call, attempt + 1);
+        });
       });
     });
   }
 
-  #onEnd(open: OpenRun, outcome: TransactionOutcome, attempt: number, beganMs: number): void {
-    const { id, host } = open;
+  #onEnd({ host, turn, beganMs, onEnd }: Call, outcome: TransactionOutcome, attempt: number): void {
     this.#counts[outcome] += 1;
     this.#attempts.add(attempt + 1);
     if (outcome === 'committed') this.#answerMs.add(this.#sim.nowMs - beganMs);
-    else if (beganMs >= this.#calmMs) this.#report(`in calm ${id} of ${host.id} was ${outcome}`);
+    else if (beganMs >= this.#calmMs) {
+      this.#report(
+        `in calm a transaction of ${host.id} was ${outcome} after ${attempt + 1} attempts`,
+      );
+    }
+    this.#sim.after(0, () => {
+      this.#sim.call(host, { type: 'endTurn', name: turn }, () => {});
+      onEnd();
+    });
   }
 
   #record(

@@ -21,6 +21,8 @@ export interface Workload {
   onHealing(): void;
   /** Called when the faults have ended: from now on stricter checks apply. */
   onCalm(): void;
+  /** Begins work in calm that competes as hard as it can, and ends by itself. */
+  crowd?(): void;
   /** Whether all answers have arrived, or will not come. */
   readonly isIdle: boolean;
   /** Describes faults, other than those of the ring, that must disappear in calm. */

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Tabring, Transaction } from '../../../../../src/index.ts';
+import type { Tabring, Transaction, TransactionOptions } from '../../../../../src/index.ts';
 import { sleep } from '../../../../../src/kit/waiting.ts';
 import { collection } from '../../../../../src/services/collections/index.ts';
 import type { Random, Simulation } from '../../../../../src/simulation/index.ts';
@@ -42,7 +42,7 @@ type Call = { steps: readonly Step[]; startMs: number; endMs: number | null };
 
 /** Random transactions with queries, and the history that the checker needs. */
 export class ItemWork {
-  readonly counts = { commits: 0, queries: 0, reruns: 0, held: 0, unconfirmed: 0, splits: 0 };
+  readonly counts = { commits: 0, queries: 0, reruns: 0, unconfirmed: 0, splits: 0 };
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #control: Control | undefined;
@@ -71,7 +71,7 @@ export class ItemWork {
   }
 
   /** Queries and writes in a random order. A control sees no writes of its transaction, so it asks first. */
-  async transact(page: Page): Promise<void> {
+  async transact(page: Page, options: TransactionOptions = CALL): Promise<void> {
     const random = this.#random;
     const shapes = ['q', 'qw', 'qw', 'qqw', 'w', 'w', ...(this.#control ? [] : ['wqw', 'wwq'])];
     const plans = Array.from(random.pick(shapes), kind =>
@@ -84,14 +84,13 @@ export class ItemWork {
     await page.ring.transaction(async tx => {
       const { conflictCount } = tx.attempt!;
       if (conflictCount > 0) this.counts.reruns += 1;
-      if (conflictCount >= 3) this.counts.held += 1;
       const steps: Step[] = [];
       for (const plan of plans) steps.push(await plan(page, tx));
       await sleep(page.ring.environment, thinkMs);
       mark = steps.every(step => 'question' in step) ? null : `mark ${++this.#lastNumber}`;
       if (mark !== null) tx.put(mark, true);
       Object.assign(call, { steps, startMs: this.#sim.nowMs });
-    }, CALL);
+    }, options);
     call.endMs = this.#sim.nowMs;
   }
 

@@ -3,8 +3,10 @@ import { isRetryable, type Tabring } from '../../../../../src/index.ts';
 import { codeOf } from '../../../../../src/kit/errors.ts';
 import { collection } from '../../../../../src/services/collections/index.ts';
 import { HEAL_MS_MAX } from '../../../../../src/simulation/index.ts';
+import { olderCores } from '../../../../support/older-core.ts';
+import type { Placed } from '../../../../support/placement.ts';
 import { Storm, type StormReport } from '../../../../support/storm.ts';
-import { untilWhole } from '../../../../support/world.ts';
+import { JOIN, untilWhole } from '../../../../support/world.ts';
 import { BOOKING, SLOT, type Control } from '../bookings.ts';
 import { BY_ROOM, CALL, ItemWork, openItems } from './item-work.ts';
 import { replay } from './replay.ts';
@@ -13,6 +15,8 @@ const STORM_MS = 1_500;
 /** Calls that must succeed before the faults begin, and while the ring recovers from them. */
 const [CALLS_BEFORE, CALLS_AFTER] = [6, 10];
 const CALLS_AT_ONCE = 4;
+/** In the crowd after the faults, each tab runs at least this many transactions. */
+const CROWD_COUNT = 3;
 /** Many transactions then fit into a short storm. */
 const FAST = { latency: { type: 'uniform', minMs: 1, maxMs: 5 } } as const;
 const ROOMS = ['hall', 'attic', 'cellar'];
@@ -31,10 +35,23 @@ type Page = ReturnType<typeof openPage>;
 /**
  * Transactions query and change rows under all faults of the simulator, while runs are split and removed, and an older
  * page writes. One seed in three rebuilds the collection, and one in three drops an index and builds it again. The
- * checker then replays the commits. Beside that, tabs book and delete rooms under constraints.
+ * checker then replays the commits. Beside that, tabs book and delete rooms under constraints. After the faults, all
+ * tabs run transactions without a pause, and none may fail. With a `placement`, every second seed has a tab of 10975ca3.
  */
-export async function runStorm(seed: number, control?: Control): Promise<StormReport> {
-  const storm = new Storm(seed, { network: FAST, degree: 3, slotCount: 2, hasOneNetwork: true });
+export async function runStorm(
+  seed: number,
+  control?: Control,
+  { placement }: Placed = {},
+): Promise<StormReport> {
+  const storm = new Storm(seed, {
+    network: FAST,
+    degree: 3,
+    slotCount: 2,
+    hasOneNetwork: true,
+    ...(placement && { join: { ...JOIN, timeoutMs: HEAL_MS_MAX, placement } }),
+    // With three replicas, one older owner cannot keep the others from giving turns.
+    ...(placement && seed % 2 === 0 && { coreOf: olderCores('10975ca3', tab => tab.number === 2) }),
+  });
   const { sim } = storm;
   const random = sim.random.fork();
   const work = new ItemWork(sim, control);
@@ -122,6 +139,21 @@ export async function runStorm(seed: number, control?: Control): Promise<StormRe
     await Promise.all([...calls, reorganising]);
   }
 
+  /** The faster tabs go on until the slowest has had its share, so none can wait for quiet. */
+  async function crowd(): Promise<void> {
+    await untilWhole(sim);
+    const slow = new Set(storm.activeRings);
+    const repeat = async (ring: Tabring): Promise<void> => {
+      const page = pages.get(ring) ?? openPage(ring);
+      await page.items.ready();
+      for (let count = 1; slow.size > 0; count++) {
+        await work.transact(page, {});
+        if (count >= CROWD_COUNT) slow.delete(ring);
+      }
+    };
+    await Promise.all([...slow].map(repeat));
+  }
+
   async function audit(): Promise<void> {
     const page = anyPage()!;
     await page.items.ready();
@@ -143,6 +175,7 @@ export async function runStorm(seed: number, control?: Control): Promise<StormRe
 
   await storm.phase(prepare, 3 * HEAL_MS_MAX);
   await storm.phase(act, 2 * HEAL_MS_MAX);
+  await storm.phase(crowd, 3 * HEAL_MS_MAX);
   await storm.phase(audit, 2 * HEAL_MS_MAX);
   return storm.result({ ...work.counts, ...counts });
 }

@@ -2,20 +2,20 @@ import { expect } from 'chai';
 import { runBusyRange } from '../../../../bench/busy-range.ts';
 import type { Tabring, Transaction } from '../../../../src/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
-import { long, seedsTo } from '../../../support/scale.ts';
+import { seedsTo } from '../../../support/scale.ts';
 import { withRings } from '../../../support/world.ts';
 import { booking, bookingsOf } from './bookings.ts';
 
 const BUSY = { writesPerSecond: 100, delayMs: [1, 20] } as const;
 
-/** Makes a transaction conflict three times. Resolves in its fourth attempt, when it has read the hall and holds it. */
+/** Makes a transaction conflict once. Resolves in its turn, when it has read the hall. */
 function hold(ring: Tabring, other: Tabring, then: (tx: Transaction) => Promise<unknown>) {
   const rows = bookingsOf(ring);
   return new Promise<{ readonly ended: Promise<unknown> }>((resolve, reject) => {
     const ended = ring.transaction(async tx => {
       await Promise.all([rows.in(tx).where({ room: 'hall' }).all(), tx.get(ring.id)]);
       const count = tx.attempt!.conflictCount;
-      if (count < 3) return other.put(ring.id, count);
+      if (count === 0) return other.put(ring.id, count, { outside: true });
       resolve({ ended });
       await then(tx);
     });
@@ -29,23 +29,18 @@ async function timed(sim: Simulation, work: Promise<unknown>): Promise<number> {
   return sim.nowMs - startMs;
 }
 
-/** Times are virtual ones. Without a hold, a write takes less than 200 ms. */
-describe('holds', () => {
+/** Times are virtual ones. Outside a turn, a write takes less than 200 ms. */
+describe('turns on the range of a query', () => {
   for (const seed of seedsTo(10)) {
     it(`let two queries commit under 100 writes a second into their range (seed ${seed})`, async () => {
       const { reads } = await runBusyRange({ ...BUSY, seed, readerCount: 2 });
       for (const { isCommitted, attempts } of reads) {
         expect(isCommitted).to.equal(true);
-        expect(attempts).to.be.within(1, 5);
+        expect(attempts).to.be.within(1, 3);
       }
-      expect(Math.max(...reads.map(({ attempts }) => attempts)), 'with a hold').to.be.above(3);
+      expect(Math.max(...reads.map(({ attempts }) => attempts)), 'with a turn').to.be.above(1);
     });
   }
-
-  long(it)('are needed for that (control)', async () => {
-    const { reads } = await runBusyRange({ ...BUSY, seed: 1, hasHolds: false });
-    expect(reads[0]!.attempts).to.be.above(5);
-  });
 
   it('delay only writes into their range, and only until the transaction ends', () =>
     withRings({ count: 3 }, async ([holder, writer], sim) => {
@@ -74,35 +69,17 @@ describe('holds', () => {
       expect(await timed(sim, rows.insert(booking('b', 2)))).to.be.below(400);
     }));
 
-  it('do not make two holders wait for each other', () =>
-    withRings({ count: 3 }, async ([ann, bob, other], sim) => {
-      await bookingsOf(other).ready();
-      let start = (): void => {};
-      const started = new Promise<void>(resolve => (start = resolve));
-      const waitsMs: number[] = [];
-      const book = (ring: Tabring) => {
+  it('let a crowd book one range without an overlap', () =>
+    withRings({ count: 4 }, async rings => {
+      const book = (ring: Tabring, id: string) => {
         const rows = bookingsOf(ring);
-        return hold(ring, other, async tx => {
-          await started;
+        return ring.transaction(async tx => {
           const from = await rows.in(tx).where({ room: 'hall' }).count();
-          waitsMs.push(await timed(sim, rows.in(tx).insert(booking(ring.id, from))));
+          await rows.in(tx).insert(booking(id, from));
         });
       };
-      const holders = await Promise.all([book(ann), book(bob)]);
-      start();
-      await Promise.all(holders.map(({ ended }) => ended));
-      expect(Math.max(...waitsMs)).to.be.below(200);
-      const all = await bookingsOf(other).where({ room: 'hall' }).all();
-      expect(all.map(({ from }) => from)).to.eql([0, 1]);
-    }));
-
-  it('ignore malformed announcements', () =>
-    withRings({ count: 2 }, async ([ring, other]) => {
-      const rows = bookingsOf(ring);
-      bookingsOf(other);
-      for (const question of [null, { id: 1 }, { id: 'a', range: { map: 'm', from: 1 } }]) {
-        expect((await other.ask(question, { handler: 'tabring/holds/1' })).answered).to.equal(2);
-      }
-      await rows.insert(booking('a', 1));
+      await Promise.all(rings.flatMap(ring => ['a', 'b', 'c'].map(id => book(ring, ring.id + id))));
+      const all = await bookingsOf(rings[0]).where({ room: 'hall' }).all();
+      expect(all.map(({ from }) => from)).to.eql([...Array(12).keys()]);
     }));
 });
