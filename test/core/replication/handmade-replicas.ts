@@ -447,7 +447,9 @@ export class HandmadeReplicas {
   ): Call<CommitResult>[] {
     const { client } = this.transactions(name);
     const calls = transactions.map(items =>
-      callOf<CommitResult>(done => client.commit(items, attempt, timeoutMs, done, this.#out(name))),
+      callOf<CommitResult>(done =>
+        client.commit({ items, attempt }, timeoutMs, done, this.#out(name)),
+      ),
     );
     client.startGathered(this.#out(name));
     return calls;
