@@ -222,8 +222,25 @@ describe('a network that goes on without its majority (simulated)', () => {
     expectAll(sim, expected);
   });
 
-  it('does not merge into a former network of which some slots are blocked (seeds 67, 75, 82)', () => {
-    for (const seed of [67, 75, 82]) expect(storm(seed, 3), `seed ${seed}`).to.equal(true);
+  it('does not merge into a former network of which some slots are blocked', () => {
+    let partlyBlockedCount = 0;
+    // The former network can decide about a merge only where the slot of that decision keeps its majority.
+    for (const other of [1, 2, 3]) {
+      const { sim, founder } = world(1, 5, {}, 3);
+      const all = sim.members;
+      const left = [all[other], all[4]] as SimulatedPeer[];
+      for (const host of all) if (!left.includes(host)) sim.crash(host);
+      sim.run(8_000);
+      const shares = left.map(host => host.peer?.keeper?.awaited().share ?? 0);
+      if (shares.some(share => share === 0 || share === 1)) continue;
+      partlyBlockedCount += 1;
+      const [first, second] = left.map(host => goOn(sim, host)) as [SimulatedPeer, SimulatedPeer];
+      const isOne = (): boolean =>
+        founderOf(first) !== undefined && founderOf(first) === founderOf(second);
+      expect(sim.runUntil(isOne, ONE_MS), 'the two become one').to.equal(true);
+      expect(founderOf(first)).to.not.equal(founder);
+    }
+    expect(partlyBlockedCount).to.be.above(0);
   });
 
   for (const degree of seeds([4, 3, 5])) {
