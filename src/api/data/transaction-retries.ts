@@ -7,6 +7,7 @@ import { giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import { keyOfRead, readOf, unconfirmed, type KnownRead, type KnownReads } from './known-reads.ts';
 import { chainKeyOf, Chains, type Finish } from './transaction-chain.ts';
+import { isInTransaction } from './transaction-scope.ts';
 import type { Reading, Result, TransactionCall, TransactionRun } from './transaction-run.ts';
 
 /** From this many conflicts on, the cause may be no rival but an outdated copy or a pause of the owners. */
@@ -116,7 +117,7 @@ export class Retries {
   async #takeTurn(items: readonly CommitItem[], tookMs: number): Promise<Changes> {
     const { ports, patience, turn: name } = this.#call;
     const { timeoutMs, signal } = this.#options;
-    const isPatient = timeoutMs === undefined;
+    const [isPatient, isInner] = [timeoutMs === undefined, isInTransaction()];
     const resume = isPatient ? patience.hold() : null;
     try {
       for (;;) {
@@ -124,7 +125,7 @@ export class Retries {
         const waitMs = isPatient ? patience.timeoutMs : leftMs;
         // This limit only guards against a peer that does not answer.
         const limit = giveUpAfter(2 * patience.timeoutMs, signal, ports.environment);
-        const op = { type: 'takeTurn', name, items, tookMs, waitMs } as const;
+        const op = { type: 'takeTurn', name, items, tookMs, waitMs, isInner } as const;
         const result = await ports
           .callWithin(op, isPatient ? limit : patience, 'repeatable')
           .finally(limit.dispose);

@@ -154,6 +154,19 @@ describe('turns', () => {
       assert.equal(await writer.get('count'), 2);
     }));
 
+  it('give way to a transaction that their own function awaits', () =>
+    withRings({ count: 4, ...FAR }, async ([holder, writer], sim) => {
+      let innerMs = Infinity;
+      const { ended } = await takeTurn(holder, writer, async () => {
+        const startMs = sim.nowMs;
+        await add(holder, { outside: true });
+        innerMs = sim.nowMs - startMs;
+      });
+      await ended;
+      assert.ok(innerMs < 4 * TRIP_MS, `${innerMs} ms`);
+      assert.equal(await writer.get('count'), 2);
+    }));
+
   const STOPS: Record<string, (sim: Simulation, ring: Tabring) => void> = {
     freezes: (sim, ring) => sim.pause(ring, 8_000),
     crashes: (sim, ring) => sim.crash(ring),

@@ -28,6 +28,8 @@ export type TurnRequest = {
   /** The failed attempt's items, and the time that it took. The same items again continue the wait. */
   readonly items: readonly CommitItem[];
   readonly tookMs: number;
+  /** The function of another transaction has started it, and probably awaits it. */
+  readonly isInner?: boolean;
 };
 
 export type TurnResult =
@@ -121,6 +123,10 @@ export class TurnClient {
     const claims = request.items.filter(({ isPresence }) => !isPresence).map(claimOf);
     const { ticket = ++this.#count, asked = null } = former ?? {};
     const footprint = footprintOf(claims);
+    // The enclosing transaction would wait for this one until its own turn expires.
+    for (const outer of request.isInner ? [...this.#line.firstAgainst(footprint)] : []) {
+      if (outer !== former && !outer.waiter) this.end(outer.request.name, 'expired');
+    }
     const turn = { ticket, peer: '', footprint, request, claims, asked, ...wait };
     this.#turns.set(request.name, turn);
     if (former) this.#line.leave(former, turn);
