@@ -43,6 +43,26 @@ describe('Firefox', () => {
   after(() => Promise.all([firefox?.close(), lab?.close()]));
 
   it(
+    'refuses a nested transaction before the first await, and no other',
+    WITH_FIREFOX,
+    async () => {
+      const tab = await join(await inFirefox(), { network: 'nested', store: 'memory' });
+      const codes = await tab.evaluate(`(() => {
+      const write = key => ring.transaction(tx => tx.put(key, 1));
+      const calls = [
+        ring.transaction(() => write('nested')),
+        ring.transaction(() => ring.transaction(tx => tx.get('a'))),
+        ring.transaction(() => new Promise(resolve => setTimeout(() => resolve(write('timer'))))),
+        write('beside'),
+      ];
+      return Promise.all(calls.map(call => call.then(() => 'done', error => error.code)));
+    })()`);
+      assert.deepEqual(codes, ['invalid-argument', 'done', 'done', 'done']);
+      await tab.close();
+    },
+  );
+
+  it(
     'shares data among its tabs, and has it after all of them were closed',
     WITH_FIREFOX,
     async () => {

@@ -68,6 +68,7 @@ export class Pipeline {
   readonly #paged = new Set<number>();
   readonly #pages = new Map<Tabring, Page>();
   #jobStartMs = 0;
+  #isPaused = false;
 
   /** `expiresMs`: longer than any message can wait, so that none may expire. */
   constructor(random: Random, trueMs: () => number, expiresMs = EXPIRES_MS) {
@@ -80,6 +81,12 @@ export class Pipeline {
     const body = { number: -1, kind: 'good' } as const;
     await bills(ring).repeating.set('tick', { cron: `*/${TICK_MS / 1_000} * * * * *`, body });
     this.#jobStartMs = this.#trueMs();
+  }
+
+  /** Lets the orders pile up until the audit. Only in a backlog can one sender's message overtake another's. */
+  async pause(ring: Tabring): Promise<void> {
+    this.#isPaused = true;
+    await orders(ring).pause();
   }
 
   /** Sends a stored message with an id again, from any tab. */
@@ -166,6 +173,7 @@ export class Pipeline {
   /** Compares the logs with what was sent. Null while messages wait, or the ring has not healed. */
   async auditIfEmpty(ring: Tabring): Promise<string[] | null> {
     try {
+      if (this.#isPaused) await orders(ring).resume();
       await bills(ring).repeating.remove('tick');
       // Stages are counted in order, so no message slips through.
       for (const stage of this.#pages.get(ring)!.stages) {

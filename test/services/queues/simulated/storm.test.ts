@@ -5,7 +5,7 @@ import { runStorm } from './storm.ts';
 
 /** A few runs; `npm run sim -- queues` makes hundreds, and larger ones. */
 describe('queues on simulated tabs', () => {
-  for (const seed of isLong ? seedsTo(20) : [1]) {
+  for (const seed of isLong ? seedsTo(20) : [1, 3]) {
     it(`lose nothing, repeat nothing and keep keys in order under all faults (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       expect(report.violations).to.deep.equal([]);

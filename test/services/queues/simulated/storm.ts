@@ -57,6 +57,7 @@ export async function runStorm(seed: number): Promise<StormReport> {
     await storm.addTabs({ count: 4, gapMs: 300 }, load);
     await untilWhole(sim);
     await pipeline.startJob(storm.activeRings[0]!);
+    if (seed % 3 === 0) await pipeline.pause(storm.activeRings[0]!);
     await work();
     await audit();
   }, 5 * HEAL_MS_MAX);
