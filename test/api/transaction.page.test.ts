@@ -48,15 +48,16 @@ describe('transactions in one page', function () {
     const always = b.transaction(
       async tx => {
         runCount += 1;
-        await tx.get('count');
-        await a.put('count', runCount);
+        // A set is never read from the tab's own copy, so each run counts.
+        await tx.set('runs').values();
+        await a.set('runs').add(runCount, { outside: true });
         tx.put('count', -1);
       },
       { attempts: 3 },
     );
     await expectCode(always, 'conflict');
     expect(runCount).to.equal(3);
-    expect(await a.get('count')).to.equal(3);
+    expect(await a.get('count')).to.equal(12);
   });
 
   it('refuses to be begun inside another one, or used after its end', async () => {

@@ -7,6 +7,16 @@ export type Placed = { readonly placement?: NonNullable<JoinOptions['placement']
 /** Longer than the times after which placement acts by itself: the senior's half, and the end of spread placement. */
 export const REST_MS = 45_000;
 
+/** The end of a probation moves cells, but only once their hosts have heard of it. */
+function unheardRoles({ members }: Simulation): string[] {
+  const roles = new Map(members.map(({ id, peer }) => [id, peer?.roster.own.traits.role]));
+  return members.flatMap(({ id, peer }) =>
+    (peer?.roster.candidates ?? [])
+      .filter(({ ref, traits }) => traits.role === 'probation' && roles.get(ref.peer) === 'member')
+      .map(({ ref }) => `${id} has not heard that ${ref.peer} is a member`),
+  );
+}
+
 /** Waits until all probations are over and the replicas are in place. Returns what is wrong then, or moves later. */
 export async function restFaults(sim: Simulation): Promise<string[]> {
   const faults = (): string[] => [
@@ -15,6 +25,7 @@ export async function restFaults(sim: Simulation): Promise<string[]> {
         ({ peer, profile }) => profile.isLasting && peer?.roster.own.traits.role === 'probation',
       )
       .map(({ id }) => `${id} is on probation`),
+    ...unheardRoles(sim),
     ...cellFaults(sim),
   ];
   for (let waitedMs = 0; faults().length > 0; waitedMs += 1_000) {

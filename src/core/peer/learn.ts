@@ -2,11 +2,17 @@ import type { TentativeReads } from '../replication/content/tentative-reads.ts';
 import { writesOf } from '../replication/locks/written.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
 
-/** Tells the reads of later transactions what this call has committed, or has read from a majority. */
+/** Tells the reads of later transactions what this call has committed, or has heard from a majority. */
 export function learn(op: PeerOp, result: PeerResult, reads: TentativeReads, nowMs: number): void {
   if (!reads.usesStandby || 'isUnconfirmed' in result || ('isLocal' in op && op.isLocal)) return;
   if (op.type === 'get' && result.type === 'value') reads.onValue(op.key, result, nowMs);
   if (op.type === 'getRange' && result.type === 'rows') reads.onRows(op, result, nowMs);
+  for (const { key, version, value = null } of result.type === 'turn'
+    ? result.changes.values()
+    : []) {
+    if (version)
+      reads.onValue(key, { type: 'value', value, version, base: version.counter }, nowMs);
+  }
   if (op.type === 'put' && result.type === 'written') {
     reads.onWritten({ key: op.key, value: op.value, version: result.version }, nowMs);
   }

@@ -116,7 +116,7 @@ const locks = mutantsOf({
   },
   'src/core/transaction/transactions.ts': {
     'settled-transactions-stay-behind': {
-      source: `        for (const of of answer.runs) this.#noteSettled(of);
+      source: `    for (const of of runs) this.#noteSettled(of);
 `,
       replacement: ``,
       why: 'A new owner locks, or refuses, what is long over.',

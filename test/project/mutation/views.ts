@@ -226,7 +226,7 @@ const learners = mutantsOf({
   },
   'src/core/replication/content/copier.ts': {
     'copier-is-content-without-the-items': {
-      source: `if (!isWhole) return copy.onEnd(copy.done, copy.pending);`,
+      source: `if (!isWhole) return copy.onEnd();`,
       replacement: ``,
       why: 'A source that falls silent half-way counts as copied.',
     },
