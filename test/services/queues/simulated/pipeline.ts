@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tabring } from '../../../../src/index.ts';
+import { sharedTime } from '../../../../src/kit/time/index.ts';
 import { queue, topic, type Queue } from '../../../../src/services/queues/index.ts';
 import type { Random } from '../../../../src/simulation/index.ts';
 import { append, codeOf } from '../world.ts';
@@ -8,6 +9,7 @@ const KEYS = ['a', 'b', 'c', 'd', 'e'];
 const TICK_MS = 2_000;
 /** The fault `drift` moves right clocks by up to a second, and wrong clocks are off by two minutes at least. */
 const [DELAY_MS, EXPIRES_MS, SKEW_MS] = [3_000, 100_000, 2_000];
+const WRONG_MS = 60_000;
 const RETRIES = { attempts: 4, retryDelayMs: 20 } as const;
 
 /** Errors after which a message must not be stored, and those after which it may be. */
@@ -59,12 +61,15 @@ export class Pipeline {
     ticks: 0,
     /** Pairs of messages from two tabs whose order was checked. */
     orderedPairs: 0,
+    /** 1 if a tab was alone with a wrong clock. Its clock is the shared time then, which jobs and expiry follow. */
+    wrongSharedTime: 0,
   };
   readonly #random: Random;
   readonly #trueMs: () => number;
   readonly #expiresMs: number;
   readonly #early = new Set<number>();
   readonly #sent: Sent[] = [];
+  readonly #expiring = new Set<number>();
   readonly #paged = new Set<number>();
   readonly #pages = new Map<Tabring, Page>();
   #jobStartMs = 0;
@@ -100,6 +105,7 @@ export class Pipeline {
 
   /** What every page runs. */
   async open(ring: Tabring): Promise<void> {
+    this.#watchTime(ring);
     const alerts = topic<Body>(ring, 'alerts');
     const pager = await subscribe(ring, 'pager');
     const onFailure = (): number => (this.counts.failedAttempts += 1);
@@ -125,6 +131,18 @@ export class Pipeline {
     pager.work(page, { concurrency: 4 });
     const stages = [orders(ring), bills(ring), pager];
     this.#pages.set(ring, { name: this.#pages.size, stages });
+  }
+
+  #watchTime(ring: Tabring): void {
+    const time = sharedTime(ring);
+    const check = async (): Promise<void> => {
+      await time.ready();
+      const isWrong = Math.abs(time.now() - this.#trueMs()) > WRONG_MS;
+      if (isWrong && ring.status === 'alone') this.counts.wrongSharedTime = 1;
+    };
+    time.on('step', () => void check());
+    ring.on('statuschange', () => void check());
+    void check();
   }
 
   isOpen(ring: Tabring): boolean {
@@ -156,6 +174,7 @@ export class Pipeline {
       ...(way === 'delayed' && { delayMs: DELAY_MS }),
       ...(random.next() < 0.5 && { expiresMs: this.#expiresMs }),
     };
+    if ('expiresMs' in options) this.#expiring.add(body.number);
     const send = () =>
       orders(ring).send(body, { ...options, ...(way === 'id' && { id: `#${body.number}` }) });
     const code = await codeOf(
@@ -193,6 +212,7 @@ export class Pipeline {
     const dead = (await orders(ring).dead.list({ limit: 1_000 })).map(
       ({ message }) => message.body.number,
     );
+    const missing: number[] = [];
     let [doneCount, alertCount] = [0, 0];
     for (const key of KEYS) {
       const read = async (stage: string) => (await ring.get<number[]>(`${stage} ${key}`)) ?? [];
@@ -203,7 +223,7 @@ export class Pipeline {
         faults.push(`${what} of ${key} is ${found.join()}, not ${expected.join()}`);
       compare('the second stage', second, first);
       compare('the pager', paged, first.filter(isAlert));
-      faults.push(...this.#auditKey(key, first, dead), ...this.#auditOrder(first));
+      faults.push(...this.#auditKey(key, first, dead, missing), ...this.#auditOrder(first));
       doneCount += first.length;
       alertCount += first.filter(isAlert).length;
     }
@@ -213,7 +233,10 @@ export class Pipeline {
         `${stats.done} done and ${stats.dead} dead are counted, not ${doneCount} and ${dead.length}`,
       );
     }
-    if (stats.expired > 0) faults.push(`${stats.expired} fresh messages have expired`);
+    if (stats.expired > 0 && this.counts.wrongSharedTime === 0) {
+      faults.push(`${stats.expired} fresh messages have expired`);
+    }
+    if (missing.length > stats.expired) faults.push(`the messages ${missing.join()} are missing`);
     const { done } = await this.#pages.get(ring)!.stages.at(-1)!.stats();
     if (done !== alertCount) faults.push(`the pager has got ${done} alerts, not ${alertCount}`);
     this.counts.deadLetters = dead.length;
@@ -225,6 +248,7 @@ export class Pipeline {
   async #auditTicks(ring: Tabring): Promise<string[]> {
     const ticks = ((await ring.get<number[]>('ticks')) ?? []).sort((a, b) => a - b);
     this.counts.ticks = ticks.length;
+    if (this.counts.wrongSharedTime > 0) return [];
     const isRight = (atMs: number, i: number): boolean =>
       atMs === ticks[0]! + i * TICK_MS && atMs <= this.#trueMs() + SKEW_MS;
     const isFirstRight = Math.abs((ticks[0] ?? this.#jobStartMs) - this.#jobStartMs) < 2 * TICK_MS;
@@ -243,12 +267,22 @@ export class Pipeline {
     );
   }
 
-  #auditKey(key: string, log: readonly number[], dead: readonly number[]): string[] {
+  /** Adds the stored messages to `missing` that must be counted as expired. */
+  #auditKey(
+    key: string,
+    log: readonly number[],
+    dead: readonly number[],
+    missing: number[],
+  ): string[] {
     const faults: string[] = [];
     const lastOf = new Map<number, number>();
     for (const { number, kind, sender, outcome } of this.#sent.filter(one => one.key === key)) {
       const [right, wrong] = kind === 'bad' ? [dead, log] : [log, dead];
       const count = right.filter(one => one === number).length;
+      if (outcome === 'stored' && count === 0 && this.#expiring.has(number)) {
+        missing.push(number);
+        continue;
+      }
       const allowed = { stored: [1], refused: [0], unsure: [0, 1] }[outcome];
       if (!allowed.includes(count)) {
         faults.push(`${outcome} message ${number} has ended ${count} times`);
