@@ -163,7 +163,7 @@ class Chain {
   }
 
   /** Each call keeps its own timeout and signal, so the commit has the longest timeout and no signal. */
-  async commit({ ports, priority, turn }: TransactionCall, attempt: number): Promise<void> {
+  async commit({ ports, turn }: TransactionCall, attempt: number): Promise<void> {
     const leftMs = this.#calls.map(({ patience }) => patience.leftMs);
     if (this.#isBroken || Math.min(...leftMs) <= 0) return this.#outcome.reach(false);
     this.#isSent = true;
@@ -172,7 +172,7 @@ class Chain {
       one.key === this.#key ? { ...one, ...written } : one,
     );
     const patience = giveUpAfter(Math.max(...leftMs), undefined, ports.environment);
-    const op = { type: 'commit', items, attempt, turn, priority } as const;
+    const op = { type: 'commit', items, attempt, turn } as const;
     try {
       const result = await ports.callWithin(
         op,

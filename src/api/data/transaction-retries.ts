@@ -146,21 +146,16 @@ export class Retries {
     changes: Changes,
     doubted: ReadonlySet<string>,
   ): Promise<KnownReads | undefined> {
-    const { ports, patience, priority } = this.#call;
+    const { ports, patience } = this.#call;
     const reads = new Map<string, KnownRead>();
     let isSameLineage = true;
     const guard = (lineage: string): boolean => (isSameLineage &&= lineage === known.lineage);
     const refreshes = [...known.reads].map(async ([name, read]): Promise<void> => {
       const change = changes?.get(keyOfRead(read));
       if (change?.version) return void reads.set(name, readOf(change));
-      if (changes && !change && !doubted.has(keyOfRead(read)))
-        return void reads.set(name, unconfirmed(read));
-      const result = await ports.callWithin(
-        { ...read.op, priority },
-        patience,
-        'repeatable',
-        guard,
-      );
+      const isSame = changes && !change && !doubted.has(keyOfRead(read));
+      if (isSame) return void reads.set(name, unconfirmed(read));
+      const result = await ports.callWithin(read.op, patience, 'repeatable', guard);
       // After a refusal the function meets it itself, if it reads this again.
       if (result.type === 'value' || result.type === 'rows') reads.set(name, { ...read, result });
     });

@@ -136,8 +136,8 @@ export class TransactionRun implements Transaction {
     if ('error' in result) return this.#refusals.has(result.error) || this.#confirm();
     const items = this.#items(true);
     const batches = this.#batches.items(items);
-    if (await (this.hasWrites ? this.#commit([...items, ...batches]) : this.#confirm()))
-      return true;
+    const isValid = this.hasWrites ? this.#commit([...items, ...batches]) : this.#confirm();
+    if (await isValid) return true;
     const isRefused = batches.length > 0 && !this.#ranges?.isUnconfirmed;
     if (!isRefused || !(await this.#areCurrent(this.#unconfirmed))) return false;
     const text = 'the transaction could not insert its rows as a batch; nothing was written';
@@ -442,7 +442,8 @@ export class TransactionRun implements Transaction {
   }
 
   #call(op: PeerOp, kind: 'repeatable' | 'write'): Promise<PeerResult> {
-    const ranked = { ...op, priority: this.#of.priority };
+    // Other transactions wait for a later attempt, so that one does not yield to them.
+    const ranked = this.attempt.conflictCount === 0 ? { ...op, priority: this.#of.priority } : op;
     return this.#of.ports.callWithin(ranked, this.#of.patience, kind, lineage => {
       this.#lineages.add(lineage);
       return op.type !== 'commit' || this.#lineages.size === 1;

@@ -7,11 +7,10 @@ export function learn(op: PeerOp, result: PeerResult, reads: TentativeReads, now
   if (!reads.usesStandby || 'isUnconfirmed' in result || ('isLocal' in op && op.isLocal)) return;
   if (op.type === 'get' && result.type === 'value') reads.onValue(op.key, result, nowMs);
   if (op.type === 'getRange' && result.type === 'rows') reads.onRows(op, result, nowMs);
-  for (const { key, version, value = null } of result.type === 'turn'
-    ? result.changes.values()
-    : []) {
-    if (version)
-      reads.onValue(key, { type: 'value', value, version, base: version.counter }, nowMs);
+  const changes = result.type === 'turn' ? result.changes.values() : [];
+  for (const { key, version, value = null } of changes) {
+    const found = version && ({ type: 'value', value, version, base: version.counter } as const);
+    if (found) reads.onValue(key, found, nowMs);
   }
   if (op.type === 'put' && result.type === 'written') {
     reads.onWritten({ key: op.key, value: op.value, version: result.version }, nowMs);

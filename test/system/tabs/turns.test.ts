@@ -28,8 +28,9 @@ describe('transactions on a busy key', () => {
       const options = { ...withServer(lab), role: 'member', placement: 'auto' };
       const browser = await lab.launch();
       const tabs: Tab[] = [];
-      while (tabs.length < 3)
+      while (tabs.length < 3) {
         tabs.push(await openPeer(browser, options, await browser.newContext()));
+      }
       await untilPerfect(tabs);
       const [slow, ...busy] = tabs as [Tab, ...Tab[]];
       const loops = Promise.all(busy.map(incrementUntilStopped));

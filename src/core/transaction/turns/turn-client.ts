@@ -118,7 +118,8 @@ export class TurnClient {
     }
     // A transaction that keeps failing in its turn must let the others go first.
     if ((former?.asked?.firstGrantMs ?? now) + TURN_MS_MIN < now) {
-      former = void this.end(request.name, 'expired');
+      this.end(request.name, 'expired');
+      former = undefined;
     }
     const claims = request.items.filter(({ isPresence }) => !isPresence).map(claimOf);
     const { ticket = ++this.#count, asked = null } = former ?? {};

@@ -53,7 +53,9 @@ export class RunDirectory {
     // A call with limits of its own cannot wait for a shared read.
     const mayShare = options.signal === undefined && options.timeoutMs === undefined;
     if (!known && mayShare && this.#openCount >= LOOK_UPS_MAX) {
-      this.#listing ??= this.list(KEY_START, KEY_END, options).finally(() => (this.#listing = null));
+      this.#listing ??= this.list(KEY_START, KEY_END, options).finally(
+        () => (this.#listing = null),
+      );
       await this.#listing;
       known = this.#knownRun(key, isBelow);
     }
