@@ -131,7 +131,7 @@ const rests = mutantsOf({
 });
 
 const presences = mutantsOf({
-  'src/core/transaction/participant.ts': {
+  'src/core/transaction/as-read.ts': {
     'presence-outlives-a-deletion': {
       source: `if (isPresence && isThere) return true;`,
       replacement: `if (isPresence) return true;`,

@@ -1,12 +1,7 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
 const participants = mutantsOf({
-  'src/core/transaction/participant.ts': {
-    'votes-in-an-epoch-that-is-over': {
-      source: `if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];`,
-      replacement: `if (!cells || cells.slot.view.isClosed) return [];`,
-      why: 'A majority is made of cells of two groups that need not meet.',
-    },
+  'src/core/transaction/as-read.ts': {
     'validates-the-new-version': {
       source: `return counter <= base && !(wasAbsent === true && isThere);`,
       replacement: `return counter <= base + 1 && !(wasAbsent === true && isThere);`,
@@ -16,6 +11,13 @@ const participants = mutantsOf({
       source: `return counter <= base && !(wasAbsent === true && isThere);`,
       replacement: `return counter <= base;`,
       why: 'Who has read that there is nothing overwrites what has come since.',
+    },
+  },
+  'src/core/transaction/participant.ts': {
+    'votes-in-an-epoch-that-is-over': {
+      source: `if (!cells || !isSameEpoch(cells.slot.view, view) || cells.slot.view.isClosed) return [];`,
+      replacement: `if (!cells || cells.slot.view.isClosed) return [];`,
+      why: 'A majority is made of cells of two groups that need not meet.',
     },
     'agrees-without-a-lock': {
       source: `    locks.lock(part, number);
