@@ -12,6 +12,8 @@ export type Line = {
   onWaiting(): void;
   /** Its turn has come. */
   onBegun(): void;
+  /** Its timeout starts again. */
+  onRenewed(): void;
   /** Passes a function that withdraws the call as long as it has not begun. */
   onPlaced(withdraw: () => void): void;
 };
@@ -49,6 +51,7 @@ export class OpenCalls {
   onEvent(event: PeerEvent): boolean {
     if (event.type === 'call.waits') this.#calls.get(event.call)?.line?.onWaiting();
     else if (event.type === 'call.begun') this.#calls.get(event.call)?.line?.onBegun();
+    else if (event.type === 'call.renewed') this.#calls.get(event.call)?.line?.onRenewed();
     else if (event.type === 'call.done') {
       this.#calls.get(event.call)?.resolve(event.result);
       this.#calls.delete(event.call);

@@ -121,6 +121,7 @@ export class Calls {
             hasBegun = true;
             leave();
           },
+          onRenewed: patience.renew,
         });
         const result = asked ? await Promise.race([asked, givenUp]).finally(() => leave()) : null;
         if (!asked || result === 'notBegun') hasBegun = false;
@@ -177,7 +178,8 @@ export class Calls {
   /** Carries out a write. Resolves when it is committed. */
   async write(op: PeerOp, options: CallOptions): Promise<void> {
     const beganMs = this.environment.now();
-    const result = await this.call(op, options, 'write');
+    const isPatient = op.type === 'put' && options.timeoutMs === undefined;
+    const result = await this.call(isPatient ? { ...op, isPatient } : op, options, 'write');
     if (result.type === 'written') return;
     // A refusal by this peer's own disk is more precise than "too few replicas confirmed".
     throw this.#storeProblemSince(beganMs) ?? this.refusal(result);
@@ -220,10 +222,8 @@ export class Calls {
       return new TabringError('busy', text);
     }
     if (result.type === 'conflict') {
-      return new TabringError(
-        'conflict',
-        'the write conflicted on every attempt until the timeout',
-      );
+      const text = 'other writes had the key until the timeout; nothing was written';
+      return new TabringError('conflict', text);
     }
     if (result.type === 'unknown') {
       const transaction = nameOfTransaction(result.id, result.managers);

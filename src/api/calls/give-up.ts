@@ -17,6 +17,8 @@ export type GivingUp = {
   readonly reject: (error: TabringError) => void;
   /** Stops the clock while the call waits in line; the returned function starts it again. */
   readonly hold: () => () => void;
+  /** Starts the timeout again. */
+  readonly renew: () => void;
   readonly dispose: () => void;
 };
 
@@ -77,6 +79,12 @@ export function giveUpAfter(
         holdCount -= 1;
         if (holdCount === 0 && !isOver) cancel = run();
       };
+    },
+    renew: () => {
+      leftMs = timeoutMs;
+      if (holdCount > 0 || isOver) return;
+      cancel();
+      cancel = run();
     },
     dispose: () => {
       isOver = true;

@@ -92,6 +92,10 @@ export class CallLanes {
     for (const queue of this.#queues) queue.end(call, how, nowMs);
   }
 
+  onProgress(nowMs: number): void {
+    for (const queue of this.#queues) queue.onProgress(nowMs);
+  }
+
   /** Records how long a call took until its answer, or until its effects had arrived everywhere. */
   measure(what: 'answer' | 'arrival', tookMs: number, nowMs: number): void {
     this.#pace.measure(what, tookMs, this.waitingCount > 0, nowMs);

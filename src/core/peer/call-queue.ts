@@ -208,6 +208,11 @@ export class CallQueue {
     this.#beginSoon(nowMs);
   }
 
+  /** A call under way has come nearer to its end, so those behind it keep waiting. */
+  onProgress(nowMs: number): void {
+    this.#doneMs = nowMs;
+  }
+
   /** The effects of a call have arrived everywhere, which may make room for others. */
   onArrived(nowMs: number): void {
     this.#beginSoon(nowMs);

@@ -103,7 +103,13 @@ export type PeerOp =
   | { readonly type: 'getSet'; readonly set: string }
   | ({ readonly type: 'getRange' } & RangeQuery)
   /** Writes a value; null deletes the item. */
-  | { readonly type: 'put'; readonly key: string; readonly value: Uint8Array | null }
+  | {
+      readonly type: 'put';
+      readonly key: string;
+      readonly value: Uint8Array | null;
+      /** Its timeout starts again while it waits for its turn in a line that moves. */
+      readonly isPatient?: true;
+    }
   /** One attempt of a transaction: what was read must be unchanged, and all writes take effect together. */
   | {
       readonly type: 'commit';
@@ -177,6 +183,8 @@ export type PeerEvent =
   | { readonly type: 'calls.waiting' }
   /** The call has begun: its timeout runs from now on. */
   | { readonly type: 'call.begun'; readonly call: number }
+  /** The timeout of a patient call starts again. */
+  | { readonly type: 'call.renewed'; readonly call: number }
   | { readonly type: 'call.done'; readonly call: number; readonly result: PeerResult };
 
 export type PeerInput =

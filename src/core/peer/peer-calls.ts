@@ -12,6 +12,7 @@ import type { RoutingLookupOk } from '../routing/routing-message.ts';
 import { SHARED_BYTES_MAX, UNIT_ITEMS_MAX } from '../transaction/shared-plans.ts';
 import type { CommitTrace } from '../transaction/transaction-contract.ts';
 import type { Transactions } from '../transaction/transactions.ts';
+import type { Renew } from '../transaction/client.ts';
 import { CallLanes, type Priority, type QueueLoad } from './call-lanes.ts';
 import type { CallEnd } from './call-queue.ts';
 import type { PeerOp, PeerResult } from './contract.ts';
@@ -124,7 +125,7 @@ export class PeerCalls {
     const begin = (): void => {
       const beganMs = out.now;
       out.emit({ type: 'call.begun', call });
-      this.#carryOut(op, timeoutMs, result => {
+      const onResult: Done = result => {
         end(result);
         if (result.type === 'value') {
           this.#areValuesSmall = (result.value?.length ?? 0) <= SMALL_VALUE_BYTES;
@@ -133,6 +134,12 @@ export class PeerCalls {
           queue.measure('answer', out.now - beganMs, out.now);
         }
         queue.end(call, hasEnded(result), out.now);
+      };
+      if (op.type !== 'put' || !op.isPatient) return this.#carryOut(op, timeoutMs, onResult);
+      this.#carryOutOnReplicas(op, timeoutMs, onResult, () => {
+        out.emit({ type: 'call.renewed', call });
+        queue.onProgress(out.now);
+        return out.now + timeoutMs;
       });
     };
     const key = op.type === 'put' ? op.key : null;
@@ -253,7 +260,7 @@ export class PeerCalls {
     else directory.locate(peer, onFound, out);
   }
 
-  #carryOutOnReplicas(op: ReplicaOp, timeoutMs: number, onDone: Done): void {
+  #carryOutOnReplicas(op: ReplicaOp, timeoutMs: number, onDone: Done, renew?: Renew): void {
     const out = this.#out;
     const replicas = this.#parts.replicas();
     if (!replicas) return onDone({ type: 'nothing' });
@@ -283,7 +290,7 @@ export class PeerCalls {
         if (op.isLocal) return holderReads.readLocalRange(op, timeoutMs, done, out);
         return partitions.readRange(op, timeoutMs, done, out);
       case 'put':
-        return transactions.client.gather(op.key, op.value, timeoutMs, done, out);
+        return transactions.client.gather(op.key, op.value, timeoutMs, done, out, renew);
       case 'commit':
         return transactions.client.commit(op, timeoutMs, done, out);
       case 'takeTurn':

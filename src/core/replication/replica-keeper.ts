@@ -188,7 +188,7 @@ export class ReplicaKeeper {
     const { placing } = parts;
     this.#planner = placing ? new Planner(this.parts, placing.roster) : null;
     this.#changer = new ViewChanger(this.parts, this.#planner?.census);
-    this.#half = new SeniorsHalf(this.parts, this.#changer);
+    this.#half = new SeniorsHalf(this.parts, this.#changer, this.#planner?.departures);
     this.#ownerLinks = placing ? new OwnerLinks(this.parts, placing) : null;
     this.#mover = new Mover(this.parts, this.#changer, copier, ports);
     this.#steward = new Steward(this.parts, this.#changer, this.#mover, finder, this.#planner);

@@ -29,8 +29,12 @@ export type WriteResult =
 /** Attempts in which a snapshot is only compared; later ones lock what was read, and other transactions wait. */
 const CHECK_COUNT = 2;
 
+/** Starts the timeout of a call again, and returns its new deadline. */
+export type Renew = () => number;
+
 type Put = {
   readonly value: Uint8Array | null;
+  readonly renew?: Renew | undefined;
   readonly onResult: (result: WriteResult) => void;
 };
 
@@ -104,9 +108,10 @@ export class TransactionClient {
     timeoutMs: number,
     onResult: (result: WriteResult) => void,
     out: TransactionOut,
+    renew?: Renew,
   ): void {
     const deadlineMs = out.now + timeoutMs;
-    pushTo(this.#gathered, key, { value, onResult, deadlineMs });
+    pushTo(this.#gathered, key, { value, onResult, deadlineMs, renew });
   }
 
   /**
@@ -297,13 +302,18 @@ export class TransactionClient {
     const retry = (write: Write, inMs: number): void =>
       this.#parts.after(inMs, () => this.#write(write, attempt + 1, out));
     if (attempt + 1 < OPEN_ATTEMPT) return retry(failed, pauseMs);
-    const write = { turn: `put ${++this.#turnCount}`, ...failed };
-    const request = { name: write.turn, items: [{ ...written(write), base: null }], tookMs };
+    const name = failed.turn ?? `put ${++this.#turnCount}`;
+    const request = { name, items: [{ ...written(failed), base: null }], tookMs };
     // The commit needs time, too: without it, the outcome would be unknown.
-    this.#turns.take(request, write.deadlineMs - out.now - tookMs, ({ type }) => {
-      if (type === 'notYet') this.#end(write, { type: 'conflict', id: null, isMixed: false }, out);
-      else retry(write, type === 'turn' && !failed.turn ? 0 : pauseMs);
-    });
+    const wait = (write: Write): void =>
+      this.#turns.take(request, write.deadlineMs - out.now - tookMs, result => {
+        if (result.type === 'turn' && !failed.turn) return retry(renewed(write), 0);
+        if (result.type !== 'notYet') return retry(write, pauseMs);
+        const later = result.isMoving ? renewed(write) : write;
+        if (later.deadlineMs > write.deadlineMs) wait(later);
+        else this.#end(write, { type: 'conflict', id: null, isMixed: false }, out);
+      });
+    wait({ ...failed, turn: name });
   }
 
   /** Whether a majority of the key's owners seems reachable now. */
@@ -361,6 +371,14 @@ function writeOf(key: string, all: readonly (Put & { readonly deadlineMs: number
   const puts = end < 0 ? all : all.slice(0, end);
   const next = end < 0 ? null : writeOf(key, all.slice(end));
   return { key, puts, deadlineMs: Math.min(...puts.map(one => one.deadlineMs)), next };
+}
+
+/** The write with a later deadline, if all its puts are patient. */
+function renewed(write: Write): Write {
+  const next = write.next && renewed(write.next);
+  const renews = write.puts.flatMap(({ renew }) => renew ?? []);
+  if (renews.length < write.puts.length) return { ...write, next };
+  return { ...write, next, deadlineMs: Math.min(...renews.map(renew => renew())) };
 }
 
 function written({ key, puts }: Write): Pick<CommitItem, 'key' | 'value' | 'earlier'> {

@@ -147,6 +147,20 @@ describe('compact placement', () => {
       { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
     ));
 
+  it('keeps the senior of three working when the owner of two cells crashes, and then the other one', () =>
+    meet(
+      async m => {
+        await m.begin('ABC');
+        assert.equal(m.owners, 'A:ABBC');
+        m.sim.crash(m.of('B'));
+        await m.sim.sleep(2_500);
+        m.sim.crash(m.of('C'));
+        await m.expect('A:AAAA');
+        await m.expectData('A');
+      },
+      { network: { latency: { type: 'uniform', minMs: 48, maxMs: 52 } } },
+    ));
+
   it('ends the half after its longest time, although people keep leaving', () =>
     meet(async m => {
       await m.begin('ABCDE');

@@ -121,6 +121,18 @@ describe('turns', () => {
       );
     }));
 
+  it('let puts wait in a moving line beyond the default timeout, and keep their order', () =>
+    withRings({ count: 6, ...FAR }, async ([ring, ...others], sim) => {
+      const slow = async (tx: Transaction) => void (await Promise.all([increment(tx), sim.sleep(3_000)]));
+      const rivals = Promise.all(others.map(other => other.transaction(slow)));
+      await sim.sleep(3_500);
+      const first = timed(sim, ring.put('count', 100));
+      await sim.sleep(1_000);
+      const [tookMs] = await Promise.all([first, ring.put('count', 200), rivals]);
+      assert.ok(tookMs > 11_000, `${tookMs} ms`);
+      assert.equal(await ring.get('count'), 200);
+    }));
+
   it('do not count the wait in a moving line against the default timeout, but against one that is set', () =>
     withRings({ count: 4, ...FAR }, async (rings, sim) => {
       // Two written keys rule out a chain.

@@ -56,6 +56,11 @@ export class Departures {
     return isKeeping ? untilMs - nowMs : null;
   }
 
+  /** Whether this peer wants the cell of this owner at once, to reach its half. */
+  wantsCellOf(owner: PeerId): boolean {
+    return this.#keptSinceMs !== null && this.#departed.has(owner);
+  }
+
   /** The cells of a view that this peer fills at once, whichever peers host them. */
   vacancies(view: View): number[] {
     const { ring, placement } = this.#parts;

@@ -1,6 +1,7 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
+import type { Departures } from './departures.ts';
 import type { Cell } from './placement.ts';
 import { holdingReplicas, type Slot } from './slot-table.ts';
 import type { ViewChanger } from './view-changer.ts';
@@ -27,15 +28,17 @@ type Doubt = {
 export class SeniorsHalf {
   readonly #parts: ReplicaParts;
   readonly #changer: ViewChanger;
+  readonly #departures: Departures | undefined;
   readonly #doubts = new Map<PeerId, Doubt>();
   /** Slots for which the half has been tried in their current epoch: each epoch has its own `Slot`. */
   readonly #tried = new WeakSet<Slot>();
   /** Slots in whose epoch a promise prevents a confirmation, and since when that is known. */
   readonly #unconfirmedMs = new WeakMap<Slot, number>();
 
-  constructor(parts: ReplicaParts, changer: ViewChanger) {
+  constructor(parts: ReplicaParts, changer: ViewChanger, departures?: Departures) {
     this.#parts = parts;
     this.#changer = changer;
+    this.#departures = departures;
   }
 
   /** The peer is suspected, its link has ended, or a view change that needs it has failed. */
@@ -164,11 +167,17 @@ export class SeniorsHalf {
     });
   }
 
-  /** The cells that are present, if they are exactly half, and the others have been absent for long enough. */
-  #halfOf({ slot, view }: Slot, nowMs: number): readonly number[] | null {
+  /**
+   * The cells that are present, if they are exactly half, and the others have been absent for long enough. In compact
+   * placement, a half that needs a second owner does not wait: that owner may be the next to leave.
+   */
+  #halfOf({ slot, view, cells }: Slot, nowMs: number): readonly number[] | null {
     const { placement, lastWords, config } = this.#parts;
+    const needsOthers = 2 * cells.size < placement.degree;
     const half = [...view.owners.keys()].filter(replica => {
-      const doubt = this.#doubts.get(view.owners[replica] as PeerId);
+      const owner = view.owners[replica] as PeerId;
+      const doubt = this.#doubts.get(owner);
+      if (doubt && needsOthers && this.#departures?.wantsCellOf(owner)) return false;
       if (!doubt || nowMs - doubt.sinceMs < config.halfMs) return true;
       return nowMs - doubt.askedMs < config.requestTimeoutMs;
     });
