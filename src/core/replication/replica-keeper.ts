@@ -110,7 +110,7 @@ export class ReplicaKeeper {
   readonly #ownerLinks: OwnerLinks | null;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
-  readonly #quorums: Quorums;
+  readonly quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
   /** The next check of work in progress. */
@@ -197,9 +197,9 @@ export class ReplicaKeeper {
       patienceMs: () => this.#changer.patienceMs(),
     });
     this.#retainer = new Retainer(this.parts);
-    this.#quorums = new Quorums(this.parts, finder);
-    this.register = new RegisterClient(this.parts, this.#quorums);
-    this.partitions = new PartitionReader(this.parts, this.#quorums, this.register);
+    this.quorums = new Quorums(this.parts, finder);
+    this.register = new RegisterClient(this.parts, this.quorums);
+    this.partitions = new PartitionReader(this.parts, this.quorums, this.register);
     this.holderReads = new HolderReads(this.parts, this.register, this.partitions);
     this.tentativeReads = new TentativeReads(this.parts, this.holderReads, () => {
       const holder = this.parts.holder();
@@ -404,7 +404,7 @@ export class ReplicaKeeper {
   /** The peer ends on purpose: the remaining owners may go on without it. */
   onLastWords(peer: PeerId, words: LastWordsMessage, out: ReplicaOut): void {
     this.parts.lastWords.onHeard(peer, words, out);
-    this.#quorums.askAgain(out);
+    this.quorums.askAgain(out);
     // Slots with open transactions, which the peer may have managed, are taken over at once.
     for (const { slot } of this.#slots.parts()) {
       if (this.parts.locks.hasAny(slot)) this.#steward.orphans.need(slot, out);
@@ -415,7 +415,7 @@ export class ReplicaKeeper {
   /** Views, cell states or promises of these slots have changed. */
   onSlotsChanged(slots: readonly number[], out: ReplicaOut): void {
     this.parts.locks.wakeSlots(slots);
-    this.#quorums.onSlotsChanged(slots, out);
+    this.quorums.onSlotsChanged(slots, out);
     if (this.#planner?.isOutdated(slots)) this.#wake(out);
     this.observed.onSlotsChanged(slots, out);
     this.observing.onSlotsChanged(slots, out);
@@ -455,7 +455,7 @@ export class ReplicaKeeper {
       case 'replica.standby':
         return this.standby?.onTimer(out);
       case 'register.retry':
-        return this.#quorums.onTimer(out);
+        return this.quorums.onTimer(out);
       case 'observe.tick':
         return this.observing.onTimer(out);
       case 'observe.lease':

@@ -114,11 +114,21 @@ describe('a move that only improves the balance', () => {
   it('starts when membership has been quiet', () =>
     Meeting.hold({ count: 4, placement: 'spread' }, async meeting => {
       const { sim, prepares } = meeting;
-      await meeting.keepArriving(2_000);
-      const lastMs = sim.nowMs;
-      const last = await meeting.join();
-      await sim.sleep(quietMs + 1_000);
-      expect(prepares[0]?.atMs).to.be.at.least(lastMs + quietMs);
+      const arrivedMs = new Map<string, number>();
+      for (let i = 0; i < 3; i++) {
+        const [nowMs, [ring]] = [sim.nowMs, await Promise.all([meeting.join(), sim.sleep(1_000)])];
+        arrivedMs.set(ring.id, nowMs);
+      }
+      const last = meeting.rings.at(-1)!;
+      await sim.sleep(quietMs);
+      expect(prepares).not.to.have.length(0);
+      for (const { atMs, by } of prepares) {
+        // A peer notices only the arrivals of its own candidates.
+        const { candidates } = sim.livePeers.find(({ id }) => id === by)!.peer!.roster;
+        const noticed = [by, ...candidates.map(({ ref }) => ref.peer)];
+        const lastMs = Math.max(...noticed.map(id => arrivedMs.get(id) ?? -Infinity));
+        expect(atMs).to.be.at.least(Math.max(lastMs, Math.min(...arrivedMs.values())) + quietMs);
+      }
       await sim.sleep(3_000);
       expect(cellsOf(last)).to.be.above(0);
     }));

@@ -59,6 +59,8 @@ const LOOK_MS_MAX = 4_000;
  */
 export class Quorums {
   readonly finder: ViewFinder;
+  /** When an owner last answered that its release does not know a question. */
+  unknownMs = -Infinity;
   readonly #parts: ReplicaParts;
   readonly #pauses = new Set<Pause>();
   /** A timer that fires too early does no harm: most questions are answered long before anything is due. */
@@ -200,10 +202,12 @@ class Asking {
     const { post, placement } = this.#parts;
     const cell = placement.cell(slot, replicas[0] ?? 0);
     let isAnswered = false;
-    post.ask(owner, cell, this.#question.request(view, replicas), timeoutMs, answer => {
+    const onAnswer = (answer: ReplicaRouted | null): void => {
       isAnswered = true;
       if (!this.#isDone && this.#view === view) this.#onAnswer(owner, view, answer, out);
-    });
+    };
+    const request = this.#question.request(view, replicas);
+    post.ask(owner, cell, request, timeoutMs, onAnswer, () => (this.#quorums.unknownMs = out.now));
     // The owner may only be slow, or it may be gone and replaced.
     const lookIn = (delayMs: number): void => {
       if (deadlineMs - out.now <= delayMs) return;

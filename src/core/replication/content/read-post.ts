@@ -49,9 +49,10 @@ export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
     payload: ReplicaRequest,
     timeoutMs: number,
     onAnswer: OnAnswer,
+    onUnknown?: () => void,
   ): void {
     if (!this.#asked || payload.type !== 'replica.read') {
-      return super.ask(owner, near, payload, timeoutMs, onAnswer);
+      return super.ask(owner, near, payload, timeoutMs, onAnswer, onUnknown);
     }
     pushTo(this.#asked, owner, { read: payload, near, timeoutMs, onAnswer });
   }

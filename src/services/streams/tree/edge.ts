@@ -12,8 +12,9 @@ import { Trickle } from './trickle.ts';
 import type { UploadWindow } from './upload-window.ts';
 import { pieceBytes } from './wire.ts';
 
-/** Behind a longer queue nothing is sent. */
+/** Behind a longer queue only audio is sent, for as long as the playout buffer can cover its delay. */
 const QUEUE_MS_MAX = 2_000;
+const AUDIO_QUEUE_MS_MAX = 3_000;
 
 /** An edge can save its share of the budget for this long, to pay for key frames. */
 const SAVED_MS_MAX = 600;
@@ -170,7 +171,7 @@ export class Edge implements Caller {
 
   /** Sends the packet, or its audio, or nothing. Returns false if the packet should wait instead. */
   #offer(packet: Packet, bytes: number, nowMs: number, canWait: boolean): boolean {
-    if (packet.sequence <= this.#sequence || this.link.queuedMs > QUEUE_MS_MAX) return true;
+    if (packet.sequence <= this.#sequence || this.link.queuedMs > AUDIO_QUEUE_MS_MAX) return true;
     this.#savedMs = Math.min(SAVED_MS_MAX, this.#savedMs + nowMs - this.#savedAtMs);
     this.#savedAtMs = nowMs;
     const { video } = packet;
@@ -195,6 +196,7 @@ export class Edge implements Caller {
   }
 
   #takes(video: EncodedVideo, bytes: number, nowMs: number): boolean {
+    if (this.link.queuedMs > QUEUE_MS_MAX) return false;
     if (this.#loop.isOverflowing || this.#savedMs < -OVERDRAFT_MS[video.layer]) return false;
     if (!includes(this.level, video) || !this.#references.allows(video)) return false;
     return video.layer === 0 || (this.#upload?.window.hasSpare(bytes, nowMs) ?? true);
