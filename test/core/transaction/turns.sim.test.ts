@@ -123,7 +123,8 @@ describe('turns', () => {
 
   it('let puts wait in a moving line beyond the default timeout, and keep their order', () =>
     withRings({ count: 6, ...FAR }, async ([ring, ...others], sim) => {
-      const slow = async (tx: Transaction) => void (await Promise.all([increment(tx), sim.sleep(3_000)]));
+      const slow = async (tx: Transaction) =>
+        void (await Promise.all([increment(tx), sim.sleep(3_000)]));
       const rivals = Promise.all(others.map(other => other.transaction(slow)));
       await sim.sleep(3_500);
       const first = timed(sim, ring.put('count', 100));
