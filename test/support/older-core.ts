@@ -36,10 +36,11 @@ function load(release: OlderRelease): CreateCore {
   return environment => withTodaysCalls(new Core({ ...environment, ...second }));
 }
 
-/** The page above an older core is today's, and expects two things that the core lacks. */
+/** The page above an older core is today's, and expects things that the core lacks. */
 function withTodaysCalls(peer: Peer): Peer {
   const step = peer.step.bind(peer);
   peer.step = input => {
+    if (input.type === 'storeFull') return []; // Their drivers do not report it.
     const effects = step(withoutTurn(input, peer));
     const { keeper } = peer;
     if (keeper && !Reflect.has(keeper, 'reachableCopy')) {

@@ -47,6 +47,7 @@ type Owner = {
   changes: readonly Change[];
   heardMs: number;
   doneCount: number | null;
+  hasGranted?: true;
 };
 
 /** A turn for which the owners have been asked. */
@@ -60,6 +61,8 @@ type Asked = {
   epochs: string;
   renewMs: number;
   firstGrantMs: number | null;
+  /** What the last renewal has said. */
+  isStalled?: boolean;
 };
 
 /** In this peer's own line, `ticket` is only the order of the requests. */
@@ -159,6 +162,7 @@ export class TurnClient {
     if (!turn?.asked || !owner) return; // The answer is for an earlier round.
     if (doneCount !== (owner.doneCount ?? doneCount)) this.#movedMs = now;
     Object.assign(owner, { state, changes, doneCount, heardMs: now });
+    if (state === 'granted') owner.hasGranted = true;
     if (state === 'unknown') this.#tell(turn.asked, by, { claims: owner.claims });
     this.#decide(turn);
   }
@@ -188,9 +192,16 @@ export class TurnClient {
   #renew(turn: Turn, asked: Asked): void {
     if (turn.waiter && asked.epochs !== this.#epochsOf(turn)) return this.#ask(turn);
     asked.renewMs = this.#out.now + RENEW_MS;
+    const isAwaited = ([peer, { hasGranted }]: [PeerId, Owner]): boolean =>
+      !hasGranted && this.#stateOf(peer, asked) === 'waiting';
+    const isStalled = turn.waiter !== null && [...asked.owners].some(isAwaited);
+    asked.isStalled = isStalled;
     for (const [peer, { state }] of asked.owners) {
       const needsNoAnswer = !turn.waiter || state === 'granted';
-      this.#tell(asked, peer, needsNoAnswer ? { needsNoAnswer } : {});
+      this.#tell(asked, peer, {
+        ...(needsNoAnswer && { needsNoAnswer }),
+        ...(isStalled && { isStalled }),
+      });
     }
     this.#decide(turn);
   }
@@ -263,6 +274,10 @@ export class TurnClient {
     if (!isGranted) return;
     asked.firstGrantMs ??= this.#out.now;
     const forMs = Math.min(TURN_MS_MIN + TURN_FACTOR * request.tookMs, TURN_MS_MAX);
+    if (asked.isStalled) {
+      asked.isStalled = false;
+      for (const peer of asked.owners.keys()) this.#tell(asked, peer, { needsNoAnswer: true });
+    }
     this.#finish(turn, { type: 'turn', changes: changesOf(asked) }, forMs);
   }
 

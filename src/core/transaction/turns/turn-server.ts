@@ -40,6 +40,7 @@ type Turn = Entry & {
   /** Since when it is first; null while it is not. */
   firstMs: number | null;
   isGranted: boolean;
+  isStalled?: boolean;
 };
 
 /**
@@ -48,7 +49,8 @@ type Turn = Entry & {
  * sends what has changed.
  *
  * A caller of an earlier release cannot ask. When it is refused repeatedly, it gets an open turn, in which all such
- * callers compete as they would without turns.
+ * callers compete as they would without turns. Owners may put an open turn at different places, so a turn that is
+ * stalled at another owner lets such callers pass: it may be waiting for them.
  *
  * Invariants: 1. turns only refuse votes, and the commit validates the values of a grant, so no fault here can break
  * isolation; 2. nothing is stored; 3. a turn ends `LEASE_MS` after the last message of its caller.
@@ -81,6 +83,7 @@ export class TurnServer {
       return known && this.#drop(known);
     }
     if (known) known.untilMs = this.#out.now + LEASE_MS;
+    if (known) known.isStalled = ask.isStalled === true;
     if (known && known.round >= round) {
       if (!ask.needsNoAnswer) this.#answer(known);
       return;
@@ -99,11 +102,14 @@ export class TurnServer {
     const own = ticket === undefined ? null : { ticket, peer: id.manager };
     const mayCompete = plan.attempt >= OPEN_ATTEMPT;
     const footprint = footprintOf(rows?.map(key => ({ key, op: item.op })) ?? [item]);
-    for (const turn of this.#line.firstAgainst(footprint)) {
-      if (own ? !isBefore(turn, own) : mayCompete && turn.isOpen) continue;
+    const first = [...this.#line.firstAgainst(footprint)];
+    const letsPass = (turn: Turn): boolean =>
+      own ? !isBefore(turn, own) : mayCompete && Boolean(turn.isOpen ?? turn.isStalled);
+    if (!first.every(letsPass)) {
       this.#out.count('transaction.outOfTurn');
       return false;
     }
+    for (const turn of own ? [] : first) this.#takeBack(turn);
     return true;
   }
 
@@ -165,9 +171,18 @@ export class TurnServer {
     const { now } = this.#out;
     turn.firstMs = this.#line.isFirst(turn) ? now : null;
     turn.isGranted = false;
+    turn.isStalled = false; // It may have waited only for the turn that has just ended.
     if (turn.isOpen) turn.untilMs = turn.firstMs === null ? Infinity : now + OPEN_MS;
     else if (turn.firstMs === null) this.#answer(turn);
     else this.#grant(turn);
+  }
+
+  /** The changes in its grant are about to be outdated. The next tick grants it again. */
+  #takeBack(turn: Turn): void {
+    if (!turn.isGranted) return;
+    turn.isGranted = false;
+    turn.firstMs = this.#out.now;
+    this.#answer(turn);
   }
 
   #grant(turn: Turn): void {
