@@ -43,6 +43,10 @@ export class CopyStore {
     this.#lineage = of;
   }
 
+  get isEmpty(): boolean {
+    return this.#records.size === 0;
+  }
+
   /** Null if the store has no whole copy of this network. */
   load(placement: Placement): StandbyCopy | null {
     const head = parseHead(this.#records.get(HEAD_KEY));
@@ -63,7 +67,8 @@ export class CopyStore {
   /** Writes the changed items, all or none. */
   save({ table, atMs }: StandbyCopy, out: ReplicaOut): void {
     const names = new Set<string>();
-    for (const key of table.changed) {
+    const keys = this.isEmpty ? Array.from(table.items.all(), one => one.item.key) : table.changed;
+    for (const key of keys) {
       const [bucket, own] = [bucketOf(key), `${STANDBY_PREFIX}item ${key}`];
       for (const name of [bucket, own]) {
         if (this.#contents.get(name)?.has(key)) names.add(name);
@@ -77,8 +82,7 @@ export class CopyStore {
     }
     table.changed.clear();
     const changes = [...names].map(name => {
-      const keys = [...(this.#contents.get(name) ?? [])];
-      const items = keys.map(key => table.items.get(key) as Item);
+      const items = Array.from(this.#contents.get(name) ?? [], key => table.items.get(key) as Item);
       return this.#change(name, items.length > 0 ? encode(items) : undefined);
     });
     const head = { lineage: this.#lineage, atMs, stamp: stampOf(table), floors: [...table.floors] };

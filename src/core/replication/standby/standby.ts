@@ -34,7 +34,7 @@ const OWNER_WAIT_MS = 15_000;
 
 /**
  * A new owner keeps its copy for this long. The other owners may be about to leave, too, and a single replica can hold
- * half of a transaction that was in a conflict.
+ * half of a transaction that was in a conflict. The copy is only in memory, as its writes would delay the owner's votes.
  */
 const NEW_OWNER_MS = 300_000;
 
@@ -77,6 +77,7 @@ export class Standby {
   #wantedMs: number;
   #neededMs: number;
   #pausedUntilMs = -Infinity;
+  #isOwner = false;
   #isSurveying = false;
   /** The last survey's result, as far as a change of it is worth an event. */
   #told = '';
@@ -214,8 +215,9 @@ export class Standby {
     const { slots, placement } = this.#parts;
     const { roster } = this.#tools;
     const owned = [...slots.parts()].filter(known => holdingReplicas(known).length > 0);
-    if (owned.length < placement.slotCount || isBlocked) this.#neededMs = out.now;
-    if (owned.length === placement.slotCount) {
+    this.#isOwner = owned.length === placement.slotCount;
+    if (!this.#isOwner || isBlocked) this.#neededMs = out.now;
+    if (this.#isOwner) {
       const isNew = this.#copy !== null && out.now < this.#neededMs + NEW_OWNER_MS;
       if (!isNew) return this.#drop(out);
     }
@@ -245,7 +247,12 @@ export class Standby {
   #onState(table: CopyTable, atMs: number, out: ReplicaOut): void {
     const isOther = table !== this.table;
     this.#copy = { table, atMs: Math.max(0, this.#tools.wallMs() - (out.now - atMs)) };
-    if (isOther || table.changed.size > 0) this.#store.save(this.#copy, out);
+    if (this.#isOwner) {
+      this.#store.clear(out);
+      table.changed.clear();
+    } else if (isOther || table.changed.size > 0 || this.#store.isEmpty) {
+      this.#store.save(this.#copy, out);
+    }
     if (isOther) this.#show(out);
   }
 
