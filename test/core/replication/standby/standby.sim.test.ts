@@ -163,6 +163,19 @@ describe('standby copies', () => {
       assert.ok(copiedBytes() < 1_000, `${copiedBytes()} bytes were copied`);
     }));
 
+  it('leave the disk of a new owner, and return to it whole when the former owner is back', () =>
+    meet({}, async meeting => {
+      const { world, rings, last } = meeting;
+      await keep(meeting, 'key', 'the value');
+      world.sim.close(rings[3]!);
+      await world.until(() => recordsOf(world, last).length === 0, 60_000);
+      assert.ok(last.snapshot().standby && last.snapshot().replicas.activeCells > 0);
+      await world.sim.reload(rings[3]!);
+      await world.until(() => isOnDisk(world, last, 'the value'), 60_000);
+      await crashOwners(meeting, last);
+      assert.equal(await (await world.sim.reload(last)).get('key', LOCAL), 'the value');
+    }));
+
   it('lose a deleted value within seconds, and its key soon after the owners', () =>
     meet({}, async meeting => {
       const { world, rings, last } = meeting;
