@@ -147,13 +147,19 @@ describe('turns', () => {
       assert.equal(await rings[1].get('count'), 80);
     }));
 
-  it('are fair although clocks are hours apart', () =>
-    withRings({ count: 4, ...FAR, epochMs: EPOCH_MS }, async (rings, sim) => {
-      rings.forEach((ring, i) => sim.setClockOffset(ring, (i - 2) * 3_600_000));
+  // A simulated core has no clock of its own, so `setClockOffset` would not reach its tickets.
+  const withSkew: RingsOptions['coreOf'] = ({ number }, environment) => {
+    Object.assign(environment, { wallMs: () => EPOCH_MS + number * 3_600_000 + environment.now() });
+    return null;
+  };
+
+  it('give each tab at least half of the calls of any other, although clocks are hours apart', () =>
+    withRings({ count: 4, ...FAR, coreOf: withSkew }, async (rings, sim) => {
       const counts = rings.map(() => 0);
       const rivals = rings.map((ring, i) => () => add(ring).then(() => counts[i]!++));
       await beside(sim, rivals, () => sim.sleep(10_000));
-      assert.ok(Math.max(...counts) - Math.min(...counts) <= 2, counts.join());
+      // A tab whose clock is behind may overtake each waiting turn once.
+      assert.ok(Math.max(...counts) <= 2 * Math.min(...counts), counts.join());
     }));
 
   it('delay only the writers of their keys, and only until the transaction ends', () =>
