@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import type { Value } from '../index.ts';
-import type { IndexRecord } from '../services/collections/layout.ts';
-import type { StoredRow } from '../services/collections/values/stored-row.ts';
+import type { IndexRecord } from '../services/collections/ring/layout.ts';
+import type { StoredRow } from '../services/collections/model/values/stored-row.ts';
 
 const CELL_LENGTH_MAX = 200;
 const COLUMNS_MAX = 50;

@@ -1,6 +1,6 @@
 import type { Tabring } from '../index.ts';
 import { isRecord } from '../kit/checks.ts';
-import { invalid } from '../services/collections/errors.ts';
+import { invalid } from '../services/collections/model/errors.ts';
 import {
   collection,
   sql,
@@ -8,13 +8,17 @@ import {
   type RowId,
   type StandardSchema,
 } from '../services/collections/index.ts';
-import { Layout, type IndexRecord, type SchemaRecord } from '../services/collections/layout.ts';
-import { openedNames } from '../services/collections/opened-names.ts';
-import { WHOLE } from '../services/collections/runs/sorted-map.ts';
-import { behind } from '../services/collections/runs/sort-key.ts';
-import { visible } from '../services/collections/schema/row-validator.ts';
-import { isSameValue } from '../services/collections/values/same-value.ts';
-import type { StoredRow } from '../services/collections/values/stored-row.ts';
+import {
+  Layout,
+  type IndexRecord,
+  type SchemaRecord,
+} from '../services/collections/ring/layout.ts';
+import { openedNames } from '../services/collections/support/opened-names.ts';
+import { WHOLE } from '../services/collections/ring/runs/sorted-map.ts';
+import { behind } from '../services/collections/model/sort-key.ts';
+import { visible } from '../services/collections/model/schema/row-validator.ts';
+import { isSameValue } from '../services/collections/model/values/same-value.ts';
+import type { StoredRow } from '../services/collections/model/values/stored-row.ts';
 import { backUp } from '../snapshots/back-up.ts';
 import { collectionsIn } from '../snapshots/entries.ts';
 

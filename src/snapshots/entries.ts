@@ -4,8 +4,8 @@ import { PARTITION_PREFIX, partitionOf } from '../core/replication/content/parti
 import { isElement, partitionKey, toSortKey } from '../core/replication/content/sort-key.ts';
 import { RESERVED_KEY_PREFIX } from '../core/replication/lineage/lineage-tag.ts';
 import { isRecord } from '../kit/checks.ts';
-import { KEY_END } from '../services/collections/runs/sort-key.ts';
-import { visible } from '../services/collections/schema/row-validator.ts';
+import { KEY_END } from '../services/collections/model/sort-key.ts';
+import { visible } from '../services/collections/model/schema/row-validator.ts';
 import { reopen } from './block-reader.ts';
 import { damaged } from './errors.ts';
 import type { StoredItem } from './format.ts';

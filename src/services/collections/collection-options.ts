@@ -1,11 +1,11 @@
 import { isRecord } from '../../kit/checks.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
-import type { BackgroundOptions } from './environment.ts';
-import { checks, invalid } from './errors.ts';
-import type { IndexField } from './indexes/folded.ts';
-import type { IndexDeclaration } from './layout.ts';
-import type { Versioning } from './schema/row-validator.ts';
-import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
+import type { BackgroundOptions } from './support/environment.ts';
+import { checks, invalid } from './model/errors.ts';
+import type { IndexField } from './model/folded.ts';
+import type { IndexDeclaration } from './ring/layout.ts';
+import type { Versioning } from './model/schema/row-validator.ts';
+import type { InputOf, OutputOf, StandardSchema } from './model/schema/standard-schema.ts';
 
 type FieldOf<Row> = keyof Row & string;
 

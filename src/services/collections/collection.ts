@@ -12,34 +12,38 @@ import {
   type SearchResult,
   type UntypedOptions,
 } from './collection-options.ts';
-import { checkExistingRows, declareConstraints } from './constraints/constraint-upkeep.ts';
-import { readConstraints, withConstraints, type Declared } from './constraints/declarations.ts';
-import { findViolations, type Violation } from './constraints/violations.ts';
-import { environmentOf, reportLasting } from './environment.ts';
-import { checks, CollectionError, invalid } from './errors.ts';
-import { contexts } from './import-export/contexts.ts';
-import type { IndexField } from './indexes/folded.ts';
-import { rowKey, type RowId, type StoredRow } from './indexes/index-entry.ts';
-import { IndexUpkeep } from './indexes/index-upkeep.ts';
-import { Layout, type IndexDeclaration } from './layout.ts';
-import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
+import { checkExistingRows, declareConstraints } from './ring/constraints/constraint-upkeep.ts';
+import {
+  readConstraints,
+  withConstraints,
+  type Declared,
+} from './ring/constraints/declarations.ts';
+import { findViolations, type Violation } from './ring/constraints/violations.ts';
+import { environmentOf, reportLasting } from './support/environment.ts';
+import { checks, CollectionError, invalid } from './model/errors.ts';
+import { contexts } from './ring/contexts.ts';
+import type { IndexField } from './model/folded.ts';
+import { rowKey, type RowId, type StoredRow } from './model/index-entry.ts';
+import { IndexUpkeep } from './ring/indexes/index-upkeep.ts';
+import { Layout, type IndexDeclaration } from './ring/layout.ts';
+import { insertInBatches, type InsertAllOptions } from './ring/writes/insert-all.ts';
 import { LiveSearch } from './search/live-search.ts';
-import { LocalCopy, type RowCopy } from './search/local-copy.ts';
-import { MergeBarrier } from './merges/merge-barrier.ts';
-import { observePart } from './runs/observed-runs.ts';
-import type { RowCall } from './offline/contract.ts';
-import { isInDraft } from './offline/drafting.ts';
-import { OfflineLink } from './offline/on-demand.ts';
-import { openedNames } from './opened-names.ts';
-import { PendingWrites } from './writes/pending-writes.ts';
-import { Query, type QueryContext } from './queries/query.ts';
-import { readWhere } from './queries/query-steps.ts';
-import type { Conditions, ReadOptions, WhereOptions } from './queries/query-types.ts';
-import type { OperationContext } from './operation-context.ts';
-import { remotes, type RemoteRows } from './remote/contract.ts';
-import { Reunion } from './merges/reunion.ts';
-import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
-import { Salvage, type RowGap } from './recovery/salvage.ts';
+import { LocalCopy, type RowCopy } from './local/local-copy.ts';
+import { MergeBarrier } from './ring/merges/merge-barrier.ts';
+import { observePart } from './ring/runs/observed-runs.ts';
+import type { RowCall } from './local/offline/contract.ts';
+import { isInDraft } from './local/offline/drafting.ts';
+import { OfflineLink } from './local/offline/on-demand.ts';
+import { openedNames } from './support/opened-names.ts';
+import { PendingWrites } from './local/pending-writes.ts';
+import { Query, type QueryContext } from './query.ts';
+import { readWhere } from './ring/queries/query-steps.ts';
+import type { Conditions, ReadOptions, WhereOptions } from './ring/queries/query-types.ts';
+import type { OperationContext } from './ring/operation-context.ts';
+import { remotes, type RemoteRows } from './local/contract.ts';
+import { Reunion } from './ring/merges/reunion.ts';
+import { RowConflicts, type RowConflict } from './ring/merges/row-conflicts.ts';
+import { Salvage, type RowGap } from './ring/recovery/salvage.ts';
 import {
   applySteps,
   deleteStep,
@@ -49,12 +53,12 @@ import {
   updateStep,
   type RowStep,
   type RowUpdate,
-} from './writes/row-operations.ts';
-import { ANY_ROW } from './schema/any-row.ts';
-import { checkId, RowValidator } from './schema/row-validator.ts';
+} from './ring/writes/row-operations.ts';
+import { ANY_ROW } from './model/schema/any-row.ts';
+import { checkId, RowValidator } from './model/schema/row-validator.ts';
 import type { SearchIndex } from './search/search-index.ts';
-import { KEY_END, KEY_START } from './runs/sort-key.ts';
-import type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
+import { KEY_END, KEY_START } from './model/sort-key.ts';
+import type { InputOf, OutputOf, StandardSchema } from './model/schema/standard-schema.ts';
 import {
   callOptions,
   checkStore,
@@ -65,10 +69,10 @@ import {
   type StoreCallOptions,
   type StoreReadOptions,
   type StoreTransaction,
-} from './store.ts';
-import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
-import { inTime, limited, unlessAborted, within } from './waiting.ts';
-import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
+} from './support/store.ts';
+import { TakeOver, type OnRowConflict } from './ring/schema/take-over.ts';
+import { inTime, limited, unlessAborted, within } from './support/waiting.ts';
+import { WriteQueue, type RowWrite } from './ring/writes/write-queue.ts';
 
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */

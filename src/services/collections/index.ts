@@ -6,13 +6,18 @@ export type {
   SearchOptions,
   SearchResult,
 } from './collection-options.ts';
-export type { Violation } from './constraints/violations.ts';
-export type { BackgroundOptions } from './environment.ts';
-export { CollectionError, type CollectionErrorCode } from './errors.ts';
-export type { Folded } from './indexes/folded.ts';
-export { keepIdentity } from './queries/keep-identity.ts';
-export type { RowId } from './indexes/index-entry.ts';
-export { actions, type ActionCall, type Actions, type ActionsOptions } from './offline/actions.ts';
+export type { Violation } from './ring/constraints/violations.ts';
+export type { BackgroundOptions } from './support/environment.ts';
+export { CollectionError, type CollectionErrorCode } from './model/errors.ts';
+export type { Folded } from './model/folded.ts';
+export { keepIdentity } from './model/queries/keep-identity.ts';
+export type { RowId } from './model/index-entry.ts';
+export {
+  actions,
+  type ActionCall,
+  type Actions,
+  type ActionsOptions,
+} from './local/offline/actions.ts';
 export type {
   ActionContext,
   ActionFunction,
@@ -20,11 +25,11 @@ export type {
   OutboxStatus,
   PendingAction,
   RejectedAction,
-} from './offline/contract.ts';
-export { OutboxError, type OutboxErrorCode } from './offline/errors.ts';
-export { outbox, Outbox } from './offline/outbox.ts';
-export type { Query } from './queries/query.ts';
-export type { TransactionQuery } from './queries/transaction-query.ts';
+} from './local/offline/contract.ts';
+export { OutboxError, type OutboxErrorCode } from './local/offline/errors.ts';
+export { outbox, Outbox } from './local/offline/outbox.ts';
+export type { Query } from './query.ts';
+export type { TransactionQuery } from './ring/queries/transaction-query.ts';
 export type {
   Conditions,
   ObserveRowsOptions,
@@ -33,14 +38,14 @@ export type {
   ReadOptions,
   RowsDetails,
   WhereOptions,
-} from './queries/query-types.ts';
-export type { ValueRange } from './queries/query-plan.ts';
-export type { RowConflict } from './merges/row-conflicts.ts';
-export type { RowGap } from './recovery/salvage.ts';
-export type { RowOperations, RowUpdate } from './writes/row-operations.ts';
-export { decodeKey, encodeKey, type KeyPart } from './runs/sort-key.ts';
-export type { InputOf, OutputOf, StandardSchema } from './schema/standard-schema.ts';
-export type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
+} from './ring/queries/query-types.ts';
+export type { ValueRange } from './model/queries/query-plan.ts';
+export type { RowConflict } from './ring/merges/row-conflicts.ts';
+export type { RowGap } from './ring/recovery/salvage.ts';
+export type { RowOperations, RowUpdate } from './ring/writes/row-operations.ts';
+export { decodeKey, encodeKey, type KeyPart } from './model/sort-key.ts';
+export type { InputOf, OutputOf, StandardSchema } from './model/schema/standard-schema.ts';
+export type { PartitionStore, StoreCallOptions, StoreTransaction } from './support/store.ts';
 export { sql } from './sql/sql.ts';
 export { exportFile, importFile } from './import-export/on-demand.ts';
 export type { FileError } from './import-export/file-error.ts';
@@ -51,9 +56,9 @@ export type {
   FileContent,
   ImportFileOptions,
 } from './import-export/options.ts';
-export type { InsertAllOptions } from './writes/insert-all.ts';
-export { RowsController } from './queries/rows-controller.ts';
-export { RowsSource, type RowsState } from './queries/rows-source.ts';
+export type { InsertAllOptions } from './ring/writes/insert-all.ts';
+export { RowsController } from './bindings/rows-controller.ts';
+export { RowsSource, type RowsState } from './bindings/rows-source.ts';
 export type { Member, Point } from './presence/members.ts';
 export { Presence } from './presence/presence.ts';
 export { UndoManager, type UndoOptions, type UndoState } from './undo/undo-manager.ts';

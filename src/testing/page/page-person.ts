@@ -2,7 +2,7 @@ import { reportPeer } from '../../api/monitoring/report-peer.ts';
 import { partsOfRings } from '../../api/tabring.ts';
 import type { JoinOptions, Tabring } from '../../index.ts';
 import type { Client, ConnectOptions } from '../../services/access/client/index.ts';
-import { reportOutbox } from '../../services/collections/offline/on-demand.ts';
+import { reportOutbox } from '../../services/collections/local/offline/on-demand.ts';
 import type { Simulation } from '../../simulation/index.ts';
 import type { Report } from '../obstacles.ts';
 import { Device } from '../simulation/simulated-device.ts';

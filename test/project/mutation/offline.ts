@@ -1,6 +1,6 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
-/** What makes an offline action commit exactly once, and show exactly once. (src/services/collections/offline) */
+/** What makes an offline action commit exactly once, and show exactly once. (src/services/collections/local/offline) */
 export const offlineArea: Area = {
   name: 'offline',
   tests: [
@@ -8,21 +8,21 @@ export const offlineArea: Area = {
     'test/services/collections/offline/dependencies.test.ts',
   ],
   mutants: mutantsOf({
-    'src/services/collections/offline/dependencies.ts': {
+    'src/services/collections/local/offline/dependencies.ts': {
       'edit-of-another-row': {
         source: `if (before && known && isAnotherRow(before, known, own))`,
         replacement: `if (before && known && false)`,
         why: 'An edit applies to a row that has taken the key of the row that its author saw.',
       },
     },
-    'src/services/collections/offline/sender.ts': {
+    'src/services/collections/local/offline/sender.ts': {
       'outbox-no-counter': {
         source: `receipts.verdictOf(action, meta.doubted) !== 'open'`,
         replacement: `false`,
         why: 'A tab that crashes after its commit leaves an action that is committed again.',
       },
     },
-    'src/services/collections/offline/synchronizer.ts': {
+    'src/services/collections/local/offline/synchronizer.ts': {
       'overlay-dropped-early': {
         source: `await Promise.all(tables.map(({ ring }) => ring.read()));`,
         replacement: `await Promise.all(tables.map(({ ring }) => (sent[0] && ring.isRead) || ring.read()));`,

@@ -39,7 +39,7 @@ export const readsArea: Area = {
         why: 'A commit compares its counters with those of another lineage.',
       },
     },
-    'src/services/collections/merges/merge-barrier.ts': {
+    'src/services/collections/ring/merges/merge-barrier.ts': {
       'merge-note-is-not-confirmed': {
         source: `(await tx.partition(REUNIONS).get(MERGED)) ?? null;`,
         replacement: `(JSON.parse(pass.history) as History)[1];`,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { hashOf } from '../../../src/services/collections/values/hash-value.ts';
+import { hashOf } from '../../../src/services/collections/model/values/hash-value.ts';
 
 describe('the hash of a row', () => {
   it('ignores the order of fields, and tells bytes from numbers', () => {

@@ -4,9 +4,9 @@ import { codeOf } from '../../../src/kit/errors.ts';
 import { partitionKey } from '../../../src/core/replication/content/sort-key.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { collection, type RowGap } from '../../../src/services/collections/index.ts';
-import { Layout } from '../../../src/services/collections/layout.ts';
-import { WHOLE, type SortedMap } from '../../../src/services/collections/runs/sorted-map.ts';
-import { KEY_END } from '../../../src/services/collections/runs/sort-key.ts';
+import { Layout } from '../../../src/services/collections/ring/layout.ts';
+import { WHOLE, type SortedMap } from '../../../src/services/collections/ring/runs/sorted-map.ts';
+import { KEY_END } from '../../../src/services/collections/model/sort-key.ts';
 import { isLong } from '../../support/scale.ts';
 import { JOIN, untilWhole, World } from '../../support/world.ts';
 

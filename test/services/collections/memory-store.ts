@@ -7,8 +7,8 @@ import type {
   StoreRange,
   StoreTransaction,
   StoreTransactionPartition,
-} from '../../../src/services/collections/store.ts';
-import { compareKeys } from '../../../src/services/collections/runs/sort-key.ts';
+} from '../../../src/services/collections/support/store.ts';
+import { compareKeys } from '../../../src/services/collections/model/sort-key.ts';
 import { checkKey, decodeValue, encodeValue } from '../../../src/api/arguments.ts';
 import { TabringError, type Value } from '../../../src/index.ts';
 import { sleep } from '../../../src/kit/waiting.ts';

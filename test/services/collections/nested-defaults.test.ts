@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { z } from 'zod';
 import { z as z3 } from 'zod/v3';
-import { RowValidator } from '../../../src/services/collections/schema/row-validator.ts';
+import { RowValidator } from '../../../src/services/collections/model/schema/row-validator.ts';
 
 let count = 0;
 const nextId = (): number => ++count;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
-import { rowKey } from '../../../src/services/collections/indexes/index-entry.ts';
+import { rowKey } from '../../../src/services/collections/model/index-entry.ts';
 import type { Value } from '../../../src/index.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { inVirtualTime } from './labs.ts';

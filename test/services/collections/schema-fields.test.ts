@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import * as z from 'zod';
-import { describeSchema } from '../../../src/services/collections/schema/schema-fields.ts';
-import type { StandardSchema } from '../../../src/services/collections/schema/standard-schema.ts';
+import { describeSchema } from '../../../src/services/collections/model/schema/schema-fields.ts';
+import type { StandardSchema } from '../../../src/services/collections/model/schema/standard-schema.ts';
 
 function summary(schema: StandardSchema, side: 'input' | 'output' = 'input'): string[] | null {
   const shape = describeSchema(schema, side);

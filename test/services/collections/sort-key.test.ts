@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { CollectionError } from '../../../src/services/collections/errors.ts';
+import { CollectionError } from '../../../src/services/collections/model/errors.ts';
 import {
   behind,
   behindAll,
@@ -11,7 +11,7 @@ import {
   KEY_END,
   KEY_START,
   type KeyPart,
-} from '../../../src/services/collections/runs/sort-key.ts';
+} from '../../../src/services/collections/model/sort-key.ts';
 
 const encoder = new TextEncoder();
 

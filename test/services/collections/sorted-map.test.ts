@@ -3,8 +3,8 @@ import {
   SortedMap,
   WHOLE,
   type MapEntry,
-} from '../../../src/services/collections/runs/sorted-map.ts';
-import { compareKeys, encodeKey } from '../../../src/services/collections/runs/sort-key.ts';
+} from '../../../src/services/collections/ring/runs/sorted-map.ts';
+import { compareKeys, encodeKey } from '../../../src/services/collections/model/sort-key.ts';
 import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { inVirtualTime } from './labs.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import { sleep } from '../../../src/kit/waiting.ts';
-import { environmentOf } from '../../../src/services/collections/environment.ts';
+import { environmentOf } from '../../../src/services/collections/support/environment.ts';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
 

@@ -1,4 +1,4 @@
-import type { PartitionStore } from '../../../src/services/collections/store.ts';
+import type { PartitionStore } from '../../../src/services/collections/support/store.ts';
 import type { Random } from '../../../src/simulation/world/random.ts';
 import type { MemoryStore } from './memory-store.ts';
 import { clock } from './tasks.ts';

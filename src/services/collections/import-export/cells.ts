@@ -1,5 +1,5 @@
 import { messageOf } from '../../../kit/errors.ts';
-import type { FieldShape, FieldType } from '../schema/schema-fields.ts';
+import type { FieldShape, FieldType } from '../model/schema/schema-fields.ts';
 import { readBoolean } from './booleans.ts';
 import { formsOfTime, readDate, readTime, type DateFormat } from './dates.ts';
 import type { Doubt } from './doubt.ts';

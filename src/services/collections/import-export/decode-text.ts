@@ -1,4 +1,4 @@
-import { CollectionError, invalid } from '../errors.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
 import { FileError, quote } from './file-error.ts';
 import type { FileContent } from './options.ts';
 import type { Pacer } from './pacer.ts';

@@ -1,9 +1,9 @@
 import type { Value } from '../../../index.ts';
 import type { Collection } from '../collection.ts';
-import { invalid } from '../errors.ts';
-import type { StoredRow } from '../indexes/index-entry.ts';
-import { callOptions } from '../store.ts';
-import { environmentOfCollection } from './contexts.ts';
+import { invalid } from '../model/errors.ts';
+import type { StoredRow } from '../model/index-entry.ts';
+import { callOptions } from '../support/store.ts';
+import { environmentOfCollection } from '../ring/contexts.ts';
 import { writeCell } from './csv.ts';
 import { findMarks } from './export-marks.ts';
 import { jsonRecord } from './json-rows.ts';

@@ -1,6 +1,6 @@
-import type { StoredRow } from '../indexes/index-entry.ts';
-import type { StandardSchema } from '../schema/standard-schema.ts';
-import { changedFields } from '../schema/update-fields.ts';
+import type { StoredRow } from '../model/index-entry.ts';
+import type { StandardSchema } from '../model/schema/standard-schema.ts';
+import { changedFields } from '../model/schema/update-fields.ts';
 import { FileError } from './file-error.ts';
 import type { Pacer } from './pacer.ts';
 import { RowReader, type FileRecord } from './row-reader.ts';

@@ -1,4 +1,4 @@
-import { CollectionError, type CollectionErrorCode } from '../errors.ts';
+import { CollectionError, type CollectionErrorCode } from '../model/errors.ts';
 import type { ImportFileOptions } from './options.ts';
 
 const QUOTED_LENGTH_MAX = 60;

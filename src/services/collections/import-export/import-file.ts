@@ -1,8 +1,8 @@
 import type { Collection } from '../collection.ts';
-import { CollectionError, invalid } from '../errors.ts';
-import { bulkOptions } from '../store.ts';
-import { inTime, unlessAborted } from '../waiting.ts';
-import { contexts } from './contexts.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
+import { bulkOptions } from '../support/store.ts';
+import { inTime, unlessAborted } from '../support/waiting.ts';
+import { contexts } from '../ring/contexts.ts';
 import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
 import { openText, type TextSource } from './decode-text.ts';
 import { FileError } from './file-error.ts';

@@ -1,19 +1,19 @@
-import { countLeading } from '../runs/count-leading.ts';
-import { CollectionError } from '../errors.ts';
-import { sourceOf, withFolded } from '../indexes/folded.ts';
+import { countLeading } from '../ring/runs/count-leading.ts';
+import { CollectionError } from '../model/errors.ts';
+import { sourceOf, withFolded } from '../model/folded.ts';
 import {
   indexKey,
   rowKey,
   type IndexEntry,
   type RowId,
   type StoredRow,
-} from '../indexes/index-entry.ts';
-import type { IndexRecord } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { checkId } from '../schema/row-validator.ts';
-import { behind, compareKeys, KEY_END, KEY_START } from '../runs/sort-key.ts';
-import type { SortedMap } from '../runs/sorted-map.ts';
-import type { StoreCallOptions } from '../store.ts';
+} from '../model/index-entry.ts';
+import type { IndexRecord } from '../ring/layout.ts';
+import type { OperationContext } from '../ring/operation-context.ts';
+import { checkId } from '../model/schema/row-validator.ts';
+import { behind, compareKeys, KEY_END, KEY_START } from '../model/sort-key.ts';
+import type { SortedMap } from '../ring/runs/sorted-map.ts';
+import type { StoreCallOptions } from '../support/store.ts';
 import { FileError, quote } from './file-error.ts';
 import type { Pacer } from './pacer.ts';
 import type { Fields } from './row-reader.ts';

@@ -1,6 +1,6 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { checks, invalid } from '../errors.ts';
-import type { StoreCallOptions } from '../store.ts';
+import { checks, invalid } from '../model/errors.ts';
+import type { StoreCallOptions } from '../support/store.ts';
 
 /** The content of a file. A `File` is a `Blob`. */
 export type FileContent = Blob | ArrayBuffer | Uint8Array | string;

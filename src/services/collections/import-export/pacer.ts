@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { aborted } from '../errors.ts';
+import { aborted } from '../model/errors.ts';
 
 const SLICE_MS = 10;
 

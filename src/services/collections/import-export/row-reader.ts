@@ -1,11 +1,11 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { describeSchema, type FieldShape, type RowShape } from '../schema/schema-fields.ts';
+import { describeSchema, type FieldShape, type RowShape } from '../model/schema/schema-fields.ts';
 import {
   describeIssues,
   type StandardIssue,
   type StandardResult,
   type StandardSchema,
-} from '../schema/standard-schema.ts';
+} from '../model/schema/standard-schema.ts';
 import { MISSING, type Reading } from './cells.ts';
 import { FieldNames } from './field-names.ts';
 import { FileError, quote } from './file-error.ts';

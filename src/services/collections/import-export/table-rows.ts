@@ -1,4 +1,4 @@
-import type { FieldShape } from '../schema/schema-fields.ts';
+import type { FieldShape } from '../model/schema/schema-fields.ts';
 import { MISSING, readAs, readingsOf, type ColumnFormat, type Reading } from './cells.ts';
 import { FileError, quote } from './file-error.ts';
 import { absentCells } from './json-rows.ts';

@@ -1,5 +1,5 @@
 import type { PeerId, SendOptions, Tabring, Value } from '../../../index.ts';
-import { isMistake } from '../errors.ts';
+import { isMistake } from '../model/errors.ts';
 
 /** Positions are told so often at most: eyes see no more. */
 const INTERVAL_MS = 40;

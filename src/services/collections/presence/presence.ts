@@ -1,10 +1,10 @@
 import type { Environment, Storable, Tabring, Value } from '../../../index.ts';
 import { closing, type Closing, Resource } from '../../../kit/closing.ts';
 import { guarded } from '../../../kit/listeners.ts';
-import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
-import { checks, CollectionError } from '../errors.ts';
-import { remotes, type Remote } from '../remote/contract.ts';
-import { perStore, type PartitionStore } from '../store.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
+import { checks, CollectionError } from '../model/errors.ts';
+import { remotes, type Remote } from '../local/contract.ts';
+import { perStore, type PartitionStore } from '../support/store.ts';
 import type { Member, Point } from './members.ts';
 import { Room } from './room.ts';
 

@@ -9,8 +9,8 @@ import type {
 import { onLeave } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
-import { Turns } from '../turns.ts';
-import { isMistake } from '../errors.ts';
+import { Turns } from '../support/turns.ts';
+import { isMistake } from '../model/errors.ts';
 import { Members } from './members.ts';
 import { PointerSender, readPointer } from './pointer-sender.ts';
 

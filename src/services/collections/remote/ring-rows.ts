@@ -1,16 +1,16 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { CollectionError, invalid } from '../errors.ts';
-import { rowKey, VERSION, type StoredRow } from '../indexes/index-entry.ts';
-import { stepOf } from '../offline/catalog.ts';
-import type { Intent } from '../offline/records.ts';
-import type { OperationContext } from '../operation-context.ts';
-import type { QueryOptions } from '../queries/query-steps.ts';
-import { Query } from '../queries/query.ts';
-import { visible } from '../schema/row-validator.ts';
-import type { StoreTransaction } from '../store.ts';
-import { PendingWrites } from '../writes/pending-writes.ts';
-import { insertStep, putStep, type RowStep } from '../writes/row-operations.ts';
-import { prepareRow } from '../writes/row-writer.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
+import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
+import { stepOf } from '../local/offline/catalog.ts';
+import type { Intent } from '../local/offline/records.ts';
+import type { OperationContext } from '../ring/operation-context.ts';
+import type { QueryOptions } from '../ring/queries/query-steps.ts';
+import { Query } from '../query.ts';
+import { visible } from '../model/schema/row-validator.ts';
+import type { StoreTransaction } from '../support/store.ts';
+import { PendingWrites } from '../local/pending-writes.ts';
+import { insertStep, putStep, type RowStep } from '../ring/writes/row-operations.ts';
+import { prepareRow } from '../ring/writes/row-writer.ts';
 
 /** A query that reads the ring, also if the collection has an offline copy. It cannot delete. */
 export function ringQuery(context: OperationContext, query: QueryOptions): Query<StoredRow> {

@@ -1,4 +1,4 @@
-import type { StoredRow } from '../indexes/index-entry.ts';
+import type { StoredRow } from '../model/index-entry.ts';
 import { aggregate } from './aggregate.ts';
 import { OPERATIONS, type Need } from './operations.ts';
 import type { Field, Scope } from './scope.ts';

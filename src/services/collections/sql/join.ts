@@ -1,4 +1,4 @@
-import { groupsOf } from '../values/groups.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import { NO_GROUP, type Term, type Tuple } from './compile.ts';
 import type { Plan, Step } from './plan.ts';
 import { keyOfAll } from './values.ts';

@@ -1,4 +1,4 @@
-import { groupsOf } from '../values/groups.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import type { Compiler, Term } from './compile.ts';
 import type { Field, Scope } from './scope.ts';
 import type { Output } from './syntax.ts';

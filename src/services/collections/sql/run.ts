@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
-import type { StoredRow } from '../indexes/index-entry.ts';
-import { groupsOf } from '../values/groups.ts';
+import type { StoredRow } from '../model/index-entry.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import { distinct, type Term, type Tuple } from './compile.ts';
 import { joinTables } from './join.ts';
 import { parse } from './parse.ts';

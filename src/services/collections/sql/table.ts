@@ -1,7 +1,7 @@
-import type { StoredRow } from '../indexes/index-entry.ts';
-import { describeSchema, type FieldType } from '../schema/schema-fields.ts';
-import type { StandardSchema } from '../schema/standard-schema.ts';
-import { groupsOf } from '../values/groups.ts';
+import type { StoredRow } from '../model/index-entry.ts';
+import { describeSchema, type FieldType } from '../model/schema/schema-fields.ts';
+import type { StandardSchema } from '../model/schema/standard-schema.ts';
+import { groupsOf } from '../model/values/groups.ts';
 import {
   BOOLEAN,
   compare,

@@ -1,4 +1,4 @@
-import type { CollectionError } from '../errors.ts';
+import type { CollectionError } from '../model/errors.ts';
 import type { QueryText, Span, Token } from './tokens.ts';
 import { lowerAscii } from './values.ts';
 

@@ -1,4 +1,4 @@
-import { CollectionError } from '../errors.ts';
+import { CollectionError } from '../model/errors.ts';
 
 /** A range of the query text. */
 export interface Span {

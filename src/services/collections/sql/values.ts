@@ -1,5 +1,5 @@
 import type { Value } from '../../../index.ts';
-import { compareKeys } from '../runs/sort-key.ts';
+import { compareKeys } from '../model/sort-key.ts';
 
 /**
  * A value that can be compared. A bigint is SQLite's INTEGER and a number its REAL: the two divide differently.

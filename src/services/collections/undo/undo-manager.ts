@@ -3,12 +3,12 @@ import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
-import { environmentOf, observeState, type BackgroundOptions } from '../environment.ts';
-import { inTime } from '../waiting.ts';
-import { checks } from '../errors.ts';
-import { changesOfCall, type ActionCall } from '../offline/actions.ts';
-import { withEngine } from '../offline/on-demand.ts';
-import { isSameValue } from '../values/same-value.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
+import { inTime } from '../support/waiting.ts';
+import { checks } from '../model/errors.ts';
+import { changesOfCall, type ActionCall } from '../local/offline/actions.ts';
+import { withEngine } from '../local/offline/on-demand.ts';
+import { isSameValue } from '../model/values/same-value.ts';
 import {
   callOptions,
   checkStore,
@@ -16,9 +16,9 @@ import {
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
-} from '../store.ts';
-import { applyChanges } from './apply-changes.ts';
-import { inverse, recordChanges, type RowChange } from './row-changes.ts';
+} from '../support/store.ts';
+import { applyChanges } from '../ring/writes/apply-changes.ts';
+import { inverse, recordChanges, type RowChange } from '../ring/writes/row-changes.ts';
 
 const STEPS_MAX = 100;
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { contexts } from '../../../../src/services/collections/import-export/contexts.ts';
+import { contexts } from '../../../../src/services/collections/ring/contexts.ts';
 import {
   collection,
   encodeKey,
@@ -7,10 +7,10 @@ import {
   type PartitionStore,
   type StoreTransaction,
 } from '../../../../src/services/collections/index.ts';
-import { findIndex } from '../../../../src/services/collections/layout.ts';
-import { BOUNDS } from '../../../../src/services/collections/runs/run-upkeep.ts';
-import { behind } from '../../../../src/services/collections/runs/sort-key.ts';
-import { WHOLE } from '../../../../src/services/collections/runs/sorted-map.ts';
+import { findIndex } from '../../../../src/services/collections/ring/layout.ts';
+import { BOUNDS } from '../../../../src/services/collections/ring/runs/run-upkeep.ts';
+import { behind } from '../../../../src/services/collections/model/sort-key.ts';
+import { WHOLE } from '../../../../src/services/collections/ring/runs/sorted-map.ts';
 
 export const BOOKING = v.object({
   id: v.string(),

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { contexts } from '../../../../src/services/collections/import-export/contexts.ts';
+import { contexts } from '../../../../src/services/collections/ring/contexts.ts';
 import {
   actions,
   collection,

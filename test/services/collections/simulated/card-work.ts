@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { codeOf, isContended } from '../../../../src/kit/errors.ts';
 import { collection, type Collection } from '../../../../src/services/collections/index.ts';
-import { Layout } from '../../../../src/services/collections/layout.ts';
+import { Layout } from '../../../../src/services/collections/ring/layout.ts';
 import type { Tabring } from '../../../../src/index.ts';
 import type { Random } from '../../../../src/simulation/world/random.ts';
 import { auditRow } from './index-audit.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { collection, type Collection } from '../../../../src/services/collections/index.ts';
-import { Layout } from '../../../../src/services/collections/layout.ts';
+import { Layout } from '../../../../src/services/collections/ring/layout.ts';
 import { Simulation } from '../../../../src/simulation/world/simulation.ts';
 import { auditAll } from './index-audit.ts';
 import { JOIN, untilWhole } from '../../../support/world.ts';

@@ -3,10 +3,10 @@ import {
   indexKey,
   rowKey,
   type StoredRow,
-} from '../../../../src/services/collections/indexes/index-entry.ts';
-import { asSchema, SCHEMA, type Layout } from '../../../../src/services/collections/layout.ts';
-import { KEY_END } from '../../../../src/services/collections/runs/sort-key.ts';
-import { WHOLE } from '../../../../src/services/collections/runs/sorted-map.ts';
+} from '../../../../src/services/collections/model/index-entry.ts';
+import { asSchema, SCHEMA, type Layout } from '../../../../src/services/collections/ring/layout.ts';
+import { KEY_END } from '../../../../src/services/collections/model/sort-key.ts';
+import { WHOLE } from '../../../../src/services/collections/ring/runs/sorted-map.ts';
 
 /*
  * Compares what is stored of rows and of indexes. For small rows whose key is `id`, which their entries carry whole.

@@ -11,7 +11,7 @@ import {
   type PendingAction,
   type RejectedAction,
 } from '../../index.ts';
-import { environmentOf } from '../../environment.ts';
+import { environmentOf } from '../../support/environment.ts';
 import { styles } from './ring-outbox.styles.ts';
 import { changes, describeProblem, describeRejection, explanation, headline } from './words.ts';
 

@@ -6,7 +6,7 @@ import {
   outbox,
   type RejectedAction,
 } from '../../../../../src/services/collections/index.ts';
-import { drafts } from '../../../../../src/services/collections/writes/row-operations.ts';
+import { drafts } from '../../../../../src/services/collections/ring/writes/row-operations.ts';
 
 const DESK_COUNT = 2;
 /** `owner` is unique among all rows, and `note` among all updates. */

@@ -1,6 +1,9 @@
 import { outbox } from '../../../../../src/services/collections/index.ts';
-import type { Meta, SavedAction } from '../../../../../src/services/collections/offline/records.ts';
-import { drafts } from '../../../../../src/services/collections/writes/row-operations.ts';
+import type {
+  Meta,
+  SavedAction,
+} from '../../../../../src/services/collections/local/offline/records.ts';
+import { drafts } from '../../../../../src/services/collections/ring/writes/row-operations.ts';
 import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { type SimulatedBrowser } from '../simulated-browser.ts';

@@ -1,0 +1,94 @@
+import type { RowId } from '../model/index-entry.ts';
+import { keepIdentity } from '../model/queries/keep-identity.ts';
+import type { Query } from '../query.ts';
+
+/** An immutable snapshot of a query's rows and loading state. */
+export interface RowsState<Row> {
+  /** The latest rows; empty before the first read. */
+  readonly rows: readonly Row[];
+  /** True until the first read has succeeded or failed. */
+  readonly isLoading: boolean;
+  /** Whether a larger `size` would return more rows. */
+  readonly hasMore: boolean;
+  /** The keys of the rows that show a write which is not committed yet. */
+  readonly pending: ReadonlySet<RowId>;
+  /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
+  readonly isLocal: boolean;
+  /** The error of the last read, or null. `rows` keeps its previous value after an error. */
+  readonly error: unknown;
+}
+
+/**
+ * Adapts a query to any view library. It observes the query while it has a listener, and keeps the last rows. They
+ * include this tab's pending writes.
+ */
+export class RowsSource<Row> {
+  /** The state before the first read. */
+  static readonly LOADING: RowsState<never> = {
+    rows: [],
+    isLoading: true,
+    hasMore: false,
+    pending: new Set(),
+    isLocal: false,
+    error: null,
+  };
+
+  readonly #query: Query<Row>;
+  readonly #size: number | undefined;
+  #state: RowsState<Row> = RowsSource.LOADING;
+
+  /** If `former` is for the same query with another size, its rows are shown until the new ones are read. */
+  constructor(query: Query<Row>, size?: number, former?: RowsSource<Row> | null) {
+    if (former && former.#query.isSameAs(query)) {
+      const { rows, hasMore } = former.state;
+      const isCut = size !== undefined && size < rows.length;
+      this.#state = {
+        ...former.state,
+        rows: isCut ? rows.slice(0, size) : rows,
+        isLoading: true,
+        hasMore: hasMore || isCut,
+        error: null,
+      };
+    }
+    this.#query = query;
+    this.#size = size;
+  }
+
+  /** The current snapshot. Each change creates a new object. */
+  get state(): RowsState<Row> {
+    return this.#state;
+  }
+
+  /** Whether this source has an equal query and size, so that a view can reuse it. */
+  isFor(query: Query<Row>, size?: number): boolean {
+    return size === this.#size && this.#query.isSameAs(query);
+  }
+
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  observe(observer: (state: RowsState<Row>) => void): () => void {
+    observer(this.#state);
+    return this.listen(() => observer(this.#state));
+  }
+
+  /** Like `observe`, but without the first call and without an argument. */
+  listen(listener: () => void): () => void {
+    const change = (state: RowsState<Row>): void => {
+      this.#state = state;
+      listener();
+    };
+    const onError = (error: unknown): void => change({ ...this.#state, isLoading: false, error });
+    const size = this.#size === undefined ? {} : { size: this.#size };
+    try {
+      return this.#query.observe(
+        (found, { hasMore, pending, isLocal }) => {
+          const rows = keepIdentity(this.#state.rows, found, this.#query.key);
+          change({ rows, isLoading: false, hasMore, pending, isLocal, error: null });
+        },
+        { ...size, onError, watchHasMore: true, optimistic: true },
+      );
+    } catch (error) {
+      onError(error); // No index serves the query: a view shows that as other errors.
+      return () => {};
+    }
+  }
+}

@@ -1,0 +1,118 @@
+import type { Transaction } from '../../../../index.ts';
+import { kindOf } from '../../../../kit/checks.ts';
+import { reportOutsideWrite } from '../../../../kit/transactions.ts';
+import { checks, invalid } from '../../model/errors.ts';
+import { checkStore, type PartitionStore } from '../../support/store.ts';
+import type { RowChange } from '../../ring/writes/row-changes.ts';
+import type { ActionGroup } from './catalog.ts';
+import type { ActionFunction } from './contract.ts';
+import { isInDraft } from './drafting.ts';
+import { reportOffline, withEngine } from './on-demand.ts';
+
+/** The result of calling an action. */
+export interface ActionCall {
+  /** Resolves when the action is in the outbox on disk. If it rejects, the action will never run. */
+  readonly saved: Promise<void>;
+  /**
+   * Resolves when the action is committed, and rejects when it is rejected. You need not handle it: rejected actions
+   * are listed in the outbox, also after a reload.
+   */
+  readonly committed: Promise<void>;
+}
+
+/** The callable form of action functions: without their transaction. */
+export type Actions<Functions> = {
+  readonly [Name in keyof Functions]: Functions[Name] extends (
+    tx: Transaction,
+    ...args: infer Args
+  ) => unknown
+    ? (...args: Args extends [infer First, unknown] ? [args: First] : Args) => ActionCall
+    : never;
+};
+
+/** Options of `actions`. */
+export interface ActionsOptions {
+  /** Raise it when the arguments change. A tab runs only the stored actions whose version it defines. Default 0. */
+  readonly version?: number;
+}
+
+/** The definition of each callable action. */
+export const definitions = /* @__PURE__ */ new WeakMap<
+  object,
+  { readonly store: PartitionStore; readonly group: ActionGroup; readonly name: string }
+>();
+
+const changes = new WeakMap<ActionCall, Promise<readonly RowChange[]>>();
+
+/**
+ * Defines named actions. A call shows its effect on offline collections at once, is saved in the outbox, and runs in
+ * a transaction when there is a majority. Define actions when the page starts, so that it sends those of earlier visits.
+ */
+export function actions<
+  // oxlint-disable-next-line typescript/no-explicit-any -- Unannotated arguments are usable only as `any`.
+  Functions extends Readonly<Record<string, ActionFunction<any>>>,
+>(
+  ring: PartitionStore,
+  name: string,
+  functions: Functions,
+  { version = 0 }: ActionsOptions = {},
+): Actions<Functions> {
+  checkStore(ring);
+  checkActions(name, functions);
+  checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
+  const group = { name, version, functions };
+  withEngine(ring, engine => engine.define(group)).catch((error: unknown) =>
+    reportOffline(ring, error),
+  );
+  const call = (action: string, args: unknown): ActionCall => {
+    if (ring.isInTransaction || isInDraft()) {
+      throw invalid(`${name}.${action} cannot be called in a transaction, which may run again`);
+    }
+    // A client has no transactions, but its page may have a ring.
+    if (ring.isInTransaction === undefined) reportOutsideWrite(`${name}.${action}`);
+    const own = copyOf(args);
+    const ticket = withEngine(ring, engine => engine.call(group, action, own));
+    const result: ActionCall = {
+      saved: ticket.then(({ saved }) => saved).then(() => {}),
+      committed: ticket.then(({ committed }) => committed),
+    };
+    result.committed.catch(() => {}); // `saved` or the outbox reports it.
+    const recorded = ticket.then(async ({ saved }) => (await saved).changes);
+    recorded.catch(() => {}); // As above.
+    changes.set(result, recorded);
+    return result;
+  };
+  const calls = Object.keys(functions).map(action => {
+    const callable = (args: unknown): ActionCall => call(action, args);
+    definitions.set(callable, { store: ring, group, name: action });
+    return [action, callable];
+  });
+  return Object.fromEntries(calls) as Actions<Functions>;
+}
+
+/** What an action has changed in the local rows. Rejects as `saved` does. */
+export function changesOfCall(call: ActionCall): Promise<readonly RowChange[]> {
+  const recorded = changes.get(call);
+  if (!recorded) throw invalid(`expected the result of calling an action, got ${kindOf(call)}`);
+  call.saved.catch(() => {}); // The caller gets the same error.
+  return recorded;
+}
+
+function checkActions(name: unknown, functions: unknown): void {
+  if (typeof name !== 'string' || name === '') {
+    throw checks.refusal('the name of a group of actions', 'a non-empty string', name);
+  }
+  const isObject = typeof functions === 'object' && functions !== null;
+  if (!isObject || Object.values(functions).some(each => typeof each !== 'function')) {
+    throw invalid('actions must be an object of functions, such as { async book(tx, args) { … } }');
+  }
+}
+
+/** The caller may reuse its object while the call waits. */
+function copyOf(args: unknown): unknown {
+  try {
+    return structuredClone(args);
+  } catch (error) {
+    throw invalid(`the argument of an action must be plain data: ${String(error)}`);
+  }
+}

@@ -1,0 +1,160 @@
+import type { Transaction } from '../../../../index.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { VERSION, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import type { OperationContext } from '../../ring/operation-context.ts';
+import {
+  applyStep,
+  deleteStep,
+  insertValidStep,
+  putValidStep,
+  updateStep,
+  type RowStep,
+} from '../../ring/writes/row-operations.ts';
+import { remotes } from '../contract.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import { changedRow } from '../../ring/writes/apply-changes.ts';
+import type { RowChange } from '../../ring/writes/row-changes.ts';
+import type { Fields } from '../../model/schema/update-fields.ts';
+import type { ActionFunction, Caller, RowCall } from './contract.ts';
+import type { Intent } from './records.ts';
+import type { Table } from './table.ts';
+
+export interface ActionGroup {
+  readonly name: string;
+  readonly version: number;
+  readonly functions: Readonly<Record<string, ActionFunction>>;
+}
+
+/** Runs an action in a transaction or a draft. */
+export type ActionWork = (tx: Transaction) => unknown;
+
+type StoredChange = Omit<RowChange, 'context'> & {
+  readonly collection: string;
+  readonly version: number;
+};
+
+const PEER: Caller = { id: 'peer', level: 'admin' };
+
+/** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
+export class Catalog {
+  readonly tables = new Map<string, Table>();
+  /** The collections of a remote store. Their writes use the outbox also without a local copy. */
+  readonly remoteContexts = new Map<string, OperationContext>();
+  readonly #groups = new Map<string, ActionGroup>();
+  readonly #defined = new WeakSet<ActionGroup>();
+  readonly #caller: () => Caller;
+
+  constructor(caller = (): Caller => PEER) {
+    this.#caller = caller;
+  }
+
+  /** Replaces a group of the same name and version. Returns false if this one was defined before. */
+  define(group: ActionGroup): boolean {
+    if (this.#defined.has(group)) return false;
+    this.#groups.set(groupKey(group.name, group.version), group);
+    this.#defined.add(group);
+    return true;
+  }
+
+  /** Null if this page does not know the action. */
+  workOf(intent: Intent): ActionWork | null {
+    const { kind, group, name, version, args } = intent;
+    if (kind === 'undo') return this.#changesWork(args as readonly StoredChange[]);
+    if (kind === 'row') {
+      const context = this.#contextOf(group, version);
+      return context && (async tx => applyStep(context, tx, await stepOf(context, intent)));
+    }
+    const functions = this.#groups.get(groupKey(group, version))?.functions;
+    if (!functions || !Object.hasOwn(functions, name)) return null;
+    return tx => functions[name]?.(tx, structuredClone(args) as never, { user: this.#caller() });
+  }
+
+  /** A page knows the writes of its own version of a collection, and of earlier ones. */
+  #contextOf(name: string, version: number): OperationContext | null {
+    const context = this.tables.get(name)?.port.context ?? this.remoteContexts.get(name);
+    return context && context.validator.version >= version ? context : null;
+  }
+
+  #changesWork(stored: readonly StoredChange[]): ActionWork | null {
+    const changes: RowChange[] = [];
+    for (const { collection, version, ...change } of stored) {
+      const context = this.#contextOf(collection, version);
+      if (!context) return null;
+      changes.push({ context, ...change });
+    }
+    return async tx => {
+      for (const change of changes) {
+        await applyStep(change.context, tx, {
+          id: change.id,
+          change: row => changedRow(change, row),
+        });
+      }
+    };
+  }
+}
+
+/** A new row is stored as the validator has returned it, so that generated values stay the same in every run. */
+export function rowIntent(context: OperationContext, call: RowCall, { id, row }: RowStep): Intent {
+  const { name, validator, layout } = context;
+  const args = call.type === 'update' ? { id, changes: call.changes } : row ? visible(row) : { id };
+  const intent: Intent = {
+    kind: 'row',
+    group: name,
+    name: call.type,
+    version: validator.version,
+    args,
+  };
+  if (!('input' in call) || !remotes.has(layout.store)) return intent;
+  const input = withGenerated(context, call.input as Fields, args);
+  return isSameValue(input, args) ? intent : { ...intent, input };
+}
+
+/** The input with the defaults of its output, so that a second validation generates no other values. */
+function withGenerated(
+  { validator, key }: OperationContext,
+  input: Fields,
+  output: Fields,
+): Fields {
+  const defaulted = [key, ...(validator.defaulted ?? Object.keys(output))];
+  const missing = defaulted.filter(field => input[field] === undefined && field in output);
+  return { ...input, ...Object.fromEntries(missing.map(field => [field, output[field]])) };
+}
+
+export function undoIntent(changes: readonly RowChange[]): Intent {
+  const args = changes.map(({ context, ...change }): StoredChange => ({
+    collection: context.name,
+    version: context.validator.version,
+    ...change,
+  }));
+  return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
+}
+
+export async function stepOf(
+  context: OperationContext,
+  { name, version, args }: Intent,
+): Promise<RowStep> {
+  if (name === 'insert' || name === 'put') {
+    const stored = { ...(args as StoredRow), ...(version > 0 && { [VERSION]: version }) };
+    const row = await context.validator.current(stored);
+    const valid = { id: row[context.key] as RowId, row };
+    return name === 'insert' ? insertValidStep(context, valid) : putValidStep(context, valid);
+  }
+  const { id, changes } = args as { readonly id: RowId; readonly changes: Fields };
+  if (name === 'delete') return deleteStep(context, id);
+  const step = await updateStep(context, id, changes);
+  if (version === context.validator.version) return step;
+  // As for an old page that is still open: only the fields that the upgraded row has mean the same.
+  const change: RowStep['change'] = async before => {
+    const row = before && (await context.validator.read(before));
+    const gone = row && Object.keys(changes).find(field => !Object.hasOwn(row, field));
+    if (gone === undefined) return step.change(before);
+    const text = `version ${version} has changed ${gone}, which rows of version ${context.validator.version} do not have`;
+    throw new CollectionError('outdated', text);
+  };
+  return { id, change };
+}
+
+function groupKey(name: string, version: number): string {
+  return `${version} ${name}`;
+}

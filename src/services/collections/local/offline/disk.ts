@@ -1,0 +1,338 @@
+import * as v from 'valibot';
+import { CollectionError } from '../../model/errors.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { Device, DiskTransaction } from './device.ts';
+import { OutboxError } from './errors.ts';
+import {
+  actionSchema,
+  idOf,
+  metaSchema,
+  pagesSchema,
+  parseRecord,
+  rejectionSchema,
+  rowRecordSchema,
+  tableSchema,
+  type Action,
+  type Meta,
+  type PagesRecord,
+  type Rejection,
+  type Retry,
+  type SavedAction,
+  type SavedPage,
+} from './records.ts';
+
+/** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
+const LOG_LENGTH_MAX = 16;
+const LOG_KEYS_MAX = 200;
+const DISMISSED_COUNT_MAX = 256;
+
+const META = 'meta';
+const padded = (position: number): string => String(position).padStart(16, '0');
+const actionKey = (position: number): string => `action/${padded(position)}`;
+const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
+const tableKey = (name: string): string => `table/${name}`;
+const pagesKey = (name: string): string => `pages/${name}`;
+const rowPrefix = (name: string): string => `row/${JSON.stringify(name)}`;
+const rowKeyOf = (name: string, key: string): string => `${rowPrefix(name)}/${key}`;
+
+/** Rows by their keys; undefined for a deleted one. */
+export type RowChanges = ReadonlyMap<string, StoredRow | undefined>;
+
+export interface TableNews {
+  /** 0 if the disk has no copy. */
+  readonly revision: number;
+  readonly lineage: string | null;
+  /** Whether `rows` has all rows, not only the changed ones. */
+  readonly isWhole: boolean;
+  readonly rows: RowChanges;
+}
+
+/** What a tab has read so far. */
+export interface Known {
+  readonly meta: Meta | null;
+  readonly rejected: readonly Rejection[];
+  /** The revision of each open table; -1 if it has not been read. */
+  readonly revisions: ReadonlyMap<string, number>;
+}
+
+/** The difference between the disk at one moment and what a tab knows. */
+export interface News {
+  readonly meta: Meta;
+  readonly actions: readonly SavedAction[];
+  /** All rejections; the known array if they have not changed. */
+  readonly rejected: readonly Rejection[];
+  readonly tables: ReadonlyMap<string, TableNews>;
+}
+
+/** The result of one synchronisation with the ring. */
+export interface Settlement {
+  readonly lineage: string;
+  readonly contactMs: number;
+  /** The first actions of the outbox, which are committed or rejected. */
+  readonly actions: readonly SavedAction[];
+  readonly rejections: readonly Rejection[];
+  /** The changed rows of each table, and the revision that they follow. */
+  readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
+}
+
+/** The outbox and the local copies on disk. Each method is one transaction. */
+export class Disk {
+  readonly #device: Device;
+
+  constructor(device: Device) {
+    this.#device = device;
+  }
+
+  /** Null if the database is empty. */
+  read(known: Known): Promise<News | null> {
+    return this.#device.transact('readonly', async tx => {
+      const record = await tx.get(META);
+      if (record === undefined) return null;
+      const meta = parseRecord(metaSchema, record);
+      // After the site's data was cleared, nothing that the tab knows is valid.
+      const before = known.meta?.browser === meta.browser ? known.meta : null;
+      const actions = await tx.list(actionKey((before?.last ?? 0) + 1), 'action0');
+      const rejected = await readRejected(tx, meta, { ...known, meta: before });
+      const tables = new Map<string, TableNews>();
+      for (const [name, revision] of known.revisions) {
+        const news = await readTable(tx, name, before ? revision : -1);
+        if (news) tables.set(name, news);
+      }
+      return {
+        meta,
+        actions: actions.map(action => parseRecord(actionSchema, action)),
+        rejected,
+        tables,
+      };
+    });
+  }
+
+  /** The saved pages of a table that are up to date. */
+  readPages(name: string): Promise<readonly SavedPage[]> {
+    return this.#device.transact('readonly', async tx => (await pagesOf(tx, name))?.pages ?? []);
+  }
+
+  /** Adds pages to those of other tabs, unless the rows or actions have changed since they were made. */
+  savePages(name: string, { stamp, pages }: PagesRecord, countMax: number): Promise<void> {
+    return this.#device.transact('readwrite', async tx => {
+      const before = await pagesOf(tx, name);
+      if (before?.stamp !== stamp) return;
+      const others = before.pages.filter(other => pages.every(page => page.name !== other.name));
+      tx.put(pagesKey(name), { stamp, pages: [...pages, ...others].slice(0, countMax) });
+    });
+  }
+
+  /** Does nothing if another tab was faster. */
+  create(browser: string): Promise<void> {
+    return this.#device.transact('readwrite', async tx => {
+      if ((await tx.get(META)) !== undefined) return;
+      const positions = { last: 0, settled: 0, tried: 0, doubted: 0, rejectedRevision: 0 };
+      const lists = { cancelled: [], dismissed: [] };
+      tx.put(META, {
+        browser,
+        ...positions,
+        ...lists,
+        lineage: null,
+        lastContactMs: null,
+      } satisfies Meta);
+    });
+  }
+
+  /** Returns the record that has the position of the last of them. */
+  append(actions: readonly Action[]): Promise<Meta> {
+    return this.#change((tx, meta) => putActions(tx, meta, actions));
+  }
+
+  /** Notes that a commit is about to be sent. Other tabs need not hear of it. */
+  async markTried(known: Meta, position: number): Promise<void> {
+    await this.#change(
+      (_tx, meta) => {
+        checkUnchanged(meta, known);
+        return { tried: Math.max(meta.tried, position) };
+      },
+      { isAnnounced: false },
+    );
+  }
+
+  /** Moves on to another lineage. Unless it has all data of the former one, commits that were sent there are in doubt. */
+  async adopt(
+    known: Meta,
+    lineage: string,
+    { isMerged }: { readonly isMerged: boolean },
+  ): Promise<void> {
+    await this.#change((_tx, meta) => {
+      checkUnchanged(meta, known);
+      return { lineage, doubted: isMerged ? meta.doubted : meta.tried };
+    });
+  }
+
+  /** Writes rows and removes the actions whose commits they include, so that no tab sees one without the other. */
+  async settle(known: Meta, settlement: Settlement): Promise<void> {
+    const { actions, rejections, tables, lineage, contactMs } = settlement;
+    await this.#change(async (tx, meta) => {
+      checkUnchanged(meta, known);
+      for (const [name, table] of tables) await writeTable(tx, name, lineage, table);
+      for (const { position } of actions) tx.delete(actionKey(position));
+      for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
+      const ids = new Set(actions.map(idOf));
+      return {
+        settled: actions.at(-1)?.position ?? meta.settled,
+        cancelled: meta.cancelled.filter(id => !ids.has(id)),
+        rejectedRevision: meta.rejectedRevision + rejections.length,
+        lastContactMs: contactMs,
+      };
+    });
+  }
+
+  async cancel(action: SavedAction): Promise<void> {
+    await this.#change((_tx, { settled, cancelled }) =>
+      action.position > settled ? { cancelled: [...new Set([...cancelled, idOf(action)])] } : {},
+    );
+  }
+
+  async dismiss(action: SavedAction): Promise<void> {
+    await this.#change((tx, meta) => deleteRejected(tx, meta, [action]));
+  }
+
+  /** Replaces rejected actions by pending ones. `select` runs in the transaction, so two tabs never queue one twice. */
+  async requeue(select: (rejections: readonly Rejection[]) => readonly Retry[]): Promise<void> {
+    await this.#change(async (tx, meta) => {
+      const retries = select(await listRejected(tx, 0));
+      const rejected = retries.map(retry => retry.rejected);
+      const actions = retries.map(({ action }) => action);
+      return { ...deleteRejected(tx, meta, rejected), ...putActions(tx, meta, actions) };
+    });
+  }
+
+  async #change(
+    work: (tx: DiskTransaction, meta: Meta) => Partial<Meta> | Promise<Partial<Meta>>,
+    { isAnnounced = true } = {},
+  ): Promise<Meta> {
+    const changed = await this.#device.transact('readwrite', async tx => {
+      const record = await tx.get(META);
+      if (record === undefined) {
+        throw new OutboxError('store-failed', 'the outbox was deleted while this tab was open');
+      }
+      const before = parseRecord(metaSchema, record);
+      const meta = { ...before, ...(await work(tx, before)) };
+      tx.put(META, meta);
+      return meta;
+    });
+    if (isAnnounced) this.#device.announce();
+    return changed;
+  }
+}
+
+/** Changes with a table's rows and with the pending actions, also if a tab of an earlier release writes them. */
+export function stampOf({ browser, last, settled, cancelled }: Meta, revision: number): string {
+  return JSON.stringify([browser, last, settled, cancelled, revision]);
+}
+
+/** The present stamp, and the pages that have it. Null if the database is empty. */
+async function pagesOf(tx: DiskTransaction, name: string): Promise<PagesRecord | null> {
+  const [meta, { revision }, record] = await Promise.all([
+    tx.get(META),
+    tableOf(tx, name),
+    tx.get(pagesKey(name)),
+  ]);
+  if (meta === undefined) return null;
+  const stamp = stampOf(parseRecord(metaSchema, meta), revision);
+  return v.is(pagesSchema, record) && record.stamp === stamp ? record : { stamp, pages: [] };
+}
+
+function putActions(
+  tx: DiskTransaction,
+  { last }: Meta,
+  actions: readonly Action[],
+): Partial<Meta> {
+  for (const [at, action] of actions.entries()) {
+    const position = last + at + 1;
+    tx.put(actionKey(position), { ...action, position });
+  }
+  return { last: last + actions.length };
+}
+
+function deleteRejected(
+  tx: DiskTransaction,
+  { dismissed, rejectedRevision }: Meta,
+  actions: readonly SavedAction[],
+): Partial<Meta> {
+  for (const { position } of actions) tx.delete(rejectedKey(position));
+  const countMax = Math.max(DISMISSED_COUNT_MAX, actions.length);
+  return {
+    dismissed: [...dismissed, ...actions.map(idOf)].slice(-countMax),
+    rejectedRevision: rejectedRevision + 1,
+  };
+}
+
+/** Refuses the write of a tab that has lost the lock without noticing. */
+function checkUnchanged(meta: Meta, known: Meta): void {
+  const fields = ['browser', 'lineage', 'settled', 'doubted'] as const;
+  if (fields.some(field => meta[field] !== known[field])) throw superseded();
+}
+
+function superseded(): CollectionError {
+  return new CollectionError('aborted', 'another tab has taken over the outbox');
+}
+
+/** Reads only the new rejections unless one was dismissed, so that a long series of them takes linear time. */
+async function readRejected(
+  tx: DiskTransaction,
+  { rejectedRevision }: Meta,
+  { meta: before, rejected }: Known,
+): Promise<readonly Rejection[]> {
+  if (!before) return listRejected(tx, 0);
+  const changeCount = rejectedRevision - before.rejectedRevision;
+  if (changeCount === 0) return rejected;
+  const added = await listRejected(tx, before.settled + 1);
+  return added.length === changeCount ? [...rejected, ...added] : listRejected(tx, 0);
+}
+
+async function listRejected(tx: DiskTransaction, from: number): Promise<Rejection[]> {
+  const records = await tx.list(rejectedKey(from), 'rejected0');
+  return records.map(record => parseRecord(rejectionSchema, record));
+}
+
+async function tableOf(tx: DiskTransaction, name: string) {
+  const record = await tx.get(tableKey(name));
+  return record === undefined
+    ? { revision: 0, lineage: null, log: [] }
+    : parseRecord(tableSchema, record);
+}
+
+/** Null if the table is at the known revision. */
+async function readTable(
+  tx: DiskTransaction,
+  name: string,
+  known: number,
+): Promise<TableNews | null> {
+  const { revision, lineage, log } = await tableOf(tx, name);
+  if (revision === known) return null;
+  const isWhole = known <= 0 || known > revision || revision - known > log.length;
+  const keys = isWhole ? [] : [...new Set(log.slice(known - revision).flat())];
+  const records = await (isWhole
+    ? tx.list(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)
+    : Promise.all(keys.map(key => tx.get(rowKeyOf(name, key)))));
+  const rows = new Map<string, StoredRow | undefined>(keys.map(key => [key, undefined]));
+  for (const record of records) {
+    if (record !== undefined) rows.set(...parseRecord(rowRecordSchema, record));
+  }
+  return { revision, lineage, isWhole, rows };
+}
+
+async function writeTable(
+  tx: DiskTransaction,
+  name: string,
+  lineage: string,
+  { revision, rows }: { readonly revision: number; readonly rows: RowChanges },
+): Promise<void> {
+  const before = await tableOf(tx, name);
+  if (before.revision !== revision) throw superseded();
+  for (const [key, row] of rows) {
+    if (row) tx.put(rowKeyOf(name, key), [key, row]);
+    else tx.delete(rowKeyOf(name, key));
+  }
+  tx.delete(pagesKey(name)); // They may have a deleted row.
+  const log = rows.size > LOG_KEYS_MAX ? [] : [...before.log, [...rows.keys()]];
+  tx.put(tableKey(name), { revision: revision + 1, lineage, log: log.slice(-LOG_LENGTH_MAX) });
+}

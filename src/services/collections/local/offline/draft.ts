@@ -1,0 +1,190 @@
+import type { Transaction } from '../../../../index.ts';
+import { checkAwaited } from '../../../../kit/unawaited.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import type { OperationContext } from '../../ring/operation-context.ts';
+import { drafts, type Draft, type RowStep } from '../../ring/writes/row-operations.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import { duplicateValue } from '../../ring/writes/row-writer.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import type { RowChange } from '../../ring/writes/row-changes.ts';
+import { rowName } from './dependencies.ts';
+import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
+import { DraftQueries } from './draft-queries.ts';
+import { runAsDraft } from './drafting.ts';
+import type { SlotValue, Table } from './table.ts';
+
+type Slots = Map<Table, Map<string, SlotValue>>;
+
+/** The result of running an action against the local rows. */
+export class DraftRun implements Draft {
+  /** Set if the action has thrown, or has needed data that is not local. It then has no effect. */
+  failure: { readonly error: unknown } | null = null;
+  result: unknown;
+  readonly #tables: ReadonlyMap<string, Table>;
+  readonly #reads: Slots = new Map();
+  readonly #writes: Slots = new Map();
+  readonly #queries = new DraftQueries();
+  readonly #changes: RowChange[] = [];
+  /** The names of the rows that the action has read with `get` or a query. */
+  readonly #got = new Set<string>();
+  /** False if the action has written a row without knowing the row that it replaces. */
+  #isUndoable = true;
+  #isOver = false;
+
+  constructor(tables: ReadonlyMap<string, Table>) {
+    this.#tables = tables;
+  }
+
+  /** What undo needs; nothing if that is not known completely. */
+  get changes(): readonly RowChange[] {
+    return this.failure || !this.#isUndoable ? [] : this.#changes;
+  }
+
+  /** All changes of rows, also those before a failure. */
+  get written(): readonly RowChange[] {
+    return this.#changes;
+  }
+
+  /** Whether the action has changed a row of which this tab has seen a later state in the ring. */
+  get isOutdated(): boolean {
+    return this.#changes.some(({ context, id }) =>
+      this.#tables.get(context.name)?.outdated.has(rowKey(id)),
+    );
+  }
+
+  /** Whether the action would find the same values now, so that it need not run again. */
+  get isCurrent(): boolean {
+    for (const [table, slots] of this.#reads) {
+      for (const [slot, value] of slots) if (!isSameValue(table.slot(slot), value)) return false;
+    }
+    return this.#queries.areCurrent;
+  }
+
+  hasGot({ name }: OperationContext, id: RowId): boolean {
+    return this.#got.has(rowName(name, id));
+  }
+
+  /** Makes the row missing for this run, which must not be shown then. */
+  hide({ name }: OperationContext, id: RowId): void {
+    const table = this.#tables.get(name);
+    if (table) slotsOf(this.#writes, table).set(rowKey(id), undefined);
+  }
+
+  /** Never rejects. */
+  async run(work: (tx: Transaction) => unknown): Promise<void> {
+    const refuse = (): never => this.#abort(notLocal('keys, sets and partitions'));
+    const tx: Transaction = {
+      ...{ get: refuse, getAll: refuse, put: refuse, delete: refuse },
+      ...{ set: refuse, partition: refuse, assume: refuse },
+      abort: reason => this.#abort(reason),
+    };
+    drafts.set(tx, this);
+    try {
+      this.result = await runAsDraft(() => work(tx));
+      checkAwaited(tx);
+    } catch (error) {
+      this.failure ??= { error };
+    }
+    this.#isOver = true;
+  }
+
+  /** Adds the writes to the overlays of the tables. */
+  show(): void {
+    if (this.failure) return;
+    for (const [table, slots] of this.#writes) {
+      for (const [slot, value] of slots) table.setPending(slot, value);
+    }
+  }
+
+  /** Has the rows that the action has written read from the ring again. */
+  suspectRows(): void {
+    for (const { context, id } of this.#changes) {
+      const table = this.#tables.get(context.name);
+      table?.ring.suspect([rowKey(id)]);
+      table?.outdated.delete(rowKey(id));
+    }
+  }
+
+  async get(context: OperationContext, id: RowId): Promise<StoredRow | undefined> {
+    const row = this.#row(this.#tableWith(context, id), id);
+    this.#got.add(rowName(context.name, id));
+    return row && structuredClone(visible(row));
+  }
+
+  select({ name }: OperationContext, order: RowOrder, window: RowWindow): RowPage | null {
+    const table = this.#tables.get(name);
+    if (!table?.hasCopy) return null;
+    const page = this.#queries.select(table, this.#writes.get(table), { order, window });
+    for (const row of page.rows) this.#got.add(rowName(name, order.idOf(row)));
+    return page;
+  }
+
+  async apply(context: OperationContext, step: RowStep): Promise<unknown> {
+    const { id } = step;
+    // A new row needs no old one, so it does not end the run where the old one is not local.
+    const table = step.row ? this.#tables.get(context.name) : this.#tableWith(context, id);
+    if (!table?.hasCopy) this.#isUndoable = false;
+    if (!table) return visible(step.row ?? {});
+    const before = this.#row(table, id);
+    const after = structuredClone(await step.change(before));
+    if (this.#row(table, id) !== before) {
+      // The order of concurrent writes is decided by the real transaction.
+      return this.#abort(notLocal('rows that one action writes twice at the same time'));
+    }
+    this.#write(table, { context, id, before, after });
+    return after ? structuredClone(visible(after)) : before !== undefined;
+  }
+
+  #write(table: Table, change: RowChange): void {
+    const { id, before, after } = change;
+    const wanted = after ? table.uniquesOf(id, after) : [];
+    for (const { slot, index } of wanted) {
+      const owner = (this.#read(table, slot) ?? id) as RowId;
+      if (after && owner !== id) throw duplicateValue(index, after, owner);
+    }
+    if (this.#isOver) return; // The action has not awaited this write, which the real transaction refuses.
+    const writes = slotsOf(this.#writes, table);
+    for (const { slot } of before ? table.uniquesOf(id, before) : []) writes.set(slot, undefined);
+    for (const { slot } of wanted) writes.set(slot, id);
+    writes.set(rowKey(id), after);
+    this.#changes.push(change);
+  }
+
+  #tableWith({ name }: OperationContext, id: RowId): Table {
+    const table = this.#tables.get(name);
+    if (!table) return this.#abort(notLocal(`the rows of ${name}`));
+    this.#row(table, id); // The action runs again when the row appears.
+    const key = rowKey(id);
+    const isKnown = table.hasCopy || table.isPending(key) || this.#writes.get(table)?.has(key);
+    return isKnown ? table : this.#abort(notLocal(`the rows of ${name}`));
+  }
+
+  #row(table: Table, id: RowId): StoredRow | undefined {
+    return this.#read(table, rowKey(id)) as StoredRow | undefined;
+  }
+
+  #read(table: Table, slot: string): SlotValue {
+    const writes = this.#writes.get(table);
+    if (writes?.has(slot)) return writes.get(slot);
+    const value = table.slot(slot);
+    slotsOf(this.#reads, table).set(slot, value);
+    return value;
+  }
+
+  /** The run fails even if the action catches the error. */
+  #abort(error: unknown): never {
+    this.failure ??= { error };
+    throw error;
+  }
+}
+
+export function notLocal(what: string): CollectionError {
+  return new CollectionError('incomplete', `this browser has no local copy of ${what}`);
+}
+
+function slotsOf(slots: Slots, table: Table): Map<string, SlotValue> {
+  const known = slots.get(table) ?? new Map<string, SlotValue>();
+  slots.set(table, known);
+  return known;
+}

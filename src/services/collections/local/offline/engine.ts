@@ -1,0 +1,300 @@
+import type { Environment, Tabring } from '../../../../index.ts';
+import { onLeave } from '../../../../kit/closing.ts';
+import { Listeners } from '../../../../kit/listeners.ts';
+import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
+import { leftError } from './errors.ts';
+import { environmentOf } from '../../support/environment.ts';
+import type { OperationContext } from '../../ring/operation-context.ts';
+import { remotes } from '../contract.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { isRing, type PartitionStore } from '../../support/store.ts';
+import type { RowChange } from '../../ring/writes/row-changes.ts';
+import { unlessAborted, within } from '../../support/waiting.ts';
+import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
+import type { CollectionPort, OfflineRows, OutboxState } from './contract.ts';
+import { withDependents } from './dependencies.ts';
+import { devices, type Device } from './device.ts';
+import { Disk } from './disk.ts';
+import { Intake, type Ticket } from './intake.ts';
+import { memoryDevice } from './memory-device.ts';
+import { Mirror } from './mirror.ts';
+import { OfflineCollection, PATIENCE_MS, TIMEOUT_MS } from './offline-collection.ts';
+import { OutboxStates } from './outbox-states.ts';
+import { PageDevice } from './page-device.ts';
+import { idOf, type Intent } from './records.ts';
+import { SavedPages } from './saved-pages.ts';
+import { Synchronizer } from './synchronizer.ts';
+import { Table } from './table.ts';
+
+/** A `Tabring` has these, too; another store may lack them. */
+type Ring = PartitionStore & Partial<Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'>>;
+
+/** The offline collections, the actions and the outbox of one ring in one tab. */
+export class Engine {
+  /** Called when `state` may have changed. */
+  readonly listeners: Listeners;
+  readonly #ring: Ring;
+  readonly #environment: Environment;
+  readonly #device: Device;
+  readonly #disk: Disk;
+  readonly #catalog: Catalog;
+  readonly #mirror: Mirror;
+  readonly #intake: Intake;
+  readonly #synchronizer: Synchronizer;
+  readonly #states = new OutboxStates();
+  readonly #onError: (error: unknown) => void;
+  /** How many `Collection` objects use each table. */
+  readonly #userCounts = new Map<Table, number>();
+  readonly #pages = new Map<Table, SavedPages>();
+  /** Why the last action could not be saved. */
+  #saveError: unknown = null;
+  #isStopped = false;
+  #hadWork = false;
+  #hadProblem = false;
+
+  constructor(ring: Ring, onError: (error: unknown) => void) {
+    const environment = environmentOf(ring);
+    const remote = remotes.get(ring);
+    this.#catalog = new Catalog(remote && (() => remote.caller()));
+    ring.enableOffline?.();
+    const prefix = ring.storagePrefix;
+    const device =
+      devices.get(ring) ??
+      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
+    const parts = { environment, device, disk: new Disk(device), catalog: this.#catalog };
+    const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
+    this.listeners = new Listeners(environment);
+    this.#onError = onError;
+    this.#ring = ring;
+    this.#environment = environment;
+    this.#device = device;
+    this.#disk = parts.disk;
+    this.#mirror = mirror;
+    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
+    this.#intake = new Intake({
+      mirror,
+      environment,
+      refresh: () => this.refresh(),
+      onSaved: error => {
+        this.#saveError = error;
+        this.#onChange();
+      },
+    });
+    device.listen(() => void this.#catchUp());
+    this.#watchRing();
+    void this.#catchUp();
+    this.#synchronizer.wake();
+  }
+
+  get #hasLeft(): boolean {
+    return this.#isStopped || this.#ring.status === 'left';
+  }
+
+  get state(): OutboxState {
+    const { status, contactMs, hasWork, problem } = this.#synchronizer;
+    return this.#states.of(this.#mirror, {
+      status,
+      isBlocked: this.#mirror.actions.length > 0 && !hasWork,
+      lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
+      isDurable: this.#device.isDurable,
+      error: this.#saveError ?? problem,
+    });
+  }
+
+  /** Objects of one collection share a table, which follows the latest declaration. */
+  attach(port: CollectionPort): OfflineRows {
+    const known = this.#catalog.tables.get(port.context.name);
+    const table = known ?? new Table(port, () => this.#synchronizer.wake());
+    if (known && !isSameDeclaration(known.port, port)) known.redeclare(port);
+    this.#catalog.tables.set(table.name, table);
+    this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
+    const pages =
+      this.#pages.get(table) ??
+      new SavedPages(table, { disk: this.#disk, mirror: this.#mirror, catalog: this.#catalog });
+    this.#pages.set(table, pages);
+    return new OfflineCollection(table, port, {
+      pages,
+      environment: this.#environment,
+      mirror: this.#mirror,
+      intake: this.#intake,
+      synchronizer: this.#synchronizer,
+      loaded: this.#catchUp().then(() => this.#synchronizer.wake()),
+      hasLeft: () => this.#hasLeft,
+      flush: () => this.flush(),
+      detach: () => this.#detach(table),
+    });
+  }
+
+  define(group: ActionGroup): void {
+    if (this.#catalog.define(group)) void this.#mirror.changeCatalog();
+  }
+
+  /** Lets this page send the writes of a remote collection that has no local copy. */
+  declare(context: OperationContext): void {
+    this.#catalog.remoteContexts.set(context.name, context);
+    void this.#mirror.changeCatalog();
+  }
+
+  /** Saves such a write. No local rows can refuse it. */
+  queue(intent: Promise<Intent>): Ticket {
+    return this.#intake.add(intent, { mustSucceed: false });
+  }
+
+  call(group: ActionGroup, name: string, args: unknown): Ticket {
+    this.define(group);
+    const intent: Intent = { kind: 'named', group: group.name, name, version: group.version, args };
+    // A collection that was opened just now is read from disk first.
+    const isLoaded = [...this.#catalog.tables.values()].every(({ revision }) => revision >= 0);
+    const ready = isLoaded ? intent : this.#catchUp().then(() => intent);
+    return this.#intake.add(ready, { mustSucceed: false });
+  }
+
+  /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
+  async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
+    const remote = remotes.get(this.#ring);
+    if (remote) throw remote.unsupported('undo');
+    await this.#intake.write(() => undoIntent(changes), options);
+  }
+
+  async flush(signal?: AbortSignal): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    await this.#untilSettled(this.#mirror.meta?.last ?? 0, signal);
+  }
+
+  async retry(id: string, signal: AbortSignal): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    const { rejected, actions } = this.#mirror;
+    if (!rejected.some(({ action }) => idOf(action) === id)) return;
+    // Dependents that are still pending are ahead of the retry. They are rejected first, and then queued behind it.
+    const group = withDependents(id, [...rejected.map(({ action }) => action), ...actions]);
+    await this.#untilSettled(group.at(-1)?.position ?? 0, signal);
+    await this.#intake.retry(id, signal);
+  }
+
+  /** Resolves when the actions up to this position are committed or rejected. */
+  async #untilSettled(position: number, signal: AbortSignal | undefined): Promise<void> {
+    const browser = this.#mirror.meta?.browser;
+    const flushed = new Deferred<void>();
+    const check = (): void => {
+      const { meta } = this.#mirror;
+      if (!meta || meta.browser !== browser || meta.settled >= position) flushed.reach();
+      else if (this.#hasLeft) flushed.fail(leftError());
+    };
+    check();
+    await unlessAborted(flushed.reached, signal).finally(this.listeners.add(check));
+  }
+
+  async dismiss(id: string): Promise<void> {
+    await this.#mirror.catchUp();
+    const rejection = this.#mirror.rejected.find(({ action }) => idOf(action) === id);
+    if (rejection) await this.#disk.dismiss(rejection.action);
+    await this.#mirror.catchUp();
+  }
+
+  async cancel(id: string): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    const action = this.#mirror.actions.find(each => idOf(each) === id);
+    if (action) await this.#disk.cancel(action);
+    await this.#mirror.catchUp();
+  }
+
+  continueHere(): Promise<void> {
+    return this.#synchronizer.continueHere();
+  }
+
+  async #catchUp(): Promise<void> {
+    // The round fails in the same way, and reports it.
+    await this.#mirror.catchUp().catch(() => this.#synchronizer.wake());
+  }
+
+  /** Waits for the ring if it answered until just now, and longer if a table has no copy yet. */
+  async refresh(): Promise<void> {
+    const { status } = this.#synchronizer;
+    const hasCopies = [...this.#catalog.tables.values()].every(({ hasCopy }) => hasCopy);
+    if (status !== 'online' && (hasCopies || status !== 'connecting')) return;
+    await within(
+      this.#environment,
+      this.#synchronizer.nextRound(),
+      hasCopies ? PATIENCE_MS : TIMEOUT_MS,
+    );
+  }
+
+  #detach(table: Table): void {
+    const count = (this.#userCounts.get(table) ?? 0) - 1;
+    if (count > 0) return void this.#userCounts.set(table, count);
+    this.#userCounts.delete(table);
+    this.#pages.get(table)?.stop();
+    this.#pages.delete(table);
+    this.#catalog.tables.delete(table.name);
+    table.ring.stop();
+    void this.#mirror.changeCatalog();
+  }
+
+  #onChange(): void {
+    const { hasWork, problem } = this.#synchronizer;
+    // Each round fails anew, so only the first failure is reported.
+    if (problem !== null && !this.#hadProblem) this.#onError(problem);
+    this.#hadProblem = problem !== null;
+    // While there is work, each round is followed by another.
+    if (hasWork && !this.#hadWork) this.#synchronizer.wake();
+    this.#hadWork = hasWork;
+    this.#intake.onChange();
+    this.listeners.emit();
+  }
+
+  #watchRing(): void {
+    const ring = this.#ring;
+    remotes.get(ring)?.watch(
+      isReachable => {
+        void this.#catchUp();
+        this.#synchronizer.onRingChange(isReachable);
+      },
+      () => this.#stop(),
+    );
+    if (!isRing(ring)) return;
+    let isMissing = Boolean(ring.missing);
+    const onChange = (): void => {
+      if (ring.status === 'left') return;
+      if (ring.status === 'paused') return this.#synchronizer.suspend();
+      void this.#catchUp(); // A frozen page misses announcements.
+      this.#synchronizer.onRingChange(!isMissing && ring.status !== 'isolated');
+    };
+    const stops = [
+      ring.on('statuschange', onChange),
+      ring.on('lineagechange', onChange),
+      ring.on('ringchange', () => {
+        if (isMissing === Boolean(ring.missing)) return;
+        isMissing = !isMissing;
+        onChange();
+      }),
+    ];
+    onLeave(ring, () => {
+      for (const stop of stops) stop();
+      return this.#stop();
+    });
+  }
+
+  /** Resolves when the lock is released. */
+  async #stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#synchronizer.suspend();
+    this.#intake.stop();
+    this.#device.close();
+    for (const pages of this.#pages.values()) pages.stop();
+    for (const table of this.#catalog.tables.values()) table.ring.stop();
+    this.#onChange();
+    await this.#synchronizer.running;
+  }
+}
+
+function isSameDeclaration(a: CollectionPort, b: CollectionPort): boolean {
+  const traits = ({ context, indexes }: CollectionPort): unknown => [
+    context.key,
+    context.validator.version,
+    indexes,
+  ];
+  return a.schema === b.schema && isSameValue(traits(a), traits(b));
+}

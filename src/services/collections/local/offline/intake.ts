@@ -1,0 +1,250 @@
+import type { Environment } from '../../../../index.ts';
+import { randomHex } from '../../../../kit/bytes.ts';
+import { codeOf } from '../../../../kit/errors.ts';
+import { withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
+import { unlessAborted } from '../../support/waiting.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { retriesOf, toRetry } from './dependencies.ts';
+import type { DraftRun } from './draft.ts';
+import { leftError, OutboxError } from './errors.ts';
+import { errorOf } from './failures.ts';
+import type { Mirror, Place } from './mirror.ts';
+import { measure } from './plain-data.ts';
+import { idOf, type Action, type Intent } from './records.ts';
+import { Turns } from '../../support/turns.ts';
+
+const PENDING_COUNT_MAX = 10_000;
+const PENDING_BYTES_MAX = 32_000_000;
+
+/** These errors of a write on local rows may come from an outdated copy. */
+const DOUBTFUL_CODES = new Set<unknown>([
+  'changed',
+  'duplicate',
+  'incomplete',
+  'not-found',
+  'overlap',
+]);
+
+export interface Ticket {
+  /** The id of the action, before it is sent. */
+  readonly id: Promise<string>;
+  /** Resolves to the action's first run on local rows. */
+  readonly saved: Promise<DraftRun>;
+  readonly committed: Promise<void>;
+}
+
+export interface IntakePorts {
+  readonly mirror: Mirror;
+  readonly environment: Environment;
+  /** Brings the local copies up to date, if that is possible within seconds. */
+  refresh(): Promise<void>;
+  /** The result of a write to disk: its error, or null. */
+  onSaved(error: unknown): void;
+}
+
+interface Terms {
+  /** Whether an action that fails on the local rows is refused instead of saved. */
+  readonly mustSucceed: boolean;
+  readonly signal?: AbortSignal;
+}
+
+interface Waiter {
+  readonly place: Place;
+  resolve(): void;
+  reject(error: unknown): void;
+}
+
+/** Takes this tab's actions in call order: shows them, saves them in groups, and reports their outcomes. */
+export class Intake {
+  readonly #ports: IntakePorts;
+  readonly #writer: string;
+  readonly #turns = new Turns();
+  readonly #waiters = new Map<string, Waiter>();
+  /** The actions that the next write to disk saves. */
+  #group: { readonly actions: Action[]; readonly saved: Promise<Place> } | null = null;
+  #lastSave: Promise<unknown> = Promise.resolve();
+  #count = 0;
+  #waitingCount = 0;
+  /** The bytes of the pending actions; null after a change on disk. */
+  #byteCount: number | null = null;
+  #end: CollectionError | null = null;
+
+  constructor(ports: IntakePorts) {
+    this.#ports = ports;
+    this.#writer = randomHex(ports.environment, 8);
+  }
+
+  /** Whether this tab has called an action. */
+  get isUsed(): boolean {
+    return this.#count + this.#waitingCount > 0;
+  }
+
+  /** Saves an action, or refuses it if it fails on the local rows. */
+  write(prepare: () => Intent | Promise<Intent>, options: WaitOptions): Promise<DraftRun> {
+    return withTimeout(this.#ports.environment, options, CollectionError, signal => {
+      const intent = unlessAborted(Promise.resolve(prepare()), signal);
+      return this.add(intent, { mustSucceed: true, signal }).saved;
+    });
+  }
+
+  add(intent: Intent | Promise<Intent>, terms: Terms): Ticket {
+    this.#waitingCount += 1;
+    Promise.resolve(intent).catch(() => {}); // Reported in its turn.
+    const admitted = this.#turns.take(async () => {
+      try {
+        return await this.#admit(await intent, terms);
+      } finally {
+        this.#waitingCount -= 1;
+        // One drawing for all calls of a task.
+        if (this.#waitingCount === 0) void this.#ports.mirror.publish();
+      }
+    });
+    const saved = admitted.then(async ({ run, saving }) => saving.then(() => run));
+    const committed = admitted.then(async ({ action, saving }) =>
+      this.#outcome(action, await saving),
+    );
+    committed.catch(() => {}); // `saved` or the list of rejected actions reports it.
+    const id = admitted.then(({ action }) => idOf(action));
+    id.catch(() => {}); // As above.
+    return { id, saved, committed };
+  }
+
+  /** Moves a rejected action and its rejected dependents to the end of the outbox. */
+  retry(id: string, signal: AbortSignal): Promise<void> {
+    const { mirror } = this.#ports;
+    // In a turn, because this writer's actions must be saved in the order of their numbers.
+    return this.#turns.take(async () => {
+      if (this.#end) throw this.#end;
+      signal.throwIfAborted();
+      await mirror.requeue(rejections => {
+        const actions = toRetry(id, rejections);
+        this.#checkRoom(bytesOf(actions), actions.length);
+        return retriesOf(actions, () => this.#newIdentity());
+      });
+      await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
+    });
+  }
+
+  /** Resolves when all earlier calls are shown or refused. */
+  admitted(): Promise<void> {
+    return this.#turns.take(() => {});
+  }
+
+  /** Resolves when all earlier calls are saved or refused. */
+  async saved(): Promise<void> {
+    await this.admitted();
+    await this.#lastSave;
+  }
+
+  /** Called when the mirror has changed. */
+  onChange(): void {
+    this.#byteCount = null;
+    for (const [id, waiter] of this.#waiters) {
+      if (!this.#report(id, waiter)) break;
+      this.#waiters.delete(id);
+    }
+  }
+
+  stop(): void {
+    this.#end = leftError();
+    for (const { reject } of this.#waiters.values()) reject(this.#end);
+    this.#waiters.clear();
+  }
+
+  async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
+    const { mirror, refresh } = this.#ports;
+    if (this.#end) throw this.#end;
+    const byteCount = measure(intent.args) + ('input' in intent ? measure(intent.input) : 0);
+    if (!mirror.meta) await mirror.catchUp();
+    signal?.throwIfAborted();
+    this.#checkRoom(byteCount, 1);
+    const called: Action = {
+      ...intent,
+      args: structuredClone(intent.args),
+      ...this.#newIdentity(),
+      byteCount,
+    };
+    const isAllowed = ({ failure }: DraftRun): boolean => !(mustSucceed && failure);
+    let { run, action } = await mirror.add(called, first => isAllowed(first) && !first.isOutdated);
+    if (!action && (isAllowed(run) || DOUBTFUL_CODES.has(codeOf(run.failure?.error)))) {
+      run.suspectRows();
+      await unlessAborted(refresh(), signal);
+      ({ run, action } = await mirror.add(called, isAllowed));
+    }
+    if (!action) throw run.failure?.error;
+    if (this.#byteCount !== null) this.#byteCount += byteCount;
+    return { action, run, saving: this.#save(action) };
+  }
+
+  #newIdentity(): Pick<Action, 'writer' | 'number' | 'atMs'> {
+    this.#count += 1;
+    return { writer: this.#writer, number: this.#count, atMs: this.#ports.environment.wallMs() };
+  }
+
+  #checkRoom(byteCount: number, count: number): void {
+    const { actions, fresh } = this.#ports.mirror;
+    this.#byteCount ??= bytesOf([...actions, ...fresh.keys()]);
+    const isFull = actions.length + fresh.size + count > PENDING_COUNT_MAX;
+    if (!isFull && this.#byteCount + byteCount <= PENDING_BYTES_MAX) return;
+    throw new OutboxError('busy', 'the outbox is full: it holds at most 10,000 actions and 32 MB');
+  }
+
+  async #save(action: Action): Promise<Place> {
+    this.#group ??= this.#openGroup();
+    const { actions, saved } = this.#group;
+    const offset = actions.push(action) - 1;
+    const first = await saved;
+    return { ...first, position: first.position + offset };
+  }
+
+  #openGroup(): { readonly actions: Action[]; readonly saved: Promise<Place> } {
+    const { mirror, onSaved } = this.#ports;
+    const actions: Action[] = [];
+    const take = (): readonly Action[] => {
+      this.#group = null;
+      return actions;
+    };
+    const saved = mirror.save(take).then(async ({ browser, last }) => {
+      await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
+      return { browser, position: last - actions.length + 1 };
+    });
+    this.#lastSave = saved.then(() => onSaved(null), onSaved);
+    return { actions, saved };
+  }
+
+  #outcome(action: Action, place: Place): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const waiter = { place, resolve, reject };
+      if (this.#end) reject(this.#end);
+      else if (!this.#report(idOf(action), waiter)) this.#waiters.set(idOf(action), waiter);
+    });
+  }
+
+  /** Returns false while the action is pending. */
+  #report(id: string, { place, resolve, reject }: Waiter): boolean {
+    const { meta, rejected } = this.#ports.mirror;
+    if (meta?.browser !== place.browser) {
+      reject(
+        new OutboxError('outcome-unknown', 'the outbox was deleted while the action was pending'),
+      );
+      return true;
+    }
+    if (place.position > meta.settled) return false;
+    const rejection = rejected.findLast(({ action }) => action.position === place.position);
+    if (rejection) reject(errorOf(rejection.failure));
+    else if (!meta.dismissed.includes(id)) resolve();
+    else {
+      reject(
+        new OutboxError(
+          'cancelled',
+          'the action was rejected, and another tab has dismissed or retried it',
+        ),
+      );
+    }
+    return true;
+  }
+}
+
+function bytesOf(actions: readonly Action[]): number {
+  return actions.reduce((sum, { byteCount }) => sum + byteCount, 0);
+}

@@ -1,0 +1,52 @@
+import { simulatedStorage } from '../../../../kit/simulated-storage.ts';
+import type { Device, DiskTransaction } from './device.ts';
+import { Turns } from '../../support/turns.ts';
+
+/** Records in memory. A transaction that throws writes nothing. */
+export class MemoryRecords {
+  readonly records: Map<string, unknown>;
+  readonly #turns = new Turns();
+
+  constructor(records: Iterable<readonly [string, unknown]> = []) {
+    this.records = new Map(records);
+  }
+
+  transact<T>(work: (tx: DiskTransaction) => Promise<T>): Promise<T> {
+    return this.#turns.take(async () => {
+      const { records } = this;
+      const writes = new Map<string, unknown>();
+      const result = await work({
+        get: async key => structuredClone((writes.has(key) ? writes : records).get(key)),
+        list: async (from, to) => {
+          const keys = [...records.keys()].filter(key => key >= from && key < to);
+          return keys.sort().map(key => structuredClone(records.get(key)));
+        },
+        put: (key, value) => void writes.set(key, structuredClone(value)),
+        delete: key => void writes.set(key, undefined),
+      });
+      for (const [key, value] of writes) {
+        if (value === undefined) records.delete(key);
+        else records.set(key, value);
+      }
+      return result;
+    });
+  }
+}
+
+/** The device of a simulated tab, or of one that stores nothing on disk. It shares nothing with other tabs. */
+export function memoryDevice(ring: object): Device {
+  return recordsDevice(simulatedStorage(ring, 'offline', () => new MemoryRecords()));
+}
+
+/** `kept`: the records on a simulated disk, if there is one. */
+export function recordsDevice(kept: MemoryRecords | undefined): Device {
+  const records = kept ?? new MemoryRecords();
+  return {
+    isDurable: kept !== undefined,
+    transact: (_mode, work) => records.transact(work),
+    exclusively: work => work(),
+    announce: () => {},
+    listen: () => {},
+    close: () => {},
+  };
+}

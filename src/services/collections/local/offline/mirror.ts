@@ -1,0 +1,229 @@
+import type { Environment } from '../../../../index.ts';
+import { randomHex } from '../../../../kit/bytes.ts';
+import { CollectionError } from '../../model/errors.ts';
+import type { Catalog } from './catalog.ts';
+import type { Disk, News, Settlement } from './disk.ts';
+import type { DraftRun } from './draft.ts';
+import { Overlay } from './overlay.ts';
+import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
+import type { Table } from './table.ts';
+import { Turns } from '../../support/turns.ts';
+
+/** Without other changes, the time of the last contact is written this often. */
+const CONTACT_WRITE_MS = 60_000;
+
+/** Where an action was saved. */
+export type Place = Pick<Meta, 'browser'> & Pick<SavedAction, 'position'>;
+
+interface MirrorPorts {
+  readonly disk: Disk;
+  readonly catalog: Catalog;
+  readonly environment: Environment;
+  onChange(): void;
+}
+
+/**
+ * This tab's image of the disk, with the overlay of pending actions.
+ *
+ * 1. Committed rows and the list of actions change in one turn, and views read only between turns. So a view has an
+ *    action either in its overlay or in its rows: never in both, and never in neither.
+ * 2. This tab's disk transactions take turns, and each one's result is applied before the next begins.
+ */
+export class Mirror {
+  meta: Meta | null = null;
+  /** The pending actions on disk, in order. */
+  actions: readonly SavedAction[] = [];
+  rejected: readonly Rejection[] = [];
+  /** This tab's actions that are shown, but were not read from disk yet; with their places once they are saved. */
+  readonly fresh = new Map<Action, Place | null>();
+  readonly #ports: MirrorPorts;
+  readonly #overlay: Overlay;
+  readonly #diskTurns = new Turns();
+  readonly #viewTurns = new Turns();
+  /** The rows in memory include the actions up to this position, also if a full disk still lists them. */
+  #included = 0;
+  /** The ids of the rejected actions; null after a change, until they are needed. */
+  #rejectedIds: ReadonlySet<string> | null = null;
+  #nextRead: Promise<void> | undefined;
+
+  constructor(ports: MirrorPorts) {
+    this.#ports = ports;
+    this.#overlay = new Overlay(ports.catalog, ports.environment, this.isRejected);
+  }
+
+  /** Whether the action is listed as rejected, or was until recently. */
+  readonly isRejected = (id: string): boolean => {
+    this.#rejectedIds ??= new Set(this.rejected.map(({ action }) => idOf(action)));
+    return this.#rejectedIds.has(id) || (this.meta?.dismissed.includes(id) ?? false);
+  };
+
+  /** Calls `read` at a moment when rows and overlay agree. */
+  view<T>(read: () => T): Promise<T> {
+    return this.#viewTurns.take(read);
+  }
+
+  /** Tells views and listeners what has changed. */
+  publish(): Promise<void> {
+    return this.view(() => this.#publish());
+  }
+
+  /** Changes the tables or actions that this page knows, and runs the pending actions again. */
+  changeCatalog(): Promise<void> {
+    return this.#viewTurns.take(() => this.#rebase('catalog'));
+  }
+
+  /**
+   * Runs a new action on the local rows. If `accepts` the run, shows it, and returns the action with the rows that it
+   * has seen. Publishes nothing.
+   */
+  add(
+    called: Action,
+    accepts: (run: DraftRun) => boolean,
+  ): Promise<{ readonly run: DraftRun; readonly action: Action | null }> {
+    return this.#viewTurns.take(async () => {
+      const run = await this.#overlay.run(called);
+      if (!accepts(run)) return { run, action: null };
+      const seen = await this.#overlay.seenBy(called, run);
+      const action = seen.length > 0 ? { ...called, seen } : called;
+      this.fresh.set(action, null);
+      this.#overlay.show(action, run);
+      return { run, action };
+    });
+  }
+
+  /** Has the rows that a pending action shows read from the ring again. */
+  suspectRowsOf(action: Action): void {
+    this.#overlay.suspectRowsOf(action);
+  }
+
+  /** Saves the actions that `take` returns when the disk is free. If that fails, they are no longer shown. */
+  save(take: () => readonly Action[]): Promise<Meta> {
+    return this.#diskTurns.take(async () => {
+      const actions = take();
+      try {
+        if (!this.meta) await this.#read();
+        const meta = await this.#ports.disk.append(actions);
+        for (const [at, action] of actions.entries()) {
+          this.fresh.set(action, {
+            browser: meta.browser,
+            position: meta.last - actions.length + at + 1,
+          });
+        }
+        return meta;
+      } catch (error) {
+        await this.#viewTurns.take(() => {
+          for (const action of actions) this.fresh.delete(action);
+          return this.#rebase('actions');
+        });
+        throw error;
+      }
+    });
+  }
+
+  /** See `Disk.requeue`. */
+  requeue(select: Parameters<Disk['requeue']>[0]): Promise<void> {
+    return this.#diskTurns.take(() => this.#ports.disk.requeue(select));
+  }
+
+  /** Reads what has changed on disk. Calls share a read that has not begun yet. */
+  catchUp(): Promise<void> {
+    this.#nextRead ??= this.#diskTurns.take(() => {
+      this.#nextRead = undefined;
+      return this.#read();
+    });
+    return this.#nextRead;
+  }
+
+  /**
+   * Stores what the tables have read from the ring, and removes the actions that these rows include. If the disk
+   * refuses that, this tab still shows the rows, and the call rejects.
+   */
+  settle(
+    known: Meta,
+    tables: readonly Table[],
+    outcome: Omit<Settlement, 'tables'>,
+  ): Promise<void> {
+    return this.#diskTurns.take(async () => {
+      await this.#viewTurns.take(() => this.#takeRows(tables, outcome.actions));
+      const { lineage, contactMs, actions } = outcome;
+      const due = tables.filter(table => table.unsaved.size > 0 || table.lineage !== lineage);
+      const isContactDue =
+        Math.abs(contactMs - (known.lastContactMs ?? -Infinity)) > CONTACT_WRITE_MS;
+      if (due.length + actions.length === 0 && !isContactDue) return;
+      const writes = due.map(
+        ({ name, revision, unsaved }) => [name, { revision, rows: unsaved }] as const,
+      );
+      await this.#ports.disk.settle(known, { ...outcome, tables: new Map(writes) });
+      for (const table of due) {
+        table.unsaved.clear();
+        table.lineage = lineage;
+        if (table.revision >= 0) table.revision += 1; // Unless it was declared anew meanwhile.
+      }
+      await this.#read();
+    });
+  }
+
+  async #takeRows(tables: readonly Table[], included: readonly SavedAction[]): Promise<void> {
+    if (!tables.every(({ ring }) => ring.isRead)) {
+      throw new CollectionError('aborted', 'a collection was closed while its rows were read');
+    }
+    const changes = tables.map(table => [table, table.ring.takeChanges(table.stored)] as const);
+    const isFirst = tables.some(({ hasCopy }) => !hasCopy);
+    let changeCount = included.length;
+    for (const [table, rows] of changes) {
+      for (const [key, row] of rows) table.unsaved.set(key, row);
+      await table.apply(rows);
+      table.hasCopy = true;
+      changeCount += rows.size;
+    }
+    this.#included = included.at(-1)?.position ?? this.#included;
+    if (isFirst || changeCount > 0) await this.#rebase(isFirst ? 'catalog' : 'rows');
+  }
+
+  async #read(): Promise<void> {
+    const tables = [...this.#ports.catalog.tables.values()];
+    const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
+    const { meta, rejected } = this;
+    const news = await this.#ports.disk.read({ meta, rejected, revisions });
+    if (news) return this.#viewTurns.take(() => this.#apply(news, tables));
+    await this.#ports.disk.create(randomHex(this.#ports.environment, 12));
+    return this.#read();
+  }
+
+  async #apply(
+    { meta, actions, rejected, tables: news }: News,
+    tables: readonly Table[],
+  ): Promise<void> {
+    const isSameDisk = this.meta?.browser === meta.browser;
+    const kept = isSameDisk ? this.actions.filter(({ position }) => position > meta.settled) : [];
+    if (!isSameDisk) this.#included = 0;
+    if (actions.length > 0 || kept.length < this.actions.length) {
+      this.actions = [...kept, ...actions];
+    }
+    this.meta = meta;
+    if (rejected !== this.rejected) this.#rejectedIds = null;
+    this.rejected = rejected;
+    for (const [action, place] of this.fresh) if (place) this.fresh.delete(action);
+    for (const table of tables) {
+      const own = news.get(table.name);
+      if (own) await table.load(own);
+    }
+    const isWhole = [...news.values()].some(each => each.isWhole);
+    await this.#rebase(isWhole ? 'catalog' : news.size > 0 ? 'rows' : 'actions');
+  }
+
+  async #rebase(changed: Parameters<Overlay['rebase']>[1]): Promise<void> {
+    const cancelled = new Set(this.meta?.cancelled);
+    const saved = this.actions.filter(
+      action =>
+        action.position > this.#included && !(cancelled.size > 0 && cancelled.has(idOf(action))),
+    );
+    await this.#overlay.rebase([...saved, ...this.fresh.keys()], changed);
+    this.#publish();
+  }
+
+  #publish(): void {
+    for (const table of this.#ports.catalog.tables.values()) table.publish();
+    this.#ports.onChange();
+  }
+}

@@ -1,0 +1,90 @@
+import type { Environment } from '../../../../index.ts';
+import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
+import { environmentOf, reportLasting } from '../../support/environment.ts';
+import { CollectionError } from '../../model/errors.ts';
+import type { PartitionStore } from '../../support/store.ts';
+import type { CollectionPort, OfflineRows, UseOffline } from './contract.ts';
+import { isInDraft } from './drafting.ts';
+import type { Engine } from './engine.ts';
+
+const engines = new WeakMap<PartitionStore, Promise<Engine>>();
+const loaded = new WeakMap<PartitionStore, Engine>();
+
+/** The environments that have the latest `onError` of `outbox`. */
+export const reporters = new WeakMap<PartitionStore, Environment>();
+
+/** Reports an error of the outbox's background work, unless the work is retried. */
+export function reportOffline(store: PartitionStore, error: unknown): void {
+  reportLasting(reporters.get(store) ?? environmentOf(store), error);
+}
+
+/** The ring's offline engine, if its code has been loaded. */
+export function loadedEngine(store: PartitionStore): Engine | undefined {
+  return loaded.get(store);
+}
+
+/** Calls `work` with the ring's offline engine, whose code loads with the first call. Calls keep their order. */
+export function withEngine<T>(
+  store: PartitionStore,
+  work: (engine: Engine) => T | Promise<T>,
+): Promise<T> {
+  let engine = engines.get(store);
+  if (!engine) {
+    engine = environmentOf(store)
+      .external(import('./engine.ts'))
+      .then(({ Engine }) => {
+        const created = new Engine(store, error => reportOffline(store, error));
+        loaded.set(store, created);
+        return created;
+      });
+    engines.set(store, engine);
+    testHook()?.onOutbox(store, () => reportOutbox(store));
+    engine.catch(() => engines.delete(store)); // The callers hear why, and the next call tries again.
+  }
+  return engine.then(work);
+}
+
+/** The state of the outbox, for `tabring/testing`. An outbox that was never opened is empty. */
+export function reportOutbox(store: PartitionStore): OutboxReport {
+  if (!engines.has(store)) return { status: 'online', pendingCount: 0 };
+  const { status = 'connecting', pending = [] } = loaded.get(store)?.state ?? {};
+  return { status, pendingCount: pending.length };
+}
+
+/** Connects a collection to the engine: at once, so that its copy is kept up to date, and again after `close`. */
+export class OfflineLink {
+  readonly #port: CollectionPort;
+  #rows: OfflineRows | undefined;
+
+  constructor(port: CollectionPort) {
+    this.#port = port;
+    this.use(() => {}).catch((error: unknown) =>
+      reportLasting(port.context.layout.environment, error),
+    );
+  }
+
+  readonly use: UseOffline = async work => {
+    // The call would wait for the run that makes it.
+    if (isInDraft()) {
+      throw new CollectionError('incomplete', 'an action reads local rows only with in(tx)');
+    }
+    return withEngine(this.#port.context.layout.store, engine =>
+      work((this.#rows ??= engine.attach(this.#port))),
+    );
+  };
+
+  onWrite(key: string): void {
+    this.#rows?.onWrite(key);
+  }
+
+  onSchemaChange(): void {
+    this.#rows?.onSchemaChange();
+  }
+
+  close(): Promise<void> {
+    return withEngine(this.#port.context.layout.store, () => {
+      this.#rows?.close();
+      this.#rows = undefined;
+    }).catch(() => {}); // Without an engine there is nothing to close.
+  }
+}

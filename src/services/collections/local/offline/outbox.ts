@@ -1,0 +1,128 @@
+import { Listeners } from '../../../../kit/listeners.ts';
+import type { WaitOptions } from '../../../../kit/waiting.ts';
+import { limited } from '../../support/waiting.ts';
+import { leftError } from './errors.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../../support/environment.ts';
+import { checks } from '../../model/errors.ts';
+import { checkStore, leftSignal, type PartitionStore } from '../../support/store.ts';
+import type { OutboxState } from './contract.ts';
+import type { Engine } from './engine.ts';
+import { loadedEngine, reporters, reportOffline, withEngine } from './on-demand.ts';
+
+const outboxes = new WeakMap<PartitionStore, Outbox>();
+
+/**
+ * The outbox that the tabs of this browser share for a network. Returns the same object for the same ring, and uses
+ * the `onError` that was passed last. It runs until the ring is left.
+ */
+export function outbox(ring: PartitionStore, options: BackgroundOptions = {}): Outbox {
+  checkStore(ring);
+  if (options.onError) reporters.set(ring, environmentOf(ring, options));
+  const known = outboxes.get(ring) ?? new Outbox(ring);
+  outboxes.set(ring, known);
+  return known;
+}
+
+/** The pending and rejected actions of this browser. Created by `outbox`. */
+export class Outbox {
+  /** The state until the outbox has been read from disk. */
+  static readonly LOADING: OutboxState = {
+    status: 'connecting',
+    pending: [],
+    rejected: [],
+    isBlocked: false,
+    lastContactMs: null,
+    isDurable: true,
+    error: null,
+  };
+
+  readonly #store: PartitionStore;
+  readonly #reporter = {
+    reportError: (error: unknown): void =>
+      (reporters.get(this.#store) ?? environmentOf(this.#store)).reportError(error),
+  };
+  readonly #listeners = new Listeners(this.#reporter);
+  #unloaded = Outbox.LOADING;
+
+  /** Use `outbox` to get this object. */
+  constructor(store: PartitionStore) {
+    this.#store = store;
+    withEngine(store, engine => {
+      engine.listeners.add(() => this.#listeners.emit());
+      this.#listeners.emit();
+    }).catch((error: unknown) => {
+      this.#unloaded = { ...Outbox.LOADING, status: 'offline', error };
+      outboxes.delete(store); // The next call tries again.
+      this.#listeners.emit();
+      reportOffline(store, error);
+    });
+  }
+
+  /** The current snapshot. Each change creates a new object. */
+  get state(): OutboxState {
+    return loadedEngine(this.#store)?.state ?? this.#unloaded;
+  }
+
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  observe(observer: (state: OutboxState) => void): () => void {
+    return observeState(this, this.#reporter, observer, () => this.state);
+  }
+
+  /** Like `observe`, but without the first call and without an argument. */
+  listen(listener: () => void): () => void {
+    return this.#listeners.add(checks.type('listener', listener, 'function'));
+  }
+
+  /**
+   * Resolves when the actions that were called before are committed or rejected, however long that takes.
+   * Online, the local copies then also include this tab's finished transactions.
+   */
+  flush(options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, async (engine, signal) => {
+      await engine.flush(signal);
+      await engine.refresh();
+    });
+  }
+
+  /** Removes a rejected action from the list, in all tabs. */
+  dismiss(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.dismiss(id));
+  }
+
+  /**
+   * Queues a rejected action again, with the actions that depend on it. They leave `rejected`, and get new ids.
+   * Resolves when they are saved; dependents that are still pending must be rejected first. Does nothing if no
+   * rejected action has this id.
+   */
+  retry(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, (engine, signal) =>
+      engine.retry(checks.type('the id of an action', id, 'string'), signal),
+    );
+  }
+
+  /**
+   * Withdraws a pending action. Its effect disappears from the views at once. In its turn it is rejected with
+   * `cancelled`, unless it was already being committed.
+   */
+  cancel(id: string, options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.cancel(id));
+  }
+
+  /**
+   * Ends the status `other-network`: sends the pending actions to the network that this tab is in, and replaces the
+   * local copies with its rows. Does nothing in another status.
+   */
+  continueHere(options: WaitOptions = {}): Promise<void> {
+    return this.#call(options, engine => engine.continueHere());
+  }
+
+  async #call(
+    options: WaitOptions,
+    work: (engine: Engine, signal: AbortSignal) => Promise<void>,
+  ): Promise<void> {
+    if (leftSignal(this.#store)?.aborted) throw leftError();
+    await limited(this.#store, options, signal =>
+      withEngine(this.#store, engine => work(engine, signal)),
+    );
+  }
+}

@@ -1,0 +1,109 @@
+import type { Environment } from '../../../../index.ts';
+import type { RowChange } from '../../ring/writes/row-changes.ts';
+import { creationsOf } from '../../model/values/creation.ts';
+import { within } from '../../support/waiting.ts';
+import type { Catalog } from './catalog.ts';
+import { guarded, rowName } from './dependencies.ts';
+import { DraftRun, notLocal } from './draft.ts';
+import { idOf, type Action, type SeenRow } from './records.ts';
+
+/** An action that takes longer on local rows waits for something else, and would hold back all views. */
+const RUN_MS_MAX = 1_000;
+
+/** Keeps the effects of the pending actions on top of the committed rows. Calls must not overlap. */
+export class Overlay {
+  readonly #catalog: Catalog;
+  readonly #environment: Environment;
+  readonly #isRejected: (id: string) => boolean;
+  /** The last run of each action that is shown, in their order. */
+  #runs = new Map<string, DraftRun>();
+  /** The ids of the actions that have created the pending rows, by the names of the rows. */
+  readonly #creators = new Map<string, string>();
+
+  constructor(catalog: Catalog, environment: Environment, isRejected: (id: string) => boolean) {
+    this.#catalog = catalog;
+    this.#environment = environment;
+    this.#isRejected = isRejected;
+  }
+
+  /** Runs an action on top of the others, without showing it. The rows of `hidden` are missing in this run. */
+  async run(action: Action, hidden: readonly RowChange[] = []): Promise<DraftRun> {
+    const run = new DraftRun(this.#catalog.tables);
+    for (const { context, id } of hidden) run.hide(context, id);
+    const known = this.#catalog.workOf(action);
+    const work = known && guarded(action, known, this.#isRejected);
+    if (!work) run.failure = { error: notLocal(action.group) };
+    else if (action.kind !== 'named') await run.run(work);
+    else if (!(await within(this.#environment, run.run(work), RUN_MS_MAX))) {
+      run.failure = { error: notLocal('what the action waits for') };
+    }
+    return run;
+  }
+
+  /** The rows that a new action has written in this run, as they were before. The run must not be shown yet. */
+  async seenBy(action: Action, run: DraftRun): Promise<SeenRow[]> {
+    if (action.kind === 'row' && action.name === 'insert') return []; // It never changes an existing row.
+    const changes = new Map<string, RowChange>();
+    for (const change of run.written) {
+      if (!changes.has(nameOf(change))) changes.set(nameOf(change), change);
+    }
+    for (const name of await this.#upserted(action, run, [...changes.values()])) {
+      changes.delete(name);
+    }
+    return Array.from(changes, ([name, { context, id, before }]) => {
+      const by = before && this.#creators.get(name);
+      const creation = before ? (creationsOf(before)[0] ?? '') : null;
+      return { collection: context.name, id, creation, ...(by !== undefined && { by }) };
+    });
+  }
+
+  show(action: Action, run: DraftRun): void {
+    this.#runs.set(idOf(action), run);
+    run.show();
+    for (const change of run.failure ? [] : run.written) {
+      if (!change.before && change.after) this.#creators.set(nameOf(change), idOf(action));
+    }
+  }
+
+  suspectRowsOf(action: Action): void {
+    this.#runs.get(idOf(action))?.suspectRows();
+  }
+
+  /**
+   * Shows exactly these actions. One runs again only if a value that it has read has changed, or if `changed` is
+   * `'catalog'`: the page knows other actions or collections now.
+   */
+  async rebase(actions: readonly Action[], changed: 'actions' | 'rows' | 'catalog'): Promise<void> {
+    const former = this.#runs;
+    const isAppended =
+      changed === 'actions' &&
+      [...former.keys()].every((id, at) => actions[at] && idOf(actions[at]) === id);
+    if (!isAppended) {
+      this.#runs = new Map();
+      this.#creators.clear();
+      for (const table of this.#catalog.tables.values()) table.clearPending();
+    }
+    for (const action of actions.slice(this.#runs.size)) {
+      const known = changed === 'catalog' ? undefined : former.get(idOf(action));
+      this.show(action, known?.isCurrent ? known : await this.run(action));
+    }
+  }
+
+  /**
+   * The names of the rows that the action reads, and creates if they are missing, as it would a counter. It works with
+   * any row under such a key. Only a run without these rows can tell.
+   */
+  async #upserted(action: Action, run: DraftRun, changes: readonly RowChange[]): Promise<string[]> {
+    const read = changes.filter(
+      ({ context, id, before, after }) => before && after && run.hasGot(context, id),
+    );
+    if (read.length === 0) return [];
+    const { written } = await this.run(action, read);
+    const created = new Set(written.filter(({ before, after }) => !before && after).map(nameOf));
+    return read.map(nameOf).filter(name => created.has(name));
+  }
+}
+
+function nameOf({ context, id }: RowChange): string {
+  return rowName(context.name, id);
+}

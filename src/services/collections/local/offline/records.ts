@@ -1,0 +1,122 @@
+import * as v from 'valibot';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import { OutboxError } from './errors.ts';
+
+/* The records of the offline database. */
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+export const rowSchema = v.custom<StoredRow>(row => typeof row === 'object' && row !== null);
+
+const seenRowSchema = v.object({
+  collection: v.string(),
+  id: v.union([v.string(), v.number()]),
+  /** The row's first creation id; null if there was no row. */
+  creation: v.nullable(v.string()),
+  /** The action that has created the row, if that was still pending. */
+  by: v.exactOptional(v.string()),
+});
+
+export const actionSchema = v.object({
+  /** A random id of the page load that has called the action. A copy of the browser's profile never draws it again. */
+  writer: v.string(),
+  /** Counts the actions of that writer. */
+  number: count,
+  /** `row`: a built-in write of the collection `group`. `named`: an action of that group. `undo`: recorded changes. */
+  kind: v.picklist(['row', 'named', 'undo']),
+  group: v.string(),
+  name: v.string(),
+  version: count,
+  args: v.unknown(),
+  /** For a remote store, which validates a new row again: the validator's input, if `args` differs from it. */
+  input: v.exactOptional(v.unknown()),
+  atMs: v.number(),
+  byteCount: count,
+  /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
+  seen: v.exactOptional(v.array(seenRowSchema)),
+  /** The creation id of the rows that it creates, unless that is its own id. */
+  creation: v.exactOptional(v.string()),
+  /** Counts the actions of all tabs, from 1. */
+  position: count,
+});
+
+export const failureSchema = v.object({
+  name: v.string(),
+  message: v.string(),
+  code: v.nullable(v.string()),
+  dependsOn: v.exactOptional(v.string()),
+});
+
+export const rejectionSchema = v.object({ action: actionSchema, failure: failureSchema });
+
+export const metaSchema = v.object({
+  /** A random id, which names this outbox's receipts in the ring. */
+  browser: v.string(),
+  /** The position of the last action that was saved. */
+  last: count,
+  /** The actions up to this position are committed or rejected, and the local copies include the committed ones. */
+  settled: count,
+  /** A commit of the actions up to this position may have been sent. */
+  tried: count,
+  /** The actions up to this position may have been committed in a lineage whose data the current one lacks. */
+  doubted: count,
+  /** The lineage that the copies come from and that actions are sent to; null before the first contact. */
+  lineage: v.nullable(v.string()),
+  lastContactMs: v.nullable(v.number()),
+  /** The ids of pending actions that were withdrawn. */
+  cancelled: v.array(v.string()),
+  /** The ids of the latest dismissed or retried actions: for their dependents, and for a tab that has not heard of them. */
+  dismissed: v.array(v.string()),
+  /** Grows with every change of the rejected actions. */
+  rejectedRevision: count,
+});
+
+export const tableSchema = v.object({
+  /** Grows with every write of the table's rows. The first write is a complete copy. */
+  revision: count,
+  lineage: v.string(),
+  /** The keys that the latest revisions have changed, oldest first. */
+  log: v.array(v.array(v.string())),
+});
+
+export const rowRecordSchema = v.tuple([v.string(), rowSchema]);
+
+export const pagesSchema = v.object({
+  /** Names the rows and pending actions from which the pages were made. */
+  stamp: v.string(),
+  pages: v.array(
+    v.object({ name: v.string(), rows: v.array(rowSchema), pending: v.array(v.string()) }),
+  ),
+});
+
+export type PagesRecord = v.InferOutput<typeof pagesSchema>;
+export type SavedPage = PagesRecord['pages'][number];
+export type SeenRow = v.InferOutput<typeof seenRowSchema>;
+export type SavedAction = v.InferOutput<typeof actionSchema>;
+export type Action = Omit<SavedAction, 'position'>;
+/** What an action does, without its place in the outbox. */
+export type Intent = Pick<Action, 'kind' | 'group' | 'name' | 'version' | 'args' | 'input'>;
+export type Failure = v.InferOutput<typeof failureSchema>;
+export type Rejection = v.InferOutput<typeof rejectionSchema>;
+export type Meta = v.InferOutput<typeof metaSchema>;
+
+/** A rejected action, and the copy of it that is queued. */
+export interface Retry {
+  readonly rejected: SavedAction;
+  readonly action: Action;
+}
+
+export function idOf({ writer, number }: Pick<Action, 'writer' | 'number'>): string {
+  return `${writer}-${number}`;
+}
+
+/** Throws `store-failed` for a record of another form. */
+export function parseRecord<Schema extends v.GenericSchema>(
+  schema: Schema,
+  record: unknown,
+): v.InferOutput<Schema> {
+  const result = v.safeParse(schema, record);
+  if (result.success) return result.output;
+  const text = `the offline data has a damaged record (${result.issues[0].message}): Tabring.forget removes it`;
+  throw new OutboxError('store-failed', text);
+}

@@ -1,0 +1,262 @@
+import { codeOf } from '../../../../kit/errors.ts';
+import { sleep } from '../../../../kit/waiting.ts';
+import { remotes } from '../contract.ts';
+import { unlessAborted } from '../../support/waiting.ts';
+import type { OutboxStatus } from './contract.ts';
+import type { Device } from './device.ts';
+import type { Settlement } from './disk.ts';
+import { OutboxError } from './errors.ts';
+import { isDiskError, isTransient } from './failures.ts';
+import { Receipts, receiptsName } from './receipts.ts';
+import { idOf, type Meta, type Rejection, type SavedAction } from './records.ts';
+import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
+import type { Table } from './table.ts';
+
+const RETRY_MS = 1_000;
+
+export interface SynchronizerPorts extends SenderPorts {
+  readonly device: Device;
+}
+
+/**
+ * Exchanges actions and rows with the ring, in rounds. One tab of a browser runs a round at a time, under the lock.
+ *
+ * 1. A round commits some actions, reads the changed rows, and then reads the receipts unless it has committed all
+ *    pending actions itself. It stores the rows only if they were read after all commits that the receipts list. So the
+ *    stored rows include exactly the settled actions.
+ * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
+ * 3. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
+ */
+export class Synchronizer {
+  status: OutboxStatus = 'connecting';
+  /** Why the last round has failed; null if it has not. */
+  error: unknown = null;
+  contactMs: number | null = null;
+  /** The rounds that are under way or due. */
+  running: Promise<void> | undefined;
+  readonly sender: Sender;
+  readonly #ports: SynchronizerPorts;
+  /** Resolved after the next round that begins. */
+  #waiters: (() => void)[] = [];
+  #isDue = false;
+  #isRunning = false;
+  #isSuspended = false;
+  #round: AbortController | undefined;
+  #pause: AbortController | undefined;
+  /** A lineage that the user has chosen although it lacks this browser's history. */
+  #chosen: string | null = null;
+
+  constructor(ports: SynchronizerPorts) {
+    this.#ports = ports;
+    this.sender = new Sender(ports);
+  }
+
+  /** Whether this tab can send the first pending action. */
+  get hasWork(): boolean {
+    const { actions, meta } = this.#ports.mirror;
+    return actions[0] !== undefined && meta !== null && this.sender.canSend(actions[0], meta);
+  }
+
+  /** The error of the last round, unless it only says that there is no majority, or that the lock was taken away. */
+  get problem(): unknown {
+    const { error } = this;
+    return isDiskError(error) || !(isTransient(error) || error instanceof DOMException)
+      ? error
+      : null;
+  }
+
+  wake(): void {
+    this.#isDue = true;
+    if (!this.#isRunning) this.running = this.#run();
+  }
+
+  /** Resolves after a complete round, whether it succeeds or fails; at once while no round can start. */
+  nextRound(): Promise<void> {
+    if (this.#isSuspended) return Promise.resolve();
+    const ended = new Promise<void>(resolve => this.#waiters.push(resolve));
+    this.wake();
+    return ended;
+  }
+
+  /** The ring's state has changed. `isReachable` is false if the majority may be lost. */
+  onRingChange(isReachable: boolean): void {
+    this.#isSuspended = false;
+    if (!isReachable && this.status !== 'other-network') this.#setStatus('offline', this.error);
+    this.#pause?.abort();
+    this.wake();
+  }
+
+  /** Releases the lock, and starts no round until the ring's state changes. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#round?.abort();
+    this.#pause?.abort();
+    this.#setStatus('offline', null);
+    for (const resolve of this.#waiters.splice(0)) resolve();
+  }
+
+  async continueHere(): Promise<void> {
+    if (this.status !== 'other-network') return;
+    this.#chosen = lineageOf(this.#ports.store);
+    this.#pause?.abort();
+    await this.nextRound();
+  }
+
+  async #run(): Promise<void> {
+    const { environment } = this.#ports;
+    this.#isRunning = true;
+    while (this.#isDue && !this.#isSuspended) {
+      await this.#runRound();
+      if (this.status === 'online' && this.error === null) continue;
+      this.#isDue = true;
+      this.#pause = new AbortController();
+      if (!this.#isSuspended) await sleep(environment, RETRY_MS, this.#pause.signal);
+    }
+    this.#isRunning = false;
+  }
+
+  async #runRound(): Promise<void> {
+    const round = (this.#round = new AbortController());
+    const { signal } = round;
+    let waiters: (() => void)[] = [];
+    try {
+      await this.#ports.device.exclusively(async () => {
+        if (signal.aborted) return;
+        this.#isDue = false;
+        waiters = this.#waiters.splice(0);
+        await unlessAborted(this.#exchange(signal), signal);
+      });
+      if (this.hasWork) this.#isDue = true;
+    } catch (error) {
+      this.#setStatus('offline', error);
+    }
+    round.abort(); // If the lock was taken away, the rest of the round must not write.
+    for (const resolve of waiters) resolve();
+  }
+
+  async #exchange(signal: AbortSignal): Promise<void> {
+    const { catalog, mirror, environment } = this.#ports;
+    const meta = await this.#followLineage(signal);
+    if (!meta) return this.#setStatus('other-network', null);
+    const round: Round = { meta, signal };
+    const tables = await this.#openTables(meta.lineage);
+    let problem: unknown = null;
+    // A full disk stops the sending, but the rows can still be read and shown.
+    const unlessDiskFails = (error: unknown): readonly SavedAction[] => {
+      if (!isDiskError(error)) throw error;
+      problem = error;
+      return [];
+    };
+    const sent = await this.sender.send(mirror.actions, round).catch(unlessDiskFails);
+    const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
+      // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
+      if (codeOf(error) === 'denied' && tables.some(({ ring }) => !ring.isRead)) return null;
+      throw error;
+    });
+    signal.throwIfAborted();
+    if (!decided) return this.#exchange(signal);
+    // A collection that was opened meanwhile may lack the commits that are about to leave the outbox.
+    const isLate = (table: Table): boolean => table.failure === null && !tables.includes(table);
+    if ([...catalog.tables.values()].some(isLate)) return this.#exchange(signal);
+    this.contactMs = environment.wallMs();
+    const outcome = { ...decided, lineage: meta.lineage, contactMs: this.contactMs };
+    await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
+    if (!signal.aborted) this.#setStatus('online', problem);
+  }
+
+  /** Null while the tab is in a lineage that lacks this browser's history. */
+  async #followLineage(signal: AbortSignal): Promise<Round['meta'] | null> {
+    const { store, mirror, disk } = this.#ports;
+    await mirror.catchUp();
+    const { meta } = mirror;
+    if (!meta) throw new OutboxError('store-failed', 'the outbox cannot be read');
+    if (meta.lineage === lineageOf(store)) return { ...meta, lineage: meta.lineage };
+    await this.#readReceipts(meta, signal); // Before its first answer, the ring names the lineage of the last visit.
+    const [id, { lineage }] = [lineageOf(store), store];
+    const isMerged =
+      meta.lineage === null || !lineage || (await lineage.hasMerged(meta.lineage, { signal }));
+    checkLineage(store, id);
+    if (!isMerged && !lineage.isContinuation && this.#chosen !== id) return null;
+    await disk.adopt(meta, id, { isMerged });
+    return this.#followLineage(signal);
+  }
+
+  /** The tables that can be read. After a merge, their rows are first moved to their place. */
+  async #openTables(lineage: string): Promise<readonly Table[]> {
+    const loaded = [...this.#ports.catalog.tables.values()].filter(({ revision }) => revision >= 0);
+    const open = async (table: Table): Promise<void> => {
+      try {
+        const isMoved = table.lineage !== null && table.lineage !== lineage;
+        // A remote store opens no collection. A reading tells whether it may have the rows.
+        if (remotes.has(this.#ports.store)) await table.ring.read();
+        else await (isMoved ? table.port.finishMerge() : table.port.context.open());
+        // Observers report what they have missed only some time after the ring answers again.
+        if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
+        this.#setFailure(table, null);
+      } catch (error) {
+        if (isTransient(error) || codeOf(error) === undefined) throw error;
+        this.#setFailure(table, error); // It must not hold back the other collections.
+      }
+    };
+    await Promise.all(loaded.map(open));
+    return loaded.filter(({ failure }) => failure === null);
+  }
+
+  #setFailure(table: Table, failure: unknown): void {
+    const hasChanged = codeOf(failure) !== codeOf(table.failure);
+    table.failure = failure;
+    if (hasChanged) void this.#ports.mirror.publish();
+  }
+
+  /** Reads the tables, and returns the decided actions that their rows now include. */
+  async #readRows(
+    tables: readonly Table[],
+    sent: readonly SavedAction[],
+    { meta, signal }: Round,
+  ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {
+    const { store, mirror } = this.#ports;
+    const isSent = (action: SavedAction): boolean => sent.some(one => idOf(one) === idOf(action));
+    // The tables have heard of the rows that this tab's transaction has written.
+    for (let expected = sent.at(-1)?.position ?? 0; ;) {
+      await Promise.all(tables.map(({ ring }) => ring.read()));
+      // The receipts could only repeat what this tab's own commit has just said.
+      if (sent.length > 0 && !remotes.has(store) && mirror.actions.every(isSent)) {
+        checkLineage(store, meta.lineage);
+        return { actions: [...mirror.actions], rejections: [] };
+      }
+      const receipts = await this.#readReceipts(meta, signal);
+      checkLineage(store, meta.lineage);
+      const [actions, rejections]: [SavedAction[], Rejection[]] = [[], []];
+      let lastCommitted = 0;
+      for (const action of mirror.actions) {
+        const verdict = receipts.verdictOf(action, meta.doubted);
+        // A page that does not know the action may not have the collections that it has written.
+        const isForeign = verdict === 'committed' && !this.sender.canSend(action, meta);
+        if (verdict === 'open' || isForeign) break;
+        actions.push(action);
+        if (verdict === 'committed') lastCommitted = action.position;
+        else rejections.push({ action, failure: verdict });
+      }
+      if (lastCommitted <= expected) return { actions, rejections };
+      // A tab that has crashed, or a copy of this profile, has written rows that this tab cannot name.
+      for (const { ring } of tables) ring.suspect();
+      expected = lastCommitted;
+    }
+  }
+
+  async #readReceipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
+    const remote = remotes.get(this.#ports.store);
+    const isNeeded = this.#ports.mirror.actions.length > 0;
+    if (remote) return new Receipts(await remote.receipts(isNeeded ? browser : null, signal));
+    const partition = this.#ports.store.partition(receiptsName(browser));
+    return new Receipts(await partition.range({ limit: 1_000, signal }));
+  }
+
+  #setStatus(status: OutboxStatus, error: unknown): void {
+    if (status === this.status && error === this.error) return;
+    if (this.status === 'online') this.contactMs = this.#ports.environment.wallMs();
+    this.status = status;
+    this.error = error;
+    void this.#ports.mirror.publish();
+  }
+}

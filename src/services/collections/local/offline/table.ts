@@ -1,0 +1,186 @@
+import { withFolded } from '../../model/folded.ts';
+import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import type { IndexDeclaration } from '../../ring/layout.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import type { CollectionPort } from './contract.ts';
+import type { RowChanges, TableNews } from './disk.ts';
+import { RingCopy } from './ring-copy.ts';
+
+/** A row, or the key of the row that has a unique value. */
+export type SlotValue = StoredRow | RowId | undefined;
+
+/** Slots are the keys of rows, and unique values. No key of a row begins with this. */
+const UNIQUE = 'u';
+
+export interface UniqueSlot {
+  readonly slot: string;
+  readonly index: IndexDeclaration;
+}
+
+/** Called with the keys of the rows that may have changed; with none if only the status has. */
+export type TableListener = (keys: ReadonlySet<string>) => void;
+
+/** The local copy of one collection in memory: its committed rows, and the overlay of pending actions. */
+export class Table {
+  readonly name: string;
+  port: CollectionPort;
+  ring: RingCopy;
+  /** The revision on disk that the rows are from; -1 before they are read. */
+  revision = -1;
+  lineage: string | null = null;
+  /** Whether the committed rows are complete, however old they are. */
+  hasCopy = false;
+  /** Why the ring refuses this collection for good, such as another key field. */
+  failure: unknown = null;
+  /** The committed rows as the ring stores them. */
+  readonly stored = new Map<string, StoredRow>();
+  /** Rows from the ring that are not on disk yet. */
+  readonly unsaved = new Map<string, StoredRow | undefined>();
+  /** The keys of rows that this tab has read or written in the ring, and that the copy has in an older state. */
+  readonly outdated = new Set<string>();
+  readonly listeners = new Set<TableListener>();
+  /** The committed rows as this version of the page reads them, and their unique values. */
+  readonly #committed = new Map<string, SlotValue>();
+  readonly #overlay = new Map<string, SlotValue>();
+  readonly #visible = new WeakMap<StoredRow, StoredRow>();
+  readonly #onStale: () => void;
+  #touched = new Set<string>();
+
+  /** `onStale` is called when the ring has newer rows. */
+  constructor(port: CollectionPort, onStale: () => void) {
+    this.name = port.context.name;
+    this.port = port;
+    this.#onStale = onStale;
+    this.ring = new RingCopy(port.context, onStale);
+  }
+
+  /** Continues with another declaration of the collection. The rows are then read from disk again. */
+  redeclare(port: CollectionPort): void {
+    this.ring.stop();
+    this.ring = new RingCopy(port.context, this.#onStale);
+    this.port = port;
+    this.revision = -1;
+    this.failure = null;
+  }
+
+  /** The value with pending actions. */
+  slot(slot: string): SlotValue {
+    return (this.#overlay.has(slot) ? this.#overlay : this.#committed).get(slot);
+  }
+
+  isPending(slot: string): boolean {
+    return this.#overlay.has(slot);
+  }
+
+  /** The row as the application reads it. An unchanged row keeps its identity. */
+  row(key: string, isOptimistic: boolean): StoredRow | undefined {
+    const row = (isOptimistic ? this.slot(key) : this.#committed.get(key)) as StoredRow | undefined;
+    if (!row) return row;
+    let shown = this.#visible.get(row);
+    if (!shown) this.#visible.set(row, (shown = visible(row)));
+    return shown;
+  }
+
+  /** The keys of all rows, and of some deleted ones. */
+  *keys(): Generator<string> {
+    yield* this.stored.keys();
+    for (const slot of this.#overlay.keys()) {
+      if (!slot.startsWith(UNIQUE) && !this.stored.has(slot)) yield slot;
+    }
+  }
+
+  /** The unique values of a row. Throws `invalid-row` if a declared index cannot have it. */
+  uniquesOf(id: RowId, row: StoredRow): UniqueSlot[] {
+    const { indexes } = this.port;
+    const folded = withFolded(indexes, row);
+    return indexes.flatMap((index, at) => {
+      const key = indexKey(index, folded, id);
+      return index.isUnique ? [{ slot: `${UNIQUE}${at} ${key}`, index }] : [];
+    });
+  }
+
+  /**
+   * Notes that the ring may have another row under this key, so that an edit does not name the old one as the row that
+   * its author saw. A pending row differs anyway.
+   */
+  doubt(key: string): void {
+    if (this.stored.has(key) && !this.isPending(key)) this.outdated.add(key);
+  }
+
+  setPending(slot: string, value: SlotValue): void {
+    this.#overlay.set(slot, value);
+    this.#touch(slot);
+  }
+
+  clearPending(): void {
+    for (const slot of this.#overlay.keys()) this.#touch(slot);
+    this.#overlay.clear();
+  }
+
+  /** Takes over what is on disk. Another tab may have written it, so this tab's reading of the ring may be older. */
+  async load({ revision, lineage, isWhole, rows }: TableNews): Promise<void> {
+    const gone = isWhole ? [...this.stored.keys()].filter(key => !rows.has(key)) : [];
+    await this.apply(new Map(gone.map(key => [key, undefined])));
+    await this.apply(rows);
+    if (isWhole) this.unsaved.clear();
+    for (const key of rows.keys()) this.unsaved.delete(key);
+    this.ring.suspect(isWhole ? undefined : [...rows.keys()]);
+    this.revision = revision;
+    this.lineage = lineage;
+    this.hasCopy = revision > 0;
+  }
+
+  /** A stored row as this version of the page reads it. */
+  current(stored: StoredRow): Promise<StoredRow> {
+    const { validator, layout } = this.port.context;
+    return validator.current(stored).catch((error: unknown) => {
+      layout.environment.reportError(error); // One row that cannot be upgraded must not hide all others.
+      return stored;
+    });
+  }
+
+  /** Changes committed rows. */
+  async apply(rows: RowChanges): Promise<void> {
+    const changes = await Promise.all(
+      Array.from(rows, async ([key, stored]) => ({
+        key,
+        stored,
+        row: stored && (await this.current(stored)),
+      })),
+    );
+    // All old values first: a unique value may move from one of these rows to another.
+    for (const { key } of changes) {
+      for (const [slot] of this.#ownedBy(this.#committed.get(key))) this.#committed.delete(slot);
+    }
+    for (const { key, stored, row } of changes) {
+      this.#touch(key);
+      this.outdated.delete(key);
+      if (stored) this.stored.set(key, stored);
+      else this.stored.delete(key);
+      if (row) this.#committed.set(key, row);
+      else this.#committed.delete(key);
+      for (const [slot, id] of this.#ownedBy(row)) this.#committed.set(slot, id);
+    }
+  }
+
+  /** Tells the listeners what has changed since the last call. */
+  publish(): void {
+    const keys = this.#touched;
+    this.#touched = new Set();
+    for (const listener of [...this.listeners]) listener(keys);
+  }
+
+  #touch(slot: string): void {
+    if (!slot.startsWith(UNIQUE)) this.#touched.add(slot);
+  }
+
+  #ownedBy(row: SlotValue): (readonly [slot: string, id: RowId])[] {
+    if (typeof row !== 'object' || !this.port.indexes.some(({ isUnique }) => isUnique)) return [];
+    const id = row[this.port.context.key] as RowId;
+    try {
+      return this.uniquesOf(id, row).map(({ slot }) => [slot, id]);
+    } catch {
+      return []; // A row from before the index was declared; `ready` reports it.
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import { Checks } from '../../../kit/checks.ts';
+import { codeOf, CodedError } from '../../../kit/errors.ts';
+
+/**
+ * The code of a `CollectionError`. Calls of a collection can also reject with a `TabringError`.
+ * - `aborted`: the caller's `AbortSignal` fired, the collection was closed while its local copy was read, or a
+ *   `Presence` is closed.
+ * - `invalid-argument`: an option, a condition or a key is not valid.
+ * - `invalid-row`: the validator rejected the row, or a field cannot be indexed.
+ * - `duplicate`: another row has the same key, or the same value in a unique index.
+ * - `not-found`: the row to update does not exist, or the row that a field of `references` names.
+ * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
+ * - `referenced`: the row cannot be deleted, because another row refers to it.
+ * - `changed`: undo or redo would overwrite a later change.
+ * - `outdated`: the row was stored with a higher `version`, and this page cannot make the change.
+ * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
+ * - `no-index`: no index serves the query. The message names the index to declare.
+ * - `index-building`: the index that the query needs is not complete yet.
+ * - `incomplete`: the local copy was not complete in time.
+ * - `rows-lost`: reported to `onError` when the network has continued for good without some rows; see `gaps`.
+ * - `syntax`: an SQL query was refused; `position` says where.
+ * - `invalid-file`: a file cannot be imported; `line` says where.
+ * - `busy`: the collection was reorganised too often during one call.
+ */
+export type CollectionErrorCode =
+  | 'aborted'
+  | 'invalid-argument'
+  | 'invalid-row'
+  | 'duplicate'
+  | 'not-found'
+  | 'overlap'
+  | 'referenced'
+  | 'changed'
+  | 'outdated'
+  | 'timeout'
+  | 'no-index'
+  | 'index-building'
+  | 'incomplete'
+  | 'rows-lost'
+  | 'syntax'
+  | 'invalid-file'
+  | 'busy';
+
+interface Details {
+  readonly cause?: unknown;
+  readonly position?: number;
+  readonly line?: number;
+}
+
+/** The error class of collections. Branch on `code`; `message` is for people and may change. */
+export class CollectionError extends CodedError<CollectionErrorCode> {
+  /** For `syntax`: the offset in the query text, from 0. Otherwise null. */
+  readonly position: number | null;
+  /** For errors in an imported file: the line number, from 1. Otherwise null. */
+  readonly line: number | null;
+
+  constructor(code: CollectionErrorCode, message: string, details: Details = {}) {
+    super(code, message, details);
+    this.name = 'CollectionError';
+    this.position = details.position ?? null;
+    this.line = details.line ?? null;
+  }
+}
+
+/** Shorthand for the most frequent error. */
+export function invalid(message: string): CollectionError {
+  return new CollectionError('invalid-argument', message);
+}
+
+export function aborted(cause: unknown): CollectionError {
+  return new CollectionError('aborted', 'the call was aborted', { cause });
+}
+
+/** Whether the error is a bug or a bad argument, and no condition of the ring. */
+export function isMistake(error: unknown): boolean {
+  return codeOf(error) === undefined || codeOf(error) === 'invalid-argument';
+}
+
+export const checks: Checks = /* @__PURE__ */ new Checks(CollectionError);

@@ -1,0 +1,118 @@
+import { CollectionError } from '../errors.ts';
+import { withFolded } from '../folded.ts';
+import { indexKey, partOf, rowKey, type RowId, type StoredRow } from '../index-entry.ts';
+import { intervalOf, orderOf, type Plan, type QuerySpec } from './query-plan.ts';
+import { behind, compareKeys, encodeKey } from '../sort-key.ts';
+
+/** The part of a query's rows that a call asks for. */
+export interface RowWindow {
+  readonly size: number;
+  readonly after?: string | undefined;
+}
+
+/** Rows as the application reads them. */
+export interface RowPage {
+  readonly rows: readonly StoredRow[];
+  readonly end: string | null;
+  readonly pending?: ReadonlySet<RowId>;
+  readonly isLocal?: boolean;
+}
+
+type OrderedSpec = QuerySpec & { readonly isReversed: boolean };
+
+/** Filters and sorts rows in memory as the query's index does, and with the same cursors. */
+export class RowOrder {
+  readonly isReversed: boolean;
+  /** The key of the only row that can match, if the query names one. */
+  readonly onlyKey: string | null;
+  readonly #spec: QuerySpec;
+  readonly #plan: Plan | null;
+  readonly #key: string;
+  readonly #fields: readonly { readonly fields: readonly string[] }[];
+  readonly #places = new WeakMap<StoredRow, string | null>();
+
+  constructor(spec: OrderedSpec, plan: Plan | null, key: string) {
+    const { equal, ranges, order } = spec;
+    this.isReversed = spec.isReversed;
+    this.onlyKey = equal.has(key) ? encodeKey([equal.get(key) ?? null]) : null;
+    this.#spec = spec;
+    this.#plan = plan;
+    this.#key = key;
+    const indexed = plan?.index?.fields ?? [];
+    this.#fields = [{ fields: [...equal.keys(), ...ranges.keys(), ...order, ...indexed] }];
+  }
+
+  /** Equal only for orders that select the same rows in the same sequence. */
+  get name(): string {
+    const { equal, ranges, order } = this.#spec;
+    const values = Array.from(equal, ([field, value]) => [field, encodeKey([value])]);
+    const spans = Array.from(ranges, ([field, range]) => [field, intervalOf(range)]);
+    const index = this.#plan && (this.#plan.index?.fields ?? []);
+    return JSON.stringify([this.#key, values, spans, order, index, this.isReversed]);
+  }
+
+  idOf(row: StoredRow): RowId {
+    return row[this.#key] as RowId;
+  }
+
+  /** Whether a row meets the conditions. Unlike `placeOf`, it keeps nothing in memory. */
+  meets(row: StoredRow): boolean {
+    return meets(withFolded(this.#fields, row), this.#spec);
+  }
+
+  /** The sort key of a row; null if it does not meet the conditions. */
+  placeOf(row: StoredRow): string | null {
+    let place = this.#places.get(row);
+    if (place === undefined) this.#places.set(row, (place = this.#locate(row)));
+    return place;
+  }
+
+  /** Negative if `a` comes first. */
+  compare(a: string, b: string): number {
+    return this.isReversed ? compareKeys(b, a) : compareKeys(a, b);
+  }
+
+  /** The page of these rows, which may come in any order. Takes linear time for a page of limited size. */
+  page(rows: Iterable<StoredRow>, { size, after }: RowWindow): RowPage {
+    let found: { readonly place: string; readonly row: StoredRow }[] = [];
+    let bound: string | undefined;
+    const trim = (): void => {
+      found = found.sort((a, b) => this.compare(a.place, b.place)).slice(0, size + 1);
+      bound = found[size]?.place;
+    };
+    for (const row of rows) {
+      const place = this.placeOf(row);
+      if (place === null || (after !== undefined && this.compare(place, after) <= 0)) continue;
+      if (bound !== undefined && this.compare(place, bound) > 0) continue;
+      if (found.push({ place, row }) > 2 * size + 2) trim();
+    }
+    trim();
+    const last = found.length > size ? found[size - 1]?.place : undefined;
+    const end = last === undefined ? null : this.isReversed ? last : behind(last);
+    return { rows: found.slice(0, size).map(({ row }) => row), end };
+  }
+
+  #locate(given: StoredRow): string | null {
+    const row = withFolded(this.#fields, given);
+    try {
+      if (!meets(row, this.#spec)) return null;
+      if (this.#plan?.index) return indexKey(this.#plan.index, row, this.idOf(row));
+      if (this.#plan) return rowKey(this.idOf(row));
+      return encodeKey([...orderOf(this.#spec), this.#key].map(field => partOf(row, field)));
+    } catch (error) {
+      if (error instanceof CollectionError) return null; // A pending row that cannot be indexed: its write is refused.
+      throw error;
+    }
+  }
+}
+
+export function meets(row: StoredRow, { equal, ranges }: QuerySpec): boolean {
+  for (const [field, value] of equal) if ((row[field] ?? null) !== value) return false;
+  for (const [field, range] of ranges) {
+    const value = row[field] ?? null;
+    if (typeof value === 'object' && value !== null) return false;
+    const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
+    if (compareKeys(key, from) < 0 || compareKeys(key, to) >= 0) return false;
+  }
+  return true;
+}

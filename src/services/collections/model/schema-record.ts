@@ -1,0 +1,44 @@
+import type { Constraint, Referrer } from './constraints/constraint.ts';
+
+/** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
+export type IndexRecord = {
+  readonly id: string;
+  readonly fields: readonly string[];
+  readonly isUnique: boolean;
+  /** Has an entry of every row: it may be read. It is written to in any case. */
+  readonly isReady: boolean;
+  /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
+  readonly wants?: RowShape;
+  readonly constraints?: readonly Constraint[];
+};
+
+/** What a version of a page expects of stored rows. */
+export type RowShape = {
+  readonly version: number;
+  readonly fields: readonly string[];
+};
+
+/** An index that was removed. */
+export type DroppedIndex = {
+  readonly id: string;
+  /** Whether its entries are deleted. */
+  readonly isCleared: boolean;
+  /** Why it could not be built. */
+  readonly reason?: { readonly code: 'duplicate' | 'invalid-row'; readonly message: string };
+};
+
+export type SchemaRecord = {
+  /** Grows with every change. The bounds of each run of rows have that by which rows are written there. */
+  readonly number: number;
+  readonly indexes: readonly IndexRecord[];
+  /** The map of the rows. Random, as are the ids of indexes: so networks that were founded apart can meet. */
+  readonly rows: string;
+  /** The key field. Missing in collections of releases that did not record it. */
+  readonly key?: string;
+  readonly dropped?: readonly DroppedIndex[];
+  /** Where a deletion has to look for rows that refer to its row. The schema of that collection decides. */
+  readonly referrers?: readonly Referrer[];
+};
+
+/** What a page's code wants of an index. */
+export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants' | 'constraints'>;

@@ -1,0 +1,149 @@
+import { asService } from '../../../../kit/transactions.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { compareKeys } from '../../model/sort-key.ts';
+import { WHOLE } from '../runs/sorted-map.ts';
+import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import { append } from '../../model/values/groups.ts';
+import type { Declared } from './declarations.ts';
+import {
+  overlaps,
+  ruleOf,
+  storedIntervalOf,
+  type Interval,
+  type IntervalRule,
+} from '../../model/constraints/intervals.ts';
+
+const CALLS_AT_ONCE = 32;
+
+/** A stored row that breaks a constraint. */
+export interface Violation<Row> {
+  /** The name of the rule in `noOverlap`, or the field in `references`. */
+  readonly constraint: string;
+  /** The code with which a write of this row would be refused. `invalid-row`: its interval does not end after it begins. */
+  readonly code: 'overlap' | 'not-found' | 'invalid-row';
+  /** The row, as `get` returns it. */
+  readonly row: Row;
+  /** For `overlap`: a row that it overlaps, and that begins no later. */
+  readonly other?: Row;
+}
+
+/** Checks a row in a transaction. The scan is no snapshot, so it also suspects rows that were only being moved. */
+type Suspicion = (tx: StoreTransaction) => Promise<Omit<Violation<StoredRow>, 'constraint'> | null>;
+
+/** Reads all rows, once for each constraint. */
+export async function findViolations(
+  context: OperationContext,
+  declared: readonly Declared[],
+  options: StoreCallOptions,
+): Promise<Violation<StoredRow>[]> {
+  const violations: Violation<StoredRow>[] = [];
+  for (const one of declared) {
+    const suspicions = one.parent
+      ? await suspectOrphans(context, { field: one.name, parent: one.parent }, options)
+      : await suspectOverlaps(context, ruleOf(one.index, one.constraint), options);
+    const results = await inGroups(suspicions, check =>
+      asService(context.layout.store).transaction(check, options),
+    );
+    for (const found of results) if (found) violations.push({ constraint: one.name, ...found });
+  }
+  return violations;
+}
+
+async function suspectOverlaps(
+  context: OperationContext,
+  rule: IntervalRule,
+  options: StoreCallOptions,
+): Promise<Suspicion[]> {
+  const suspect =
+    (id: RowId, otherId?: RowId): Suspicion =>
+    async tx => {
+      const [row, other] = await Promise.all([rowIn(context, tx, id), rowIn(context, tx, otherId)]);
+      const interval = row && storedIntervalOf(rule, row);
+      if (!row || !interval) return null;
+      if (interval === 'invalid') return { code: 'invalid-row', row };
+      const isOverlap = other && overlaps(interval, storedIntervalOf(rule, other));
+      return isOverlap ? { code: 'overlap', row, other } : null;
+    };
+  const suspicions: Suspicion[] = [];
+  const intervals: (Interval & { readonly id: RowId })[] = [];
+  for await (const [id, row] of allRows(context, options)) {
+    const interval = storedIntervalOf(rule, row);
+    if (interval === 'invalid') suspicions.push(suspect(id));
+    else if (interval) intervals.push({ ...interval, id });
+  }
+  // Keys begin with the group, so the first interval of a group also ends after all those of earlier groups.
+  let longest: (typeof intervals)[number] | undefined;
+  for (const interval of intervals.sort((a, b) => compareKeys(a.from, b.from))) {
+    if (longest && overlaps(interval, longest)) suspicions.push(suspect(interval.id, longest.id));
+    if (!longest || compareKeys(interval.to, longest.to) > 0) longest = interval;
+  }
+  return suspicions;
+}
+
+async function suspectOrphans(
+  context: OperationContext,
+  { field, parent }: { readonly field: string; readonly parent: OperationContext },
+  options: StoreCallOptions,
+): Promise<Suspicion[]> {
+  const children = new Map<unknown, RowId[]>();
+  for await (const [id, row] of allRows(context, options)) {
+    if ((row[field] ?? null) !== null) append(children, row[field], id);
+  }
+  await parent.open();
+  await parent.awaitMerges(options);
+  const orphans = await inGroups([...children], async ([value, ids]) => {
+    const key = keyOf(value);
+    return key !== null && (await parent.layout.rows.get(key, options)) !== undefined ? [] : ids;
+  });
+  return orphans.flat().map(id => async tx => {
+    const row = await rowIn(context, tx, id);
+    if (!row || (row[field] ?? null) === null) return null;
+    const key = keyOf(row[field]);
+    const isThere = key !== null && (await parent.layout.rows.locate(tx, key)).value !== undefined;
+    return isThere ? null : { code: 'not-found', row };
+  });
+}
+
+/** Null for a value that no row can have as its key. */
+function keyOf(value: unknown): string | null {
+  try {
+    return typeof value === 'string' || typeof value === 'number' ? rowKey(value) : null;
+  } catch (error) {
+    if (error instanceof CollectionError) return null;
+    throw error;
+  }
+}
+
+async function* allRows(
+  { layout, validator, key }: OperationContext,
+  options: StoreCallOptions,
+): AsyncGenerator<readonly [RowId, StoredRow]> {
+  for await (const entries of layout.rows.pages(WHOLE, options)) {
+    for (const [, stored] of entries) {
+      const row = await validator.read(stored as StoredRow);
+      yield [row[key] as RowId, row];
+    }
+  }
+}
+
+async function rowIn(
+  { layout, validator }: OperationContext,
+  tx: StoreTransaction,
+  id: RowId | undefined,
+): Promise<StoredRow | undefined> {
+  const stored = id === undefined ? undefined : (await layout.rows.locate(tx, rowKey(id))).value;
+  return stored === undefined ? undefined : validator.read(stored as StoredRow);
+}
+
+async function inGroups<Item, Result>(
+  items: readonly Item[],
+  call: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < items.length; at += CALLS_AT_ONCE) {
+    results.push(...(await Promise.all(items.slice(at, at + CALLS_AT_ONCE).map(call))));
+  }
+  return results;
+}

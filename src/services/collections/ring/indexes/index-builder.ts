@@ -1,0 +1,183 @@
+import { isContended } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { migrateRow } from '../schema/backlog.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { withFolded } from '../../model/folded.ts';
+import {
+  entryOf,
+  hasEntry,
+  indexKey,
+  isBehind,
+  type RowId,
+  type StoredRow,
+} from '../../model/index-entry.ts';
+import {
+  asSchema,
+  findIndex,
+  SCHEMA,
+  type IndexDeclaration,
+  type IndexRecord,
+  type Layout,
+} from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { blaming, prepareEntries, putEntry, refusedBy, writeRow } from '../writes/row-writer.ts';
+import { BOUNDS } from '../runs/run-upkeep.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
+import { BACKGROUND, type StorePage, type StoreTransaction } from '../../support/store.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
+
+/** Sort key of how far the work has come. */
+const PROGRESS = 'build';
+
+/** An entry may be in a run of its own, whose bounds count as well: 2 of the 256 keys of a transaction. */
+const ENTRIES_PER_STEP = 100;
+const BYTES_PER_STEP = 2 ** 19;
+
+/** Steps in a row that the ring was too busy for. */
+const FAILURES_MAX = 5;
+
+type Progress = { readonly schema: number; readonly from: string };
+
+/**
+ * Gives each row its entries in the indexes that are not ready yet, some rows in each transaction. Tabs that
+ * do so at once take turns, and go on where another one has stopped.
+ *
+ * The first step in a run writes the number of the schema into its bounds. A tab that does not know of the
+ * index and writes there then has to read the schema first; what it has written before is found here.
+ *
+ * Rows that are behind this page's own backlog are rewritten on the way. An index that refuses a row is dropped.
+ */
+export async function buildIndexes(
+  context: OperationContext,
+  backlog: IndexDeclaration | null,
+): Promise<void> {
+  const { layout } = context;
+  let failureCount = 0;
+  for (let isDone = false; !isDone;) {
+    // Others write meanwhile: the fewer rows a step has, the rarer they are in its way.
+    let entriesMax = (2 * ENTRIES_PER_STEP) / 4 ** failureCount;
+    const step = (tx: StoreTransaction): Promise<boolean> => {
+      entriesMax /= 2;
+      return buildSome(context, backlog, tx, entriesMax);
+    };
+    try {
+      isDone = await asService(layout.store).transaction(step, BACKGROUND);
+      failureCount = 0;
+    } catch (error) {
+      const failed = failureOf(error);
+      if (failed) {
+        await layout.drop(failed.index.id, failed.reason);
+        continue;
+      }
+      failureCount += 1;
+      if (!isContended(error) || failureCount > FAILURES_MAX) throw error;
+    }
+  }
+  await layout.readSchema();
+}
+
+/** The index that cannot be built, if that is the cause of an error. */
+function failureOf(error: unknown) {
+  if (!(error instanceof CollectionError)) return null;
+  const [index, { code, message }] = [refusedBy.get(error), error];
+  if (!index || index.isReady || (code !== 'duplicate' && code !== 'invalid-row')) return null;
+  return { index, reason: { code, message } };
+}
+
+/** Returns whether all indexes are ready. */
+async function buildSome(
+  context: OperationContext,
+  backlog: IndexDeclaration | null,
+  tx: StoreTransaction,
+  entriesMax: number,
+): Promise<boolean> {
+  const { layout } = context;
+  const own = tx.partition(layout.name);
+  const [found, progress] = await Promise.all([own.get(SCHEMA), own.get(PROGRESS)]);
+  const schema = asSchema(found);
+  const indexes = schema.indexes.filter(({ isReady }) => !isReady);
+  if (indexes.length === 0) return true;
+  const known = progress as Progress | undefined;
+  // An index that was added later needs all rows again.
+  const from = known?.schema === schema.number ? known.from : KEY_START;
+  const { run, bounds } = await layout.rows.locate(tx, from);
+  if (bounds.schema < schema.number) run.put(BOUNDS, { ...bounds, schema: schema.number });
+  const limit = Math.max(1, Math.floor(entriesMax / indexes.length));
+  const page = await run.range({ from, to: KEY_END, limit });
+  await layout.schema(schema.number);
+  const mine = backlog && findIndex(schema, backlog);
+  const isOld = (row: StoredRow): boolean => !!mine?.wants && isBehind(row, mine.wants);
+  const isDue = ([, row]: StorePage['entries'][number]): boolean =>
+    isOld(row as StoredRow) || !isSameValue(withFolded(schema.indexes, row as StoredRow), row);
+  const taken = affordable(page.entries, isDue, { indexCount: schema.indexes.length, entriesMax });
+  const rest = taken.filter(entry => !isDue(entry));
+  for (const [key, row] of taken.filter(isDue)) {
+    try {
+      await migrateRow(context, tx, key);
+    } catch (error) {
+      if (!(error instanceof CollectionError) || failureOf(error) || error.code === 'busy') {
+        throw error;
+      }
+      // The backlog keeps the row, and draining it reports the error.
+    }
+    const { value } = await layout.rows.locate(tx, key);
+    // Writing the row as it is gives it all its entries.
+    if (isSameValue(value, row)) {
+      await writeRow(layout, tx, decodeKey(key)[0] as RowId, same => same);
+    }
+  }
+  await putEntries(layout, tx, indexes, rest);
+  const last = taken.length < page.entries.length ? taken.at(-1)?.[0] : page.next;
+  const next = typeof last === 'string' ? behind(last) : bounds.high;
+  if (next !== KEY_END) {
+    own.put(PROGRESS, { schema: schema.number, from: next });
+    return false;
+  }
+  const ready = schema.indexes.map(index => ({ ...index, isReady: true }));
+  own.put(SCHEMA, { ...schema, indexes: ready });
+  own.delete(PROGRESS);
+  return true;
+}
+
+/** The first rows that fit into a step, at least one. A row that is rewritten moves in every index. */
+function affordable(
+  rows: StorePage['entries'],
+  isDue: (row: StorePage['entries'][number]) => boolean,
+  { indexCount, entriesMax }: { readonly indexCount: number; readonly entriesMax: number },
+): StorePage['entries'] {
+  let [entries, bytes] = [0, 0];
+  const end = rows.findIndex((row, at) => {
+    const isRewritten = isDue(row);
+    entries += isRewritten ? 1 + 2 * indexCount : indexCount;
+    bytes += isRewritten ? sizeOf(row[1]) : 0;
+    return at > 0 && (entries > entriesMax || bytes > BYTES_PER_STEP);
+  });
+  return end < 0 || !rows.some(isDue) ? rows : rows.slice(0, end);
+}
+
+async function putEntries(
+  layout: Layout,
+  tx: StoreTransaction,
+  indexes: readonly IndexRecord[],
+  rows: StorePage['entries'],
+): Promise<void> {
+  const planned = rows.flatMap(([rowKey, value]) => {
+    const [[id], row] = [decodeKey(rowKey) as [RowId], value as StoredRow];
+    return indexes
+      .filter(index => hasEntry(index, row))
+      .map(index => blaming(index, () => ({ index, id, row, key: indexKey(index, row, id) })));
+  });
+  const entries = await Promise.all(planned);
+  const room = indexes.map(index => {
+    const own = entries.filter(entry => entry.index === index);
+    const writes = own.map(({ id, row, key }) => ({ key, byteCount: sizeOf(entryOf(id, row)) }));
+    return layout.entries(index).makeRoom(writes);
+  });
+  await Promise.all(room);
+  // Read at once, so that they are then written without waiting for each other's reads.
+  await prepareEntries(layout, tx, entries);
+  for (const { index, id, row, key } of entries) {
+    await blaming(index, () => putEntry({ layout, tx, index, id }, key, row));
+  }
+}

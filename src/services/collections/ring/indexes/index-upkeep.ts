@@ -1,0 +1,133 @@
+import { codeOf, isContended } from '../../../../kit/errors.ts';
+import { reportLasting } from '../../support/environment.ts';
+import { drainBacklog } from '../schema/backlog.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { isFolded } from '../../model/folded.ts';
+import { buildIndexes } from './index-builder.ts';
+import { clearDropped } from './index-removal.ts';
+import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import type { OnRun } from '../runs/sorted-map.ts';
+import type { StoreCallOptions } from '../../support/store.ts';
+import { within } from '../../support/waiting.ts';
+
+/** Keeps the stored schema in line with what this page declares: builds indexes, and brings old rows up to date. */
+export class IndexUpkeep {
+  readonly #context: OperationContext;
+  readonly #indexes: readonly IndexDeclaration[];
+  /** Null if the indexes are right for rows of any age. */
+  readonly #backlog: IndexDeclaration | null;
+  /** The ids under which the declarations were stored when this tab last saw them. */
+  readonly #ids = new Map<IndexDeclaration, string>();
+  readonly #warned = new Set<string>();
+  #building: Promise<void> | undefined;
+
+  constructor(context: OperationContext, indexes: readonly IndexDeclaration[]) {
+    this.#context = context;
+    this.#indexes = indexes;
+    const { version, defaulted } = context.validator;
+    const indexed = indexes.flatMap(({ fields }) => fields);
+    const fields = [...new Set([...(defaulted ?? indexed), ...indexed.filter(isFolded)])].sort();
+    const isNeeded = version > 0 || fields.length > 0;
+    this.#backlog = isNeeded ? { fields: [], isUnique: false, wants: { version, fields } } : null;
+  }
+
+  /** Adds what is missing, and begins to build it. What was dropped while this tab was open is not added again. */
+  async open(onBusy: () => void): Promise<void> {
+    const schema = await this.#declare(false);
+    if (isSettled(schema)) return;
+    this.build().then(
+      async () => this.#warn(this.#refusal(await this.#context.layout.schema(1))),
+      (error: unknown) =>
+        isContended(error) ? onBusy() : reportLasting(this.#context.layout.environment, error),
+    );
+  }
+
+  async ready(): Promise<void> {
+    const { layout } = this.#context;
+    let schema = await this.#declare(true);
+    while (!isSettled(schema)) {
+      await this.build();
+      schema = await layout.readSchema();
+    }
+    const backlog = this.#backlog && findIndex(schema, this.#backlog);
+    const refusal =
+      this.#refusal(schema) ?? (backlog && (await drainBacklog(this.#context, backlog, {}))[0]);
+    if (refusal) throw refusal;
+  }
+
+  /** Returns whether there was such an index. */
+  async drop(index: IndexDeclaration): Promise<boolean> {
+    const { layout } = this.#context;
+    const found = findIndex(await layout.readSchema(), index);
+    if (found) await layout.drop(found.id);
+    await clearDropped(layout);
+    return found !== undefined;
+  }
+
+  /** The backlog of the rows that may be in the wrong place of this index; null if there can be none. */
+  backlogOf({ fields }: IndexDeclaration): IndexDeclaration | null {
+    const wants = this.#backlog?.wants;
+    const isAffected =
+      wants && (wants.version > 0 || fields.some(one => wants.fields.includes(one)));
+    return isAffected ? this.#backlog : null;
+  }
+
+  /** Resolves when an index has all rows where their current form belongs. */
+  async catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void> {
+    const declared = this.backlogOf(index);
+    const backlog = declared && findIndex(await this.#context.layout.schema(1, options), declared);
+    if (!backlog) return;
+    if (!backlog.isReady) {
+      // The index itself is complete, so the page has no reason to expect `index-building`: wait.
+      const { timeoutMs = Infinity, signal } = options;
+      if (!(await within(this.#context.layout.environment, this.build(), timeoutMs, signal))) {
+        const text = `the rows of ${this.#context.name} are still being upgraded: await ready()`;
+        throw new CollectionError('index-building', text);
+      }
+    }
+    for (const refusal of await drainBacklog(this.#context, backlog, options, onRun)) {
+      if (codeOf(refusal) !== 'duplicate') throw refusal;
+      this.#warn(refusal); // One old tab's row must not stop all queries.
+    }
+  }
+
+  async #declare(isForced: boolean): Promise<SchemaRecord> {
+    const declared = [...this.#indexes, ...(this.#backlog ? [this.#backlog] : [])];
+    const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
+      declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
+    const schema = await this.#context.layout.declare(wanted, this.#context.key);
+    for (const each of declared) {
+      const id = findIndex(schema, each)?.id;
+      if (id !== undefined) this.#ids.set(each, id);
+    }
+    return schema;
+  }
+
+  /** Why a declared index could not be built. */
+  #refusal(schema: SchemaRecord): CollectionError | undefined {
+    const gone = this.#indexes.filter(each => !findIndex(schema, each));
+    const ids = new Set(gone.map(each => this.#ids.get(each)));
+    const reason = schema.dropped?.find(each => each.reason && ids.has(each.id))?.reason;
+    return reason && new CollectionError(reason.code, reason.message);
+  }
+
+  #warn(error: unknown): void {
+    if (!(error instanceof Error) || this.#warned.has(error.message)) return;
+    this.#warned.add(error.message);
+    // oxlint-disable-next-line no-console -- No call is there to reject.
+    console.warn(`tabring: some rows of ${this.#context.name} cannot be indexed: ${error.message}`);
+  }
+
+  /** Builds the indexes that are not ready. Calls share the work. */
+  build(): Promise<void> {
+    this.#building ??= buildIndexes(this.#context, this.#backlog)
+      .then(() => clearDropped(this.#context.layout))
+      .finally(() => (this.#building = undefined));
+    return this.#building;
+  }
+}
+
+function isSettled({ indexes, dropped = [] }: SchemaRecord): boolean {
+  return indexes.every(({ isReady }) => isReady) && dropped.every(({ isCleared }) => isCleared);
+}

@@ -1,0 +1,284 @@
+import type { Environment, Value } from '../../../index.ts';
+import { randomHex, utf8Length } from '../../../kit/bytes.ts';
+import { asService } from '../../../kit/transactions.ts';
+import { environmentOf, type BackgroundOptions } from '../support/environment.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
+import type {
+  DroppedIndex,
+  IndexDeclaration,
+  IndexRecord,
+  RowShape,
+  SchemaRecord,
+} from '../model/schema-record.ts';
+import { isFolded } from '../model/folded.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import { BOUNDS } from './runs/run-upkeep.ts';
+import { decodeKey, KEY_END, KEY_START } from '../model/sort-key.ts';
+import { SortedMap, WHOLE } from './runs/sorted-map.ts';
+import {
+  BACKGROUND,
+  type PartitionStore,
+  type StoreCallOptions,
+  type StoreTransaction,
+} from '../support/store.ts';
+
+export type { DroppedIndex, IndexDeclaration, IndexRecord, RowShape, SchemaRecord };
+
+/** The maps of a collection, as the network has them in which it was made. */
+export interface Founding {
+  readonly rows: string;
+  /** The ids of its indexes. */
+  readonly indexes: readonly string[];
+}
+
+export const SCHEMA = 'schema';
+
+/** Where each founding is noted, beside the schema: where two networks meet, only one of them keeps its schema. */
+const [FOUNDINGS, FOUNDINGS_END] = ['rows/', 'rows0'];
+const NAME_BYTES_MAX = 64;
+
+/** Backlogs that are kept, for the versions of a page that may be open at once; the oldest is dropped. */
+const BACKLOGS_MAX = 3;
+/** Dropped indexes that are remembered, so that open tabs do not add them again. */
+const DROPPED_MAX = 32;
+
+/** Where a collection is kept, and by which schema. */
+export class Layout {
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  /** The partition with the schema. */
+  readonly name: string;
+  readonly #maps = new Map<string, SortedMap>();
+  #known: SchemaRecord | undefined;
+  /** Whether this tab has ever read a stored schema. */
+  hasExisted = false;
+
+  constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
+    if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
+      throw invalid('the name of a collection must be a non-empty, well-formed string');
+    }
+    if (utf8Length(name) > NAME_BYTES_MAX) {
+      throw invalid(
+        `the name of a collection must be at most ${NAME_BYTES_MAX} bytes, got ${utf8Length(name)}`,
+      );
+    }
+    this.store = store;
+    this.environment = environmentOf(store, options);
+    this.name = `collection/${name}`;
+  }
+
+  /** The rows, once the schema is known. */
+  get rows(): SortedMap {
+    return this.rowsOf(asSchema(this.#known));
+  }
+
+  rowsOf(schema: Pick<SchemaRecord, 'rows'>): SortedMap {
+    return this.#map(schema.rows);
+  }
+
+  /** The schema with at least this number. */
+  async schema(number: number, options: StoreCallOptions = {}): Promise<SchemaRecord> {
+    if (this.#known && this.#known.number >= number) return this.#known;
+    return this.readSchema(options);
+  }
+
+  /** The schema as it is now. */
+  async readSchema(options: StoreCallOptions = {}): Promise<SchemaRecord> {
+    const value = await this.store.partition(this.name).get(SCHEMA, options);
+    this.#known = asSchema(value);
+    this.hasExisted ||= value !== undefined;
+    return this.#known;
+  }
+
+  /** The schema as it will be when this transaction commits. */
+  async schemaIn(tx: StoreTransaction): Promise<SchemaRecord> {
+    const schema = asSchema(await tx.partition(this.name).get(SCHEMA));
+    // The transaction's writes use the cached schema, which must not be older.
+    if (!isSameValue(schema, this.#known)) await this.readSchema();
+    return schema;
+  }
+
+  /** Changes the stored schema. `change` returns undefined to leave it as it is. */
+  async update(change: (schema: SchemaRecord) => SchemaRecord | undefined): Promise<void> {
+    await asService(this.store).transaction(async tx => {
+      const after = change(asSchema(await tx.partition(this.name).get(SCHEMA)));
+      if (after) tx.partition(this.name).put(SCHEMA, after);
+    });
+    await this.readSchema();
+  }
+
+  /** Writes this number into the bounds of all rows, so that no tab can write by an older schema. */
+  async require(number: number): Promise<void> {
+    for (let from = KEY_START; from !== KEY_END;) {
+      const key = from;
+      from = await asService(this.store).transaction(async tx => {
+        const { run, bounds } = await this.rows.runOf(tx, key);
+        if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
+        return bounds.high;
+      }, BACKGROUND);
+    }
+  }
+
+  entries(index: Pick<IndexRecord, 'id'>): SortedMap {
+    return this.#map(`index/${index.id}`);
+  }
+
+  /** Foundings that the schema does not know: their networks have become part of this one. */
+  async otherFoundings(): Promise<readonly Founding[]> {
+    const range = { from: FOUNDINGS, to: FOUNDINGS_END };
+    const { entries } = await this.store.partition(this.name).range(range);
+    const { rows: own } = await this.readSchema();
+    return entries.flatMap(([rows, indexes]) =>
+      rows === own ? [] : [{ rows, indexes: indexes as readonly string[] }],
+    );
+  }
+
+  /** Begins with empty maps. The rows are those of another founding then. */
+  async beginAnew(): Promise<void> {
+    await asService(this.store).transaction(tx => this.beginAnewIn(tx));
+    await this.readSchema();
+  }
+
+  async beginAnewIn(tx: StoreTransaction): Promise<void> {
+    const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+    const indexes = before.indexes.map(index => ({
+      ...index,
+      id: newId(this.environment),
+      isReady: true,
+    }));
+    this.#found(tx, {
+      ...before,
+      number: before.number + 1,
+      indexes,
+      rows: newRows(this.environment),
+    });
+  }
+
+  /** Writes a schema with maps of its own, and makes these. */
+  #found(tx: StoreTransaction, schema: SchemaRecord): void {
+    this.#map(schema.rows).create(tx, schema.number);
+    for (const index of schema.indexes) this.entries(index).create(tx);
+    this.#write(tx, schema);
+  }
+
+  #write(tx: StoreTransaction, schema: SchemaRecord): void {
+    const ids = schema.indexes.map(({ id }) => id);
+    tx.partition(this.name).put(SCHEMA, schema);
+    tx.partition(this.name).put(schema.rows, ids);
+  }
+
+  #map(name: string): SortedMap {
+    // Indexes need no journal: after a merge they are repaired from the rows.
+    const isJournaled = !name.startsWith('index/');
+    const onRetired = (): Promise<void> => this.#checkCurrent(name);
+    const map =
+      this.#maps.get(name) ??
+      new SortedMap(this.store, `${this.name}/${name}`, { isJournaled, onRetired });
+    this.#maps.set(name, map);
+    return map;
+  }
+
+  /** Throws unless the schema names this map of rows. A merge may have brought a retired map back into use. */
+  async #checkCurrent(rows: string): Promise<void> {
+    if ((await this.readSchema()).rows === rows) return;
+    throw new CollectionError('busy', `${this.name} was rebuilt during this call: try again`);
+  }
+
+  /**
+   * Makes the collection, and adds the indexes that are missing. Those of a new collection are complete, as
+   * it has no rows; those of others are to be built.
+   */
+  async declare(
+    wanted: (schema: SchemaRecord) => readonly IndexDeclaration[],
+    key: string,
+  ): Promise<SchemaRecord> {
+    const schema = await this.readSchema();
+    if (schema.number > 0 && schema.key === undefined) await this.#checkRowsHave(key);
+    if (schema.key === key && missing(schema, wanted(schema)).length === 0) return schema;
+    const work = async (tx: StoreTransaction): Promise<void> => {
+      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+      if ((before.key ?? key) !== key) throw this.#otherKey(before.key, key);
+      const isNew = before.number === 0;
+      const added = missing(before, wanted(before)).map((index): IndexRecord => ({
+        ...index,
+        id: newId(this.environment),
+        isReady: isNew,
+      }));
+      const number = before.number + 1;
+      if (isNew) {
+        return this.#found(tx, { number, key, indexes: added, rows: newRows(this.environment) });
+      }
+      if (added.length === 0) return before.key ? undefined : this.#write(tx, { ...before, key });
+      for (const index of added) this.entries(index).create(tx);
+      // A release that cannot fold may build the index: the backlog then lists all rows for a tab that can.
+      const isFolding = added.some(({ fields }) => fields.some(isFolded));
+      const kept = before.indexes.map(index =>
+        isFolding && index.wants ? { ...index, isReady: false } : index,
+      );
+      const indexes = [...kept, ...added];
+      const oldest = indexes.filter(({ wants }) => wants).slice(0, -BACKLOGS_MAX);
+      const dropped = oldest.map(({ id }) => ({ id, isCleared: false }));
+      this.#write(tx, without({ ...before, number, key, indexes }, dropped));
+    };
+    await asService(this.store).transaction(work);
+    return this.readSchema();
+  }
+
+  /** Takes an index out of the schema; `clearDropped` deletes its entries. One that is ready has not failed. */
+  async drop(id: string, reason?: DroppedIndex['reason']): Promise<void> {
+    await asService(this.store).transaction(async tx => {
+      const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+      if (!before.indexes.some(index => index.id === id && !(reason && index.isReady))) return;
+      const dropped = { id, isCleared: false, ...(reason && { reason }) };
+      this.#write(tx, without({ ...before, number: before.number + 1 }, [dropped]));
+    });
+    await this.readSchema();
+  }
+
+  /** Where the key field is not recorded, the rows tell whether it can be this one. */
+  async #checkRowsHave(key: string): Promise<void> {
+    const { entries } = await this.rows.page({ ...WHOLE, limit: 20 }, {});
+    const isKey = (field: string): boolean =>
+      entries.every(([sortKey, row]) => (row as StoredRow)[field] === decodeKey(sortKey)[0]);
+    if (isKey(key)) return;
+    const other = Object.keys(entries[0]?.[1] ?? {}).find(isKey);
+    if (other !== undefined) throw this.#otherKey(other, key);
+  }
+
+  #otherKey(stored: string | undefined, declared: string): Error {
+    const text = `the key field of ${this.name.slice(this.name.indexOf('/') + 1)} is ${stored}, and cannot become ${declared}`;
+    return invalid(`${text}: copy the rows into a new collection`);
+  }
+}
+
+function without(schema: SchemaRecord, gone: readonly DroppedIndex[]): SchemaRecord {
+  const indexes = schema.indexes.filter(index => !gone.some(({ id }) => id === index.id));
+  const all = [...(schema.dropped ?? []), ...gone];
+  const dropped = all.filter(({ isCleared }, at) => !isCleared || at >= all.length - DROPPED_MAX);
+  return { ...schema, indexes, dropped };
+}
+
+const newId = (environment: Environment): string => randomHex(environment, 6);
+const newRows = (environment: Environment): string => `${FOUNDINGS}${newId(environment)}`;
+
+export function asSchema(value: Value | undefined): SchemaRecord {
+  return { number: 0, indexes: [], rows: 'rows', ...(value as SchemaRecord | undefined) };
+}
+
+/** An index is what it has, not how the code calls it. */
+export function findIndex(
+  schema: SchemaRecord,
+  { fields, isUnique, wants }: IndexDeclaration,
+): IndexRecord | undefined {
+  return schema.indexes.find(
+    index =>
+      index.isUnique === isUnique &&
+      index.fields.join('\n') === fields.join('\n') &&
+      isSameValue(index.wants, wants),
+  );
+}
+
+function missing(schema: SchemaRecord, declared: readonly IndexDeclaration[]): IndexDeclaration[] {
+  return declared.filter(index => !findIndex(schema, index));
+}

@@ -1,0 +1,262 @@
+import type { Value } from '../../../../index.ts';
+import { codeOf, isContended } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { inTime } from '../../support/waiting.ts';
+import { repairCollection } from '../indexes/index-repair.ts';
+import { SCHEMA } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { isCompact } from './placement.ts';
+import type { RowConflicts } from './row-conflicts.ts';
+import {
+  BACKGROUND,
+  callOptions,
+  type StoreCallOptions,
+  type StoreTransaction,
+} from '../../support/store.ts';
+import type { SortedMap } from '../runs/sorted-map.ts';
+import type { TakeOver } from '../schema/take-over.ts';
+
+/**
+ * The ring writes two keys of this partition before a merge counts as complete: `merged` names the last lineage that
+ * was merged in, and `latest` the last one that was related to this one. Each collection notes its progress beside them.
+ */
+export const REUNIONS = 'tabring/reunions';
+const [MERGED, LATEST] = ['merged', 'latest'];
+
+/** Tabs that take over the same rows conflict with each other, and a shared read may time out before its caller. */
+const ATTEMPTS_MAX = 5;
+
+/** The tab's lineage, and the last lineage that was merged into it. */
+type History = readonly [lineage: string | null, merged: Value];
+
+/** The work for one history and one map of rows, which all callers share. */
+type Pass = {
+  readonly history: string;
+  readonly rows: SortedMap;
+  readonly done: Promise<void>;
+  isStale: boolean;
+  isDone: boolean;
+};
+
+/**
+ * Holds calls back until the collection has taken over the rows of all completed merges and rebuilds, and has repaired
+ * its indexes.
+ *
+ * An observer hears of a merge too late for this, so each call reads `merged` itself. In compact placement a transaction
+ * reads it like any other key, which costs no round trip of its own. Otherwise it is one linearizable read beside the
+ * call's own reads. A call that started before the merge was complete may take a value of a merged row, which then
+ * becomes a conflict.
+ */
+export class MergeBarrier {
+  readonly #context: OperationContext;
+  readonly #takeOver: TakeOver;
+  readonly #conflicts: RowConflicts;
+  /** Replaces maps of which a recovery has lost a part. A repair in place would hide the loss. */
+  readonly #salvage: () => Promise<unknown>;
+  /** The lineage in which each transaction was checked. */
+  readonly #checks = new WeakMap<StoreTransaction, Promise<string | null>>();
+  /** The read that is about to start, by priority and timeout. */
+  readonly #nextReads = new Map<string, Promise<History>>();
+  #pass: Pass | undefined;
+  /** The map of rows of the last pass that has succeeded. */
+  #complete: SortedMap | undefined;
+
+  constructor(
+    context: OperationContext,
+    takeOver: TakeOver,
+    conflicts: RowConflicts,
+    salvage: () => Promise<unknown>,
+  ) {
+    this.#salvage = salvage;
+    this.#context = context;
+    this.#takeOver = takeOver;
+    this.#conflicts = conflicts;
+  }
+
+  /** Makes the next call look for work again. A merge by tabs of an earlier release does not change `merged`. */
+  suspect(): void {
+    if (this.#pass) this.#pass.isStale = true;
+  }
+
+  /** Resolves when the work of all merges that are complete now is done. */
+  async finish(): Promise<void> {
+    try {
+      await this.#passFor(await this.#readHistory({}));
+    } catch (error) {
+      this.suspect(); // The caller may remove the cause, and try again.
+      throw error;
+    }
+  }
+
+  /** The same for a write, which must not be refused for ever because of a row that cannot be taken over. */
+  async beforeWrite(options: StoreCallOptions = {}, rows?: SortedMap): Promise<string | null> {
+    const history = await this.#readHistory(options);
+    try {
+      await inTime(this.#context.layout.environment, this.#passFor(history, rows), options);
+    } catch (error) {
+      if (!this.#isLasting(error)) throw error; // Otherwise the background work reports it.
+    }
+    return history[0];
+  }
+
+  /**
+   * The same inside a transaction, beside its first reads. If the work changes what they have read, the transaction
+   * runs again.
+   */
+  async guard(
+    tx: StoreTransaction,
+    reading: Promise<unknown>,
+    options: StoreCallOptions = {},
+  ): Promise<void> {
+    const check = this.#checks.get(tx) ?? this.#checkAtCommit(tx, options);
+    this.#checks.set(tx, check);
+    const { layout } = this.#context;
+    const { rows } = layout;
+    const read = reading.catch((error: unknown) => {
+      if (layout.rows === rows) throw error; // Otherwise the caller reads again, in the new map.
+    });
+    let [lineage] = await Promise.all([check, read]);
+    // A transaction commits only in the lineage of its reads, so it cannot outlive this check.
+    while (lineage !== this.#lineage) lineage = await this.#checkIn(tx, options);
+    if (layout.rows !== rows) await this.untilComplete(layout.rows);
+  }
+
+  /** Resolves when this map has got the rows of the maps that it has replaced. */
+  async untilComplete(rows: SortedMap): Promise<void> {
+    if (rows !== this.#complete) await this.beforeWrite({}, rows);
+  }
+
+  /**
+   * If the work for the known history is done, the transaction reads `merged` itself, and its commit confirms it. In
+   * spread placement that would involve the owners of this one key in the commits of all tabs.
+   */
+  async #checkAtCommit(tx: StoreTransaction, options: StoreCallOptions): Promise<string | null> {
+    const [pass, { rows, store }] = [this.#pass, this.#context.layout];
+    const isReady = pass?.isDone === true && !pass.isStale && pass.rows === rows;
+    // A continuation may have no copy of the key.
+    if (isReady && !store.lineage?.isContinuation && isCompact(store)) {
+      const merged = (await tx.partition(REUNIONS).get(MERGED)) ?? null;
+      const history: History = [this.#lineage, merged];
+      const isCurrent = pass === this.#pass && !pass.isStale;
+      if (isCurrent && JSON.stringify(history) === pass.history) return history[0];
+    }
+    return this.#checkIn(tx, options);
+  }
+
+  /** The shared reads have their own timeout. Only the transaction's timeout may end the transaction. */
+  async #checkIn(tx: StoreTransaction, options: StoreCallOptions): Promise<string | null> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.beforeWrite(options);
+      } catch (error) {
+        if (!isContended(error) || attempt === ATTEMPTS_MAX) throw error;
+      }
+      // These reads wait for the majorities, for as long as the transaction may.
+      const schema = tx.partition(this.#context.layout.name).get(SCHEMA);
+      await Promise.all([schema, tx.partition(REUNIONS).get(MERGED)]);
+    }
+  }
+
+  get #lineage(): string | null {
+    return this.#context.layout.store.lineage?.id ?? null;
+  }
+
+  /** Calls that start together share one read. A read that has started is too old for a later call. */
+  #readHistory(options: StoreCallOptions): Promise<History> {
+    const { signal: _ofOneCaller, ...shared } = callOptions(options);
+    const kind = `${shared.priority} ${shared.timeoutMs}`;
+    const next =
+      this.#nextReads.get(kind) ??
+      Promise.resolve().then(async (): Promise<History> => {
+        this.#nextReads.delete(kind);
+        const merged = await this.#readNote(MERGED, shared);
+        return [this.#lineage, merged];
+      });
+    this.#nextReads.set(kind, next);
+    return next;
+  }
+
+  #passFor(current: History, rows = this.#context.layout.rows): Promise<void> {
+    const [history, last] = [JSON.stringify(current), this.#pass];
+    if (last?.history === history && last.rows === rows && !last.isStale) return last.done;
+    const work = (): Promise<void> => this.#workUntilDone(history);
+    const pass = {
+      history,
+      rows,
+      done: last ? last.done.then(work, work) : work(),
+      isStale: false,
+      isDone: false,
+    };
+    pass.done.then(
+      () => {
+        this.#complete = rows;
+        pass.isDone = true;
+      },
+      (error: unknown) => (pass.isStale ||= !this.#isLasting(error)),
+    );
+    this.#pass = pass;
+    return pass.done;
+  }
+
+  async #workUntilDone(history: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#work(history);
+      } catch (error) {
+        const isRepeatable = codeOf(error) === 'conflict' || codeOf(error) === 'outcome-unknown';
+        if (!isRepeatable || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
+  }
+
+  async #work(history: string): Promise<void> {
+    const { layout } = this.#context;
+    const [repairedKey, takenKey] = [layout.name, `taken/${layout.name}`];
+    const [known, latest, repaired, taken] = await Promise.all([
+      layout.otherFoundings(),
+      this.#readNote(LATEST),
+      this.#readNote(repairedKey),
+      this.#readNote(takenKey),
+    ]);
+    let foundings = known;
+    if (latest !== null && latest !== repaired) {
+      await this.#salvage();
+      foundings = await layout.otherFoundings();
+      await repairCollection(this.#context, this.#conflicts, latest as string);
+      await this.#writeNote(repairedKey, latest);
+    }
+    // Foundings stay listed, so without this note every new tab would read all their runs before its first write.
+    const task = [history, ...foundings.map(({ rows }) => rows)].join(' ');
+    if (foundings.length === 0 || taken === task) return;
+    for (const founding of foundings) await this.#takeOver.moveRows(founding);
+    await this.#writeNote(takenKey, task);
+  }
+
+  async #readNote(key: string, options: StoreCallOptions = {}): Promise<Value> {
+    try {
+      return (await this.#context.layout.store.partition(REUNIONS).get(key, options)) ?? null;
+    } catch (error) {
+      if (this.#isWithoutCopy(error)) return null; // A merge would have written the key.
+      throw error;
+    }
+  }
+
+  #writeNote(key: string, value: Value): Promise<void> {
+    const { store } = this.#context.layout;
+    return asService(store).transaction(
+      async tx => tx.partition(REUNIONS).put(key, value),
+      BACKGROUND,
+    );
+  }
+
+  /** Whether repeating the work would fail in the same way. */
+  #isLasting(error: unknown): boolean {
+    return codeOf(error) === 'invalid-row' || this.#isWithoutCopy(error);
+  }
+
+  /** A network that continues another one may have no copy of some keys. */
+  #isWithoutCopy(error: unknown): boolean {
+    const { lineage } = this.#context.layout.store;
+    return codeOf(error) === 'no-majority' && lineage?.isContinuation === true;
+  }
+}

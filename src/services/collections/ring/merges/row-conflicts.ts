@@ -1,0 +1,156 @@
+import { guarded } from '../../../../kit/listeners.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { reportLasting } from '../../support/environment.ts';
+import { hashOf } from '../../model/values/hash-value.ts';
+import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import { LiveRows } from '../queries/live-rows.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { behindAll, decodeKey, encodeKey } from '../../model/sort-key.ts';
+import { WHOLE } from '../runs/sorted-map.ts';
+import {
+  entriesOf,
+  untilLeft,
+  type StoreCallOptions,
+  type StoreTransaction,
+} from '../../support/store.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
+
+/** A row that has lost a unique value to another row, when two networks merged. */
+export interface RowConflict<Row> {
+  /** The name of the collection. */
+  readonly collection: string;
+  /** The key of the row. */
+  readonly id: RowId;
+  /** The field that the stored row has lost. If it is the key field, the other row was kept instead of this one. */
+  readonly field: string;
+  /** The row as it was before the merge. */
+  readonly row: Row;
+}
+
+/** A row as it was, and the fields that it loses. */
+interface Loss {
+  readonly id: RowId;
+  readonly row: StoredRow;
+  readonly fields: readonly string[];
+}
+
+/** A partition holds 10,000 records or 16 MiB. The stored layout depends on this number. */
+const PARTITION_COUNT = 8;
+
+/** A transaction cannot write a larger row twice. */
+export const TWICE_BYTES_MAX = 2 ** 18;
+
+/**
+ * Keeps the original of each row that has lost a unique value, until the application resolves the conflict. The key of a
+ * record is derived from its content, so recording it again, or merging it into another network, adds no second one.
+ */
+export class RowConflicts {
+  readonly #context: OperationContext;
+  #listenerCount = 0;
+  #hasWarned = false;
+
+  constructor(context: OperationContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Records a loss, if there is one. Returns false if the transaction has no room left for the row itself: the caller
+   * must then commit without changing the row, and repeat its work.
+   */
+  async record(tx: StoreTransaction, { id, row, fields }: Loss): Promise<boolean> {
+    if (fields.length === 0) return true;
+    const partition = tx.partition(this.#partitionOf(id));
+    const key = encodeKey([hashOf(id), hashOf(row), ...fields]);
+    if ((await partition.get(key)) !== undefined) return true;
+    partition.put(key, row);
+    await this.#warnIfInvalid(fields);
+    return sizeOf(row) <= TWICE_BYTES_MAX;
+  }
+
+  async list(options: StoreCallOptions): Promise<RowConflict<StoredRow>[]> {
+    return (await this.#read(options)).map(({ conflict }) => conflict);
+  }
+
+  /** Deletes the records of a row. Returns whether there were any. */
+  resolve(id: RowId, options: StoreCallOptions): Promise<boolean> {
+    const from = encodeKey([hashOf(id)]);
+    return asService(this.#context.layout.store).transaction(async tx => {
+      const partition = tx.partition(this.#partitionOf(id));
+      const entries = await entriesOf(partition, { from, to: behindAll(from) });
+      const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
+      for (const [key] of own) partition.delete(key);
+      return own.length > 0;
+    }, options);
+  }
+
+  /** Calls the listener once for each conflict that is unresolved now or later. Returns an unsubscribe function. */
+  listen(listener: (conflict: RowConflict<StoredRow>) => void): () => void {
+    const { store, name, environment } = this.#context.layout;
+    let told = new Set<string>();
+    let isListening = true;
+    const tell = guarded(environment, listener);
+    const stop = new LiveRows(store, {
+      schema: name,
+      range: WHOLE,
+      read: async onRun => {
+        await this.#context.open();
+        for (const partition of this.#partitions) onRun({ name: partition });
+        return this.#read({});
+      },
+      tell: found => {
+        const news = found.filter(({ key }) => !told.has(key));
+        told = new Set(found.map(({ key }) => key));
+        for (const { conflict } of news) if (isListening) tell(structuredClone(conflict));
+      },
+      onError: error => reportLasting(environment, error),
+    }).start();
+    this.#listenerCount += 1;
+    return untilLeft(store, () => {
+      if (isListening) this.#listenerCount -= 1;
+      isListening = false;
+      stop();
+    });
+  }
+
+  async #read(
+    options: StoreCallOptions,
+  ): Promise<{ readonly key: string; readonly conflict: RowConflict<StoredRow> }[]> {
+    const { name: collection, layout, validator, key: keyField } = this.#context;
+    const readPartition = async (name: string) => {
+      const found = [];
+      const range = { ...options, limit: 1_000 };
+      for (const [key, stored] of await entriesOf(layout.store.partition(name), range)) {
+        const row = await validator.read(stored as StoredRow);
+        const id = row[keyField] as RowId;
+        for (const field of decodeKey(key).slice(2) as string[]) {
+          found.push({ key: key + field, conflict: { collection, id, field, row } });
+        }
+      }
+      return found;
+    };
+    return (await Promise.all(this.#partitions.map(readPartition))).flat();
+  }
+
+  get #partitions(): string[] {
+    return Array.from({ length: PARTITION_COUNT }, (_, number) => this.#partition(number));
+  }
+
+  #partitionOf(id: RowId): string {
+    return this.#partition(hashOf(id) % PARTITION_COUNT);
+  }
+
+  #partition(number: number): string {
+    return `${this.#context.layout.name}/conflicts/${number}`;
+  }
+
+  async #warnIfInvalid(lost: readonly string[]): Promise<void> {
+    const { name, validator } = this.#context;
+    const optional = await Promise.all(lost.map(field => validator.isOptional(field)));
+    if (!optional.includes(false) || this.#listenerCount > 0 || this.#hasWarned) return;
+    this.#hasWarned = true;
+    // oxlint-disable-next-line no-console -- The application has no listener, and no call is there to reject.
+    console.warn(
+      `tabring: rows of ${name} have lost unique values in a merge: see ${name}.conflicts()`,
+    );
+  }
+}

@@ -1,0 +1,32 @@
+import type { IndexDeclaration, Layout } from './layout.ts';
+import type { OnRun, SortedMap } from './runs/sorted-map.ts';
+import type { RowValidator } from '../model/schema/row-validator.ts';
+import type { StoreCallOptions, StoreTransaction } from '../support/store.ts';
+
+/** What queries and changes of rows need of their collection. */
+export interface OperationContext {
+  /** The name of the collection, for messages. */
+  readonly name: string;
+  readonly layout: Layout;
+  readonly validator: RowValidator;
+  /** The field that is the key of the rows. */
+  readonly key: string;
+  /** The indexes that this page declares, with their constraints. */
+  readonly indexes: readonly IndexDeclaration[];
+  /** Resolves when the collection is there. */
+  open(): Promise<void>;
+  /** Resolves when the rows of merged networks have been taken over. */
+  awaitMerges(options?: StoreCallOptions): Promise<unknown>;
+  /** The same inside a transaction. It also waits for `reading`, the transaction's first reads of this collection. */
+  guard(tx: StoreTransaction, reading: Promise<unknown>, options?: StoreCallOptions): Promise<void>;
+  /** Resolves when this map has got the rows of the maps that it has replaced, as in a rebuild. */
+  untilComplete(rows: SortedMap): Promise<void>;
+  /** Resolves when all indexes are built. */
+  untilBuilt(): Promise<void>;
+  /** The backlog of the rows that may be in the wrong place of this index; null if there can be none. */
+  backlogOf(index: IndexDeclaration): IndexDeclaration | null;
+  /** Resolves when rows that older pages have written are in their place in this index. */
+  catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void>;
+  /** Hears of what is about to be written. */
+  onWrite(key: string): void;
+}

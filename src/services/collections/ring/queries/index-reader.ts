@@ -1,0 +1,95 @@
+import { indexKey, rowKey, type IndexEntry, type StoredRow } from '../../model/index-entry.ts';
+import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
+import { RUNS_AT_ONCE, type MapEntry, type MapRange, type SortedMap } from '../runs/sorted-map.ts';
+import type { StoreTransaction } from '../../support/store.ts';
+import type { Found, Rest } from './query-steps.ts';
+
+/** What a transaction reads: an index, or with `index: null` the rows by their keys. */
+export interface Source {
+  readonly layout: Layout;
+  /** The schema that the transaction has read. */
+  readonly schema: SchemaRecord;
+  readonly index: IndexRecord | null;
+}
+
+export function mapOf({ layout, schema, index }: Source): SortedMap {
+  return index ? layout.entries(index) : layout.rowsOf(schema);
+}
+
+/**
+ * The first entries of a range, in its direction. The transaction commits only if they are still the first: each run
+ * is read from the point where the bounds of the previous one end, so the validated parts leave no gap.
+ */
+export async function entriesIn(
+  tx: StoreTransaction,
+  map: SortedMap,
+  range: MapRange,
+): Promise<MapEntry[]> {
+  const { entries, rest } = await map.readIn(tx, range);
+  if (rest === null || entries.length >= range.limit) return [...entries];
+  const others = { ...range, ...rest, limit: range.limit - entries.length };
+  return [...entries, ...(await (range.limit === Infinity ? allIn : oneByOne)(tx, map, others))];
+}
+
+async function oneByOne(
+  tx: StoreTransaction,
+  map: SortedMap,
+  range: MapRange,
+): Promise<MapEntry[]> {
+  const entries: MapEntry[] = [];
+  for (let rest: Rest | null = range; rest !== null && entries.length < range.limit;) {
+    const page = await map.readIn(tx, { ...range, ...rest, limit: range.limit - entries.length });
+    entries.push(...page.entries);
+    rest = page.rest;
+  }
+  return entries;
+}
+
+/** Reads several runs at a time. The directory only says where to divide the range, so it may be out of date. */
+async function allIn(tx: StoreTransaction, map: SortedMap, range: MapRange): Promise<MapEntry[]> {
+  const [, ...runs] = await map.runs(range.from, range.to, {});
+  const starts = [range.from, ...runs.map(({ low }) => low)];
+  const parts = starts.map((from, at) => ({ ...range, from, to: starts[at + 1] ?? range.to }));
+  if (range.reverse) parts.reverse();
+  const pages: MapEntry[][] = [];
+  for (let at = 0; at < parts.length; at += RUNS_AT_ONCE) {
+    const some = parts.slice(at, at + RUNS_AT_ONCE);
+    pages.push(...(await Promise.all(some.map(part => oneByOne(tx, map, part)))));
+  }
+  return pages.flat();
+}
+
+/** The first rows of a range, in its direction. With `accepts`, other rows are skipped and do not count. */
+export async function rowsIn(
+  tx: StoreTransaction,
+  source: Source,
+  range: MapRange,
+  accepts: (row: StoredRow) => boolean = () => true,
+): Promise<Found[]> {
+  // Skipped rows are rare, so the range is simply read again with a larger limit.
+  for (let { limit } = range; ; limit *= 2) {
+    const entries = await entriesIn(tx, mapOf(source), { ...range, limit });
+    const found = (await rowsOf(tx, source, entries)).filter(({ row }) => accepts(row));
+    if (found.length >= range.limit || entries.length < limit) return found.slice(0, range.limit);
+  }
+}
+
+/** Reads large rows by their keys. One that has moved since its entry was read is left out; the commit will fail. */
+async function rowsOf(
+  tx: StoreTransaction,
+  { layout, schema, index }: Source,
+  entries: readonly MapEntry[],
+): Promise<Found[]> {
+  if (index === null) return entries.map(([key, row]) => ({ key, row: row as StoredRow }));
+  const rows = layout.rowsOf(schema);
+  const large = entries.map(([, value]) => value as IndexEntry).filter(entry => !('row' in entry));
+  // First the bounds: a run that was split meanwhile costs the transaction one key, not one for each row.
+  await Promise.all(large.map(({ id }) => rows.runOf(tx, rowKey(id))));
+  const found = entries.map(async ([key, value]): Promise<Found | null> => {
+    const entry = value as IndexEntry;
+    if ('row' in entry) return { key, row: entry.row };
+    const row = (await rows.locate(tx, rowKey(entry.id))).value as StoredRow | undefined;
+    return row && indexKey(index, row, entry.id) === key ? { key, row } : null;
+  });
+  return (await Promise.all(found)).filter(each => each !== null);
+}

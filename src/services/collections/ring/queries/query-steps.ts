@@ -1,0 +1,128 @@
+import { checks, CollectionError, invalid } from '../../model/errors.ts';
+import { withFolded } from '../../model/folded.ts';
+import { partOf, type StoredRow } from '../../model/index-entry.ts';
+import type { IndexDeclaration, IndexRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { behind, compareKeys, encodeKey } from '../../model/sort-key.ts';
+import type { MapEntry } from '../runs/sorted-map.ts';
+import {
+  noIndex,
+  orderOf,
+  planQuery,
+  readConditions,
+  type Plan,
+  type QuerySpec,
+} from '../../model/queries/query-plan.ts';
+import { meets, type RowWindow } from '../../model/queries/row-order.ts';
+
+/* The steps that queries inside and outside a transaction have in common. */
+
+const PAGE_SIZE = 50;
+const PAGE_SIZES = [1, 1_000] as const;
+
+export interface QueryOptions extends QuerySpec {
+  readonly isReversed: boolean;
+  readonly isScanAllowed: boolean;
+}
+
+/** A stored row, and its sort key in the query's order. */
+export type Found = { readonly key: string; readonly row: StoredRow };
+export type FoundPage = { readonly found: readonly Found[]; readonly end: string | null };
+export type Rest = Pick<Plan, 'from' | 'to'>;
+
+/** Reads the arguments of `where`. */
+export function readWhere(conditions: unknown, isScanAllowed: boolean): QueryOptions {
+  return { ...readConditions(conditions), order: [], isReversed: false, isScanAllowed };
+}
+
+/** Reads the first argument of `orderBy`. */
+export function readOrder(fields: unknown): readonly string[] {
+  const order = typeof fields === 'string' ? [fields] : fields;
+  if (Array.isArray(order) && order.every(field => typeof field === 'string')) return order;
+  throw invalid(
+    "orderBy must be called with a field name or an array of field names, as in orderBy('due')",
+  );
+}
+
+export function readSize(size: number = PAGE_SIZE): number {
+  return checks.integer('size', size, PAGE_SIZES);
+}
+
+/** Null when all rows are to be read. */
+export function planOf({ key, indexes, name }: OperationContext, query: QueryOptions): Plan | null {
+  const plan = planQuery(query, indexes, key);
+  if (plan === null && !query.isScanAllowed) throw noIndex(name, query);
+  return plan;
+}
+
+/** The error for an index that is not ready. `stored` is undefined if the schema lacks it. */
+export function unusable(
+  name: string,
+  { fields }: IndexDeclaration,
+  stored: IndexRecord | undefined,
+): CollectionError {
+  const subject = `the index of ${name} by ${fields.join(', ')}`;
+  if (stored) {
+    return new CollectionError('index-building', `${subject} is not complete yet: await ready()`);
+  }
+  const advice = 'call ready() to build it again or to get the cause';
+  return new CollectionError('no-index', `${subject} was dropped or could not be built: ${advice}`);
+}
+
+/** The part of a plan's range that is behind the end of a page. */
+export function cut({ from, to }: Rest, after: string | undefined, reverse: boolean): Rest {
+  if (after === undefined) return { from, to };
+  if (typeof after !== 'string' || compareKeys(after, from) < 0 || compareKeys(after, to) > 0) {
+    throw invalid('after must be the end of a page of the same query');
+  }
+  return reverse ? { from, to: after } : { from: after, to };
+}
+
+/** The page of the rows that were read from an index. One row more than `size` shows that there is another page. */
+export function pageOf(found: readonly Found[], size: number, reverse: boolean): FoundPage {
+  const shown = found.slice(0, size);
+  const last = found.length > size ? shown.at(-1)?.key : undefined;
+  return { found: shown, end: last === undefined ? null : reverse ? last : behind(last) };
+}
+
+/** A stored row with all that the conditions and the order refer to. */
+export async function comparable(
+  { validator }: OperationContext,
+  { equal, ranges, order }: QuerySpec,
+  stored: StoredRow,
+): Promise<StoredRow> {
+  const fields = [...equal.keys(), ...ranges.keys(), ...order];
+  return withFolded([{ fields }], await validator.current(stored));
+}
+
+/** The rows among these pages that meet the conditions, in ascending order. */
+export async function scan(
+  context: OperationContext,
+  query: QuerySpec,
+  pages: AsyncIterable<readonly MapEntry[]> | Iterable<readonly MapEntry[]>,
+): Promise<Found[]> {
+  const order = [...orderOf(query), context.key];
+  const found: Found[] = [];
+  for await (const entries of pages) {
+    for (const [, value] of entries) {
+      const row = value as StoredRow;
+      const current = await comparable(context, query, row);
+      if (!meets(current, query)) continue;
+      found.push({ key: encodeKey(order.map(field => partOf(current, field))), row });
+    }
+  }
+  return found.sort((a, b) => compareKeys(a.key, b.key));
+}
+
+/** One page of the result of `scan`. */
+export function scanPage(
+  all: readonly Found[],
+  { size, after }: RowWindow,
+  reverse: boolean,
+): FoundPage {
+  const rest = (reverse ? all.toReversed() : all).filter(
+    ({ key }) => after === undefined || compareKeys(key, after) * (reverse ? -1 : 1) > 0,
+  );
+  const found = rest.slice(0, size);
+  return { found, end: rest.length > size ? (found.at(-1)?.key ?? null) : null };
+}

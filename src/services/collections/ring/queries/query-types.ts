@@ -1,0 +1,65 @@
+import type { Folded } from '../../model/folded.ts';
+import type { RowId } from '../../model/index-entry.ts';
+import type { StoreReadOptions } from '../../support/store.ts';
+import type { ValueRange } from '../../model/queries/query-plan.ts';
+
+/** The conditions of a query: a value or a range for each field. */
+export type Conditions<Row> = {
+  readonly [Field in keyof Row & string]?:
+    | Extract<Row[Field], string | number | boolean | null>
+    | ValueRange;
+} & { readonly [Field in Folded<keyof Row & string>]?: string | null | ValueRange };
+
+/** Options of `Collection.where`. */
+export interface WhereOptions {
+  /** Reads all rows if no index serves the query, instead of rejecting with `no-index`. Default false. */
+  readonly scan?: boolean;
+}
+
+/** Options of the calls that read rows. */
+export interface ReadOptions extends StoreReadOptions {
+  /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
+  readonly optimistic?: boolean;
+  /** Marks a read inside a transaction's function as deliberately not part of it, so that it is not reported. */
+  readonly outside?: boolean;
+}
+
+/** Options of `Query.page`. */
+export interface PageOptions extends ReadOptions {
+  /** The maximum number of rows, 1 to 1,000. Default 50. */
+  readonly size?: number;
+  /** The `end` of the previous page. Omit it for the first page; null gives an empty page. */
+  readonly after?: string | null;
+}
+
+/** One page of a query's rows. */
+export interface Page<Row> {
+  /** The rows, in the order of the query. */
+  readonly rows: readonly Row[];
+  /** The cursor to pass as `after` for the next page; null on the last page. */
+  readonly end: string | null;
+  /** Set if the rows are the last known ones of an offline collection, and may be out of date. */
+  readonly isLocal?: true;
+}
+
+/** Options of `Query.observe`. */
+export interface ObserveRowsOptions extends Pick<ReadOptions, 'optimistic'> {
+  /** The maximum number of rows, 1 to 1,000. Default 50. */
+  readonly size?: number;
+  /** Also calls back when only `hasMore` has changed. Default false. */
+  readonly watchHasMore?: boolean;
+  /** Unsubscribes when it fires. */
+  readonly signal?: AbortSignal;
+  /** Called when a read fails. The read is retried unless the error is permanent. Default: the collection's. */
+  readonly onError?: (error: unknown) => void;
+}
+
+/** What `Query.observe` reports beside the rows. */
+export interface RowsDetails {
+  /** Whether a larger `size` would return more rows. */
+  readonly hasMore: boolean;
+  /** With `optimistic`: the keys of the rows that show a write which is not committed yet. */
+  readonly pending: ReadonlySet<RowId>;
+  /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
+  readonly isLocal: boolean;
+}

@@ -1,0 +1,71 @@
+import { codeOf } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { withFolded } from '../../model/folded.ts';
+import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import type { IndexRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { writeRow, type RowChange } from '../writes/row-writer.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
+import type { OnRun } from '../runs/sorted-map.ts';
+import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+
+/*
+ * Index entries are made from rows as they are stored. A row that an older page writes without a default, or in an older
+ * version, is therefore in the wrong place. A backlog lists such rows, and a query rewrites them before it reads.
+ *
+ * A backlog is stored as an index without fields. Releases that know nothing of backlogs keep it as any index, and so
+ * list every row that they write.
+ */
+
+const ROWS_AT_ONCE = 16;
+
+/** Rewrites a row in its current form, if that is another one. */
+export async function migrateRow(
+  { layout, validator, onWrite }: OperationContext,
+  tx: StoreTransaction,
+  key: string,
+): Promise<void> {
+  const { value, bounds } = await layout.rows.locate(tx, key);
+  if (value === undefined) return;
+  const { indexes } = await layout.schema(bounds.schema);
+  const row = withFolded(indexes, await validator.current(value as StoredRow));
+  if (isSameValue(row, value)) return;
+  onWrite(key);
+  // A write of the same transaction may have changed the row meanwhile.
+  const change: RowChange = found => (isSameValue(found, value) ? row : found);
+  await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
+}
+
+/** Rewrites the rows of a backlog. Returns the errors of those that an index or `upgrade` refuses; they stay listed. */
+export async function drainBacklog(
+  context: OperationContext,
+  backlog: IndexRecord,
+  options: StoreCallOptions,
+  onRun?: OnRun,
+): Promise<unknown[]> {
+  const { layout } = context;
+  const map = layout.entries(backlog);
+  const refusals: unknown[] = [];
+  const settle = async (tx: StoreTransaction, key: string): Promise<void> => {
+    const { run, value } = await map.locate(tx, key);
+    if (value === undefined) return; // Another tab was faster.
+    await migrateRow(context, tx, key);
+    run.delete(key);
+  };
+  for (let from = KEY_START; ;) {
+    const { entries } = await map.page({ from, to: KEY_END, limit: ROWS_AT_ONCE }, options, onRun);
+    const settling = entries.map(([key]) =>
+      asService(layout.store)
+        .transaction(tx => settle(tx, key), options)
+        .catch((error: unknown) => {
+          if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'invalid-row') throw error;
+          refusals.push(error);
+        }),
+    );
+    await Promise.all(settling);
+    const last = entries[ROWS_AT_ONCE - 1];
+    if (!last) return refusals;
+    from = behind(last[0]);
+  }
+}

@@ -1,0 +1,198 @@
+import { asService } from '../../../../kit/transactions.ts';
+import type { Environment } from '../../../../index.ts';
+import { invalid } from '../../model/errors.ts';
+import { inParts } from '../writes/in-parts.ts';
+import { rowKey, type IndexEntry, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { asSchema, SCHEMA, type Founding, type Layout } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { TWICE_BYTES_MAX, type RowConflicts } from '../merges/row-conflicts.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import { retire, runsOf } from './foundings.ts';
+import { makeRoomFor, prepareRows, writeRow, type NewRow } from '../writes/row-writer.ts';
+import { creationsOf, withCreations } from '../../model/values/creation.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { decodeKey, KEY_END } from '../../model/sort-key.ts';
+import { BACKGROUND, pagesOf, type StoreTransaction } from '../../support/store.ts';
+import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
+
+/** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
+export type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
+
+/** Owners of all releases take 256 keys in a transaction. */
+const KEYS_MAX = 200;
+
+/** Entries of an index that are deleted at once. */
+const DELETED_MAX = 200;
+
+/**
+ * Two networks of one name that were founded apart have become one, and both had this collection: of one of them only
+ * the rows are there, in maps that the schema does not name. They are inserted here, and taken out there.
+ */
+export class TakeOver {
+  readonly #context: OperationContext;
+  readonly #conflicts: RowConflicts;
+  readonly #onConflict: OnRowConflict | undefined;
+
+  constructor(
+    context: OperationContext,
+    conflicts: RowConflicts,
+    onConflict: OnRowConflict | undefined,
+  ) {
+    this.#conflicts = conflicts;
+    this.#context = context;
+    this.#onConflict = onConflict;
+  }
+
+  /** Takes over the rows that have arrived; more may arrive later. Returns how many there were. */
+  async moveRows(founding: Founding): Promise<number> {
+    let count = 0;
+    const runs = await retire(this.#layout, founding);
+    // Another order in each tab, so that they help each other instead of taking the same rows.
+    for (const run of shuffled(runs, this.#layout.environment)) {
+      for await (const rows of this.#rowsIn(run)) count += await this.#move(run, rows);
+    }
+    return count;
+  }
+
+  /** The same; if no row was left, it deletes the entries of the founding's indexes. */
+  async run(founding: Founding): Promise<number> {
+    const count = await this.moveRows(founding);
+    if (count > 0) return count;
+    for (const id of founding.indexes) {
+      for (const run of await runsOf(this.#layout, `index/${id}`)) await this.#clear(run);
+    }
+    return 0;
+  }
+
+  /** Takes over all rows of other foundings that have arrived. */
+  async runAll(): Promise<void> {
+    for (const founding of await this.#layout.otherFoundings()) {
+      while ((await this.run(founding)) > 0);
+    }
+  }
+
+  /** Some rows at a time. */
+  async *#rowsIn(run: string): AsyncGenerator<readonly NewRow[]> {
+    const { indexes } = await this.#layout.schema(1);
+    const limit = Math.floor(KEYS_MAX / (4 + 4 * indexes.length));
+    const partition = this.#layout.store.partition(run);
+    for await (const entries of pagesOf(partition, { to: KEY_END, limit })) {
+      const rows = entries.map(([key, value]) => ({
+        id: decodeKey(key)[0] as RowId,
+        row: value as StoredRow,
+        byteCount: sizeOf(value),
+      }));
+      yield* inParts(rows, { countMax: limit, bytesMax: TWICE_BYTES_MAX });
+    }
+  }
+
+  /** Returns how many rows were still there. */
+  async #move(run: string, rows: readonly NewRow[]): Promise<number> {
+    await makeRoomFor(this.#layout, rows);
+    const { store, name } = this.#layout;
+    const moved = await asService(store).transaction(async tx => {
+      const schema = asSchema(await tx.partition(name).get(SCHEMA));
+      const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
+      if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
+      const old = tx.partition(run);
+      const [found] = await Promise.all([
+        Promise.all(rows.map(({ id }) => old.get(rowKey(id)))),
+        prepareRows(this.#layout, tx, rows),
+      ]);
+      let count = 0;
+      for (const [i, { id }] of rows.entries()) {
+        const row = found[i] as StoredRow | undefined;
+        if (!row) continue; // Another tab was faster.
+        this.#context.onWrite(rowKey(id));
+        if (!(await this.#insert(tx, { id, row }))) return null; // Such a large row is alone in its batch.
+        old.delete(rowKey(id));
+        count += 1;
+      }
+      return count;
+    }, BACKGROUND);
+    return moved ?? this.#move(run, rows);
+  }
+
+  /** Returns false if it has only recorded a conflict, and another transaction has to insert the row. */
+  async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<boolean> {
+    const theirs = await this.#stored(tx, id);
+    const row = theirs ? await this.#unite(id, mine, theirs) : mine;
+    if (row === theirs) return true;
+    if (!row) {
+      await this.#conflicts.record(tx, { id, row: mine, fields: [this.#context.key] });
+      return true;
+    }
+    let free = await this.#freed(tx, { id, row });
+    const holder = free.holder === undefined ? undefined : await this.#stored(tx, free.holder);
+    const decided = holder && (await this.#decide(id, row, holder));
+    if (decided) free = await this.#freed(tx, { id, row: decided });
+    if (!(await this.#conflicts.record(tx, { id, row: mine, fields: free.fields }))) return false;
+    await writeRow(this.#layout, tx, id, () => free.row);
+    return true;
+  }
+
+  async #stored(tx: StoreTransaction, id: RowId): Promise<StoredRow | undefined> {
+    return (await this.#layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
+  }
+
+  /** One row for two with the same key, if they can become one. Pending edits of either row then apply to it. */
+  async #unite(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
+    const isSame = isSameValue(visible(mine), visible(theirs));
+    const row = isSame ? theirs : await this.#decide(id, mine, theirs);
+    return row && withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
+  }
+
+  /** What the application makes of both, if it does. */
+  async #decide(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
+    if (!this.#onConflict) return undefined;
+    try {
+      const { validator } = this.#context;
+      const [own, other] = await Promise.all([validator.read(mine), validator.read(theirs)]);
+      const decided = await this.#onConflict(structuredClone(own), structuredClone(other));
+      if (decided === undefined) return undefined;
+      // Values that are taken from either row are stored ones, and must not be transformed again.
+      const taken = Object.entries(other).filter(
+        ([field, value]) =>
+          field !== this.#context.key && isSameValue((decided as StoredRow)[field], value),
+      );
+      const base = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };
+      if ((decided as StoredRow)[this.#context.key] === id) {
+        return await validator.update(base, () => decided);
+      }
+      throw invalid(
+        `onConflict must return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
+      );
+    } catch (error) {
+      this.#layout.environment.reportError(error); // The rows are not to wait until somebody has mended that.
+      return undefined;
+    }
+  }
+
+  #freed(tx: StoreTransaction, row: NewRow): Promise<FreedRow> {
+    return withoutTakenValues(this.#context, row, async (index, key) => {
+      const { value } = await this.#layout.entries(index).locate(tx, key);
+      return (value as IndexEntry | undefined)?.id;
+    });
+  }
+
+  /** Deletes the entries of a run of an index. */
+  async #clear(run: string): Promise<void> {
+    const partition = this.#layout.store.partition(run);
+    for await (const entries of pagesOf(partition, { to: KEY_END, limit: DELETED_MAX })) {
+      if (entries.length === 0) continue;
+      await asService(this.#layout.store).transaction(async tx => {
+        for (const [key] of entries) tx.partition(run).delete(key);
+      }, BACKGROUND);
+    }
+  }
+
+  get #layout(): Layout {
+    return this.#context.layout;
+  }
+}
+
+function shuffled<T>(values: readonly T[], environment: Environment): T[] {
+  const order = values.map(value => ({ value, rank: environment.random() }));
+  return order.sort((a, b) => a.rank - b.rank).map(({ value }) => value);
+}

@@ -1,0 +1,177 @@
+import { asService } from '../../../../kit/transactions.ts';
+import { sleep } from '../../../../kit/waiting.ts';
+import { Batches } from './batches.ts';
+import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
+import { constraintCount } from '../../model/constraints/constraint.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { inParts } from './in-parts.ts';
+import { rowKey } from '../../model/index-entry.ts';
+import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
+import type { SchemaRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
+import { prepareRows, type NewRow } from './row-writer.ts';
+import { groupedByRuns } from '../runs/scattered-rows.ts';
+import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
+import { newCreation } from '../../model/values/creation.ts';
+
+/** Owners of all releases take 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
+const KEYS_MAX = 240;
+const BYTES_MAX = 2 ** 20;
+
+/** Room is made for so many rows at once, before they are written: runs that are empty still are cheap to split. */
+const PLANNED_ROWS_MAX = 100_000;
+const PLANNED_BYTES_MAX = 2 ** 27;
+
+/** Scattered rows change places within such a part. Its progress shows only at its end. Few rows gain nothing. */
+const REORDERED = { countMax: 10_000, bytesMax: 2 ** 24, countMin: 1_000 };
+
+/** After validating so many rows the page may handle its events. */
+const ROWS_IN_ONE_TASK = 500;
+
+/** Options of `Collection.insertAll`. `timeoutMs` applies to each transaction. */
+export interface InsertAllOptions extends StoreCallOptions {
+  /** Replaces existing rows with the same key, instead of rejecting with `duplicate`. Default false. */
+  readonly replace?: boolean;
+  /** If false, the rows skip the validator; they must be in the form that reads return. Default true. */
+  readonly validate?: boolean;
+  /** Called with the number of leading rows that are stored. Some later rows may be stored too. */
+  readonly onProgress?: (count: number) => void;
+}
+
+interface Job extends OperationContext {
+  /** The schema by which the rows were planned. */
+  readonly schema: SchemaRecord;
+  readonly options: InsertAllOptions;
+}
+
+/** Returns how many rows were written. */
+export async function insertInBatches(
+  inputs: Iterable<unknown>,
+  context: OperationContext,
+  options: InsertAllOptions,
+): Promise<number> {
+  const { layout, validator } = context;
+  const batches = new Batches(written => options.onProgress?.(written));
+  let schema = await layout.schema(1);
+  let count = 0;
+  try {
+    let [rows, bytes]: [PlannedRow[], number] = [[], 0];
+    for (const input of inputs) {
+      const creation = newCreation(layout.environment);
+      const next = await (options.validate === false
+        ? validator.accept(input, creation)
+        : validator.validate(input, creation));
+      const row = planRow(layout, schema, next);
+      rows.push(row);
+      bytes += row.byteCount;
+      if (++count % ROWS_IN_ONE_TASK === 0) await sleep(layout.environment, 0);
+      if (rows.length < PLANNED_ROWS_MAX && bytes < PLANNED_BYTES_MAX) continue;
+      await begin(batches, rows, { ...context, schema, options });
+      [rows, bytes, schema] = [[], 0, await layout.schema(1)];
+    }
+    await begin(batches, rows, { ...context, schema, options });
+  } finally {
+    await batches.end(); // Whatever happens, nothing is being written any more when the caller hears of it.
+  }
+  return count;
+}
+
+/** Adds the rows to the batches, in their order unless they are scattered over many runs. */
+async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  const { layout, schema, options } = job;
+  await makeRoomForAll(layout, rows);
+  // A replaced row may give up a unique value that a later row takes.
+  const keepsOrder =
+    isConstrained(job) || (options.replace && schema.indexes.some(({ isUnique }) => isUnique));
+  for (const part of inParts(rows, REORDERED)) {
+    const gains = !keepsOrder && part.length >= REORDERED.countMin && (await areScattered(part));
+    const grouped = gains ? await groupedByRuns(part) : null;
+    if (grouped) await addAsOne(batches, grouped, job);
+    else await addInOrder(batches, part, job);
+  }
+}
+
+/** Writes the rows after all earlier ones and before all later ones. They count as stored when all of them are. */
+async function addAsOne(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  await batches.end();
+  await batches.add(keysOf(rows), async () => {
+    const own = new Batches(() => {});
+    try {
+      await addInOrder(own, rows, job);
+    } finally {
+      await own.end();
+    }
+  });
+  await batches.end();
+}
+
+/** Most rows of an import are new, so that is tried first. */
+async function addInOrder(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
+  const { schema, options } = job;
+  for await (const batch of inBatches(rows)) {
+    const keys = keysOf(batch.rows);
+    await batches.add(keys, async onProgress => {
+      for (const key of keys) job.onWrite(key);
+      // A single row may be larger than a batch, and gains nothing from one.
+      if (keys.length > 1 && (await insertIfNew(job, schema, batch, bulkOptions(options)))) return;
+      await writeEach(batch.rows, job, onProgress);
+    });
+    if (isConstrained(job)) await batches.end();
+  }
+}
+
+/** Reads each row before it writes it, in several small transactions. */
+async function writeEach(
+  rows: readonly PlannedRow[],
+  job: Job,
+  onProgress: (count: number) => void,
+): Promise<void> {
+  const { layout, options } = job;
+  const usedCount = new Set(rows.flatMap(({ entries }) => entries.map(({ map }) => map))).size - 1;
+  // Each entry may be in a run of its own, whose bounds count as well; one that is replaced has another one to delete.
+  const copies = options.replace && layout.rows.journal?.isActive ? 2 : 1;
+  const checkKeys = KEYS_PER_CHECK * constraintCount((await layout.schema(1)).indexes);
+  const keysPerRow = 1 + copies + usedCount * (options.replace ? 4 : 2) + checkKeys;
+  const countMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
+  const batches = new Batches(onProgress);
+  for (const part of inParts(rows, { countMax, bytesMax: BYTES_MAX / copies })) {
+    const keys = keysOf(part);
+    await batches.add(keys, () => {
+      for (const key of keys) job.onWrite(key);
+      return asService(layout.store).transaction(
+        tx => writeRows(job, tx, part),
+        bulkOptions(options),
+      );
+    });
+    if (isConstrained(job)) await batches.end();
+  }
+  await batches.end();
+}
+
+/** The checks of a row read its neighbours, so such rows are written in order, in one transaction after the other. */
+function isConstrained({ schema }: Job): boolean {
+  return constraintCount(schema.indexes) > 0;
+}
+
+function keysOf(rows: readonly NewRow[]): string[] {
+  return rows.map(({ id }) => rowKey(id));
+}
+
+async function writeRows(job: Job, tx: StoreTransaction, rows: readonly NewRow[]): Promise<void> {
+  const { layout, validator, guard, options } = job;
+  const { replace = false } = options;
+  const [{ id: first }] = rows as [NewRow];
+  await guard(tx, layout.rows.runOf(tx, rowKey(first)), bulkOptions(options));
+  await prepareRows(layout, tx, rows);
+  await prepareChecks(job, tx, rows);
+  for (const { id, row } of rows) {
+    await writeChecked(job, tx, id, before => {
+      if (!before || replace) return validator.replace(before, row);
+      throw new CollectionError(
+        'duplicate',
+        `a row with the key ${JSON.stringify(id)} already exists`,
+      );
+    });
+  }
+}

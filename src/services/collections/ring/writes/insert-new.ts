@@ -1,0 +1,107 @@
+import { codeOf } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { constraintCount } from '../../model/constraints/constraint.ts';
+import type { SchemaRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import type { Entry, PlannedRow } from './planned-row.ts';
+import { isWithin } from '../runs/run-directory.ts';
+import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import { append } from '../../model/values/groups.ts';
+
+/** An owner handles all entries of a transaction in one task. More would block its page. */
+const ENTRIES_MAX = 1_200;
+const BYTES_MAX = 2 ** 19;
+
+/** Each run costs a transaction two of its 256 keys: its bounds, and its new entries. */
+const RUNS_MAX = 120;
+
+/** Rows for one transaction, and their entries by the name of the run that the directory gives for them. */
+export interface RowBatch {
+  readonly rows: PlannedRow[];
+  readonly runs: Map<string, Entry[]>;
+}
+
+/** Ends a transaction whose rows have to be written one by one. */
+const NOT_AS_PLANNED = Symbol('not as planned');
+
+/** Consecutive rows together, as many as one transaction can insert, and at least one. */
+export async function* inBatches(rows: readonly PlannedRow[]): AsyncGenerator<RowBatch> {
+  let batch: RowBatch = { rows: [], runs: new Map() };
+  let [entryCount, bytes] = [0, 0];
+  for (const row of rows) {
+    const { entries, byteCount } = row;
+    const isFull =
+      batch.runs.size + entries.length > RUNS_MAX ||
+      entryCount + entries.length > ENTRIES_MAX ||
+      bytes + byteCount > BYTES_MAX;
+    if (isFull && batch.rows.length > 0) {
+      yield batch;
+      [batch, entryCount, bytes] = [{ rows: [], runs: new Map() }, 0, 0];
+    }
+    batch.rows.push(row);
+    for (const entry of entries) {
+      append(batch.runs, (await entry.map.knownRunOf(entry.key)).name, entry);
+    }
+    entryCount += entries.length;
+    bytes += byteCount;
+  }
+  if (batch.rows.length > 0) yield batch;
+}
+
+/** Whether the first rows fall into so many runs that a transaction carries fewer than it could. */
+export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean> {
+  for await (const batch of inBatches(rows)) {
+    const next = rows[batch.rows.length];
+    return next !== undefined && batch.runs.size + next.entries.length > RUNS_MAX;
+  }
+  return false;
+}
+
+/**
+ * Inserts rows that are all new in one transaction, without reading them first. Returns false, and writes nothing, if
+ * a row or a unique value exists already, or the collection has changed since the rows were planned.
+ */
+export async function insertIfNew(
+  { layout, guard }: OperationContext,
+  schema: SchemaRecord,
+  { runs }: RowBatch,
+  options: StoreCallOptions,
+): Promise<boolean> {
+  const isRepeated = [...runs.values()].some(
+    entries => new Set(entries.map(({ key }) => key)).size < entries.length,
+  );
+  const isCurrent = (await layout.schema(1)).number === schema.number;
+  // A network that continues another one has to note each row in its journal.
+  if (isRepeated || !isCurrent || layout.rows.journal?.isActive) return false;
+  if (constraintCount(schema.indexes) > 0) return false;
+  const insertRun = async (
+    tx: StoreTransaction,
+    entries: readonly Entry[],
+    used: Set<string>,
+  ): Promise<void> => {
+    const [first] = entries;
+    if (!first) return;
+    const { name, run, bounds } = await first.map.runOf(tx, first.key);
+    const isAsPlanned =
+      !used.has(name) && // An empty run has been dropped, and its neighbour has a batch already.
+      bounds.schema <= schema.number &&
+      !first.map.journal?.isActive &&
+      entries.every(({ key }) => isWithin(key, bounds));
+    if (!isAsPlanned || !run.insertAll) return tx.abort(NOT_AS_PLANNED);
+    used.add(name);
+    run.insertAll(entries.map(({ key, value }) => [key, value]));
+  };
+  try {
+    await asService(layout.store).transaction(async tx => {
+      const used = new Set<string>();
+      const inserts = [...runs.values()].map(run => insertRun(tx, run, used));
+      await guard(tx, Promise.all(inserts), options);
+      // The tab has moved to a network that keeps the rows elsewhere.
+      if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);
+    }, options);
+    return true;
+  } catch (error) {
+    if (error === NOT_AS_PLANNED || codeOf(error) === 'conflict') return false;
+    throw error;
+  }
+}

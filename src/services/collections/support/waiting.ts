@@ -1,0 +1,49 @@
+import type { Environment } from '../../../index.ts';
+import { TIMER_MS_MAX } from '../../../kit/checks.ts';
+import { environmentOf } from './environment.ts';
+import { aborted, checks, CollectionError } from '../model/errors.ts';
+import type { PartitionStore } from './store.ts';
+import {
+  Deferred,
+  unlessAborted as unlessFired,
+  withTimeout,
+  type WaitOptions,
+} from '../../../kit/waiting.ts';
+
+/** Settles like the promise, or rejects with `aborted` as soon as the signal fires. */
+export function unlessAborted<T>(promise: Promise<T>, signal?: AbortSignal): Promise<T> {
+  return unlessFired(promise, signal, aborted);
+}
+
+/** Whether the promise has resolved in time. Rejects as `unlessAborted` does. */
+export function within(
+  environment: Environment,
+  promise: Promise<unknown>,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const late = new Deferred<boolean>();
+  const cancel = environment.after(Math.min(timeoutMs, TIMER_MS_MAX), () => late.reach(false));
+  const first = Promise.race([promise.then(() => true), late.reached]);
+  return unlessAborted(first, signal).finally(cancel);
+}
+
+/** Waits for work that is under way, and that continues if the caller gives up. */
+export async function inTime<T>(
+  environment: Environment,
+  work: Promise<T>,
+  { signal, timeoutMs }: WaitOptions,
+): Promise<T> {
+  if (timeoutMs === undefined) return unlessAborted(work, signal);
+  if (await within(environment, work, timeoutMs, signal)) return work;
+  throw new CollectionError('timeout', `the call timed out after ${timeoutMs} ms`);
+}
+
+/** Runs a public call under one deadline, unless its signal has fired. */
+export async function limited<T>(
+  store: PartitionStore,
+  options: WaitOptions,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  return withTimeout(environmentOf(store), checks.wait(options), CollectionError, work);
+}
