@@ -12,7 +12,8 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
  * - `changed`: undo or redo would overwrite a later change.
- * - `outdated`: the row was stored with a higher `version`, and this page cannot make the change.
+ * - `outdated`: another `version` of the page has replaced a field that this write or query needs, or the gateway does
+ *   not know a field of the row.
  * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
  * - `no-index`: no index serves the query. The message names the index to declare.
  * - `index-building`: the index that the query needs is not complete yet.
@@ -69,6 +70,20 @@ export function invalid(message: string): CollectionError {
 
 export function aborted(cause: unknown): CollectionError {
   return new CollectionError('aborted', 'the call was aborted', { cause });
+}
+
+const outdatedPages = /* @__PURE__ */ new WeakSet<object>();
+
+/** An error `outdated` that another version of the page would not meet. The outbox keeps such an edit. */
+export function outdatedPage(problem: string, advice = 'reload the page'): CollectionError {
+  const error = new CollectionError('outdated', `${problem}: ${advice}`);
+  outdatedPages.add(error);
+  return error;
+}
+
+/** Whether the error was made by `outdatedPage`. */
+export function needsNewPage(error: unknown): boolean {
+  return outdatedPages.has(error as object);
 }
 
 /** Whether the error is a bug or a bad argument, and no condition of the ring. */

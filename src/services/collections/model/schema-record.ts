@@ -18,6 +18,15 @@ export type RowShape = {
   readonly fields: readonly string[];
 };
 
+/** The highest version that has opened the collection with an `upgrade`. See schema/versions.ts. */
+export type LatestVersion = {
+  readonly version: number;
+  /** The fields that it declares. */
+  readonly fields: readonly string[];
+  /** Those that a row may lack. */
+  readonly optional: readonly string[];
+};
+
 /** An index that was removed. */
 export type DroppedIndex = {
   readonly id: string;
@@ -38,6 +47,7 @@ export type SchemaRecord = {
   readonly dropped?: readonly DroppedIndex[];
   /** Where a deletion has to look for rows that refer to its row. The schema of that collection decides. */
   readonly referrers?: readonly Referrer[];
+  readonly latest?: LatestVersion;
 };
 
 /** What a page's code wants of an index. */

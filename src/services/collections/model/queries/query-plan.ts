@@ -12,14 +12,14 @@ import {
   type KeyPart,
 } from '../sort-key.ts';
 
-/** A range condition. It matches values of one type only. */
+/** A range condition. It matches values of one type only. If all its bounds are undefined, it is no condition. */
 export interface ValueRange {
   /** The lower bound, inclusive. */
-  readonly from?: KeyPart;
+  readonly from?: KeyPart | undefined;
   /** The upper bound, exclusive. */
-  readonly to?: KeyPart;
+  readonly to?: KeyPart | undefined;
   /** Matches strings that start with this. Cannot be combined with `from` or `to`. */
-  readonly prefix?: string;
+  readonly prefix?: string | undefined;
 }
 
 /** What a query asks for, by names of fields. */
@@ -53,6 +53,7 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
     }
     if (typeof condition === 'object' && condition !== null) {
       const range = checkRange(field, condition);
+      if (Object.keys(range).length === 0) continue; // A filter whose inputs are all left empty.
       const folded = Object.entries(range).map(([name, bound]) => [name, fold(bound)]);
       ranges.set(field, isFolded(field) ? (Object.fromEntries(folded) as ValueRange) : range);
     } else {
@@ -63,15 +64,18 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
   return { equal, ranges };
 }
 
-function checkRange(field: string, range: object): ValueRange {
-  const names = Object.keys(range);
+/** Returns the bounds that are not undefined. */
+function checkRange(field: string, given: object): ValueRange {
+  const names = Object.keys(given);
   if (names.length === 0 || names.some(name => !['from', 'to', 'prefix'].includes(name))) {
     throw invalid(
       `the condition for ${field} must be a value, or an object with from, to or prefix`,
     );
   }
-  const { from, to, prefix } = range as ValueRange;
-  if (prefix !== undefined && (typeof prefix !== 'string' || names.length > 1)) {
+  const bounds = Object.entries(given).filter(([, bound]) => bound !== undefined);
+  const range: ValueRange = Object.fromEntries(bounds);
+  const { from, to, prefix } = range;
+  if (prefix !== undefined && (typeof prefix !== 'string' || bounds.length > 1)) {
     throw invalid(
       `the prefix for ${field} must be a string, and cannot be combined with from or to`,
     );

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../../kit/errors.ts';
 import type { Value } from '../../../../index.ts';
 import { kindOf } from '../../../../kit/checks.ts';
-import { checks, CollectionError, invalid } from '../errors.ts';
+import { checks, CollectionError, invalid, outdatedPage } from '../errors.ts';
 import { isFolded } from '../folded.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from '../index-entry.ts';
 import { withNestedDefaults } from './nested-defaults.ts';
@@ -21,6 +21,7 @@ import {
 export interface Versioning {
   readonly version?: number | undefined;
   readonly upgrade?: ((stored: never, version: number) => unknown) | undefined;
+  readonly search?: readonly string[];
 }
 
 /** Converts between the application's inputs, stored rows, and the rows that this version of the page reads. */
@@ -28,13 +29,17 @@ export class RowValidator {
   readonly version: number;
   /** Fields that get a default where a stored row lacks them; null if the validator does not tell. */
   readonly defaulted: readonly string[] | null;
+  /** The fields that the validator lists, as far as it does, and those of `search`. */
+  readonly fields: readonly string[];
+  readonly hasUpgrade: boolean;
   readonly #schema: StandardSchema;
   readonly #key: string;
   readonly #upgrade: Versioning['upgrade'];
   readonly #parts: SchemaParts | null;
   readonly #variants: readonly (SchemaParts | null)[];
 
-  constructor(schema: StandardSchema, key: string, { version = 0, upgrade }: Versioning = {}) {
+  constructor(schema: StandardSchema, key: string, versioning: Versioning = {}) {
+    const { version = 0, upgrade, search = [] } = versioning;
     const standard = (schema as Partial<StandardSchema> | undefined)?.['~standard'];
     if (typeof standard?.validate !== 'function') {
       throw invalid('row must be a Standard Schema validator, such as v.object({ … }) of Valibot');
@@ -50,6 +55,11 @@ export class RowValidator {
     this.#parts = partsOf(schema);
     this.#variants = variantsOf(schema).map(partsOf);
     this.defaulted = this.#parts?.defaulted.filter(field => field !== key) ?? null;
+    const declared = [this.#parts, ...this.#variants].flatMap(parts =>
+      !parts || parts.isTransformed ? [] : parts.fields,
+    );
+    this.fields = [...declared, ...search];
+    this.hasUpgrade = upgrade !== undefined;
   }
 
   /** The row to store for an input. `creation` is its creation id. */
@@ -80,6 +90,12 @@ export class RowValidator {
       ([name, value]) => value !== undefined && !Object.hasOwn(row, name),
     );
     return added.length === 0 ? filled : { ...filled, ...(Object.fromEntries(added) as StoredRow) };
+  }
+
+  /** What `upgrade` makes of fields of that version. Unlike `current`, it adds and checks nothing. */
+  async upgrade(fields: Fields, version: number): Promise<unknown> {
+    const old = structuredClone(fields);
+    return this.#upgrade ? this.#upgrade(old as never, version) : old;
   }
 
   /** The row to store after an update. Only the fields that the update names are validated. */
@@ -188,8 +204,7 @@ export class RowValidator {
   async #upgraded(stored: StoredRow): Promise<StoredRow> {
     const id = stored[this.#key];
     try {
-      const old = structuredClone(visible(stored));
-      const output = this.#upgrade ? await this.#upgrade(old as never, versionOf(stored)) : old;
+      const output = await this.upgrade(visible(stored), versionOf(stored));
       const next = this.#store(output, this.version, stored[CREATION]);
       if (isSameValue(next.id, id)) return next.row;
       throw invalid(`it must not change the ${this.#key}`);
@@ -216,8 +231,7 @@ export class RowValidator {
 
   #outdated(stored: StoredRow, what: string): CollectionError {
     const row = `the row ${JSON.stringify(stored[this.#key])} has version ${versionOf(stored)}`;
-    const text = `${row}, so version ${this.version} cannot write ${what}: reload the page`;
-    return new CollectionError('outdated', text);
+    return outdatedPage(`${row}, so version ${this.version} cannot write ${what}`);
   }
 }
 
