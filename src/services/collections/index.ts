@@ -29,7 +29,7 @@ export type {
 export { OutboxError, type OutboxErrorCode } from './local/offline/errors.ts';
 export { outbox, Outbox } from './local/offline/outbox.ts';
 export type { Query } from './query.ts';
-export type { TransactionQuery } from './ring/queries/transaction-query.ts';
+export type { TransactionQuery } from './transaction-query.ts';
 export type {
   Conditions,
   ObserveRowsOptions,
@@ -38,11 +38,12 @@ export type {
   ReadOptions,
   RowsDetails,
   WhereOptions,
-} from './ring/queries/query-types.ts';
+} from './support/query-types.ts';
 export type { ValueRange } from './model/queries/query-plan.ts';
 export type { RowConflict } from './ring/merges/row-conflicts.ts';
 export type { RowGap } from './ring/recovery/salvage.ts';
-export type { RowOperations, RowUpdate } from './ring/writes/row-operations.ts';
+export type { RowOperations } from './row-operations.ts';
+export type { RowUpdate } from './support/row-steps.ts';
 export { decodeKey, encodeKey, type KeyPart } from './model/sort-key.ts';
 export type { InputOf, OutputOf, StandardSchema } from './model/schema/standard-schema.ts';
 export type { PartitionStore, StoreCallOptions, StoreTransaction } from './support/store.ts';

@@ -24,9 +24,9 @@ export const accessArea: Area = {
         why: "A client reads another person's row by its key.",
       },
     },
-    'src/services/access/gateway/writes.ts': {
+    'src/services/collections/local/offline/batch.ts': {
       'gateway-no-counter': {
-        source: `receipts.verdictOf(saved(action), doubted) !== 'open'`,
+        source: `receipts.verdictOf(action, doubted) !== 'open'`,
         replacement: `false`,
         why: 'A write that two gateways get runs twice.',
       },

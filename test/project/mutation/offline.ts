@@ -15,9 +15,9 @@ export const offlineArea: Area = {
         why: 'An edit applies to a row that has taken the key of the row that its author saw.',
       },
     },
-    'src/services/collections/local/offline/sender.ts': {
+    'src/services/collections/local/offline/batch.ts': {
       'outbox-no-counter': {
-        source: `receipts.verdictOf(action, meta.doubted) !== 'open'`,
+        source: `receipts.verdictOf(action, doubted) !== 'open'`,
         replacement: `false`,
         why: 'A tab that crashes after its commit leaves an action that is committed again.',
       },

@@ -1,16 +1,15 @@
 import type { Environment, Lineage } from '../../../index.ts';
-import { inMicrotask } from '../../../kit/microtask.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners, reporterOf } from '../../../kit/listeners.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import {
-  devices,
   isSameValue,
   recordsDevice,
-  remotes,
+  REMOTE,
   revivers,
-  type Remote,
+  type RemoteRooms,
 } from '../../collections/remote/client-side.ts';
 import type { Dialer } from '../channels/channel.ts';
 import { AccessError, checks } from '../errors.ts';
@@ -20,8 +19,7 @@ import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
 import { Connection, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
 import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
-import { RemoteCollection, unsupported } from './remote-collection.ts';
-import { RemoteCopy } from './remote-copy.ts';
+import { needsRing, RemoteCollection, unsupported } from './remote-collection.ts';
 import { RemoteRoom } from './remote-room.ts';
 import { clientLineage, RemoteSender, ringLineage } from './remote-sender.ts';
 
@@ -121,8 +119,7 @@ export class Client extends Resource {
     ];
     this.#stops.push(...stops.filter(stop => stop !== undefined));
     for (const name of ['AccessError', 'Refusal']) revivers.set(name, errorOf);
-    if (identity.records) devices.set(this, recordsDevice(identity.records));
-    remotes.set(this, this.#remote());
+    Object.defineProperty(this, REMOTE, { value: this.#remote() });
   }
 
   /** The user that a gateway has named last, also in an earlier visit. Each change creates a new object. */
@@ -208,7 +205,7 @@ export class Client extends Resource {
 
   /** Throws `unsupported`: a client reads only collections. */
   partition(): never {
-    throw unsupported('this call, which needs a ring (search and SQL need offline: true)');
+    throw needsRing();
   }
 
   /** Rejects with `unsupported`: define an action instead. */
@@ -232,13 +229,17 @@ export class Client extends Resource {
     if (this.#told.isOutdated && !told.isOutdated) this.#listeners.outdated.emit();
   }
 
-  #remote(): Remote {
+  #remote(): RemoteRooms {
+    const { records } = this.#identity;
     const connection = this.#connection;
     const sender = new RemoteSender(connection);
     return {
-      unsupported,
-      rows: context => new RemoteCollection(connection, sender, context),
-      copy: (context, onStale) => new RemoteCopy(connection, context, onStale),
+      needsRing,
+      device: records && recordsDevice(records),
+      open: context => {
+        const backend = new RemoteCollection(connection, sender, context);
+        return async work => work(backend);
+      },
       send: (batch, signal) => sender.send(batch, signal),
       receipts: (browser, signal) => sender.receipts(browser, signal),
       room: name => new RemoteRoom(connection, name, this.device),

@@ -3,18 +3,22 @@ import { isValue } from '../../../kit/codec.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
+  hasFunction,
   rowIntent,
   visible,
   withEngine,
-  type OperationContext,
+  type Backend,
+  type ObserveTerms,
   type QueryOptions,
-  type RemoteRows,
   type RowCall,
+  type RowContext,
   type RowFeed,
   type RowPage,
   type RowSink,
+  type RowSource,
   type RowStep,
   type RowWindow,
+  type SourcePorts,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError, checks } from '../errors.ts';
@@ -22,6 +26,7 @@ import { pack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 import { LiveQuery } from './live-query.ts';
+import { RemoteCopy } from './remote-copy.ts';
 import type { RemoteSender } from './remote-sender.ts';
 
 /** As the frames allow. A gateway closes the link of a client that sends more. */
@@ -36,18 +41,24 @@ export function unsupported(what: string): AccessError {
   );
 }
 
-/** The calls of one collection of a client. */
-export class RemoteCollection implements RemoteRows {
+export function needsRing(
+  what = 'this call, which needs a ring (search and SQL need offline: true)',
+): AccessError {
+  return unsupported(what);
+}
+
+/** The backend of a client: one collection behind a gateway. */
+export class RemoteCollection implements Backend {
   readonly #connection: Connection;
   readonly #sender: RemoteSender;
-  readonly #context: OperationContext;
+  readonly #context: RowContext;
 
-  constructor(connection: Connection, sender: RemoteSender, context: OperationContext) {
+  constructor(connection: Connection, sender: RemoteSender, context: RowContext) {
     this.#connection = connection;
     this.#sender = sender;
     this.#context = context;
     // At once, so that this page sends the writes of earlier visits. If the code fails to load, each write says so.
-    withEngine(context.layout.store, engine => engine.declare(context)).catch(() => {});
+    withEngine(context.store, engine => engine.declare(context)).catch(() => {});
   }
 
   async read(
@@ -79,23 +90,26 @@ export class RemoteCollection implements RemoteRows {
     ).value as number;
   }
 
-  observe(query: QueryOptions, size: number, sink: RowSink): RowFeed {
+  observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {
     return new LiveQuery(this.#connection, { type: 'query', ...this.#about(query), size }, sink);
   }
 
-  keep(call: RowCall): RowCall {
-    try {
-      return structuredClone(call);
-    } catch (error) {
-      throw new AccessError(
-        'invalid-argument',
-        `a client's write must be plain data: ${String(error)}`,
-      );
-    }
+  source(ports: SourcePorts): RowSource {
+    return new RemoteCopy(this.#connection, this.#context.name, ports);
   }
 
+  copy(): never {
+    throw needsRing();
+  }
+
+  in(): never {
+    throw needsRing();
+  }
+
+  close(): void {}
+
   async write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
-    if (call.type === 'update' && call.changes === null) {
+    if (hasFunction(call)) {
       throw unsupported('update with a function');
     }
     const { environment, signal: closed } = this.#connection;
@@ -107,7 +121,10 @@ export class RemoteCollection implements RemoteRows {
         if (row) return visible(row);
         // The answer was lost with a gateway, or another tab has sent the write.
         if (call.type === 'delete') return result ?? true;
-        const known = { [this.#context.key]: id, ...(call.type === 'update' && call.changes) };
+        const known = {
+          [this.#context.key]: id,
+          ...(call.type === 'update' && (call.update as object)),
+        };
         return (result === undefined ? await this.#get(id, signal) : result) ?? known;
       }),
     );
@@ -116,7 +133,7 @@ export class RemoteCollection implements RemoteRows {
   async #commit(call: RowCall, step: Promise<RowStep>): Promise<Value | undefined> {
     const [context, { results }] = [this.#context, this.#sender];
     const intent = () => step.then(prepared => rowIntent(context, call, prepared));
-    const ticket = await withEngine(context.layout.store, engine => engine.queue(intent()));
+    const ticket = await withEngine(context.store, engine => engine.queue(intent()));
     ticket.saved.catch(() => {}); // `committed` rejects, too.
     const id = await ticket.id;
     results.set(id, undefined);

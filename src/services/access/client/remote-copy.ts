@@ -1,8 +1,8 @@
-import type {
-  CopyChanges,
-  CopySource,
-  OperationContext,
-  StoredRow,
+import {
+  RowCopy,
+  type RowSource,
+  type SourcePorts,
+  type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
 import type { Connection } from './connection.ts';
@@ -13,15 +13,13 @@ const SYNC_MS = 300_000;
 const KEY_COUNT_MAX = 200;
 
 /** The rows of an offline collection that the user may read. The gateway sends each change by itself. */
-export class RemoteCopy implements CopySource {
+export class RemoteCopy extends RowCopy implements RowSource {
+  /** A client's writes reach the copy before their answer does. */
   readonly hasOwnWrites = false;
   readonly #connection: Connection;
   readonly #subscription: ReturnType<Connection['subscribe']>;
-  readonly #listeners = new Set<(changes: CopyChanges) => void>();
   /** The rows as of the latest update. */
   readonly #latest = new Map<string, StoredRow>();
-  /** The rows as of the latest `refresh`. The outbox reads its receipts after that, so they must not be newer. */
-  readonly #shown = new Map<string, StoredRow>();
   readonly #touched = new Set<string>();
   /** The keys to read again; null for all. */
   #suspects: Set<string> | null = new Set();
@@ -29,7 +27,8 @@ export class RemoteCopy implements CopySource {
   #isAnswered = false;
   #error: Error | null = null;
 
-  constructor(connection: Connection, { name }: OperationContext, onStale: () => void) {
+  constructor(connection: Connection, name: string, { onStale }: SourcePorts) {
+    super();
     this.#connection = connection;
     const settle = (error: Error | null): void => {
       this.#isAnswered = true;
@@ -53,16 +52,10 @@ export class RemoteCopy implements CopySource {
     return this.#isAnswered && this.#touched.size === 0 && this.#suspects?.size === 0;
   }
 
-  listen(listener: (changes: CopyChanges) => void): void {
-    this.#listeners.add(listener);
+  /** A client opens no collection. A reading tells whether it may have the rows. */
+  open(): Promise<void> {
+    return this.refresh();
   }
-
-  get(key: string): StoredRow | undefined {
-    return this.#shown.get(key);
-  }
-
-  /** A client's writes reach the copy before their answer does. */
-  onWrite(): void {}
 
   suspect(keys?: readonly string[]): void {
     for (const key of keys ?? []) this.#suspects?.add(key);
@@ -76,16 +69,8 @@ export class RemoteCopy implements CopySource {
       throw new AccessError('busy', 'the gateway has no room for another offline copy');
     }
     if (this.#error) throw this.#error;
-    const changes = { removed: [] as string[], added: [] as { key: string; row: StoredRow }[] };
-    for (const key of this.#touched) {
-      const row = this.#latest.get(key);
-      if (row) changes.added.push({ key, row });
-      else changes.removed.push(key);
-      if (row) this.#shown.set(key, row);
-      else this.#shown.delete(key);
-    }
+    this.apply(Array.from(this.#touched, key => [key, this.#latest.get(key)]));
     this.#touched.clear();
-    for (const listener of this.#listeners) listener(changes);
   }
 
   stop(): void {

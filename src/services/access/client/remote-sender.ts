@@ -47,7 +47,7 @@ export class RemoteSender {
   }
 
   async send(
-    { browser, lineage, doubted, actions: all, failure: given }: Batch,
+    { browser, lineage, doubted, actions: all, failure: given }: Batch<SavedAction>,
     signal: AbortSignal,
   ): Promise<number> {
     await this.#connection.reach();

@@ -1,7 +1,7 @@
 import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import type { CopyChanges, OperationContext } from '../../collections/remote/client-side.ts';
-import { LocalCopy } from '../../collections/remote/gateway-side.ts';
+import type { RowSource } from '../../collections/remote/client-side.ts';
+import { ringOf, type OperationContext } from '../../collections/remote/gateway-side.ts';
 import { Rounds } from '../rounds.ts';
 import type { Limits } from './limits.ts';
 import { RETRY_MS } from './query-source.ts';
@@ -12,46 +12,35 @@ import { Source } from './source.ts';
 /** All rows of a collection as the ring has them. The offline copies of all scopes are cut from it. */
 export class WholeCopy {
   readonly scopes = new Set<CopySource>();
-  readonly rows: LocalCopy;
+  readonly copy: RowSource;
   error: unknown = null;
   readonly #context: OperationContext;
   readonly #readings = new Rounds(() => this.#read());
   /** The changes of the current reading. A reading that fails halfway must not show. */
   #touched = new Set<string>();
-  readonly #keys = new Set<string>();
   #cancelRetry = (): void => {};
   #isStopped = false;
 
   constructor(context: OperationContext) {
-    const { layout, open, validator } = context;
     this.#context = context;
     // Rows keep their versions and creation ids, which the client's outbox needs.
-    this.rows = new LocalCopy(
-      { layout, open, validator: { read: row => validator.current(row) } },
-      () => void this.#readings.next(),
+    this.copy = ringOf(context).source({ onStale: () => void this.#readings.next() }, row =>
+      context.validator.current(row),
     );
-    this.rows.listen(changes => this.#note(changes));
-  }
-
-  get keys(): ReadonlySet<string> {
-    return this.#keys;
+    this.copy.listen(({ removed, added }) => {
+      for (const key of [...removed, ...added.map(row => row.key)]) this.#touched.add(key);
+    });
   }
 
   sync(keys: readonly string[] | null): Promise<void> {
-    this.rows.suspect(keys ?? undefined);
+    this.copy.suspect(keys ?? undefined);
     return this.#readings.next();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancelRetry();
-    this.rows.stop();
-  }
-
-  #note({ removed, added }: CopyChanges): void {
-    for (const key of removed) this.#keys.delete(key);
-    for (const { key } of added) this.#keys.add(key);
-    for (const key of [...removed, ...added.map(row => row.key)]) this.#touched.add(key);
+    this.copy.stop();
   }
 
   async #read(): Promise<void> {
@@ -59,7 +48,7 @@ export class WholeCopy {
     try {
       await this.#context.open();
       await this.#context.awaitMerges();
-      await this.rows.refresh();
+      await this.copy.refresh();
       this.error = null;
     } catch (error) {
       this.error = error;
@@ -106,8 +95,8 @@ export class CopySource extends Source {
     if (whole.error !== null) return this.fail(whole.error);
     const changes = new Map<string, Value | undefined>();
     let count = this.entries.size;
-    for (const key of this.#isFilled ? touched : whole.keys) {
-      const [found, before] = [whole.rows.get(key), this.entries.get(key)];
+    for (const key of this.#isFilled ? touched : whole.copy.rows.keys()) {
+      const [found, before] = [whole.copy.rows.get(key), this.entries.get(key)];
       const row = found && isInScope(found, this.#scope) ? found : undefined;
       changes.set(key, row);
       count += Number(row !== undefined) - Number(before !== undefined);

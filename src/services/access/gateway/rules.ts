@@ -5,10 +5,14 @@ import type { ActionFunction } from '../../collections/index.ts';
 import {
   CollectionError,
   isSameValue,
-  type OperationContext,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
-import { contexts, definitions, type RowRule } from '../../collections/remote/gateway-side.ts';
+import {
+  definitions,
+  ringContextOf,
+  type OperationContext,
+  type RowRule,
+} from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { hasLevel, type Level, type User } from '../protocol/levels.ts';
 import {
@@ -143,7 +147,7 @@ export class Rules {
   }
 
   #add(ring: Tabring, { target, terms }: Rule): void {
-    const [context, action] = [contexts.get(target), definitions.get(target)];
+    const [context, action] = [ringContextOf(target), definitions.get(target)];
     const title = context?.name ?? `${action?.group.name}.${action?.name}`;
     const refusal = (reason: string): AccessError =>
       new AccessError('invalid-argument', `${title} ${reason}`);

@@ -1,21 +1,14 @@
-import { asService } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
+import type { RowStep, SavedAction, StoredRow } from '../../collections/remote/client-side.ts';
 import {
-  Receipts,
-  type Failure,
-  type RowStep,
-  type SavedAction,
-  type StoredRow,
-} from '../../collections/remote/client-side.ts';
-import {
+  applyStep,
   checkedWork,
+  commitBatch,
   guarded,
-  isTransient,
   readAhead,
   receiptsName,
   recordChanges,
   untrustedStep,
-  applyStep,
   type RowChange,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
@@ -25,9 +18,6 @@ import type { User } from '../protocol/levels.ts';
 import { denied, publicFailure } from './failures.ts';
 import { mayPass } from './rules.ts';
 import type { Caller, Services } from './services.ts';
-
-/** Actions run one after the other, each with reads of its own. */
-const TIMEOUT_MS = 30_000;
 
 export interface Outcome extends Decision {
   /** One for each committed action. */
@@ -40,15 +30,13 @@ export function receiptsOf(device: string, browser: string): string {
   return receiptsName(`${device}/${browser}`);
 }
 
-/** Commits the first actions of one batch, or the rejection of the first, together with the receipt. */
+/** Runs one batch of a client under the rules. */
 export class BatchWriter {
   readonly #services: Services;
   readonly #caller: Caller;
   readonly #batch: CallOf<'send'>;
   /** Each row is validated once, so that all attempts write the same. */
   readonly #steps = new Map<WireAction, Promise<RowStep>>();
-  /** The actions that have returned in the last attempt; null if it has run none. */
-  #doneCount: number | null = null;
 
   constructor(services: Services, caller: Caller, batch: CallOf<'send'>) {
     this.#services = services;
@@ -58,62 +46,31 @@ export class BatchWriter {
 
   /** Rejects only if nothing was decided, or the outcome is unknown. */
   async decide(): Promise<Outcome> {
-    const { failure, actions: all, lineage } = this.#batch;
-    if (lineage !== this.#caller.reading.lineage) {
+    const { ring, authority, reporter } = this.#services;
+    const { device, reading, signal } = this.#caller;
+    const { browser, lineage, person } = this.#batch;
+    if (lineage !== reading.lineage) {
       throw new AccessError('unreachable', 'the gateway is in another lineage');
     }
-    if (failure) return this.#transact(all.slice(0, 1), failure);
-    for (let actions = all; ;) {
-      try {
-        return await this.#transact(actions, null);
-      } catch (error) {
-        const doneCount = this.#doneCount;
-        if (isTransient(error) || doneCount === null) throw error;
-        if (actions.length === 1) {
-          return this.#transact(actions, publicFailure(error, this.#services.reporter));
-        }
-        // Only an action that fails alone is rejected: the others may have filled the transaction.
-        actions = actions.slice(0, doneCount < actions.length ? Math.max(doneCount, 1) : 1);
-      }
-    }
-  }
-
-  #transact(actions: readonly WireAction[], failure: Failure | null): Promise<Outcome> {
-    const { ring, authority } = this.#services;
-    const { device, reading, signal } = this.#caller;
-    const { browser, lineage, doubted, person } = this.#batch;
-    const work = async (tx: Transaction): Promise<Outcome> => {
-      this.#doneCount = null;
-      const partition = tx.partition(receiptsOf(device, browser));
-      const [user, page] = await Promise.all([
-        authority.userIn(tx, reading, device, this.#caller.user.id),
-        partition.range({ limit: 1_000 }),
-        failure ? undefined : this.#readAhead(tx, actions),
-      ]);
-      const receipts = new Receipts(page);
-      const end = actions.findIndex(
-        action => receipts.verdictOf(saved(action), doubted) !== 'open',
-      );
-      const open = end < 0 ? actions : actions.slice(0, end);
-      const nothing = { isDenied: false, receipts: page.entries, results: [], changes: [] };
-      if (open.length === 0) return nothing;
-      if (user.level === 'visitor') return { ...nothing, isDenied: true };
-      if (user.id !== person) {
+    const { caller, ...decided } = await commitBatch(this.#batch, {
+      store: ring,
+      signal,
+      receipts: receiptsOf(device, browser),
+      begin: async (tx, actions) => {
+        const [user] = await Promise.all([
+          authority.userIn(tx, reading, device, this.#caller.user.id),
+          this.#readAhead(tx, actions),
+        ]);
+        return { user, changes: recordChanges(tx) };
+      },
+      admits: ({ user }) => {
+        if (user.level === 'visitor' || user.id === person) return user.level !== 'visitor';
         throw new AccessError('unreachable', 'the batch was sent for another user');
-      }
-      const receipt = receipts.after(lineage, open.map(saved), failure);
-      partition.put(lineage, receipt); // First, so that it has room in the transaction.
-      const changes = recordChanges(tx);
-      const results: Value[] = [];
-      for (const action of failure ? [] : open) {
-        this.#doneCount = results.length;
-        results.push(await this.#run(tx, action, user));
-        this.#doneCount = results.length;
-      }
-      const others = page.entries.filter(([key]) => key !== lineage);
-      return { isDenied: false, receipts: [...others, [lineage, receipt]], results, changes };
-    };
-    return asService(ring).transaction(work, { signal, timeoutMs: TIMEOUT_MS });
+      },
+      run: (tx, action, { user }) => this.#run(tx, action, user),
+      failureOf: error => publicFailure(error, reporter),
+    });
+    return { ...decided, changes: caller.changes };
   }
 
   /** The write itself meets the same errors. */

@@ -1,8 +1,8 @@
 import type { Collection } from '../collection.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
+import { ringContextOf } from '../ring/ring-backend.ts';
 import { bulkOptions } from '../support/store.ts';
 import { inTime, unlessAborted } from '../support/waiting.ts';
-import { contexts } from '../ring/contexts.ts';
 import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
 import { openText, type TextSource } from './decode-text.ts';
 import { FileError } from './file-error.ts';
@@ -34,7 +34,7 @@ export async function importRows<Row, Input>(
   content: FileContent,
   options: ImportFileOptions,
 ): Promise<number> {
-  const context = contexts.get(collection);
+  const context = ringContextOf(collection);
   if (!context) throw invalid('the first argument of importFile must be a collection');
   checkOptions(options);
   const { environment } = context.layout;

@@ -1,6 +1,6 @@
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { Collection } from '../collection.ts';
-import { environmentOfCollection } from '../ring/contexts.ts';
+import { environmentOfCollection } from '../support/backend.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
 
 /**

@@ -1,13 +1,12 @@
-import type { RowId, StoredRow } from '../model/index-entry.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
-import type { RowCall } from './offline/contract.ts';
-import type { OperationContext } from '../ring/operation-context.ts';
-import { PendingView, type PendingViewPorts, type PendingWrite } from './pending-view.ts';
-import type { RowStep } from '../ring/writes/row-operations.ts';
+import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowWindow } from '../model/queries/row-order.ts';
 import { visible } from '../model/schema/row-validator.ts';
-import { perStore } from '../support/store.ts';
 import { changedFields, type Fields } from '../model/schema/update-fields.ts';
+import type { RowCall, RowContext, RowStep } from '../support/backend.ts';
+import { hasFunction } from '../support/row-steps.ts';
+import { perStore } from '../support/store.ts';
+import { PendingView, type PendingViewPorts, type PendingWrite } from './pending-view.ts';
 
 /** With more pending writes, views are redrawn once for all writes of a task. */
 const SYNCHRONOUS_COUNT_MAX = 100;
@@ -25,12 +24,12 @@ const sharedOf = /* @__PURE__ */ perStore<Shared>();
 
 /** This tab's writes of a collection that are under way, and the views that show them. */
 export class PendingWrites {
-  readonly #context: OperationContext;
+  readonly #context: RowContext;
   readonly #shared: Shared;
 
-  constructor(context: OperationContext) {
+  constructor(context: RowContext) {
     this.#context = context;
-    this.#shared = sharedOf(context.layout.store, context.name, () => ({
+    this.#shared = sharedOf(context.store, context.name, () => ({
       writes: new Set(),
       views: new Set(),
       previews: Promise.resolve(),
@@ -82,7 +81,7 @@ export class PendingWrites {
     }
     write.base = this.#shown(call.id);
     if (call.type === 'delete') write.apply = () => undefined;
-    else if (call.changes) write.apply = this.#patch(call.changes);
+    else if (!hasFunction(call)) write.apply = this.#patch(call.update as Fields);
     else return this.#previewFunction(write, step);
     write.id = call.id;
     if (this.#shared.writes.size > SYNCHRONOUS_COUNT_MAX) this.#redrawSoon();

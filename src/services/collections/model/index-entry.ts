@@ -1,6 +1,7 @@
 import { utf8Length } from '../../../kit/bytes.ts';
 import { kindOf } from '../../../kit/checks.ts';
 import { CollectionError } from './errors.ts';
+import { withFolded } from './folded.ts';
 import type { IndexDeclaration, RowShape } from './schema-record.ts';
 import { encodeKey, type KeyPart } from './sort-key.ts';
 import type { StoredRow } from './values/stored-row.ts';
@@ -93,4 +94,16 @@ function checkLength(key: string, what: string): string {
   if (length <= KEY_BYTES_MAX) return key;
   const text = `${what} is too long for an index: ${length} bytes, and the limit is ${KEY_BYTES_MAX}`;
   throw new CollectionError('invalid-row', text);
+}
+
+/** The error for a row whose unique value another row has. */
+export function duplicateValue(
+  index: IndexDeclaration,
+  row: StoredRow,
+  other: RowId,
+): CollectionError {
+  const folded = withFolded([index], row);
+  const fields = index.fields.map(field => `${field} ${JSON.stringify(folded[field])}`).join(', ');
+  const text = `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`;
+  return new CollectionError('duplicate', text);
 }

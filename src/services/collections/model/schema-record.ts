@@ -1,4 +1,4 @@
-import type { Constraint, Referrer } from './constraints/constraint.ts';
+import type { Constraint, NoOverlap, Reference, Referrer } from './constraints/constraint.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
 export type IndexRecord = {
@@ -52,3 +52,9 @@ export type SchemaRecord = {
 
 /** What a page's code wants of an index. */
 export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants' | 'constraints'>;
+
+/** A constraint as a page declares it. `name` is its key in the options. */
+export type DeclaredOn<Parent> = { readonly name: string; readonly index: IndexDeclaration } & (
+  | { readonly constraint: NoOverlap; readonly parent: null }
+  | { readonly constraint: Reference; readonly parent: Parent }
+);

@@ -1,16 +1,23 @@
 import type { Environment, Storable, Tabring, Value } from '../../../index.ts';
-import { closing, type Closing, Resource } from '../../../kit/closing.ts';
+import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { guarded } from '../../../kit/listeners.ts';
-import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
+import { remoteOf, type Remote } from '../local/remote.ts';
 import { checks, CollectionError } from '../model/errors.ts';
-import { remotes, type Remote } from '../local/contract.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
 import { perStore, type PartitionStore } from '../support/store.ts';
-import type { Member, Point } from './members.ts';
+import { Members, type Member, type Point } from './members.ts';
 import { Room } from './room.ts';
 
 const NAME_LENGTH_MAX = 50;
 
-type AnyRoom = ReturnType<Remote['room']>;
+type AnyRoom = Pick<Room, 'set' | 'point' | 'listen' | 'announced'> & {
+  readonly members: Pick<Members, 'others'>;
+};
+
+/** What a client has in place of the ring's topics. */
+export interface RemoteRooms extends Remote {
+  room(name: string): AnyRoom;
+}
 
 const roomOf = /* @__PURE__ */ perStore<AnyRoom>();
 
@@ -32,7 +39,7 @@ export class Presence<State, Pointer = Point> extends Resource {
     options: BackgroundOptions = {},
   ) {
     super();
-    const remote = remotes.get(ring);
+    const remote = remoteOf(ring) as RemoteRooms | undefined;
     if (!remote) checks.ring(ring);
     if (typeof name !== 'string' || name === '' || name.length > NAME_LENGTH_MAX) {
       throw checks.refusal('name', `a string of 1 to ${NAME_LENGTH_MAX} characters`, name);

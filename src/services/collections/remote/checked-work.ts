@@ -1,9 +1,10 @@
-import type { StoredRow } from '../model/index-entry.ts';
 import type { ActionWork } from '../local/offline/catalog.ts';
 import { guarded } from '../local/offline/dependencies.ts';
 import type { Action } from '../local/offline/records.ts';
+import type { StoredRow } from '../model/index-entry.ts';
 import { visible } from '../model/schema/row-validator.ts';
-import { stepFilters, type RowStep } from '../ring/writes/row-operations.ts';
+import type { RowStep } from '../support/backend.ts';
+import { stepFilters } from '../support/row-steps.ts';
 
 /** The rule for the write of one row. It gets rows as the application reads them. */
 export interface RowRule {

@@ -1,16 +1,18 @@
 /* What a gateway needs in order to read and write for its clients. Not part of the package's API. */
 
-export { contexts } from '../ring/contexts.ts';
+export { contexts } from '../support/backend.ts';
+export { ringContextOf, ringOf } from '../ring/ring-backend.ts';
+export type { OperationContext } from '../ring/operation-context.ts';
+export { commitBatch } from '../local/offline/batch.ts';
 export { rowKey } from '../model/index-entry.ts';
 export { definitions } from '../local/offline/actions.ts';
 export type { ActionWork } from '../local/offline/catalog.ts';
 export { guarded } from '../local/offline/dependencies.ts';
 export { failureOf, isTransient } from '../local/offline/failures.ts';
 export { receiptsName } from '../local/offline/receipts.ts';
-export { readWhere } from '../ring/queries/query-steps.ts';
+export { readWhere } from '../support/query-steps.ts';
 export { meets } from '../model/queries/row-order.ts';
-export { LocalCopy } from '../local/local-copy.ts';
-export { recordChanges, type RowChange } from '../ring/writes/row-changes.ts';
+export { recordChanges, type RowChange } from '../support/row-changes.ts';
 export { checkedWork, type RowRule } from './checked-work.ts';
 export { readAhead, ringQuery, untrustedStep } from './ring-rows.ts';
-export { applyStep } from '../ring/writes/row-operations.ts';
+export { applyStep } from '../support/row-steps.ts';

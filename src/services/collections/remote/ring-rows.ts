@@ -1,24 +1,25 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { CollectionError, invalid } from '../model/errors.ts';
-import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
 import { stepOf } from '../local/offline/catalog.ts';
 import type { Intent } from '../local/offline/records.ts';
-import type { OperationContext } from '../ring/operation-context.ts';
-import type { QueryOptions } from '../ring/queries/query-steps.ts';
-import { Query } from '../query.ts';
-import { visible } from '../model/schema/row-validator.ts';
-import type { StoreTransaction } from '../support/store.ts';
 import { PendingWrites } from '../local/pending-writes.ts';
-import { insertStep, putStep, type RowStep } from '../ring/writes/row-operations.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
+import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
+import { visible } from '../model/schema/row-validator.ts';
+import { Query } from '../query.ts';
+import type { OperationContext } from '../ring/operation-context.ts';
 import { prepareRow } from '../ring/writes/row-writer.ts';
+import type { RowStep } from '../support/backend.ts';
+import type { QueryOptions } from '../support/query-types.ts';
+import { insertStep, putStep } from '../support/row-steps.ts';
+import type { StoreTransaction } from '../support/store.ts';
 
 /** A query that reads the ring, also if the collection has an offline copy. It cannot delete. */
 export function ringQuery(context: OperationContext, query: QueryOptions): Query<StoredRow> {
-  const inTurn = (): never => {
+  const deleteRows = (): never => {
     throw invalid('this query only reads');
   };
   const pending = new PendingWrites(context);
-  return new Query({ ...context, pending, offline: undefined, remote: undefined, inTurn }, query);
+  return new Query({ context, pending, use: context.use, deleteRows }, query);
 }
 
 /** The step for a write that another participant has sent. Unlike a peer's own, its row is an input of the validator. */

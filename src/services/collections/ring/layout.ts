@@ -1,8 +1,8 @@
 import type { Environment, Value } from '../../../index.ts';
-import { randomHex, utf8Length } from '../../../kit/bytes.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { asService } from '../../../kit/transactions.ts';
-import { environmentOf, type BackgroundOptions } from '../support/environment.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
+import { isFolded } from '../model/folded.ts';
 import type {
   DroppedIndex,
   IndexDeclaration,
@@ -10,18 +10,19 @@ import type {
   RowShape,
   SchemaRecord,
 } from '../model/schema-record.ts';
-import { isFolded } from '../model/folded.ts';
-import type { StoredRow } from '../model/values/stored-row.ts';
-import { isSameValue } from '../model/values/same-value.ts';
-import { BOUNDS } from './runs/run-upkeep.ts';
 import { decodeKey, KEY_END, KEY_START } from '../model/sort-key.ts';
-import { SortedMap, WHOLE } from './runs/sorted-map.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+import { environmentOf, type BackgroundOptions } from '../support/environment.ts';
 import {
   BACKGROUND,
+  checkName,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
 } from '../support/store.ts';
+import { BOUNDS } from './runs/run-upkeep.ts';
+import { SortedMap, WHOLE } from './runs/sorted-map.ts';
 
 export type { DroppedIndex, IndexDeclaration, IndexRecord, RowShape, SchemaRecord };
 
@@ -36,7 +37,6 @@ export const SCHEMA = 'schema';
 
 /** Where each founding is noted, beside the schema: where two networks meet, only one of them keeps its schema. */
 const [FOUNDINGS, FOUNDINGS_END] = ['rows/', 'rows0'];
-const NAME_BYTES_MAX = 64;
 
 /** Backlogs that are kept, for the versions of a page that may be open at once; the oldest is dropped. */
 const BACKLOGS_MAX = 3;
@@ -55,14 +55,7 @@ export class Layout {
   hasExisted = false;
 
   constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
-    if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
-      throw invalid('the name of a collection must be a non-empty, well-formed string');
-    }
-    if (utf8Length(name) > NAME_BYTES_MAX) {
-      throw invalid(
-        `the name of a collection must be at most ${NAME_BYTES_MAX} bytes, got ${utf8Length(name)}`,
-      );
-    }
+    checkName(name);
     this.store = store;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;

@@ -1,20 +1,14 @@
+import type { DeclaredOn } from '../model/schema-record.ts';
+import type { RowContext } from '../support/backend.ts';
+import type { StoreCallOptions, StoreReadOptions, StoreTransaction } from '../support/store.ts';
 import type { IndexDeclaration, Layout } from './layout.ts';
 import type { OnRun, SortedMap } from './runs/sorted-map.ts';
-import type { RowValidator } from '../model/schema/row-validator.ts';
-import type { StoreCallOptions, StoreTransaction } from '../support/store.ts';
 
 /** What queries and changes of rows need of their collection. */
-export interface OperationContext {
-  /** The name of the collection, for messages. */
-  readonly name: string;
+export interface OperationContext extends RowContext {
   readonly layout: Layout;
-  readonly validator: RowValidator;
-  /** The field that is the key of the rows. */
-  readonly key: string;
-  /** The indexes that this page declares, with their constraints. */
-  readonly indexes: readonly IndexDeclaration[];
   /** Resolves when the collection is there. */
-  open(): Promise<void>;
+  open(options?: StoreReadOptions): Promise<void>;
   /** Resolves when the rows of merged networks have been taken over. */
   awaitMerges(options?: StoreCallOptions): Promise<unknown>;
   /** The same inside a transaction. It also waits for `reading`, the transaction's first reads of this collection. */
@@ -30,3 +24,6 @@ export interface OperationContext {
   /** Hears of what is about to be written. */
   onWrite(key: string): void;
 }
+
+/** A declared constraint, with the parent of a reference in the ring. */
+export type Declared = DeclaredOn<OperationContext>;

@@ -1,8 +1,8 @@
 import type { Environment } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
-import { isFinal } from '../ring/queries/live-rows.ts';
 import { isSameValue } from '../model/values/same-value.ts';
+import { isFinal } from '../support/environment.ts';
 
 /** The pause between two searches. Without it, constant writes would cause constant searching. */
 const PAUSE_MS = 100;

@@ -1,6 +1,6 @@
 import MiniSearch from 'minisearch';
-import type { CopyChanges } from '../local/local-copy.ts';
 import type { StoredRow } from '../model/index-entry.ts';
+import type { CopyChanges } from '../support/row-copy.ts';
 import { indexTerms, queryTerms, withSpaces, type QueryTerm } from './search-terms.ts';
 
 /** Not the name of any field that is searched: those are the fields of the row. */

@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { invalid } from '../model/errors.ts';
-import { contexts, environmentOfCollection } from '../ring/contexts.ts';
+import { contexts, environmentOfCollection } from '../support/backend.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.

@@ -1,7 +1,7 @@
 import type { Environment } from '../../../index.ts';
-import { codeOf, retryReasonOf } from '../../../kit/errors.ts';
+import { codeOf, hasLeft, retryReasonOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
-import { checks } from '../model/errors.ts';
+import { checks, isMistake } from '../model/errors.ts';
 import type { PartitionStore } from './store.ts';
 
 /** For a store without an environment of its own. */
@@ -38,6 +38,11 @@ export function environmentOf(
 /** Reports an error of background work, unless the work is retried or the ring has been left. */
 export function reportLasting(environment: Environment, error: unknown): void {
   if (retryReasonOf(codeOf(error)) === undefined) environment.reportError(error);
+}
+
+/** Nothing will ever be read again. */
+export function isFinal(error: unknown): boolean {
+  return hasLeft(error) || isMistake(error);
 }
 
 /** Implements `observe` on `listen`: calls back with the state at once, and after each change. */

@@ -6,9 +6,10 @@ import type {
   TransactionAttempt,
   Value,
 } from '../../../index.ts';
+import { utf8Length } from '../../../kit/bytes.ts';
 import { leaveSignal } from '../../../kit/closing.ts';
 import { onAbort, waitOf } from '../../../kit/waiting.ts';
-import { checks } from '../model/errors.ts';
+import { checks, invalid } from '../model/errors.ts';
 
 /*
  * What collections need of a ring. A `Tabring` has it; so does any store with ordered partitions and
@@ -185,4 +186,16 @@ export function readOptions(options: StoreReadOptions): StoreReadOptions {
 /** The call options of an operation on many rows. */
 export function bulkOptions(options: StoreCallOptions): StoreCallOptions {
   return { ...BACKGROUND, ...callOptions(options) };
+}
+
+const NAME_BYTES_MAX = 64;
+
+export function checkName(name: string): void {
+  if (typeof name !== 'string' || name === '' || !name.isWellFormed()) {
+    throw invalid('the name of a collection must be a non-empty, well-formed string');
+  }
+  if (utf8Length(name) <= NAME_BYTES_MAX) return;
+  throw invalid(
+    `the name of a collection must be at most ${NAME_BYTES_MAX} bytes, got ${utf8Length(name)}`,
+  );
 }

@@ -17,8 +17,8 @@ import {
   type StoreCallOptions,
   type StoreTransaction,
 } from '../support/store.ts';
-import { applyChanges } from '../ring/writes/apply-changes.ts';
-import { inverse, recordChanges, type RowChange } from '../ring/writes/row-changes.ts';
+import { applyChanges } from './apply-changes.ts';
+import { inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
 
 const STEPS_MAX = 100;
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { contexts } from '../../../../src/services/collections/ring/contexts.ts';
+import { ringContextOf } from '../../../../src/services/collections/ring/ring-backend.ts';
 import {
   collection,
   encodeKey,
@@ -39,7 +39,7 @@ export const idsOf = (rows: readonly { readonly id: string }[]): string =>
 
 /** The map of an index, or of the rows if `fields` is null. */
 async function mapOf(rows: object, fields: readonly string[] | null) {
-  const { layout } = contexts.get(rows)!;
+  const { layout } = ringContextOf(rows)!;
   const schema = await layout.readSchema();
   const index = fields && findIndex(schema, { fields, isUnique: false });
   return index === null ? layout.rows : index && layout.entries(index);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { contexts } from '../../../../src/services/collections/ring/contexts.ts';
+import { ringContextOf } from '../../../../src/services/collections/ring/ring-backend.ts';
 import {
   collection,
   UndoManager,
@@ -129,7 +129,7 @@ describeInLabs('noOverlap', (it, lab) => {
     expect(await codeOf(slots.ready())).to.equal('overlap');
     await slots.update('long', { to: 10 });
     await slots.ready();
-    const { indexes } = await contexts.get(slots)!.layout.readSchema();
+    const { indexes } = await ringContextOf(slots)!.layout.readSchema();
     expect(indexes.map(({ constraints }) => constraints)).to.eql([
       [{ type: 'noOverlap', to: 'to', isChecked: true }],
     ]);
@@ -208,7 +208,7 @@ describeInLabs('references', (it, lab) => {
     await rooms.insert({ id: 'hall' });
     await bookings.insert(booking('a', 1));
     await bookings.close();
-    await contexts.get(bookings)!.layout.beginAnew(); // The first step of `rebuild`.
+    await ringContextOf(bookings)!.layout.beginAnew(); // The first step of `rebuild`.
     expect(await codeOf(rooms.delete('hall'))).to.equal('index-building');
     await bookings.ready();
     expect(await codeOf(rooms.delete('hall'))).to.equal('referenced');

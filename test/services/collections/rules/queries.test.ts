@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { contexts } from '../../../../src/services/collections/ring/contexts.ts';
+import { ringContextOf } from '../../../../src/services/collections/ring/ring-backend.ts';
 import {
   actions,
   collection,
@@ -155,7 +155,7 @@ describeInLabs('a query in a transaction', (it, lab) => {
     const { store, otherStore, theirs, all } = await twoTabs(lab);
     const late = bookingsOf(deaf(otherStore));
     await late.insert(booking('e', 50));
-    await contexts.get(theirs)!.layout.beginAnew(); // The first step of `rebuild`.
+    await ringContextOf(theirs)!.layout.beginAnew(); // The first step of `rebuild`.
     expect(await store.transaction(all)).to.equal('a,b,c,d,e');
     await late.insert(booking('f', 60));
     expect(await store.transaction(all)).to.equal('a,b,c,d,e,f');

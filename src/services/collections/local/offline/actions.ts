@@ -3,7 +3,7 @@ import { kindOf } from '../../../../kit/checks.ts';
 import { reportOutsideWrite } from '../../../../kit/transactions.ts';
 import { checks, invalid } from '../../model/errors.ts';
 import { checkStore, type PartitionStore } from '../../support/store.ts';
-import type { RowChange } from '../../ring/writes/row-changes.ts';
+import type { RowChange } from '../../support/row-changes.ts';
 import type { ActionGroup } from './catalog.ts';
 import type { ActionFunction } from './contract.ts';
 import { isInDraft } from './drafting.ts';

@@ -1,22 +1,19 @@
 import type { Transaction } from '../../../../index.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { VERSION, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { OperationContext } from '../../ring/operation-context.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import type { Fields } from '../../model/schema/update-fields.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import type { RowCall, RowContext, RowStep } from '../../support/backend.ts';
+import { replayChanges, type RowChange } from '../../support/row-changes.ts';
 import {
   applyStep,
   deleteStep,
   insertValidStep,
   putValidStep,
   updateStep,
-  type RowStep,
-} from '../../ring/writes/row-operations.ts';
-import { remotes } from '../contract.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
-import { visible } from '../../model/schema/row-validator.ts';
-import { changedRow } from '../../ring/writes/apply-changes.ts';
-import type { RowChange } from '../../ring/writes/row-changes.ts';
-import type { Fields } from '../../model/schema/update-fields.ts';
-import type { ActionFunction, Caller, RowCall } from './contract.ts';
+} from '../../support/row-steps.ts';
+import type { ActionFunction, Caller } from './contract.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';
 
@@ -40,7 +37,7 @@ const PEER: Caller = { id: 'peer', level: 'admin' };
 export class Catalog {
   readonly tables = new Map<string, Table>();
   /** The collections of a remote store. Their writes use the outbox also without a local copy. */
-  readonly remoteContexts = new Map<string, OperationContext>();
+  readonly remoteContexts = new Map<string, RowContext>();
   readonly #groups = new Map<string, ActionGroup>();
   readonly #defined = new WeakSet<ActionGroup>();
   readonly #caller: () => Caller;
@@ -71,8 +68,8 @@ export class Catalog {
   }
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */
-  #contextOf(name: string, version: number): OperationContext | null {
-    const context = this.tables.get(name)?.port.context ?? this.remoteContexts.get(name);
+  #contextOf(name: string, version: number): RowContext | null {
+    const context = this.tables.get(name)?.context ?? this.remoteContexts.get(name);
     return context && context.validator.version >= version ? context : null;
   }
 
@@ -83,21 +80,14 @@ export class Catalog {
       if (!context) return null;
       changes.push({ context, ...change });
     }
-    return async tx => {
-      for (const change of changes) {
-        await applyStep(change.context, tx, {
-          id: change.id,
-          change: row => changedRow(change, row),
-        });
-      }
-    };
+    return tx => replayChanges(tx, changes);
   }
 }
 
 /** A new row is stored as the validator has returned it, so that generated values stay the same in every run. */
-export function rowIntent(context: OperationContext, call: RowCall, { id, row }: RowStep): Intent {
-  const { name, validator, layout } = context;
-  const args = call.type === 'update' ? { id, changes: call.changes } : row ? visible(row) : { id };
+export function rowIntent(context: RowContext, call: RowCall, { id, row }: RowStep): Intent {
+  const { name, validator } = context;
+  const args = call.type === 'update' ? { id, changes: call.update } : row ? visible(row) : { id };
   const intent: Intent = {
     kind: 'row',
     group: name,
@@ -105,17 +95,13 @@ export function rowIntent(context: OperationContext, call: RowCall, { id, row }:
     version: validator.version,
     args,
   };
-  if (!('input' in call) || !remotes.has(layout.store)) return intent;
+  if (!('input' in call) || !context.isRemote) return intent;
   const input = withGenerated(context, call.input as Fields, args);
   return isSameValue(input, args) ? intent : { ...intent, input };
 }
 
 /** The input with the defaults of its output, so that a second validation generates no other values. */
-function withGenerated(
-  { validator, key }: OperationContext,
-  input: Fields,
-  output: Fields,
-): Fields {
+function withGenerated({ validator, key }: RowContext, input: Fields, output: Fields): Fields {
   const defaulted = [key, ...(validator.defaulted ?? Object.keys(output))];
   const missing = defaulted.filter(field => input[field] === undefined && field in output);
   return { ...input, ...Object.fromEntries(missing.map(field => [field, output[field]])) };
@@ -131,7 +117,7 @@ export function undoIntent(changes: readonly RowChange[]): Intent {
 }
 
 export async function stepOf(
-  context: OperationContext,
+  context: RowContext,
   { name, version, args }: Intent,
 ): Promise<RowStep> {
   if (name === 'insert' || name === 'put') {

@@ -1,14 +1,7 @@
 import type { Transaction } from '../../../../index.ts';
-import type { RowId } from '../../model/index-entry.ts';
-import type { IndexDeclaration } from '../../ring/layout.ts';
-import type { RowCopy } from '../local-copy.ts';
-import type { OperationContext } from '../../ring/operation-context.ts';
-import type { ReadOptions } from '../../ring/queries/query-types.ts';
-import type { RowStep } from '../../ring/writes/row-operations.ts';
-import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
-import type { StandardSchema } from '../../model/schema/standard-schema.ts';
+import type { RowOrder } from '../../model/queries/row-order.ts';
+import type { ObserveTerms, Rows } from '../../support/backend.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
-import type { Fields } from '../../model/schema/update-fields.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
 
@@ -74,71 +67,12 @@ export interface OutboxState {
   readonly error: unknown;
 }
 
-/** A call that writes one row. `changes` is null for an update with a function. */
-export type RowCall =
-  | { readonly type: 'insert'; readonly input: unknown }
-  | { readonly type: 'put'; readonly input: unknown }
-  | { readonly type: 'update'; readonly id: RowId; readonly changes: Fields | null }
-  | { readonly type: 'delete'; readonly id: RowId };
-
-/** What the engine needs of an offline collection. */
-export interface CollectionPort {
-  readonly context: OperationContext;
-  readonly schema: StandardSchema;
-  readonly indexes: readonly IndexDeclaration[];
-  /** The local rows have changed. */
-  onChange(): void;
-  /** Resolves when the rows of a network that was merged into this one are in their place. */
-  finishMerge(): Promise<void>;
-}
-
-/** Receives the readings of an observed query. */
-export interface RowSink {
-  /** Called before a reading. The result is called with its rows. */
-  beginReading(): (page: RowPage) => void;
-  onError(error: unknown): void;
-}
-
-export interface RowFeed {
-  /** Reads the rows again. */
-  refresh(): void;
-  stop(): void;
-}
-
-export interface FindRequest {
+export interface ObserveRequest extends ObserveTerms {
   readonly order: RowOrder;
-  readonly window: RowWindow;
-  /** Reads the rows from the ring. */
-  read(): Promise<RowPage>;
-}
-
-export interface ObserveRequest {
-  readonly order: RowOrder;
-  readonly size: number;
-  readonly isOptimistic: boolean;
-}
-
-export interface WriteRequest {
-  readonly call: RowCall;
-  readonly step: Promise<RowStep>;
-  /** Makes the write on the ring, without the outbox. */
-  direct(): Promise<unknown>;
 }
 
 /** The engine's side of an offline collection. */
-export interface OfflineRows {
-  /** All rows, with pending actions. */
-  readonly copy: RowCopy;
-  find(request: FindRequest, options: ReadOptions): Promise<RowPage>;
-  observe(request: ObserveRequest, sink: RowSink): RowFeed;
-  write(request: WriteRequest, options: StoreCallOptions): Promise<unknown>;
+export interface OfflineRows extends Rows {
   /** Runs a write that cannot be stored, after the actions that are in the outbox. */
   bypass<T>(direct: () => Promise<T>, options: StoreCallOptions): Promise<T>;
-  /** A transaction of this tab is about to write the row. */
-  onWrite(key: string): void;
-  onSchemaChange(): void;
-  close(): void;
 }
-
-/** Calls `work` once the engine is loaded. Calls keep their order. */
-export type UseOffline = <T>(work: (rows: OfflineRows) => T | Promise<T>) => Promise<T>;

@@ -1,6 +1,7 @@
 import type { RowId, StoredRow } from '../../model/index-entry.ts';
 import { creationsOf, withCreations } from '../../model/values/creation.ts';
-import { stepFilters, type RowStep } from '../../ring/writes/row-operations.ts';
+import type { RowStep } from '../../support/backend.ts';
+import { stepFilters } from '../../support/row-steps.ts';
 import type { ActionWork } from './catalog.ts';
 import { OutboxError } from './errors.ts';
 import {

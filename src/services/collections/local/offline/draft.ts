@@ -1,23 +1,25 @@
 import type { Transaction } from '../../../../index.ts';
 import { checkAwaited } from '../../../../kit/unawaited.ts';
 import { CollectionError } from '../../model/errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { OperationContext } from '../../ring/operation-context.ts';
-import { drafts, type Draft, type RowStep } from '../../ring/writes/row-operations.ts';
-import { visible } from '../../model/schema/row-validator.ts';
-import { duplicateValue } from '../../ring/writes/row-writer.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
-import type { RowChange } from '../../ring/writes/row-changes.ts';
-import { rowName } from './dependencies.ts';
+import { duplicateValue, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
+import { visible } from '../../model/schema/row-validator.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import type { RowContext, RowStep, TransactionRows } from '../../support/backend.ts';
+import { rowOrderOf } from '../../support/query-steps.ts';
+import type { QueryOptions } from '../../support/query-types.ts';
+import type { RowChange } from '../../support/row-changes.ts';
+import { Draft } from '../../support/row-steps.ts';
+import { rowName } from './dependencies.ts';
 import { DraftQueries } from './draft-queries.ts';
 import { runAsDraft } from './drafting.ts';
+import { checkLocalOverlaps } from './local-checks.ts';
 import type { SlotValue, Table } from './table.ts';
 
 type Slots = Map<Table, Map<string, SlotValue>>;
 
 /** The result of running an action against the local rows. */
-export class DraftRun implements Draft {
+export class DraftRun {
   /** Set if the action has thrown, or has needed data that is not local. It then has no effect. */
   failure: { readonly error: unknown } | null = null;
   result: unknown;
@@ -61,12 +63,12 @@ export class DraftRun implements Draft {
     return this.#queries.areCurrent;
   }
 
-  hasGot({ name }: OperationContext, id: RowId): boolean {
+  hasGot({ name }: RowContext, id: RowId): boolean {
     return this.#got.has(rowName(name, id));
   }
 
   /** Makes the row missing for this run, which must not be shown then. */
-  hide({ name }: OperationContext, id: RowId): void {
+  hide({ name }: RowContext, id: RowId): void {
     const table = this.#tables.get(name);
     if (table) slotsOf(this.#writes, table).set(rowKey(id), undefined);
   }
@@ -74,12 +76,11 @@ export class DraftRun implements Draft {
   /** Never rejects. */
   async run(work: (tx: Transaction) => unknown): Promise<void> {
     const refuse = (): never => this.#abort(notLocal('keys, sets and partitions'));
-    const tx: Transaction = {
+    const tx = Object.assign(new Draft(context => this.#rowsOf(context)), {
       ...{ get: refuse, getAll: refuse, put: refuse, delete: refuse },
       ...{ set: refuse, partition: refuse, assume: refuse },
-      abort: reason => this.#abort(reason),
-    };
-    drafts.set(tx, this);
+      abort: (reason: unknown) => this.#abort(reason),
+    });
     try {
       this.result = await runAsDraft(() => work(tx));
       checkAwaited(tx);
@@ -106,13 +107,28 @@ export class DraftRun implements Draft {
     }
   }
 
-  async get(context: OperationContext, id: RowId): Promise<StoredRow | undefined> {
+  #rowsOf(context: RowContext): TransactionRows {
+    const find = async (query: QueryOptions, window: RowWindow): Promise<RowPage> =>
+      this.#select(
+        context,
+        rowOrderOf({ ...context, isRemote: false }, query, window.after),
+        window,
+      ) ?? this.#abort(notLocal(`the rows of ${context.name}`));
+    return {
+      find,
+      count: async query => (await find(query, { size: Infinity })).rows.length,
+      get: id => this.#get(context, id),
+      apply: step => this.#apply(context, step),
+    };
+  }
+
+  async #get(context: RowContext, id: RowId): Promise<StoredRow | undefined> {
     const row = this.#row(this.#tableWith(context, id), id);
     this.#got.add(rowName(context.name, id));
     return row && structuredClone(visible(row));
   }
 
-  select({ name }: OperationContext, order: RowOrder, window: RowWindow): RowPage | null {
+  #select({ name }: RowContext, order: RowOrder, window: RowWindow): RowPage | null {
     const table = this.#tables.get(name);
     if (!table?.hasCopy) return null;
     const page = this.#queries.select(table, this.#writes.get(table), { order, window });
@@ -120,7 +136,7 @@ export class DraftRun implements Draft {
     return page;
   }
 
-  async apply(context: OperationContext, step: RowStep): Promise<unknown> {
+  async #apply(context: RowContext, step: RowStep): Promise<unknown> {
     const { id } = step;
     // A new row needs no old one, so it does not end the run where the old one is not local.
     const table = step.row ? this.#tables.get(context.name) : this.#tableWith(context, id);
@@ -128,6 +144,11 @@ export class DraftRun implements Draft {
     if (!table) return visible(step.row ?? {});
     const before = this.#row(table, id);
     const after = structuredClone(await step.change(before));
+    checkLocalOverlaps(context, (order, window) => this.#select(context, order, window), {
+      id,
+      before,
+      after,
+    });
     if (this.#row(table, id) !== before) {
       // The order of concurrent writes is decided by the real transaction.
       return this.#abort(notLocal('rows that one action writes twice at the same time'));
@@ -151,7 +172,7 @@ export class DraftRun implements Draft {
     this.#changes.push(change);
   }
 
-  #tableWith({ name }: OperationContext, id: RowId): Table {
+  #tableWith({ name }: RowContext, id: RowId): Table {
     const table = this.#tables.get(name);
     if (!table) return this.#abort(notLocal(`the rows of ${name}`));
     this.#row(table, id); // The action runs again when the row appears.

@@ -2,19 +2,19 @@ import type { Environment, Tabring } from '../../../../index.ts';
 import { onLeave } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
-import { leftError } from './errors.ts';
-import { environmentOf } from '../../support/environment.ts';
-import type { OperationContext } from '../../ring/operation-context.ts';
-import { remotes } from '../contract.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import type { RowContext } from '../../support/backend.ts';
+import { environmentOf } from '../../support/environment.ts';
+import type { RowChange } from '../../support/row-changes.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
-import type { RowChange } from '../../ring/writes/row-changes.ts';
 import { unlessAborted, within } from '../../support/waiting.ts';
+import { remoteOf } from '../remote.ts';
 import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
-import type { CollectionPort, OfflineRows, OutboxState } from './contract.ts';
+import type { OfflineRows, OutboxState } from './contract.ts';
 import { withDependents } from './dependencies.ts';
 import { devices, type Device } from './device.ts';
 import { Disk } from './disk.ts';
+import { leftError } from './errors.ts';
 import { Intake, type Ticket } from './intake.ts';
 import { memoryDevice } from './memory-device.ts';
 import { Mirror } from './mirror.ts';
@@ -54,12 +54,13 @@ export class Engine {
 
   constructor(ring: Ring, onError: (error: unknown) => void) {
     const environment = environmentOf(ring);
-    const remote = remotes.get(ring);
+    const remote = remoteOf(ring);
     this.#catalog = new Catalog(remote && (() => remote.caller()));
     ring.enableOffline?.();
     const prefix = ring.storagePrefix;
     const device =
       devices.get(ring) ??
+      remote?.device ??
       (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
     const parts = { environment, device, disk: new Disk(device), catalog: this.#catalog };
     const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
@@ -102,17 +103,17 @@ export class Engine {
   }
 
   /** Objects of one collection share a table, which follows the latest declaration. */
-  attach(port: CollectionPort): OfflineRows {
-    const known = this.#catalog.tables.get(port.context.name);
-    const table = known ?? new Table(port, () => this.#synchronizer.wake());
-    if (known && !isSameDeclaration(known.port, port)) known.redeclare(port);
+  attach(context: RowContext): OfflineRows {
+    const known = this.#catalog.tables.get(context.name);
+    const table = known ?? new Table(context, () => this.#synchronizer.wake());
+    if (known && !isSameDeclaration(known.context, context)) known.redeclare(context);
     this.#catalog.tables.set(table.name, table);
     this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
     const pages =
       this.#pages.get(table) ??
       new SavedPages(table, { disk: this.#disk, mirror: this.#mirror, catalog: this.#catalog });
     this.#pages.set(table, pages);
-    return new OfflineCollection(table, port, {
+    return new OfflineCollection(table, context, {
       pages,
       environment: this.#environment,
       mirror: this.#mirror,
@@ -130,7 +131,7 @@ export class Engine {
   }
 
   /** Lets this page send the writes of a remote collection that has no local copy. */
-  declare(context: OperationContext): void {
+  declare(context: RowContext): void {
     this.#catalog.remoteContexts.set(context.name, context);
     void this.#mirror.changeCatalog();
   }
@@ -151,8 +152,8 @@ export class Engine {
 
   /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
   async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
-    const remote = remotes.get(this.#ring);
-    if (remote) throw remote.unsupported('undo');
+    const remote = remoteOf(this.#ring);
+    if (remote) throw remote.needsRing('undo');
     await this.#intake.write(() => undoIntent(changes), options);
   }
 
@@ -247,7 +248,7 @@ export class Engine {
 
   #watchRing(): void {
     const ring = this.#ring;
-    remotes.get(ring)?.watch(
+    remoteOf(ring)?.watch(
       isReachable => {
         void this.#catchUp();
         this.#synchronizer.onRingChange(isReachable);
@@ -290,11 +291,11 @@ export class Engine {
   }
 }
 
-function isSameDeclaration(a: CollectionPort, b: CollectionPort): boolean {
-  const traits = ({ context, indexes }: CollectionPort): unknown => [
-    context.key,
-    context.validator.version,
+function isSameDeclaration(a: RowContext, b: RowContext): boolean {
+  const traits = ({ key, validator, indexes }: RowContext): unknown => [
+    key,
+    validator.version,
     indexes,
   ];
-  return a.schema === b.schema && isSameValue(traits(a), traits(b));
+  return a.rowSchema === b.rowSchema && isSameValue(traits(a), traits(b));
 }

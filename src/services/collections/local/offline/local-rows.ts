@@ -1,7 +1,7 @@
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { CopiedRow, CopyChanges, RowCopy } from '../local-copy.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
+import { RowCopy } from '../../support/row-copy.ts';
 import type { Table } from './table.ts';
 
 /** A page of a table's rows. The application gets copies, because the rows are the base of later actions. */
@@ -37,39 +37,26 @@ function copyOf(row: StoredRow): StoredRow {
 }
 
 /** All rows of a table with its pending actions, for searches and SQL. It follows the table from its first use on. */
-export class TableCopy implements RowCopy {
+export class TableCopy extends RowCopy {
   readonly #table: Table;
   readonly #prepare: (read: () => void) => Promise<void>;
-  readonly #listeners = new Set<(changes: CopyChanges) => void>();
-  #rows: Map<string, CopiedRow & { readonly source: StoredRow }> | null = null;
+  #isUsed = false;
 
   /** `prepare` waits for the table, and calls `read` between two of its changes. */
   constructor(table: Table, prepare: (read: () => void) => Promise<void>) {
+    super();
     this.#table = table;
     this.#prepare = prepare;
   }
 
   get isComplete(): boolean {
-    return this.#rows !== null && this.#table.hasCopy;
-  }
-
-  listen(listener: (changes: CopyChanges) => void): void {
-    listener({ removed: [], added: [...(this.#rows?.values() ?? [])] });
-    this.#listeners.add(listener);
-  }
-
-  rows(): readonly StoredRow[] {
-    return Array.from(this.#rows?.values() ?? [], ({ row }) => row);
-  }
-
-  get(key: string): StoredRow | undefined {
-    return this.#rows?.get(key)?.row;
+    return this.#isUsed && this.#table.hasCopy;
   }
 
   async refresh(): Promise<void> {
     await this.#prepare(() => {
-      if (this.#rows) return;
-      this.#rows = new Map();
+      if (this.#isUsed) return;
+      this.#isUsed = true;
       this.onChange(this.#table.keys());
     });
     if (!this.isComplete) {
@@ -79,23 +66,8 @@ export class TableCopy implements RowCopy {
 
   /** Returns whether a row has changed. */
   onChange(keys: Iterable<string>): boolean {
-    const rows = this.#rows;
-    if (!rows) return false;
-    const [removed, added]: [string[], CopiedRow[]] = [[], []];
-    for (const key of keys) {
-      const source = this.#table.row(key, true);
-      if (source === rows.get(key)?.source) continue;
-      if (source) {
-        const copied = { key, source, row: copyOf(source) };
-        rows.set(key, copied);
-        added.push(copied);
-      } else {
-        rows.delete(key);
-        removed.push(key);
-      }
-    }
-    if (removed.length + added.length === 0) return false;
-    for (const listener of this.#listeners) listener({ removed, added });
-    return true;
+    if (!this.#isUsed) return false;
+    const rows = Array.from(keys, key => [key, this.#table.row(key, true)] as const);
+    return this.apply(rows.map(([key, row]) => [key, row && copyOf(row)]));
   }
 }

@@ -1,23 +1,25 @@
 import type { Environment } from '../../../../index.ts';
-import { leftError } from './errors.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey } from '../../model/index-entry.ts';
-import type { ReadOptions } from '../../ring/queries/query-types.ts';
-import { remotes } from '../contract.ts';
-import type { RowPage } from '../../model/queries/row-order.ts';
-import type { StoreCallOptions } from '../../support/store.ts';
+import { RowOrder, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import { inTime, unlessAborted, within } from '../../support/waiting.ts';
-import { rowIntent } from './catalog.ts';
 import type {
-  CollectionPort,
-  FindRequest,
-  ObserveRequest,
-  OfflineRows,
+  ObserveTerms,
+  RowCall,
+  RowContext,
   RowFeed,
   RowSink,
-  WriteRequest,
-} from './contract.ts';
+  RowStep,
+} from '../../support/backend.ts';
+import { rowOrderOf } from '../../support/query-steps.ts';
+import type { QueryOptions, ReadOptions } from '../../support/query-types.ts';
+import { RowCopy } from '../../support/row-copy.ts';
+import { hasFunction } from '../../support/row-steps.ts';
+import type { StoreCallOptions } from '../../support/store.ts';
+import { inTime, unlessAborted, within } from '../../support/waiting.ts';
+import { rowIntent } from './catalog.ts';
+import type { OfflineRows } from './contract.ts';
+import { leftError } from './errors.ts';
 import { isTransient } from './failures.ts';
 import type { Intake } from './intake.ts';
 import { selectRows, TableCopy } from './local-rows.ts';
@@ -37,21 +39,28 @@ export interface OfflinePorts extends TableFeedPorts {
   detach(): void;
 }
 
+interface FindRequest {
+  readonly order: RowOrder;
+  readonly window: RowWindow;
+  /** Reads the rows from the ring. */
+  read(): Promise<RowPage>;
+}
+
 /** The reads and writes of one `Collection` object with `offline: true`. */
 export class OfflineCollection implements OfflineRows {
-  readonly copy: TableCopy;
+  readonly #copy: TableCopy;
   readonly #table: Table;
-  readonly #port: CollectionPort;
+  readonly #context: RowContext;
   readonly #ports: OfflinePorts;
   readonly #onChange: TableListener = keys => {
-    if (this.copy.onChange(keys)) this.#port.onChange();
+    if (this.#copy.onChange(keys)) this.#context.onChange();
   };
 
-  constructor(table: Table, port: CollectionPort, ports: OfflinePorts) {
+  constructor(table: Table, context: RowContext, ports: OfflinePorts) {
     this.#table = table;
-    this.#port = port;
+    this.#context = context;
     this.#ports = ports;
-    this.copy = new TableCopy(table, async read => {
+    this.#copy = new TableCopy(table, async read => {
       await this.#ready();
       if (ports.hasLeft()) throw leftError();
       if (!table.hasCopy) await this.#firstCopy();
@@ -62,18 +71,25 @@ export class OfflineCollection implements OfflineRows {
     table.listeners.add(this.#onChange);
   }
 
-  get #isRemote(): boolean {
-    return remotes.has(this.#port.context.layout.store);
-  }
-
   get #isOnline(): boolean {
     return this.#ports.synchronizer.status === 'online';
   }
 
-  async find(
-    request: FindRequest,
-    { optimistic = false, signal, timeoutMs }: ReadOptions,
-  ): Promise<RowPage> {
+  copy(): RowCopy {
+    return this.#copy;
+  }
+
+  async count(query: QueryOptions, options: ReadOptions): Promise<number> {
+    return (await this.read(query, { size: Infinity }, options)).rows.length;
+  }
+
+  async read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage> {
+    const { optimistic = false, signal, timeoutMs } = options;
+    const request: FindRequest = {
+      order: rowOrderOf(this.#context, query, window.after),
+      window,
+      read: () => this.#context.use(rows => rows.read(query, window, options)),
+    };
     const { environment, mirror, synchronizer } = this.#ports;
     const table = this.#table;
     const saved =
@@ -84,7 +100,7 @@ export class OfflineCollection implements OfflineRows {
     if (table.failure !== null) throw table.failure;
     // A gateway's cursors belong to the index of the read rule, so pages come from the copy, which it keeps current.
     const isPaged =
-      this.#isRemote && request.window.size < Infinity && request.order.onlyKey === null;
+      this.#context.isRemote && request.window.size < Infinity && request.order.onlyKey === null;
     if (isPaged && !table.hasCopy && !optimistic) {
       await inTime(environment, this.#firstCopy(), { signal, timeoutMs: timeoutMs ?? TIMEOUT_MS });
     } else if (!table.hasCopy) {
@@ -103,17 +119,18 @@ export class OfflineCollection implements OfflineRows {
     return { ...page, isLocal: !(optimistic || isPaged) || !this.#isOnline };
   }
 
-  observe(request: ObserveRequest, sink: RowSink): RowFeed {
+  observe(query: QueryOptions, terms: ObserveTerms, sink: RowSink): RowFeed {
+    const request = { ...terms, order: rowOrderOf(this.#context, query) };
     return new TableFeed(this.#table, request, sink, this.#ports);
   }
 
-  async write({ call, step, direct }: WriteRequest, options: StoreCallOptions): Promise<unknown> {
-    if (call.type === 'update' && call.changes === null) return this.bypass(direct, options);
+  async write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
+    const direct = (): Promise<unknown> =>
+      this.#context.use(rows => rows.write(call, step, options));
+    if (hasFunction(call)) return this.bypass(direct, options);
     const { intake, loaded } = this.#ports;
     const prepare = () =>
-      Promise.all([step, loaded]).then(([prepared]) =>
-        rowIntent(this.#port.context, call, prepared),
-      );
+      Promise.all([step, loaded]).then(([prepared]) => rowIntent(this.#context, call, prepared));
     return (await intake.write(prepare, options)).result;
   }
 
@@ -121,7 +138,7 @@ export class OfflineCollection implements OfflineRows {
     direct: () => Promise<T>,
     { signal, timeoutMs = TIMEOUT_MS }: StoreCallOptions,
   ): Promise<T> {
-    if (this.#isRemote) return direct(); // It is refused.
+    if (this.#context.isRemote) return direct(); // It is refused.
     if (!(await within(this.#ports.environment, this.#ports.flush(), timeoutMs, signal))) {
       const text = `this write cannot be saved in the outbox, and earlier actions were still pending after ${timeoutMs} ms: nothing was written`;
       throw new CollectionError('timeout', text);
@@ -131,15 +148,6 @@ export class OfflineCollection implements OfflineRows {
     if (!this.#isOnline) this.#table.ring.suspect();
     await within(this.#ports.environment, this.#ports.synchronizer.nextRound(), PATIENCE_MS);
     return result;
-  }
-
-  onWrite(key: string): void {
-    this.#table.ring.onWrite(key);
-    this.#table.doubt(key);
-  }
-
-  onSchemaChange(): void {
-    this.#ports.synchronizer.wake();
   }
 
   close(): void {

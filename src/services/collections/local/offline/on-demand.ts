@@ -1,9 +1,10 @@
 import type { Environment } from '../../../../index.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
-import { environmentOf, reportLasting } from '../../support/environment.ts';
 import { CollectionError } from '../../model/errors.ts';
+import type { RowContext, Use } from '../../support/backend.ts';
+import { environmentOf, reportLasting } from '../../support/environment.ts';
 import type { PartitionStore } from '../../support/store.ts';
-import type { CollectionPort, OfflineRows, UseOffline } from './contract.ts';
+import type { OfflineRows } from './contract.ts';
 import { isInDraft } from './drafting.ts';
 import type { Engine } from './engine.ts';
 
@@ -53,36 +54,26 @@ export function reportOutbox(store: PartitionStore): OutboxReport {
 
 /** Connects a collection to the engine: at once, so that its copy is kept up to date, and again after `close`. */
 export class OfflineLink {
-  readonly #port: CollectionPort;
+  readonly #context: RowContext;
   #rows: OfflineRows | undefined;
 
-  constructor(port: CollectionPort) {
-    this.#port = port;
-    this.use(() => {}).catch((error: unknown) =>
-      reportLasting(port.context.layout.environment, error),
-    );
+  constructor(context: RowContext) {
+    this.#context = context;
+    this.use(() => {}).catch((error: unknown) => reportLasting(context.environment, error));
   }
 
-  readonly use: UseOffline = async work => {
+  readonly use: Use<OfflineRows> = async work => {
     // The call would wait for the run that makes it.
     if (isInDraft()) {
       throw new CollectionError('incomplete', 'an action reads local rows only with in(tx)');
     }
-    return withEngine(this.#port.context.layout.store, engine =>
-      work((this.#rows ??= engine.attach(this.#port))),
+    return withEngine(this.#context.store, engine =>
+      work((this.#rows ??= engine.attach(this.#context))),
     );
   };
 
-  onWrite(key: string): void {
-    this.#rows?.onWrite(key);
-  }
-
-  onSchemaChange(): void {
-    this.#rows?.onSchemaChange();
-  }
-
   close(): Promise<void> {
-    return withEngine(this.#port.context.layout.store, () => {
+    return withEngine(this.#context.store, () => {
       this.#rows?.close();
       this.#rows = undefined;
     }).catch(() => {}); // Without an engine there is nothing to close.

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../../index.ts';
-import type { RowChange } from '../../ring/writes/row-changes.ts';
+import type { RowChange } from '../../support/row-changes.ts';
 import { creationsOf } from '../../model/values/creation.ts';
 import { within } from '../../support/waiting.ts';
 import type { Catalog } from './catalog.ts';

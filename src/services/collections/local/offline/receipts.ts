@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import type { StorePage } from '../../support/store.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf } from './failures.ts';
-import { failureSchema, idOf, type Failure, type SavedAction } from './records.ts';
+import { failureSchema, idOf, type Failure } from './records.ts';
 
 /** The writers that a receipt remembers. A transaction runs at most this many actions, so it never evicts its own. */
 export const WRITER_COUNT_MAX = 32;
@@ -27,6 +27,9 @@ const receiptSchema = v.object({
 type Receipt = v.InferOutput<typeof receiptSchema>;
 
 const EMPTY: Receipt = { counters: [], evicted: { position: 0, atMs: 0 }, failures: [] };
+
+/** What the receipts need to know of an action. */
+export type Counted = v.InferOutput<typeof counterSchema>;
 
 /** `open`: the action has not run. */
 export type Verdict = 'open' | 'committed' | Failure;
@@ -63,7 +66,7 @@ export class Receipts {
   }
 
   /** `doubted`: see `Meta`. */
-  verdictOf(action: SavedAction, doubted: number): Verdict {
+  verdictOf(action: Counted, doubted: number): Verdict {
     const receipts = [...this.#byLineage.values()];
     const decided = receipts.filter(receipt => (counterOf(receipt, action) ?? 0) >= action.number);
     const failures = decided.map(({ failures }) => failures.find(({ id }) => id === idOf(action)));
@@ -77,7 +80,7 @@ export class Receipts {
   }
 
   /** The receipt of this lineage after these actions are committed, or after the only one is rejected. */
-  after(lineage: string, actions: readonly SavedAction[], failure: Failure | null): Receipt {
+  after(lineage: string, actions: readonly Counted[], failure: Failure | null): Receipt {
     const before = this.#byLineage.get(lineage) ?? EMPTY;
     let { counters } = before;
     for (const { writer, number, position, atMs } of actions) {
@@ -98,7 +101,7 @@ export class Receipts {
   }
 }
 
-function counterOf({ counters }: Receipt, action: SavedAction): number | undefined {
+function counterOf({ counters }: Receipt, action: Counted): number | undefined {
   return counters.find(({ writer }) => writer === action.writer)?.number;
 }
 

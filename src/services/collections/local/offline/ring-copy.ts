@@ -1,73 +1,77 @@
-import type { StoredRow } from '../../model/index-entry.ts';
-import { LocalCopy } from '../local-copy.ts';
-import type { OperationContext } from '../../ring/operation-context.ts';
-import { remotes, type CopySource } from '../contract.ts';
+import { CollectionError } from '../../model/errors.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { RowContext } from '../../support/backend.ts';
+import type { RowSource, SourcePorts } from '../../support/row-copy.ts';
 
 /** With more changed rows, all runs are read again. */
 const SUSPECT_COUNT_MAX = 200;
 
 /** Follows the stored rows of a collection in the ring, and finds where the local copy differs. */
 export class RingCopy {
-  readonly #copy: CopySource;
+  /** Whether the last `read` was complete, so that a missing row is a deleted one. */
+  isRead = false;
+  readonly #context: RowContext;
+  readonly #ports: SourcePorts;
+  /** Undefined until the code of the backend is loaded. The rows on disk do not wait for that. */
+  #source: RowSource | undefined;
   /** The keys to compare; null for all. */
   #dirty: Set<string> | null = null;
-  readonly #keys = new Set<string>();
-  #isRead = false;
+  #isStopped = false;
 
-  constructor(context: OperationContext, onStale: () => void) {
-    const { layout, open } = context;
-    this.#copy =
-      remotes.get(layout.store)?.copy(context, onStale) ??
-      new LocalCopy({ layout, open, validator: { read: async row => row } }, onStale);
-    this.#copy.listen(({ removed, added }) => {
-      for (const key of removed) this.#keys.delete(key);
-      for (const { key } of added) this.#keys.add(key);
-      for (const key of [...removed, ...added.map(row => row.key)]) this.#dirty?.add(key);
-    });
+  constructor(context: RowContext, ports: SourcePorts) {
+    this.#context = context;
+    this.#ports = ports;
+    this.#follow().catch(() => {}); // Each round tries again, and reports it.
   }
 
   /** Whether the ring may have rows that were not read yet. */
   get isStale(): boolean {
-    return !this.#copy.isComplete || this.#copy.hasOwnWrites;
+    return !this.#source?.isComplete || this.#source.hasOwnWrites;
   }
 
-  /** Whether the last `read` was complete, so that a missing row is a deleted one. */
-  get isRead(): boolean {
-    return this.#isRead;
+  /** See `RowSource`. */
+  async open(isMoved: boolean): Promise<void> {
+    await (await this.#follow()).open(isMoved);
   }
 
-  onWrite(key: string): void {
-    this.#copy.onWrite(key);
-  }
-
-  /** The next `read` reads these rows, or all rows, without waiting for an observer to report them. */
+  /** See `RowSource`. */
   suspect(keys?: readonly string[]): void {
     const few = keys && keys.length <= SUSPECT_COUNT_MAX ? keys : undefined;
-    this.#copy.suspect(few);
+    this.#source?.suspect(few);
     if (!few) this.#dirty = null;
     for (const key of few ?? []) this.#dirty?.add(key);
   }
 
   async read(): Promise<void> {
-    this.#isRead = false;
-    await this.#copy.refresh();
-    this.#isRead = true;
+    this.isRead = false;
+    await (await this.#follow()).refresh();
+    this.isRead = !this.#isStopped;
   }
 
   /** While `isRead`: the rows that differ from these. The caller applies them. */
   takeChanges(known: ReadonlyMap<string, StoredRow>): Map<string, StoredRow | undefined> {
-    const changes = new Map<string, StoredRow | undefined>();
-    for (const key of this.#dirty ?? new Set([...known.keys(), ...this.#keys])) {
-      const row = this.#copy.get(key);
-      if (!isSameValue(row, known.get(key))) changes.set(key, row);
-    }
+    const { rows } = this.#source as RowSource;
+    const keys = [...(this.#dirty ?? new Set([...known.keys(), ...rows.keys()]))];
     this.#dirty = new Set();
-    return changes;
+    const changed = keys.filter(key => !isSameValue(rows.get(key), known.get(key)));
+    return new Map(changed.map(key => [key, rows.get(key)]));
   }
 
   stop(): void {
-    this.#isRead = false;
-    this.#copy.stop();
+    [this.isRead, this.#isStopped] = [false, true];
+    this.#source?.stop();
+  }
+
+  #follow(): Promise<RowSource> {
+    return this.#context.use(backend => {
+      if (this.#isStopped) throw new CollectionError('aborted', 'the collection was closed');
+      if (this.#source) return this.#source;
+      this.#source = backend.source(this.#ports);
+      this.#source.listen(({ removed, added }) => {
+        for (const key of [...removed, ...added.map(row => row.key)]) this.#dirty?.add(key);
+      });
+      return this.#source;
+    });
   }
 }

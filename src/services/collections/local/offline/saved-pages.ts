@@ -73,7 +73,7 @@ export class SavedPages {
   }
 
   #nameOf({ order, size, isOptimistic }: ObserveRequest): string {
-    return `${this.#table.port.context.validator.version} ${size} ${isOptimistic} ${order.name}`;
+    return `${this.#table.context.validator.version} ${size} ${isOptimistic} ${order.name}`;
   }
 
   #add(name: string, request: ObserveRequest): void {
@@ -103,9 +103,9 @@ export class SavedPages {
   }
 
   #saveSoon(): void {
-    const { stored, port } = this.#table;
+    const { stored, context } = this.#table;
     if (this.#isStopped || this.#followed.size === 0 || stored.size <= FEW_ROWS_COUNT) return;
-    const { environment } = port.context.layout;
+    const { environment } = context;
     this.#cancel ??= environment.after(SAVE_AFTER_MS, () => {
       this.#cancel = null;
       this.#save().catch((error: unknown) => {

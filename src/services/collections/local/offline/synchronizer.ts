@@ -1,14 +1,12 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
-import { remotes } from '../contract.ts';
 import { unlessAborted } from '../../support/waiting.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
 import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
-import { Receipts, receiptsName } from './receipts.ts';
-import { idOf, type Meta, type Rejection, type SavedAction } from './records.ts';
+import { idOf, type Rejection, type SavedAction } from './records.ts';
 import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
 import type { Table } from './table.ts';
 
@@ -171,7 +169,7 @@ export class Synchronizer {
     const { meta } = mirror;
     if (!meta) throw new OutboxError('store-failed', 'the outbox cannot be read');
     if (meta.lineage === lineageOf(store)) return { ...meta, lineage: meta.lineage };
-    await this.#readReceipts(meta, signal); // Before its first answer, the ring names the lineage of the last visit.
+    await this.sender.receipts(meta, signal); // Before its first answer, the ring names the lineage of the last visit.
     const [id, { lineage }] = [lineageOf(store), store];
     const isMerged =
       meta.lineage === null || !lineage || (await lineage.hasMerged(meta.lineage, { signal }));
@@ -187,9 +185,7 @@ export class Synchronizer {
     const open = async (table: Table): Promise<void> => {
       try {
         const isMoved = table.lineage !== null && table.lineage !== lineage;
-        // A remote store opens no collection. A reading tells whether it may have the rows.
-        if (remotes.has(this.#ports.store)) await table.ring.read();
-        else await (isMoved ? table.port.finishMerge() : table.port.context.open());
+        await table.ring.open(isMoved);
         // Observers report what they have missed only some time after the ring answers again.
         if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
         this.#setFailure(table, null);
@@ -220,11 +216,11 @@ export class Synchronizer {
     for (let expected = sent.at(-1)?.position ?? 0; ;) {
       await Promise.all(tables.map(({ ring }) => ring.read()));
       // The receipts could only repeat what this tab's own commit has just said.
-      if (sent.length > 0 && !remotes.has(store) && mirror.actions.every(isSent)) {
+      if (sent.length > 0 && mirror.actions.every(isSent)) {
         checkLineage(store, meta.lineage);
         return { actions: [...mirror.actions], rejections: [] };
       }
-      const receipts = await this.#readReceipts(meta, signal);
+      const receipts = await this.sender.receipts(meta, signal);
       checkLineage(store, meta.lineage);
       const [actions, rejections]: [SavedAction[], Rejection[]] = [[], []];
       let lastCommitted = 0;
@@ -242,14 +238,6 @@ export class Synchronizer {
       for (const { ring } of tables) ring.suspect();
       expected = lastCommitted;
     }
-  }
-
-  async #readReceipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
-    const remote = remotes.get(this.#ports.store);
-    const isNeeded = this.#ports.mirror.actions.length > 0;
-    if (remote) return new Receipts(await remote.receipts(isNeeded ? browser : null, signal));
-    const partition = this.#ports.store.partition(receiptsName(browser));
-    return new Receipts(await partition.range({ limit: 1_000, signal }));
   }
 
   #setStatus(status: OutboxStatus, error: unknown): void {

@@ -1,6 +1,7 @@
 import { rowKey } from '../../model/index-entry.ts';
 import type { RowPage } from '../../model/queries/row-order.ts';
-import type { ObserveRequest, RowFeed, RowSink } from './contract.ts';
+import type { RowFeed, RowSink } from '../../support/backend.ts';
+import type { ObserveRequest } from './contract.ts';
 import { selectRows } from './local-rows.ts';
 import type { Mirror } from './mirror.ts';
 import type { SavedPages } from './saved-pages.ts';

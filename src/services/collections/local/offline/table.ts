@@ -1,8 +1,8 @@
 import { withFolded } from '../../model/folded.ts';
 import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { IndexDeclaration } from '../../ring/layout.ts';
 import { visible } from '../../model/schema/row-validator.ts';
-import type { CollectionPort } from './contract.ts';
+import type { IndexDeclaration } from '../../ring/layout.ts';
+import type { RowContext } from '../../support/backend.ts';
 import type { RowChanges, TableNews } from './disk.ts';
 import { RingCopy } from './ring-copy.ts';
 
@@ -23,7 +23,7 @@ export type TableListener = (keys: ReadonlySet<string>) => void;
 /** The local copy of one collection in memory: its committed rows, and the overlay of pending actions. */
 export class Table {
   readonly name: string;
-  port: CollectionPort;
+  context: RowContext;
   ring: RingCopy;
   /** The revision on disk that the rows are from; -1 before they are read. */
   revision = -1;
@@ -47,18 +47,18 @@ export class Table {
   #touched = new Set<string>();
 
   /** `onStale` is called when the ring has newer rows. */
-  constructor(port: CollectionPort, onStale: () => void) {
-    this.name = port.context.name;
-    this.port = port;
+  constructor(context: RowContext, onStale: () => void) {
+    this.name = context.name;
+    this.context = context;
     this.#onStale = onStale;
-    this.ring = new RingCopy(port.context, onStale);
+    this.ring = this.#follow();
   }
 
   /** Continues with another declaration of the collection. The rows are then read from disk again. */
-  redeclare(port: CollectionPort): void {
+  redeclare(context: RowContext): void {
     this.ring.stop();
-    this.ring = new RingCopy(port.context, this.#onStale);
-    this.port = port;
+    this.context = context;
+    this.ring = this.#follow();
     this.revision = -1;
     this.failure = null;
   }
@@ -91,7 +91,7 @@ export class Table {
 
   /** The unique values of a row. Throws `invalid-row` if a declared index cannot have it. */
   uniquesOf(id: RowId, row: StoredRow): UniqueSlot[] {
-    const { indexes } = this.port;
+    const { indexes } = this.context;
     const folded = withFolded(indexes, row);
     return indexes.flatMap((index, at) => {
       const key = indexKey(index, folded, id);
@@ -132,9 +132,9 @@ export class Table {
 
   /** A stored row as this version of the page reads it. */
   current(stored: StoredRow): Promise<StoredRow> {
-    const { validator, layout } = this.port.context;
+    const { validator, environment } = this.context;
     return validator.current(stored).catch((error: unknown) => {
-      layout.environment.reportError(error); // One row that cannot be upgraded must not hide all others.
+      environment.reportError(error); // One row that cannot be upgraded must not hide all others.
       return stored;
     });
   }
@@ -170,13 +170,18 @@ export class Table {
     for (const listener of [...this.listeners]) listener(keys);
   }
 
+  #follow(): RingCopy {
+    return new RingCopy(this.context, { onStale: this.#onStale, onWrite: key => this.doubt(key) });
+  }
+
   #touch(slot: string): void {
     if (!slot.startsWith(UNIQUE)) this.#touched.add(slot);
   }
 
   #ownedBy(row: SlotValue): (readonly [slot: string, id: RowId])[] {
-    if (typeof row !== 'object' || !this.port.indexes.some(({ isUnique }) => isUnique)) return [];
-    const id = row[this.port.context.key] as RowId;
+    if (typeof row !== 'object' || !this.context.indexes.some(({ isUnique }) => isUnique))
+      return [];
+    const id = row[this.context.key] as RowId;
     try {
       return this.uniquesOf(id, row).map(({ slot }) => [slot, id]);
     } catch {

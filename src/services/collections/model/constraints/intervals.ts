@@ -1,8 +1,9 @@
 import { CollectionError } from '../errors.ts';
-import { withFolded } from '../folded.ts';
+import { sourceOf, withFolded } from '../folded.ts';
 import { partOf, type RowId, type StoredRow } from '../index-entry.ts';
 import type { IndexDeclaration } from '../schema-record.ts';
 import { compareKeys, encodeKey, typeSpan } from '../sort-key.ts';
+import { isSameValue } from '../values/same-value.ts';
 
 /** A `noOverlap` constraint together with the fields of its index. */
 export interface IntervalRule {
@@ -62,4 +63,22 @@ export function overlapError(rule: IntervalRule, id: RowId, other: RowId): Colle
   const rows = `the row ${JSON.stringify(id)} overlaps the row ${JSON.stringify(other)}`;
   const group = rule.equal.length > 0 ? `, with the same ${rule.equal.join(', ')}` : '';
   return new CollectionError('overlap', `${rows} in [${rule.from}, ${rule.to})${group}`);
+}
+
+export interface IntervalChange {
+  readonly id: RowId;
+  readonly before: StoredRow | undefined;
+  readonly after: StoredRow | undefined;
+}
+
+/** Null if there is nothing to check. So the other fields of a row that breaks the rule can still be changed. */
+export function changedInterval(
+  rule: IntervalRule,
+  { before, after }: IntervalChange,
+): Interval | null {
+  const fields = [...rule.equal.map(sourceOf), rule.from, rule.to];
+  if (!after || (before && fields.every(field => isSameValue(before[field], after[field])))) {
+    return null;
+  }
+  return intervalOf(rule, after);
 }

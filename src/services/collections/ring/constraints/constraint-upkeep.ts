@@ -1,15 +1,14 @@
-import { CollectionError } from '../../model/errors.ts';
-import type { StoredRow } from '../../model/index-entry.ts';
-import { findIndex, type SchemaRecord } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { BACKGROUND } from '../../support/store.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
 import {
   findConstraint,
   type Constraint,
   type Referrer,
 } from '../../model/constraints/constraint.ts';
-import type { Declared } from './declarations.ts';
+import { CollectionError } from '../../model/errors.ts';
+import type { StoredRow } from '../../model/index-entry.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { BACKGROUND } from '../../support/store.ts';
+import { findIndex, type SchemaRecord } from '../layout.ts';
+import type { Declared, OperationContext } from '../operation-context.ts';
 import { findViolations, type Violation } from './violations.ts';
 
 /** Records a page's constraints in the stored schemas, so that all tabs keep them. Their indexes are declared already. */

@@ -4,7 +4,7 @@ import { rowKey, type IndexEntry, type RowId, type StoredRow } from '../../model
 import { findIndex, Layout, SCHEMA, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { entriesIn } from '../queries/index-reader.ts';
-import { unusable } from '../queries/query-steps.ts';
+import { unusable } from '../../support/query-steps.ts';
 import { BOUNDS } from '../runs/run-upkeep.ts';
 import { behindAll, encodeKey } from '../../model/sort-key.ts';
 import type { SortedMap } from '../runs/sorted-map.ts';

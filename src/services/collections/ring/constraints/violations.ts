@@ -1,12 +1,4 @@
 import { asService } from '../../../../kit/transactions.ts';
-import { CollectionError } from '../../model/errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { compareKeys } from '../../model/sort-key.ts';
-import { WHOLE } from '../runs/sorted-map.ts';
-import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
-import { append } from '../../model/values/groups.ts';
-import type { Declared } from './declarations.ts';
 import {
   overlaps,
   ruleOf,
@@ -14,6 +6,13 @@ import {
   type Interval,
   type IntervalRule,
 } from '../../model/constraints/intervals.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { compareKeys } from '../../model/sort-key.ts';
+import { append } from '../../model/values/groups.ts';
+import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import type { Declared, OperationContext } from '../operation-context.ts';
+import { WHOLE } from '../runs/sorted-map.ts';
 
 const CALLS_AT_ONCE = 32;
 

@@ -1,10 +1,5 @@
 import { withFolded } from '../../model/folded.ts';
 import { indexKey, type IndexEntry, type StoredRow } from '../../model/index-entry.ts';
-import type { IndexDeclaration } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { observedEntries } from '../runs/observed-runs.ts';
-import { WHOLE, type MapEntry } from '../runs/sorted-map.ts';
-import type { Derived } from './live-rows.ts';
 import {
   pageOf,
   planOf,
@@ -12,8 +7,13 @@ import {
   scanPage,
   type Found,
   type FoundPage,
-  type QueryOptions,
-} from './query-steps.ts';
+} from '../../support/query-steps.ts';
+import type { QueryOptions } from '../../support/query-types.ts';
+import type { IndexDeclaration } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { observedEntries } from '../runs/observed-runs.ts';
+import { WHOLE, type MapEntry } from '../runs/sorted-map.ts';
+import type { Derived } from './live-rows.ts';
 
 /** Computes the first page of a query from the entries that the observations of its runs have reported. */
 export class PageDeriver {

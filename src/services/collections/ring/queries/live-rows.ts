@@ -1,11 +1,9 @@
-import { hasLeft } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
-import { environmentOf } from '../../support/environment.ts';
-import { isMistake } from '../../model/errors.ts';
-import { observePart } from '../runs/observed-runs.ts';
-import type { PartitionStore } from '../../support/store.ts';
-import { WHOLE, type MapRange, type OnRun } from '../runs/sorted-map.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import { environmentOf, isFinal } from '../../support/environment.ts';
+import type { PartitionStore } from '../../support/store.ts';
+import { observePart } from '../runs/observed-runs.ts';
+import { WHOLE, type MapRange, type OnRun } from '../runs/sorted-map.ts';
 
 /** Pause before rows are read again that could not be. */
 const RETRY_MS = 1_000;
@@ -175,9 +173,4 @@ export class LiveRows<Rows> {
       this.refresh(),
     );
   }
-}
-
-/** Nothing will ever be read again. */
-export function isFinal(error: unknown): boolean {
-  return hasLeft(error) || isMistake(error);
 }

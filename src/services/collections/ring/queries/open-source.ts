@@ -5,7 +5,7 @@ import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { entriesIn, mapOf, type Source } from './index-reader.ts';
-import { unusable } from './query-steps.ts';
+import { unusable } from '../../support/query-steps.ts';
 
 const BACKLOG = { ...WHOLE, limit: Infinity } as const;
 

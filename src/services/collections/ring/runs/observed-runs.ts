@@ -1,9 +1,10 @@
 import type { Value } from '../../../../index.ts';
+import { Deferred } from '../../../../kit/waiting.ts';
+import { compareKeys, KEY_END } from '../../model/sort-key.ts';
+import type { PartitionStore, StoreChange } from '../../support/store.ts';
 import { isWithin } from './run-directory.ts';
 import { asBounds, BOUNDS } from './run-upkeep.ts';
-import { compareKeys, KEY_END } from '../../model/sort-key.ts';
 import type { MapEntry, MapRange } from './sorted-map.ts';
-import type { PartitionStore, StoreChange } from '../../support/store.ts';
 
 /** A part of a run. */
 export interface ObservedPart {
@@ -12,15 +13,21 @@ export interface ObservedPart {
   readonly to: string;
 }
 
-interface ObservedRun {
-  readonly listeners: Set<(changes: readonly StoreChange[]) => void>;
+type RunListener = (changes: readonly StoreChange[]) => void;
+
+/** The one observation of a run that all live queries and caches of a tab share. */
+export interface ObservedRun {
   /** The run's content as it was last reported; without the entries whose values the store does not report. */
   readonly content: Map<string, Value>;
-  readonly stop: () => void;
+  /** Reached with the first report, which has all entries. */
+  readonly begun: Deferred<void>;
+  stop(): void;
 }
 
+type SharedRun = ObservedRun & { readonly listeners: Set<RunListener> };
+
 /** By the names of their partitions. */
-const observed = new WeakMap<PartitionStore, Map<string, ObservedRun>>();
+const observed = new WeakMap<PartitionStore, Map<string, SharedRun>>();
 
 /**
  * Calls the listener soon, and whenever something changes in this part of a run, or the run is split or dropped. All
@@ -41,34 +48,43 @@ export function observePart(
       (compareKeys(sortKey, from) >= 0 && compareKeys(sortKey, to) < 0);
     if (changes.some(isInside)) onChange(changes.every(isPlain));
   };
-  const runs = observed.get(store) ?? new Map<string, ObservedRun>();
-  observed.set(store, runs);
-  const known = runs.get(run);
-  const shared = known ?? observeRun(store, run);
-  runs.set(run, shared);
+  const isKnown = observed.get(store)?.has(run);
+  const { stop } = observeRun(store, run, listener);
+  if (isKnown) onChange(false); // What a new observation begins with was told before.
+  return stop;
+}
+
+/** Calls the listener with all later changes of a run, after `content` has them. */
+export function observeRun(store: PartitionStore, run: string, listener: RunListener): ObservedRun {
+  const runs = observed.get(store) ?? new Map<string, SharedRun>();
+  const shared = runs.get(run) ?? beginObserving(store, run);
+  observed.set(store, runs.set(run, shared));
   shared.listeners.add(listener);
-  if (known) onChange(false); // What a new observation begins with was told before.
-  return () => {
+  const stop = (): void => {
     if (!shared.listeners.delete(listener) || shared.listeners.size > 0) return;
     runs.delete(run);
     shared.stop();
+    shared.begun.reach(); // Ends the waits for the first report, and their timers.
   };
+  return { ...shared, stop };
 }
 
-function observeRun(store: PartitionStore, run: string): ObservedRun {
-  const listeners: ObservedRun['listeners'] = new Set();
-  const content: ObservedRun['content'] = new Map();
+function beginObserving(store: PartitionStore, run: string): SharedRun {
+  const [listeners, content] = [new Set<RunListener>(), new Map<string, Value>()];
+  const begun = new Deferred<void>();
   const stop = store.partition(run).observe({}, changes => {
     for (const { sortKey, value, isGap } of changes) {
       if (value === undefined || isGap === undefined) content.delete(sortKey);
       else content.set(sortKey, value);
     }
+    begun.reach();
     for (const listener of listeners) listener(changes);
   });
-  return { listeners, content, stop };
+  return { listeners, content, begun, stop };
 }
 
-function isPlain({ sortKey, isGap }: StoreChange): boolean {
+/** Whether a change concerns one entry only, and follows the change that was reported before. */
+export function isPlain({ sortKey, isGap }: StoreChange): boolean {
   return isGap === false && compareKeys(sortKey, KEY_END) < 0;
 }
 

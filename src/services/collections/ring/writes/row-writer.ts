@@ -3,6 +3,7 @@ import { sleep } from '../../../../kit/waiting.ts';
 import { CollectionError, invalid } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
 import {
+  duplicateValue,
   entryOf,
   hasEntry,
   indexKey,
@@ -11,13 +12,13 @@ import {
   type RowId,
   type StoredRow,
 } from '../../model/index-entry.ts';
-import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
+import { leftSignal, type StoreTransaction } from '../../support/store.ts';
+import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { countRow, inRows } from './row-limit.ts';
 import { RowTurns } from './row-turns.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
-import { leftSignal, type StoreTransaction } from '../../support/store.ts';
-import { sizeOf } from '../../model/values/value-size.ts';
 
 /** Larger rows wait until there is room for them. */
 const LARGE_BYTES = 2 ** 14;
@@ -204,18 +205,6 @@ async function planPut(
   const other = (value as IndexEntry | undefined)?.id ?? id;
   if (other !== id) throw duplicateValue(index, row, other);
   return () => run.put(key, entry);
-}
-
-/** The error for a row whose unique value another row has. */
-export function duplicateValue(
-  index: IndexDeclaration,
-  row: StoredRow,
-  other: RowId,
-): CollectionError {
-  const folded = withFolded([index], row);
-  const fields = index.fields.map(field => `${field} ${JSON.stringify(folded[field])}`).join(', ');
-  const text = `${fields} must be unique, but the row ${JSON.stringify(other)} already has it`;
-  return new CollectionError('duplicate', text);
 }
 
 /** Reads what `writeRow` will read for a row that is known already, in one round trip instead of two. */

@@ -6,7 +6,7 @@ import {
   outbox,
   type RejectedAction,
 } from '../../../../../src/services/collections/index.ts';
-import { drafts } from '../../../../../src/services/collections/ring/writes/row-operations.ts';
+import { Draft } from '../../../../../src/services/collections/support/row-steps.ts';
 
 const DESK_COUNT = 2;
 /** `owner` is unique among all rows, and `note` among all updates. */
@@ -48,7 +48,7 @@ export class Desks {
       remove: async (tx, { id, token }: { id: number; token: string }) => {
         const desk = await desks.in(tx).get(id);
         if (!desk) return;
-        if (drafts.has(tx) && this.#saw.get(token) === '') this.#saw.set(token, desk.owner);
+        if (tx instanceof Draft && this.#saw.get(token) === '') this.#saw.set(token, desk.owner);
         await desks.in(tx).delete(id);
         await removals.in(tx).put({ id: token, owner: desk.owner });
       },

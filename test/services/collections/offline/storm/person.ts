@@ -3,7 +3,7 @@ import type {
   Meta,
   SavedAction,
 } from '../../../../../src/services/collections/local/offline/records.ts';
-import { drafts } from '../../../../../src/services/collections/ring/writes/row-operations.ts';
+import { Draft } from '../../../../../src/services/collections/support/row-steps.ts';
 import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { type SimulatedBrowser } from '../simulated-browser.ts';
@@ -151,7 +151,7 @@ export class Person {
   }
 
   async #around(ring: Tabring, tx: Transaction, run: () => Promise<void>): Promise<void> {
-    if (drafts.has(tx)) return run();
+    if (tx instanceof Draft) return run();
     const others = [...this.#sending].filter(other => other !== ring && this.#sim.isOpen(other));
     if (others.length > 0) this.#fail('two tabs send at the same time');
     this.#sending.add(ring);

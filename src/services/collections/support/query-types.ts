@@ -1,7 +1,7 @@
-import type { Folded } from '../../model/folded.ts';
-import type { RowId } from '../../model/index-entry.ts';
-import type { StoreReadOptions } from '../../support/store.ts';
-import type { ValueRange } from '../../model/queries/query-plan.ts';
+import type { Folded } from '../model/folded.ts';
+import type { RowId } from '../model/index-entry.ts';
+import type { QuerySpec, ValueRange } from '../model/queries/query-plan.ts';
+import type { StoreReadOptions } from './store.ts';
 
 /** The conditions of a query: a value or a range for each field. */
 export type Conditions<Row> = {
@@ -62,4 +62,10 @@ export interface RowsDetails {
   readonly pending: ReadonlySet<RowId>;
   /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
   readonly isLocal: boolean;
+}
+
+/** A query, as `where` and `orderBy` describe it. */
+export interface QueryOptions extends QuerySpec {
+  readonly isReversed: boolean;
+  readonly isScanAllowed: boolean;
 }

@@ -1,10 +1,7 @@
-import { checks, CollectionError, invalid } from '../../model/errors.ts';
-import { withFolded } from '../../model/folded.ts';
-import { partOf, type StoredRow } from '../../model/index-entry.ts';
-import type { IndexDeclaration, IndexRecord } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { behind, compareKeys, encodeKey } from '../../model/sort-key.ts';
-import type { MapEntry } from '../runs/sorted-map.ts';
+import type { Value } from '../../../index.ts';
+import { checks, CollectionError, invalid } from '../model/errors.ts';
+import { withFolded } from '../model/folded.ts';
+import { partOf, type StoredRow } from '../model/index-entry.ts';
 import {
   noIndex,
   orderOf,
@@ -12,18 +9,17 @@ import {
   readConditions,
   type Plan,
   type QuerySpec,
-} from '../../model/queries/query-plan.ts';
-import { meets, type RowWindow } from '../../model/queries/row-order.ts';
+} from '../model/queries/query-plan.ts';
+import { meets, RowOrder, type RowWindow } from '../model/queries/row-order.ts';
+import { behind, compareKeys, encodeKey } from '../model/sort-key.ts';
+import type { IndexDeclaration, IndexRecord } from '../ring/layout.ts';
+import type { RowContext } from './backend.ts';
+import type { QueryOptions } from './query-types.ts';
 
 /* The steps that queries inside and outside a transaction have in common. */
 
 const PAGE_SIZE = 50;
 const PAGE_SIZES = [1, 1_000] as const;
-
-export interface QueryOptions extends QuerySpec {
-  readonly isReversed: boolean;
-  readonly isScanAllowed: boolean;
-}
 
 /** A stored row, and its sort key in the query's order. */
 export type Found = { readonly key: string; readonly row: StoredRow };
@@ -49,10 +45,18 @@ export function readSize(size: number = PAGE_SIZE): number {
 }
 
 /** Null when all rows are to be read. */
-export function planOf({ key, indexes, name }: OperationContext, query: QueryOptions): Plan | null {
+export function planOf({ key, indexes, name }: RowContext, query: QueryOptions): Plan | null {
   const plan = planQuery(query, indexes, key);
   if (plan === null && !query.isScanAllowed) throw noIndex(name, query);
   return plan;
+}
+
+/** The order of a query's rows in memory. Throws `no-index`, and `invalid-argument` for another query's cursor. */
+export function rowOrderOf(context: RowContext, query: QueryOptions, after?: string): RowOrder {
+  // A gateway adds the fields of its read rule, so only it knows which index serves the query.
+  const plan = planOf(context, context.isRemote ? { ...query, isScanAllowed: true } : query);
+  if (plan) cut(plan, after, query.isReversed);
+  return new RowOrder(query, plan, context.key);
 }
 
 /** The error for an index that is not ready. `stored` is undefined if the schema lacks it. */
@@ -87,7 +91,7 @@ export function pageOf(found: readonly Found[], size: number, reverse: boolean):
 
 /** A stored row with all that the conditions and the order refer to. */
 export async function comparable(
-  { validator }: OperationContext,
+  { validator }: RowContext,
   { equal, ranges, order }: QuerySpec,
   stored: StoredRow,
 ): Promise<StoredRow> {
@@ -97,9 +101,11 @@ export async function comparable(
 
 /** The rows among these pages that meet the conditions, in ascending order. */
 export async function scan(
-  context: OperationContext,
+  context: RowContext,
   query: QuerySpec,
-  pages: AsyncIterable<readonly MapEntry[]> | Iterable<readonly MapEntry[]>,
+  pages:
+    | AsyncIterable<readonly (readonly [string, Value])[]>
+    | Iterable<readonly (readonly [string, Value])[]>,
 ): Promise<Found[]> {
   const order = [...orderOf(query), context.key];
   const found: Found[] = [];

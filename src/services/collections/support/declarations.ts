@@ -1,22 +1,14 @@
-import { isRecord } from '../../../../kit/checks.ts';
-import { checks, invalid } from '../../model/errors.ts';
-import { contexts } from '../contexts.ts';
-import { isFolded } from '../../model/folded.ts';
-import type { IndexDeclaration } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
-import type { PartitionStore } from '../../support/store.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
-import {
-  findConstraint,
-  type NoOverlap,
-  type Reference,
-} from '../../model/constraints/constraint.ts';
+import { isRecord } from '../../../kit/checks.ts';
+import { findConstraint } from '../model/constraints/constraint.ts';
+import { checks, invalid } from '../model/errors.ts';
+import { isFolded } from '../model/folded.ts';
+import type { DeclaredOn } from '../model/schema-record.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { IndexDeclaration } from '../ring/layout.ts';
+import { contexts, type RowContext } from './backend.ts';
+import type { PartitionStore } from './store.ts';
 
-/** A constraint as a page declares it. `name` is its key in the options. */
-export type Declared = { readonly name: string; readonly index: IndexDeclaration } & (
-  | { readonly constraint: NoOverlap; readonly parent: null }
-  | { readonly constraint: Reference; readonly parent: OperationContext }
-);
+type Declared = DeclaredOn<RowContext>;
 
 /** Reads the options `noOverlap` and `references`. Throws `invalid-argument`. */
 export function readConstraints(
@@ -77,7 +69,7 @@ function readNoOverlap(name: string, rule: unknown): Declared {
 
 function readReference(store: PartitionStore, field: string, collection: unknown): Declared {
   const parent = contexts.get(collection as object);
-  if (!parent || parent.layout.store !== store) {
+  if (!parent || parent.store !== store) {
     throw checks.refusal(`references.${field}`, 'a collection of the same ring', collection);
   }
   if (isFolded(field)) throw invalid(`references needs plain fields, got ${field}`);

@@ -1,0 +1,33 @@
+import type { Backend, RowContext, Use } from '../support/backend.ts';
+import type { PartitionStore, StorePage } from '../support/store.ts';
+import type { Batch } from './offline/batch.ts';
+import type { Caller } from './offline/contract.ts';
+import type { Device } from './offline/device.ts';
+import type { SavedAction } from './offline/records.ts';
+
+/** What replaces partitions and transactions for a store that has none: a client. */
+export interface Remote {
+  /** Replaces the browser's storage. */
+  readonly device: Device | undefined;
+  open(context: RowContext): Use<Backend>;
+  /**
+   * Decides some of the first actions, and returns how many this call has committed. A `refresh` of a copy that begins
+   * afterwards must include them. Rejects only if the call is to be repeated.
+   */
+  send(batch: Batch<SavedAction>, signal: AbortSignal): Promise<number>;
+  /** With null as `browser`, it only waits for the other side, and returns no receipts. */
+  receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
+  /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
+  watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
+  /** The user of an action's run on local rows. */
+  caller(): Caller;
+  /** The error for a call that needs a ring. */
+  needsRing(what?: string): Error;
+}
+
+/** The property under which a store has its `Remote`. */
+export const REMOTE = Symbol('remote');
+
+export function remoteOf(store: PartitionStore): Remote | undefined {
+  return (store as { [REMOTE]?: Remote } | undefined)?.[REMOTE];
+}

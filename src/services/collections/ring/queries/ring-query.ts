@@ -1,0 +1,192 @@
+import {
+  indexKey,
+  rowKey,
+  type IndexEntry,
+  type NewRow,
+  type RowId,
+} from '../../model/index-entry.ts';
+import type { Plan } from '../../model/queries/query-plan.ts';
+import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
+import type { IndexDeclaration } from '../../model/schema-record.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { RowFeed, RowSink } from '../../support/backend.ts';
+import {
+  comparable,
+  cut,
+  pageOf,
+  planOf,
+  scan,
+  scanPage,
+  unusable,
+  type Found,
+  type FoundPage,
+  type Rest,
+} from '../../support/query-steps.ts';
+import type { QueryOptions } from '../../support/query-types.ts';
+import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
+import { findIndex } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { SortedMap, WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
+import { deleteInBatches } from '../writes/delete-all.ts';
+import { PageDeriver } from './derive-page.ts';
+import { LiveRows } from './live-rows.ts';
+
+/** Hear of the runs that a reading depends on. */
+type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
+
+/** Runs one query on the ring, outside a transaction. */
+export class RingQuery {
+  readonly #context: OperationContext;
+  readonly #options: QueryOptions;
+  /** Null when all rows are to be read. */
+  readonly #plan: Plan | null;
+
+  constructor(context: OperationContext, options: QueryOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#plan = planOf(context, options);
+  }
+
+  async read({ size, after }: RowWindow, call: StoreReadOptions): Promise<RowPage> {
+    const reading = size === Infinity ? this.#readWhole(call) : this.#read(size, after, call);
+    return this.#present(await reading);
+  }
+
+  async count(call: StoreReadOptions): Promise<number> {
+    if (this.#plan === null) return (await this.#scan(call)).length;
+    const map = await this.#open(this.#plan, call);
+    let count = 0;
+    for await (const entries of map.pages(this.#plan, call)) count += entries.length;
+    return count;
+  }
+
+  delete(call: StoreCallOptions): Promise<number> {
+    const { equal, ranges } = this.#options;
+    const matches = async (stored: StoredRow): Promise<boolean> =>
+      equal.size + ranges.size === 0 ||
+      meets(await comparable(this.#context, this.#options, stored), this.#options);
+    return deleteInBatches(this.#context, { found: this.#stored(call), matches }, call);
+  }
+
+  observe(size: number, sink: RowSink): RowFeed {
+    const { store, name } = this.#context.layout;
+    const deriver = new PageDeriver(this.#context, this.#options, async entry => {
+      const [found] = await this.#rowsOf(this.#plan?.index ?? null, [entry], {});
+      return found;
+    });
+    let tell: (page: RowPage) => void = () => {};
+    const live = new LiveRows<RowPage>(store, {
+      schema: name,
+      range: this.#plan ?? WHOLE,
+      read: async (onRun, onBacklog) => {
+        tell = sink.beginReading();
+        return this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog }));
+      },
+      derive: async runs => {
+        const derived = await deriver.page(runs, size);
+        return derived && { ...derived, rows: await this.#present(derived.rows) };
+      },
+      tell: (page, isRead) => (isRead ? tell(page) : sink.show(page)),
+      onError: error => sink.onError(error),
+    });
+    return { refresh: () => void live.refresh(), stop: live.start() };
+  }
+
+  async #readWhole(options: StoreCallOptions): Promise<FoundPage> {
+    const parts: (readonly Found[])[] = [];
+    for await (const found of this.#readAll(options)) parts.push(found);
+    return { found: this.#options.isReversed ? parts.flat().reverse() : parts.flat(), end: null };
+  }
+
+  async *#stored(options: StoreCallOptions): AsyncGenerator<readonly NewRow[]> {
+    for await (const found of this.#readAll(options)) {
+      yield found.map(({ row }) => ({ id: row[this.#context.key] as RowId, row }));
+    }
+  }
+
+  async #present({ found, end }: FoundPage): Promise<RowPage> {
+    const rows = this.#eachOnce(found).map(row => this.#context.validator.read(row));
+    return { rows: await Promise.all(rows), end };
+  }
+
+  /** A row that moves to another run while both are read is found twice. */
+  #eachOnce(found: readonly Found[]): StoredRow[] {
+    const { key } = this.#context;
+    const last = new Map(found.map(({ row }) => [row[key], row]));
+    return found.map(({ row }) => row).filter(row => last.get(row[key]) === row);
+  }
+
+  async #open(plan: Plan, options: StoreReadOptions, onBacklog?: OnRun): Promise<SortedMap> {
+    const { layout, open, name } = this.#context;
+    await open(options);
+    if (plan.index === null) return layout.rows;
+    const known = findIndex(await layout.schema(1, callOptions(options)), plan.index);
+    // Another tab may have completed it.
+    const index = known?.isReady
+      ? known
+      : findIndex(await layout.readSchema(callOptions(options)), plan.index);
+    if (!index?.isReady) throw unusable(name, plan.index, index);
+    // Rewriting the backlog takes a majority, which a local read must not wait for.
+    if (options.consistency !== 'local') await this.#context.catchUp(index, options, onBacklog);
+    return layout.entries(index);
+  }
+
+  async #read(
+    size: number,
+    after: string | undefined,
+    options: StoreCallOptions,
+    { onRun, onBacklog }: Watch = {},
+  ): Promise<FoundPage> {
+    const plan = this.#plan;
+    const { isReversed: reverse } = this.#options;
+    if (plan === null) return scanPage(await this.#scan(options, onRun), { size, after }, reverse);
+    const map = await this.#open(plan, options, onBacklog);
+    let rest: Rest | null = cut(plan, after, reverse);
+    const found: Found[] = [];
+    while (rest !== null && found.length <= size) {
+      const range = { from: rest.from, to: rest.to, reverse, limit: size + 1 - found.length };
+      const page = await map.page(range, options, onRun);
+      found.push(...(await this.#rowsOf(plan.index, page.entries, options)));
+      rest = page.rest;
+    }
+    return pageOf(found, size, reverse);
+  }
+
+  /** The rows of index entries. What has been changed since the entry was read is left out: it is elsewhere. */
+  async #rowsOf(
+    index: IndexDeclaration | null,
+    entries: readonly MapEntry[],
+    options: StoreCallOptions,
+  ): Promise<readonly Found[]> {
+    if (index === null) return entries.map(([key, row]) => ({ key, row: row as StoredRow }));
+    const found = await Promise.all(
+      entries.map(async ([key, value]) => {
+        const entry = value as IndexEntry;
+        if ('row' in entry) return { key, row: entry.row };
+        const row = await this.#context.layout.rows.get(rowKey(entry.id), options);
+        const isThere = row !== undefined && indexKey(index, row as StoredRow, entry.id) === key;
+        return isThere ? { key, row: row as StoredRow } : null;
+      }),
+    );
+    return found.filter(each => each !== null);
+  }
+
+  async *#readAll(options: StoreCallOptions): AsyncGenerator<readonly Found[]> {
+    const plan = this.#plan;
+    if (plan === null) {
+      yield await this.#scan(options);
+      return;
+    }
+    const map = await this.#open(plan, options);
+    for await (const entries of map.pages(plan, options)) {
+      yield await this.#rowsOf(plan.index, entries, options);
+    }
+  }
+
+  /** All rows that meet the conditions, in their order, by reading the whole collection. */
+  async #scan(options: StoreCallOptions, onRun?: OnRun): Promise<Found[]> {
+    const { layout, open } = this.#context;
+    await open(options);
+    return scan(this.#context, this.#options, layout.rows.pages(WHOLE, options, onRun));
+  }
+}

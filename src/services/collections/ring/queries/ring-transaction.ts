@@ -1,0 +1,85 @@
+import { codeOf, messageOf } from '../../../../kit/errors.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { rowKey, type RowId } from '../../model/index-entry.ts';
+import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { RowStep, TransactionRows } from '../../support/backend.ts';
+import { cut, pageOf, planOf, scan, scanPage, type FoundPage } from '../../support/query-steps.ts';
+import type { QueryOptions } from '../../support/query-types.ts';
+import type { StoreTransaction } from '../../support/store.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { WHOLE } from '../runs/sorted-map.ts';
+import { inRows } from '../writes/row-limit.ts';
+import { applySteps } from '../writes/row-operations.ts';
+import { entriesIn, mapOf, rowsIn } from './index-reader.ts';
+import { openSource } from './open-source.ts';
+
+/** The rows of one collection in a transaction of the ring. */
+export class RingTransaction implements TransactionRows {
+  readonly #context: OperationContext;
+  readonly #tx: StoreTransaction;
+
+  constructor(context: OperationContext, tx: StoreTransaction) {
+    this.#context = context;
+    this.#tx = tx;
+  }
+
+  async get(id: RowId): Promise<StoredRow | undefined> {
+    const { layout, validator, open, guard } = this.#context;
+    await open();
+    await guard(this.#tx, layout.rows.locate(this.#tx, rowKey(id)));
+    const { value } = await layout.rows.locate(this.#tx, rowKey(id));
+    return value === undefined ? undefined : validator.read(value as StoredRow);
+  }
+
+  async apply(step: RowStep): Promise<unknown> {
+    try {
+      const [result] = await applySteps(this.#context, this.#tx, [step]);
+      return (result as PromiseFulfilledResult<unknown>).value;
+    } catch (error) {
+      throw inRows(this.#tx, error);
+    }
+  }
+
+  async find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage> {
+    const { validator } = this.#context;
+    const { found, end } = await this.#withinLimits(() => this.#read(query, window, limit));
+    return { rows: await Promise.all(found.map(({ row }) => validator.read(row))), end };
+  }
+
+  async count(query: QueryOptions): Promise<number> {
+    const plan = planOf(this.#context, query);
+    if (plan === null) return (await this.find(query, { size: Infinity }, Infinity)).rows.length;
+    const range = { from: plan.from, to: plan.to, limit: Infinity };
+    return this.#withinLimits(async () => {
+      const source = await openSource(this.#context, this.#tx, plan.index, range);
+      return (await entriesIn(this.#tx, mapOf(source), range)).length;
+    });
+  }
+
+  async #read(query: QueryOptions, window: RowWindow, limit: number): Promise<FoundPage> {
+    const [context, tx] = [this.#context, this.#tx];
+    const [plan, reverse] = [planOf(context, query), query.isReversed];
+    if (plan === null) {
+      const whole = { ...WHOLE, limit: Infinity };
+      const entries = await entriesIn(tx, mapOf(await openSource(context, tx, null, whole)), whole);
+      return scanPage(await scan(context, query, [entries]), window, reverse);
+    }
+    const range = { ...cut(plan, window.after, reverse), reverse, limit };
+    const source = await openSource(context, tx, plan.index, range);
+    return pageOf(await rowsIn(tx, source, range), window.size, reverse);
+  }
+
+  /** The ring names its limit in keys and ranges, which says little to the author of a query. */
+  async #withinLimits<T>(read: () => Promise<T>): Promise<T> {
+    try {
+      return await read();
+    } catch (cause) {
+      const isFull = /^a transaction \w+ \w+ at most [\d,]+ (keys|ranges)/.test(messageOf(cause));
+      if (!isFull || codeOf(cause) !== 'invalid-argument') throw cause;
+      const subject = `this query of ${this.#context.name} reads too many rows for its transaction`;
+      const text = `${subject}: narrow its conditions, or use first or page (${messageOf(cause)})`;
+      throw new CollectionError('invalid-argument', text, { cause });
+    }
+  }
+}

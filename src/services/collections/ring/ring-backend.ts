@@ -1,0 +1,292 @@
+import { asService } from '../../../kit/transactions.ts';
+import { onAbort } from '../../../kit/waiting.ts';
+import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
+import type { IndexDeclaration } from '../model/schema-record.ts';
+import { encodeKey, KEY_END, KEY_START } from '../model/sort-key.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+import {
+  contexts,
+  type Backend,
+  type ObserveTerms,
+  type RowCall,
+  type RowContext,
+  type RowFeed,
+  type RowSink,
+  type RowStep,
+  type TransactionRows,
+} from '../support/backend.ts';
+import { reportLasting } from '../support/environment.ts';
+import type { QueryOptions, ReadOptions } from '../support/query-types.ts';
+import { RowCopy, type SourcePorts } from '../support/row-copy.ts';
+import {
+  callOptions,
+  leftSignal,
+  perStore,
+  readOptions,
+  type StoreCallOptions,
+  type StoreReadOptions,
+  type StoreTransaction,
+} from '../support/store.ts';
+import { inTime, unlessAborted } from '../support/waiting.ts';
+import { checkExistingRows, declareConstraints } from './constraints/constraint-upkeep.ts';
+import { findViolations, type Violation } from './constraints/violations.ts';
+import { IndexUpkeep } from './indexes/index-upkeep.ts';
+import { Layout } from './layout.ts';
+import { MergeBarrier } from './merges/merge-barrier.ts';
+import { Reunion } from './merges/reunion.ts';
+import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
+import type { Declared, OperationContext } from './operation-context.ts';
+import { RingQuery } from './queries/ring-query.ts';
+import { RingTransaction } from './queries/ring-transaction.ts';
+import { Salvage, type RowGap } from './recovery/salvage.ts';
+import { RowCache, type CachePorts } from './row-cache.ts';
+import { observePart } from './runs/observed-runs.ts';
+import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
+import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
+import { applySteps } from './writes/row-operations.ts';
+import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
+
+const backends = new WeakMap<RowContext, RingBackend>();
+/** A page may open one collection several times, and each of its caches must hear of all its writes. */
+const cachesOf = /* @__PURE__ */ perStore<Set<RowCache>>();
+
+export function ringOf(context: RowContext): RingBackend {
+  const backend = backends.get(context) ?? new RingBackend(context);
+  backends.set(context, backend);
+  return backend;
+}
+
+/** The backend of a peer: the rows of one collection in the ring, and their upkeep. `Collection` documents the calls. */
+export class RingBackend implements Backend {
+  readonly context: OperationContext;
+  readonly conflicts: RowConflicts;
+  readonly #layout: Layout;
+  readonly #constraints: readonly Declared[];
+  readonly #upkeep: IndexUpkeep;
+  readonly #queue: WriteQueue<RowStep>;
+  readonly #takeOver: TakeOver;
+  readonly #barrier: MergeBarrier;
+  readonly #reunion: Reunion;
+  readonly #salvage: Salvage;
+  readonly #caches: Set<RowCache>;
+  /** Stop observing the stored schema and the ring's end. Empty while the collection holds nothing. */
+  #stops: (() => void)[] = [];
+  #copy: RowCache | undefined;
+  #opening: Promise<void> | undefined;
+  #didOpen = false;
+
+  constructor(declared: RowContext) {
+    const { store, name, environment } = declared;
+    this.#layout = new Layout(store, name, { onError: error => environment.reportError(error) });
+    this.#constraints = declared.constraints.map(one =>
+      one.parent ? { ...one, parent: ringOf(one.parent).context } : one,
+    );
+    this.#caches = cachesOf(store, name, () => new Set());
+    const context: OperationContext = {
+      ...declared,
+      layout: this.#layout,
+      open: (call = {}) => this.#open(call),
+      awaitMerges: call => this.#barrier.beforeWrite(call),
+      guard: (tx, reading, call) => this.#barrier.guard(tx, reading, call),
+      untilComplete: rows => this.#barrier.untilComplete(rows),
+      untilBuilt: () => this.#upkeep.build(),
+      backlogOf: index => this.#upkeep.backlogOf(index),
+      catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
+      onWrite: key => this.#caches.forEach(cache => cache.onWrite(key)),
+    };
+    this.context = context;
+    backends.set(context, this);
+    this.conflicts = new RowConflicts(context);
+    this.#upkeep = new IndexUpkeep(context, context.indexes);
+    this.#queue = WriteQueue.of(store, name);
+    this.#takeOver = new TakeOver(context, this.conflicts, context.onConflict as OnRowConflict);
+    this.#salvage = new Salvage(context);
+    this.#barrier = new MergeBarrier(context, this.#takeOver, this.conflicts, () => {
+      this.#salvage.suspect();
+      return this.#openMaps();
+    });
+    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier);
+  }
+
+  async read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage> {
+    const [{ key, validator }, call] = [this.context, readOptions(options)];
+    const { equal, ranges, order } = query;
+    const isByKey = equal.has(key) && equal.size + ranges.size + order.length === 1;
+    if (!isByKey || window.after !== undefined) {
+      return new RingQuery(this.context, query).read(window, call);
+    }
+    await this.#open(call);
+    const stored = await this.#layout.rows.get(encodeKey([equal.get(key) ?? null]), call);
+    return { rows: stored ? [await validator.read(stored as StoredRow)] : [], end: null };
+  }
+
+  count(query: QueryOptions, options: ReadOptions): Promise<number> {
+    return new RingQuery(this.context, query).count(readOptions(options));
+  }
+
+  observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {
+    return new RingQuery(this.context, query).observe(size, sink);
+  }
+
+  write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
+    const write = step.then(prepared => ({
+      key: JSON.stringify(prepared.id),
+      step: prepared,
+      commit: this.#commit,
+      isMergeable: call.type === 'update',
+    }));
+    return this.#queue.write(write, callOptions(options));
+  }
+
+  in(tx: StoreTransaction): TransactionRows {
+    return new RingTransaction(this.context, tx);
+  }
+
+  copy(): RowCopy {
+    const { onChange, validator } = this.context;
+    return (this.#copy ??= this.source({ onStale: onChange }, row => validator.read(row)));
+  }
+
+  source(ports: SourcePorts, present: CachePorts['present'] = async row => row): RowCache {
+    const open = async (isMoved: boolean): Promise<void> => {
+      if (isMoved) this.#opening = undefined;
+      await this.#open({});
+      if (!isMoved) return;
+      await this.#barrier.finish();
+      await this.#takeOver.runAll();
+    };
+    const onStop = (): void => void this.#caches.delete(cache);
+    const cache: RowCache = new RowCache(this.#layout, { ...ports, present, open, onStop });
+    this.#caches.add(cache);
+    return cache;
+  }
+
+  insertAll(rows: Iterable<unknown>, options: InsertAllOptions): Promise<number> {
+    // Other iterables can be read only once, so their keys are not known in advance.
+    const ids: unknown[] = Array.isArray(rows)
+      ? rows.map((row: StoredRow | null) => row?.[this.context.key])
+      : [];
+    const work = (): Promise<number> => insertInBatches(rows, this.context, options);
+    return this.#bulk(new Set(ids.map(id => JSON.stringify(id))), work, callOptions(options));
+  }
+
+  deleteRows(query: QueryOptions, options: StoreCallOptions): Promise<number> {
+    return this.#bulk(null, () => new RingQuery(this.context, query).delete(options), options);
+  }
+
+  dropIndex(index: IndexDeclaration): Promise<boolean> {
+    return this.#upkeep.drop(index);
+  }
+
+  async ready(): Promise<void> {
+    this.#barrier.suspect();
+    await this.#barrier.finish();
+    await this.#upkeep.ready();
+    await checkExistingRows(this.context, this.#constraints);
+  }
+
+  async violations(options: StoreCallOptions): Promise<readonly Violation<StoredRow>[]> {
+    await this.#openMerged(options);
+    return findViolations(this.context, this.#constraints, options);
+  }
+
+  async listConflicts(options: StoreCallOptions): Promise<readonly RowConflict<StoredRow>[]> {
+    await this.#openMerged(options);
+    return this.conflicts.list(options);
+  }
+
+  async gaps(options: StoreCallOptions): Promise<readonly RowGap[]> {
+    await this.#open(options);
+    return this.#salvage.gaps(options);
+  }
+
+  async rebuild(): Promise<void> {
+    await this.#layout.beginAnew();
+    await this.#takeOver.runAll();
+  }
+
+  close(): void {
+    this.#reunion.stop();
+    for (const stop of this.#stops.splice(0)) stop();
+    this.#opening = undefined;
+    this.#copy?.stop();
+    this.#copy = undefined;
+  }
+
+  /** Runs a write of many rows after this tab's earlier writes. */
+  #bulk<T>(
+    keys: ReadonlySet<string> | null,
+    work: () => Promise<T>,
+    options: StoreCallOptions,
+  ): Promise<T> {
+    return this.#queue.bulk(keys, () => this.#openMerged(options).then(work), options);
+  }
+
+  readonly #commit: RowWrite<RowStep>['commit'] = async (steps, options) => {
+    await this.#open(options);
+    return asService(this.#layout.store).transaction(
+      tx => applySteps(this.context, tx, steps),
+      options,
+    );
+  };
+
+  /** Many calls share this, so none of them ends it early; they only stop waiting. */
+  async #open(options: StoreReadOptions): Promise<void> {
+    // A recovery may lose the maps and leave the schema as it was.
+    if (this.#salvage.noteLineage()) this.#opening = undefined;
+    this.#opening ??= this.#declare().catch((error: unknown) => {
+      this.#opening = undefined; // The next call tries again.
+      throw error;
+    });
+    const { environment } = this.#layout;
+    const isLocal = options.consistency === 'local' && this.#didOpen;
+    if (!isLocal) return inTime(environment, this.#opening, options);
+    // Checking the schema again takes a majority, which a local read must not wait for.
+    this.#opening.catch((error: unknown) => reportLasting(environment, error));
+  }
+
+  async #openMerged(options: StoreCallOptions): Promise<void> {
+    await this.#open(options);
+    await unlessAborted(this.#barrier.beforeWrite(options), options.signal);
+  }
+
+  async #declare(): Promise<void> {
+    const left = leftSignal(this.#layout.store);
+    if (this.#stops.length === 0 && !left?.aborted) {
+      this.#stops = [this.#follow(), onAbort(left, () => this.close())];
+    }
+    // Reads wait, too: otherwise they would miss rows that are not lost.
+    const moving = await this.#openMaps();
+    if (moving !== null) {
+      await this.#barrier.finish();
+      await this.#salvage.end(moving);
+    }
+    await declareConstraints(this.context, this.#constraints);
+    this.#didOpen = true;
+    if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
+  }
+
+  /** Returns the result of `Salvage.begin`. */
+  async #openMaps(): Promise<string | null> {
+    const moving = await this.#salvage.begin();
+    // If the ring was away while indexes were built, the next call goes on with them.
+    await this.#upkeep.open(() => (this.#opening = undefined));
+    return moving;
+  }
+
+  /** Another network may have become part of this one, or this one of another, with a schema of its own. */
+  #follow(): () => void {
+    const { store, name } = this.#layout;
+    return observePart(store, { run: name, from: KEY_START, to: KEY_END }, () => {
+      this.#opening = undefined;
+      this.#reunion.wake();
+      for (const cache of this.#caches) cache.ports.onStale();
+    });
+  }
+}
+
+/** The ring's side of a collection that a peer has opened; undefined for any other value. */
+export function ringContextOf(collection: unknown): OperationContext | undefined {
+  const context = contexts.get(collection as object);
+  return context && ringOf(context).context;
+}

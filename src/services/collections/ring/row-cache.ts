@@ -1,0 +1,253 @@
+import { CollectionError } from '../model/errors.ts';
+import { KEY_END, KEY_START } from '../model/sort-key.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+import { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.ts';
+import { within } from '../support/waiting.ts';
+import { Layout } from './layout.ts';
+import { isPlain, observeRun, type ObservedRun } from './runs/observed-runs.ts';
+import { isWithin, type RunEntry } from './runs/run-directory.ts';
+import { asBounds, BOUNDS } from './runs/run-upkeep.ts';
+import { RUNS_AT_ONCE } from './runs/sorted-map.ts';
+
+/** By then an observer has heard of what this tab has written or read, or it was never committed. */
+const LAG_MS_MAX = 10_000;
+
+/** How long a run's observer may take to begin; the run is read without it then. */
+const FIRST_CHANGE_MS = 2_000;
+
+/** With more rows to read in one run, the whole run is read. */
+const SINGLE_COUNT_MAX = 16;
+
+export interface CachePorts extends SourcePorts, Pick<RowSource, 'open'> {
+  /** The form in which the cache keeps a stored row. */
+  present(stored: StoredRow): Promise<StoredRow>;
+  onStop(): void;
+}
+
+/** What is known of a run. */
+interface Part {
+  readonly observed: ObservedRun;
+  run: RunEntry;
+  readonly keys: Set<string>;
+  /** Whether all its rows have to be read. */
+  isStale: boolean;
+  /** The keys with a reported change, or with true those that have to be read. */
+  due: Map<string, boolean>;
+}
+
+type Found = Map<string, StoredRow | undefined>;
+
+/**
+ * All rows of a collection in this tab. `refresh` applies the changes that the observations of the runs have reported.
+ * It reads a run only at first, and after a gap or a split.
+ *
+ * 1. A row that this tab has written, or that is suspected, is read by its key.
+ * 2. An observation can lag behind such a read, and would take the row back in time. So a change of that row is read
+ *    too, until the observation has had the time to catch up, and agrees.
+ */
+export class RowCache extends RowCopy implements RowSource {
+  readonly ports: CachePorts;
+  readonly #layout: Layout;
+  readonly #parts = new Map<string, Part>();
+  /** A row that has moved to another run belongs to that one, whichever is read first. */
+  readonly #owners = new Map<string, Part>();
+  /** Rows that this tab writes, with the time until which they are read again at each refresh. */
+  readonly #ownWrites = new Map<string, number>();
+  /** See 2. */
+  readonly #ahead = new Map<string, { row: StoredRow | undefined; part: Part; untilMs: number }>();
+  #directory: (ObservedRun & { readonly name: string }) | undefined;
+  #isDirectoryStale = true;
+  #refreshing: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(layout: Layout, ports: CachePorts) {
+    super();
+    this.#layout = layout;
+    this.ports = ports;
+  }
+
+  get isComplete(): boolean {
+    return (
+      this.#refreshing === undefined && !this.#isDirectoryStale && this.#dueParts().length === 0
+    );
+  }
+
+  get hasOwnWrites(): boolean {
+    return this.#ownWrites.size > 0;
+  }
+
+  open(isMoved: boolean): Promise<void> {
+    return this.ports.open(isMoved);
+  }
+
+  /** This tab is about to write the row, and wants to find what it has written. */
+  onWrite(key: string): void {
+    this.#ownWrites.set(key, this.#layout.environment.now() + LAG_MS_MAX);
+    this.ports.onWrite?.(key);
+  }
+
+  suspect(keys?: readonly string[]): void {
+    for (const part of this.#parts.values()) {
+      if (!keys) part.isStale = true;
+      for (const key of keys ?? []) if (isWithin(key, part.run)) part.due.set(key, true);
+    }
+  }
+
+  /** Calls at the same time share one update, which begins after the last of them. Throws `aborted` after `stop`. */
+  async refresh(): Promise<void> {
+    await this.#refreshing?.catch(() => {}); // Its own caller hears why.
+    this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined));
+    await this.#refreshing;
+    this.#checkOpen();
+  }
+
+  stop(): void {
+    this.#isStopped = this.#isDirectoryStale = true;
+    this.#directory?.stop();
+    for (const { observed } of this.#parts.values()) observed.stop();
+    for (const map of [this.#parts, this.#owners, this.#ahead, this.rows]) map.clear();
+    this.ports.onStop();
+  }
+
+  #checkOpen(): void {
+    if (!this.#isStopped) return;
+    throw new CollectionError('aborted', 'the collection was closed while its rows were read');
+  }
+
+  #dueParts(): Part[] {
+    return [...this.#parts.values()].filter(({ isStale, due }) => isStale || due.size > 0);
+  }
+
+  async #refresh(): Promise<void> {
+    await this.open(false);
+    this.#checkOpen();
+    await this.#followDirectory();
+    const nowMs = this.#layout.environment.now();
+    this.suspect([...this.#ownWrites.keys()]);
+    for (const [key, untilMs] of this.#ownWrites) if (untilMs < nowMs) this.#ownWrites.delete(key);
+    for (const [key, { row, part, untilMs }] of this.#ahead) {
+      const isOver = untilMs < nowMs && isSameValue(row, part.observed.content.get(key));
+      if (isOver || this.#parts.get(part.run.name) !== part) this.#ahead.delete(key);
+    }
+    const due = this.#dueParts();
+    for (let at = 0; at < due.length; at += RUNS_AT_ONCE) {
+      // All must have ended when the refresh fails, or they would change rows during the next one.
+      const updates = due.slice(at, at + RUNS_AT_ONCE).map(part => this.#update(part));
+      await Promise.all(updates).finally(() => Promise.allSettled(updates));
+    }
+  }
+
+  /** There is another directory if this network has become part of another. */
+  async #followDirectory(): Promise<void> {
+    const { store, environment, rows } = this.#layout;
+    if (this.#directory?.name !== rows.name) {
+      this.#directory?.stop();
+      this.#isDirectoryStale = true;
+      const observed = observeRun(store, rows.name, () => {
+        this.#isDirectoryStale = true;
+        this.ports.onStale();
+      });
+      this.#directory = { ...observed, name: rows.name };
+    }
+    if (!this.#isDirectoryStale) return;
+    await within(environment, this.#directory.begun.reached, FIRST_CHANGE_MS);
+    this.#isDirectoryStale = false;
+    try {
+      const runs = await rows.runs(KEY_START, KEY_END, {});
+      this.#checkOpen(); // Nothing would stop the observers that are made now.
+      const names = new Set(runs.map(({ name }) => name));
+      for (const run of runs) this.#follow(run);
+      for (const [name, part] of this.#parts) {
+        if (names.has(name)) continue;
+        part.observed.stop();
+        this.#parts.delete(name);
+        this.#take(part, new Map(Array.from(part.keys, key => [key, undefined])));
+      }
+    } catch (error) {
+      this.#isDirectoryStale = true;
+      throw error;
+    }
+  }
+
+  #follow(run: RunEntry): void {
+    const known = this.#parts.get(run.name);
+    if (known) {
+      if (known.run.high !== run.high) known.isStale = true;
+      known.run = run;
+      return;
+    }
+    const observed = observeRun(this.#layout.store, run.name, changes => {
+      if (!changes.every(isPlain)) part.isStale = true;
+      for (const { sortKey } of changes) {
+        const isOwn = this.#ownWrites.delete(sortKey); // The change may be an earlier one.
+        if (isWithin(sortKey, part.run)) part.due.set(sortKey, isOwn || !!part.due.get(sortKey));
+      }
+      this.ports.onStale();
+    });
+    const part: Part = { run, observed, keys: new Set(), isStale: true, due: new Map() };
+    this.#parts.set(run.name, part);
+  }
+
+  async #update(part: Part): Promise<void> {
+    const { environment } = this.#layout;
+    if (part.isStale) await within(environment, part.observed.begun.reached, FIRST_CHANGE_MS);
+    if (this.#isStopped) return;
+    const { due, isStale, observed } = part;
+    [part.due, part.isStale] = [new Map(), false];
+    const [found, toRead]: [Found, Set<string>] = [new Map(), new Set()];
+    const bounds = asBounds(observed.content.get(BOUNDS));
+    for (const [key, mustRead] of due) {
+      const [row, ahead] = [observed.content.get(key), this.#ahead.get(key)];
+      // A row that leaves the run in a split is not deleted.
+      const isTrusted = bounds && isWithin(key, bounds) && (!ahead || isSameValue(row, ahead.row));
+      if (mustRead || (!isTrusted && !isStale)) toRead.add(key);
+      else if (!isStale) found.set(key, structuredClone(row as StoredRow | undefined));
+    }
+    try {
+      const isWhole = isStale || toRead.size > SINGLE_COUNT_MAX;
+      for (const [key, row] of await this.#read(part, toRead, isWhole)) {
+        found.set(key, row);
+        const isDoubtful = toRead.has(key) || this.#ahead.has(key);
+        if (!isDoubtful && isSameValue(row, observed.content.get(key))) continue;
+        const former = due.get(key) ? undefined : this.#ahead.get(key)?.untilMs;
+        this.#ahead.set(key, { row, part, untilMs: former ?? environment.now() + LAG_MS_MAX });
+      }
+      const shown = Array.from(
+        found,
+        async ([key, row]) => [key, row && (await this.ports.present(row))] as const,
+      );
+      this.#take(part, new Map(await Promise.all(shown)));
+    } catch (error) {
+      part.isStale = true;
+      throw error;
+    }
+  }
+
+  async #read(
+    { run, keys: held }: Part,
+    keys: ReadonlySet<string>,
+    isWhole: boolean,
+  ): Promise<Found> {
+    const { rows } = this.#layout;
+    const found: Found = new Map([...keys, ...(isWhole ? held : [])].map(key => [key, undefined]));
+    const entries = isWhole
+      ? (await rows.page({ from: run.low, to: run.high, limit: Infinity }, {})).entries
+      : await Promise.all(Array.from(keys, async key => [key, await rows.get(key, {})] as const));
+    for (const [key, row] of entries) found.set(key, row as StoredRow | undefined);
+    return found;
+  }
+
+  #take(part: Part, found: Found): void {
+    if (this.#isStopped) return;
+    for (const [key, row] of found) {
+      if (row) {
+        this.#owners.get(key)?.keys.delete(key);
+        this.#owners.set(key, part);
+        part.keys.add(key);
+      } else if (part.keys.delete(key)) this.#owners.delete(key);
+      else if (!isWithin(key, part.run) || !this.#parts.has(part.run.name)) found.delete(key);
+    }
+    this.apply(found);
+  }
+}

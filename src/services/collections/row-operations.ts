@@ -1,0 +1,67 @@
+import { tieTo } from '../../kit/unawaited.ts';
+import type { RowId } from './model/index-entry.ts';
+import { copyInput } from './model/input.ts';
+import { checkId } from './model/schema/row-validator.ts';
+import type { RowContext, RowStep } from './support/backend.ts';
+import { readWhere } from './support/query-steps.ts';
+import type { Conditions, WhereOptions } from './support/query-types.ts';
+import {
+  applyStep,
+  deleteStep,
+  insertStep,
+  putStep,
+  updateStep,
+  useIn,
+  type RowUpdate,
+} from './support/row-steps.ts';
+import type { StoreTransaction } from './support/store.ts';
+import { TransactionQuery } from './transaction-query.ts';
+
+/** Reads and writes rows inside a transaction. All its writes commit together or not at all. */
+export class RowOperations<Row, Input> {
+  readonly #context: RowContext;
+  readonly #tx: StoreTransaction;
+
+  /** Use `Collection.in` to get this object. */
+  constructor(context: RowContext, tx: StoreTransaction) {
+    this.#context = context;
+    this.#tx = tx;
+  }
+
+  /** Returns the row with this key, or undefined. */
+  async get(id: RowId): Promise<Row | undefined> {
+    checkId(id, this.#context.key);
+    return (await useIn(this.#context, this.#tx)(rows => rows.get(id))) as Row | undefined;
+  }
+
+  /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */
+  where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): TransactionQuery<Row> {
+    return new TransactionQuery(useIn(this.#context, this.#tx), readWhere(conditions, scan));
+  }
+
+  /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
+  insert(input: Input): Promise<Row> {
+    return this.#apply(insertStep(this.#context, copyInput(input)));
+  }
+
+  /** Adds a row, or replaces the row with the same key. Returns the stored row. */
+  put(input: Input): Promise<Row> {
+    return this.#apply(putStep(this.#context, copyInput(input)));
+  }
+
+  /** Changes the named fields of a row and returns the row. Rejects with `not-found` if it does not exist. */
+  update(id: RowId, update: RowUpdate<Row, Input>): Promise<Row> {
+    return this.#apply(updateStep(this.#context, id, copyInput(update)));
+  }
+
+  /** Deletes a row. Returns whether it existed. */
+  delete(id: RowId): Promise<boolean> {
+    return this.#apply(deleteStep(this.#context, id));
+  }
+
+  #apply<Result>(step: Promise<RowStep>): Promise<Result> {
+    const apply = async (): Promise<unknown> =>
+      await applyStep(this.#context, this.#tx, await step);
+    return tieTo(this.#tx, apply()) as Promise<Result>;
+  }
+}

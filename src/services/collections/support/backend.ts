@@ -1,0 +1,109 @@
+import type { Environment } from '../../../index.ts';
+import type { RowId } from '../model/index-entry.ts';
+import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
+import type { DeclaredOn, IndexDeclaration } from '../model/schema-record.ts';
+import { RowValidator } from '../model/schema/row-validator.ts';
+import type { StandardSchema } from '../model/schema/standard-schema.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+import { environmentOf } from './environment.ts';
+import type { QueryOptions, ReadOptions } from './query-types.ts';
+import { RowCopy, type RowSource, type SourcePorts } from './row-copy.ts';
+import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
+
+/* What the public classes need of the place where the rows are: the ring, a gateway, or an offline copy. */
+
+/** Calls `work` once the code of the rows is loaded. Calls keep their order. */
+export type Use<Target> = <T>(work: (target: Target) => T | Promise<T>) => Promise<T>;
+
+/** A collection as this page declares it. */
+export interface RowContext {
+  readonly name: string;
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  readonly rowSchema: StandardSchema;
+  readonly validator: RowValidator;
+  /** The field that is the key of the rows. */
+  readonly key: string;
+  /** The declared indexes, with their constraints. */
+  readonly indexes: readonly IndexDeclaration[];
+  readonly constraints: readonly DeclaredOn<RowContext>[];
+  readonly onConflict: unknown;
+  /** Whether a gateway plans its queries and validates its rows again. */
+  readonly isRemote: boolean;
+  /** Uses the committed rows, without an offline copy. */
+  readonly use: Use<Backend>;
+  /** The rows of its copy may have changed. */
+  onChange(): void;
+}
+
+/** The context of each `Collection` object. */
+export const contexts = /* @__PURE__ */ new WeakMap<object, RowContext>();
+
+/** The environment of a collection's store; the global one for any other value. */
+export function environmentOfCollection(collection: unknown): Environment {
+  return environmentOf(contexts.get(collection as object)?.store);
+}
+
+/** The reads and writes of one collection. */
+export interface Rows {
+  read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage>;
+  count(query: QueryOptions, options: ReadOptions): Promise<number>;
+  observe(query: QueryOptions, terms: ObserveTerms, sink: RowSink): RowFeed;
+  write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown>;
+  /** All rows as the application reads them, for searches and SQL. */
+  copy(): RowCopy;
+  close(): void;
+}
+
+/** The committed rows of one collection: in the ring for a peer, and behind a gateway for a client. */
+export interface Backend extends Rows {
+  in(tx: StoreTransaction): TransactionRows;
+  /** Follows the rows as they are stored, with their versions and creation ids. */
+  source(ports: SourcePorts): RowSource;
+}
+
+/** The rows of one collection in a transaction, or in an action's run on local rows. */
+export interface TransactionRows {
+  get(id: RowId): Promise<StoredRow | undefined>;
+  /** `limit` is the number of rows to read from the index. */
+  find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage>;
+  count(query: QueryOptions): Promise<number>;
+  /** Resolves to the row after the step, or for a deletion to whether there was a row. */
+  apply(step: RowStep): Promise<unknown>;
+}
+
+export interface ObserveTerms {
+  readonly size: number;
+  readonly isOptimistic: boolean;
+}
+
+/** A call that writes one row. */
+export type RowCall =
+  | { readonly type: 'insert'; readonly input: unknown }
+  | { readonly type: 'put'; readonly input: unknown }
+  | { readonly type: 'update'; readonly id: RowId; readonly update: unknown }
+  | { readonly type: 'delete'; readonly id: RowId };
+
+/** One call's change of a row. */
+export interface RowStep {
+  readonly id: RowId;
+  /** The new row, if it is known before the old one is read. */
+  readonly row?: StoredRow;
+  /** Returns undefined to delete the row. */
+  change(before: StoredRow | undefined): Promise<StoredRow | undefined>;
+}
+
+/** Receives the readings of an observed query. */
+export interface RowSink {
+  /** Called before a reading. The result is called with its rows. */
+  beginReading(): (page: RowPage) => void;
+  /** Shows rows that were derived from reported changes. They need not include this tab's last commits. */
+  show(page: RowPage): void;
+  onError(error: unknown): void;
+}
+
+export interface RowFeed {
+  /** Reads the rows again. */
+  refresh(): void;
+  stop(): void;
+}

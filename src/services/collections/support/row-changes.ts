@@ -1,0 +1,82 @@
+import { CollectionError } from '../model/errors.ts';
+import { versionOf, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { visible } from '../model/schema/row-validator.ts';
+import { changedFields } from '../model/schema/update-fields.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { RowContext } from './backend.ts';
+import { applyStep } from './row-steps.ts';
+import type { StoreTransaction } from './store.ts';
+
+/** What one call has made of a row; undefined where there is none. */
+export interface RowChange {
+  /** The collection that the row is in. */
+  readonly context: RowContext;
+  readonly id: RowId;
+  readonly before: StoredRow | undefined;
+  readonly after: StoredRow | undefined;
+}
+
+const recorded = new WeakMap<StoreTransaction, RowChange[]>();
+
+/** From now on the list has whatever is done to rows in this transaction, in its order. */
+export function recordChanges(tx: StoreTransaction): readonly RowChange[] {
+  const changes: RowChange[] = [];
+  recorded.set(tx, changes);
+  return changes;
+}
+
+/** Where changes of the transaction are to be noted; undefined when nobody wants to know. */
+export function changesOf(tx: StoreTransaction): RowChange[] | undefined {
+  return recorded.get(tx);
+}
+
+/** What takes all of it back, the last one first: on the way no two rows ever share a unique value. */
+export function inverse(changes: readonly RowChange[]): readonly RowChange[] {
+  return changes
+    .toReversed()
+    .map(({ before, after, ...row }) => ({ ...row, before: after, after: before }));
+}
+
+/** Makes recorded changes in a transaction or a draft. Throws `changed`. */
+export async function replayChanges(
+  tx: StoreTransaction,
+  changes: readonly RowChange[],
+): Promise<void> {
+  for (const change of changes) {
+    await applyStep(change.context, tx, { id: change.id, change: row => changedRow(change, row) });
+  }
+}
+
+/** What a recorded change makes of the row as it is now. Throws `changed`. */
+async function changedRow(
+  change: RowChange,
+  stored: StoredRow | undefined,
+): Promise<StoredRow | undefined> {
+  const { context, id, before, after } = change;
+  const changed = (why = ''): CollectionError =>
+    new CollectionError(
+      'changed',
+      `the row ${JSON.stringify(id)} of ${context.name} has been changed since this step${why}`,
+    );
+  const found = stored && (await context.validator.current(stored));
+  if (!found || !before || !after) {
+    if (isSameValue(found && visible(found), before && visible(before))) return after;
+    throw changed();
+  }
+  const fields = fieldsOf(change);
+  const isIntact = fields.every(field => isSameValue(found[field], before[field]));
+  if (!isIntact || versionOf(found) !== versionOf(before)) throw changed();
+  const row = Object.fromEntries([
+    ...Object.entries(found).filter(([field]) => !fields.includes(field)),
+    ...Object.entries(after).filter(([field]) => fields.includes(field)),
+  ]);
+  // Together with the fields that others have changed, the old values may break a rule of the whole row.
+  const isMixed = !isSameValue(visible(row), visible(after));
+  const objection = isMixed ? await context.validator.objection(row) : null;
+  if (objection !== null) throw changed(`: ${objection}`);
+  return row;
+}
+
+export function fieldsOf({ before = {}, after = {} }: RowChange): string[] {
+  return changedFields(visible(before), visible(after));
+}

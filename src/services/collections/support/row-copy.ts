@@ -1,0 +1,61 @@
+import { isSameValue } from '../model/values/same-value.ts';
+import type { StoredRow } from '../model/values/stored-row.ts';
+
+export interface CopyChanges {
+  readonly removed: readonly string[];
+  readonly added: readonly { readonly key: string; readonly row: StoredRow }[];
+}
+
+/** All rows of a collection in this tab, by their keys. An unchanged row keeps its identity. */
+export abstract class RowCopy {
+  readonly rows = new Map<string, StoredRow>();
+  readonly #listeners = new Set<(changes: CopyChanges) => void>();
+
+  /** Whether every row is here, as far as this tab has heard. */
+  abstract get isComplete(): boolean;
+
+  /** Brings the rows up to date. */
+  abstract refresh(): Promise<void>;
+
+  /** Tells what is here, and then what changes. */
+  listen(listener: (changes: CopyChanges) => void): void {
+    listener({ removed: [], added: Array.from(this.rows, ([key, row]) => ({ key, row })) });
+    this.#listeners.add(listener);
+  }
+
+  /** Sets rows; undefined deletes one. Returns whether a row has changed. */
+  protected apply(changes: Iterable<readonly [string, StoredRow | undefined]>): boolean {
+    const [removed, added]: [string[], CopyChanges['added'][number][]] = [[], []];
+    for (const [key, row] of changes) {
+      if (isSameValue(row, this.rows.get(key))) continue;
+      if (row) {
+        this.rows.set(key, row);
+        added.push({ key, row });
+      } else {
+        this.rows.delete(key);
+        removed.push(key);
+      }
+    }
+    if (removed.length + added.length === 0) return false;
+    for (const listener of this.#listeners) listener({ removed, added });
+    return true;
+  }
+}
+
+/** A copy of committed rows. It changes only during `refresh`, so its user knows what the rows are not newer than. */
+export interface RowSource extends RowCopy {
+  /** Resolves when the rows can be read. `isMoved`: they were last read in another lineage. */
+  open(isMoved: boolean): Promise<void>;
+  /** The next `refresh` reads these rows, or all rows, without waiting for a report of their changes. */
+  suspect(keys?: readonly string[]): void;
+  /** Whether this tab has written rows that no observer has reported yet. */
+  readonly hasOwnWrites: boolean;
+  stop(): void;
+}
+
+export interface SourcePorts {
+  /** There is something for `refresh` to do. */
+  onStale(): void;
+  /** A transaction of this tab is about to write the row. */
+  onWrite?(key: string): void;
+}

@@ -1,0 +1,56 @@
+import type { IndexField } from './model/folded.ts';
+import type { RowPage, RowWindow } from './model/queries/row-order.ts';
+import type { TransactionRows, Use } from './support/backend.ts';
+import { readOrder, readSize } from './support/query-steps.ts';
+import type { Page, PageOptions, QueryOptions } from './support/query-types.ts';
+
+/**
+ * An immutable query that is part of a transaction. The transaction commits only if each call would still return the
+ * same rows, and runs again otherwise. The rows include the transaction's awaited writes.
+ */
+export class TransactionQuery<Row> {
+  readonly #use: Use<TransactionRows>;
+  readonly #options: QueryOptions;
+
+  /** Use `collection.in(tx).where` to create such a query. */
+  constructor(use: Use<TransactionRows>, options: QueryOptions) {
+    this.#use = use;
+    this.#options = options;
+  }
+
+  /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
+  orderBy(
+    fields: IndexField<Row> | readonly IndexField<Row>[],
+    { reverse = false }: { readonly reverse?: boolean } = {},
+  ): TransactionQuery<Row> {
+    const order = readOrder(fields);
+    return new TransactionQuery(this.#use, { ...this.#options, order, isReversed: reverse });
+  }
+
+  /** Returns the first matching row, or undefined. Writes behind that row rarely cause a conflict. */
+  async first(): Promise<Row | undefined> {
+    return (await this.#find({ size: 1 }, 1)).rows[0] as Row | undefined;
+  }
+
+  /** Reads one page of rows. Its cursors are the same as those of the query outside a transaction. */
+  async page(options: Pick<PageOptions, 'size' | 'after'> = {}): Promise<Page<Row>> {
+    const [size, { after }] = [readSize(options.size), options];
+    if (after === null) return { rows: [], end: null };
+    const { rows, end } = await this.#find({ size, after }, size + 1);
+    return { rows: rows as readonly Row[], end };
+  }
+
+  /** Reads all matching rows. Any write to one of them, or between them, causes a conflict. */
+  async all(): Promise<Row[]> {
+    return (await this.#find({ size: Infinity }, Infinity)).rows as Row[];
+  }
+
+  /** Counts the matching rows by reading their index entries. It conflicts as `all` does. */
+  count(): Promise<number> {
+    return this.#use(rows => rows.count(this.#options));
+  }
+
+  #find(window: RowWindow, limit: number): Promise<RowPage> {
+    return this.#use(rows => rows.find(this.#options, window, limit));
+  }
+}

@@ -1,0 +1,42 @@
+import { asService } from '../../../kit/transactions.ts';
+import { visible } from '../model/schema/row-validator.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import { fieldsOf, replayChanges, type RowChange } from '../support/row-changes.ts';
+import { useIn } from '../support/row-steps.ts';
+import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../support/store.ts';
+
+/**
+ * Makes changes that were recorded, in one transaction. Throws `changed` when a field of theirs is not as it was before them. When
+ * all rows are as they are to be, nothing is written: an attempt whose outcome was unknown had succeeded.
+ */
+export async function applyChanges(
+  store: PartitionStore,
+  changes: readonly RowChange[],
+  options: StoreCallOptions,
+): Promise<void> {
+  await asService(store).transaction(async tx => {
+    if (!(await isDone(tx, changes))) await replayChanges(tx, changes);
+  }, options);
+}
+
+async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Promise<boolean> {
+  const last = new Map(changes.map(change => [nameOf(change), change]));
+  const rows = await Promise.all(
+    Array.from(last.values(), async ({ context, id, after }) => {
+      const found = await useIn(context, tx)(rows => rows.get(id));
+      if (!found || !after) return found === after;
+      const own = changes.filter(change => nameOf(change) === nameOf({ context, id }));
+      const fields = own.flatMap(change =>
+        change.before && change.after
+          ? fieldsOf(change)
+          : Object.keys({ ...found, ...visible(after) }),
+      );
+      return fields.every(field => isSameValue(found[field], after[field]));
+    }),
+  );
+  return rows.every(isSame => isSame);
+}
+
+function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): string {
+  return JSON.stringify([context.name, id]);
+}
