@@ -1,22 +1,35 @@
 import { RingBackend } from '../ring/ring-backend.ts';
 import type { RowContext, Use } from '../support/backend.ts';
-import type { PartitionStore } from '../support/store.ts';
+import { perStore } from '../support/store.ts';
 
 const load = () => import('../ring/ring-backend.ts');
 
-const modules = new WeakMap<PartitionStore, ReturnType<typeof load>>();
+type Module = Awaited<ReturnType<typeof load>>;
+
+/** The calls of all collections of a store share one order. */
+const loadings = /* @__PURE__ */ perStore<{
+  done?: Promise<Module>;
+  module?: Module;
+  waitingCount: number;
+}>();
 
 /** The backend of a peer. Its code is a file of its own, which a client never loads. */
 export function useRing(context: RowContext): Use<RingBackend> {
-  const { store, environment } = context;
+  const loading = loadings(context.store, 'ring', () => ({ waitingCount: 0 }));
   // Now, while the page's server still has this release. The first call tries again, and reports a failure.
   load().catch(() => {});
-  return work => {
-    let module = modules.get(store);
-    if (!module) {
-      modules.set(store, (module = environment.external(load())));
-      module.catch(() => modules.delete(store)); // The callers hear why, and the next call tries again.
+  return async work => {
+    if (!loading.module || loading.waitingCount > 0) {
+      loading.waitingCount += 1;
+      try {
+        loading.module = await (loading.done ??= context.environment.external(load()));
+      } catch (error) {
+        delete loading.done; // The next call tries again.
+        throw error;
+      } finally {
+        loading.waitingCount -= 1;
+      }
     }
-    return module.then(({ ringOf }) => work(ringOf(context)));
+    return await work(loading.module.ringOf(context));
   };
 }

@@ -120,6 +120,7 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   async #refresh(): Promise<void> {
+    this.#checkOpen();
     await this.open(false);
     this.#checkOpen();
     await this.#followDirectory();
