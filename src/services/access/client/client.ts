@@ -240,7 +240,7 @@ export class Client extends Resource {
         const backend = new RemoteCollection(connection, sender, context);
         return async work => work(backend);
       },
-      send: (batch, signal) => sender.send(batch, signal),
+      send: (...call) => sender.send(...call),
       receipts: (browser, signal) => sender.receipts(browser, signal),
       room: name => new RemoteRoom(connection, name, this.device),
       caller: () => ({ id: this.#user.id ?? '', level: this.#user.level }),

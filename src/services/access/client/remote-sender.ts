@@ -49,6 +49,7 @@ export class RemoteSender {
   async send(
     { browser, lineage, doubted, actions: all, failure: given }: Batch<SavedAction>,
     signal: AbortSignal,
+    beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
   ): Promise<number> {
     await this.#connection.reach();
     const [first] = all as readonly [SavedAction];
@@ -57,6 +58,7 @@ export class RemoteSender {
     const actions = failure
       ? [{ ...wireOf({ ...first, args: null, input: null }), seen: [] }]
       : sendable;
+    await beforeSending(all.slice(0, actions.length));
     const call = {
       browser,
       doubted,

@@ -14,7 +14,11 @@ export interface Remote {
    * Decides some of the first actions, and returns how many this call has committed. A `refresh` of a copy that begins
    * afterwards must include them. Rejects only if the call is to be repeated.
    */
-  send(batch: Batch<SavedAction>, signal: AbortSignal): Promise<number>;
+  send(
+    batch: Batch<SavedAction>,
+    signal: AbortSignal,
+    beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
+  ): Promise<number>;
   /** With null as `browser`, it only waits for the other side, and returns no receipts. */
   receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */

@@ -1,7 +1,7 @@
 /* What a client needs in order to be the store of collections. Not part of the package's API. */
 
 export type { Batch } from '../local/offline/batch.ts';
-export { rowIntent } from '../local/offline/catalog.ts';
+export { rowIntent } from '../local/offline/row-intent.ts';
 export { revivers } from '../local/offline/failures.ts';
 export { MemoryRecords, recordsDevice } from '../local/offline/memory-device.ts';
 export { withEngine } from '../local/offline/on-demand.ts';

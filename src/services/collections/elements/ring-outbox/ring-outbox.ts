@@ -148,8 +148,8 @@ export class RingOutbox extends LitElement {
     </p>`;
   }
 
-  #renderButton(label: string, work: () => Promise<void>): TemplateResult {
-    const onClick = async (): Promise<void> => {
+  #renderButton(label: string, work: () => Promise<unknown>): TemplateResult {
+    const onClick = async (): Promise<unknown> => {
       // The button that has the focus is about to be removed.
       this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
       this.#failure = await work().then(

@@ -143,12 +143,22 @@ export class Disk {
     return this.#change((tx, meta) => putActions(tx, meta, actions));
   }
 
-  /** Notes that a commit is about to be sent. Other tabs need not hear of it. */
-  async markTried(known: Meta, position: number): Promise<void> {
+  /**
+   * Notes that a commit of these actions, or of their rejection, is about to be sent. Rejects with `aborted` if it would
+   * commit a cancelled action. Other tabs need not hear of it.
+   */
+  async markTried(
+    known: Meta,
+    actions: readonly SavedAction[],
+    isRejection: boolean,
+  ): Promise<void> {
     await this.#change(
       (_tx, meta) => {
         checkUnchanged(meta, known);
-        return { tried: Math.max(meta.tried, position) };
+        if (!isRejection && actions.some(action => meta.cancelled.includes(idOf(action)))) {
+          throw new CollectionError('aborted', 'an action was cancelled before its commit');
+        }
+        return { tried: Math.max(meta.tried, actions.at(-1)?.position ?? 0) };
       },
       { isAnnounced: false },
     );
@@ -184,10 +194,14 @@ export class Disk {
     });
   }
 
-  async cancel(action: SavedAction): Promise<void> {
-    await this.#change((_tx, { settled, cancelled }) =>
-      action.position > settled ? { cancelled: [...new Set([...cancelled, idOf(action)])] } : {},
+  /** Returns whether the action can no longer commit. */
+  async cancel(action: SavedAction): Promise<boolean> {
+    const { tried, settled } = await this.#change((_tx, meta) =>
+      action.position > meta.settled
+        ? { cancelled: [...new Set([...meta.cancelled, idOf(action)])] }
+        : {},
     );
+    return action.position > Math.max(tried, settled);
   }
 
   async dismiss(action: SavedAction): Promise<void> {

@@ -194,12 +194,14 @@ export class Engine {
     await this.#mirror.catchUp();
   }
 
-  async cancel(id: string): Promise<void> {
+  async cancel(id: string): Promise<boolean> {
     await this.#intake.saved();
     await this.#mirror.catchUp();
     const action = this.#mirror.actions.find(each => idOf(each) === id);
-    if (action) await this.#disk.cancel(action);
+    const isWithdrawn = action !== undefined && (await this.#disk.cancel(action));
     await this.#mirror.catchUp();
+    const rejection = this.#mirror.rejected.find(each => idOf(each.action) === id);
+    return rejection ? rejection.failure.code !== 'outcome-unknown' : isWithdrawn;
   }
 
   continueHere(): Promise<void> {

@@ -17,12 +17,12 @@ import { RowCopy } from '../../support/row-copy.ts';
 import { hasFunction } from '../../support/row-steps.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import { inTime, unlessAborted, within } from '../../support/waiting.ts';
-import { rowIntent } from './catalog.ts';
 import type { OfflineRows } from './contract.ts';
 import { leftError } from './errors.ts';
 import { isTransient } from './failures.ts';
 import type { Intake } from './intake.ts';
 import { selectRows, TableCopy } from './local-rows.ts';
+import { rowIntent } from './row-intent.ts';
 import { TableFeed, type TableFeedPorts } from './table-feed.ts';
 import type { Table, TableListener } from './table.ts';
 

@@ -101,10 +101,10 @@ export class Outbox {
   }
 
   /**
-   * Withdraws a pending action. Its effect disappears from the views at once. In its turn it is rejected with
-   * `cancelled`, unless it was already being committed.
+   * Withdraws a pending action: its effect disappears from the views at once, and in its turn it is rejected with
+   * `cancelled`. Resolves to true if it will never commit. False means that its commit had been sent, and may succeed.
    */
-  cancel(id: string, options: WaitOptions = {}): Promise<void> {
+  cancel(id: string, options: WaitOptions = {}): Promise<boolean> {
     return this.#call(options, engine => engine.cancel(id));
   }
 
@@ -116,12 +116,12 @@ export class Outbox {
     return this.#call(options, engine => engine.continueHere());
   }
 
-  async #call(
+  async #call<T>(
     options: WaitOptions,
-    work: (engine: Engine, signal: AbortSignal) => Promise<void>,
-  ): Promise<void> {
+    work: (engine: Engine, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     if (leftSignal(this.#store)?.aborted) throw leftError();
-    await limited(this.#store, options, signal =>
+    return limited(this.#store, options, signal =>
       withEngine(this.#store, engine => work(engine, signal)),
     );
   }

@@ -91,9 +91,9 @@ export class Sender {
   async #decide(batch: Batch<SavedAction>, { meta, signal }: Round): Promise<number> {
     const { store, catalog, mirror, disk } = this.#ports;
     const end = (actions: readonly SavedAction[]): Promise<void> =>
-      disk.markTried(meta, actions.at(-1)?.position ?? 0);
+      disk.markTried(meta, actions, batch.failure !== null);
     const remote = remoteOf(store);
-    if (remote) return end(batch.actions).then(() => remote.send(batch, signal));
+    if (remote) return remote.send(batch, signal, end);
     const works = new Map(batch.actions.map(action => [action, catalog.workOf(action)]));
     const { results } = await commitBatch(batch, {
       ...{ store, signal, end, failureOf },
