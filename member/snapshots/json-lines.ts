@@ -1,5 +1,6 @@
 import { appendFile, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { markedAsStored } from '../../src/services/collections/import-export/stored-marks.ts';
 import type { SnapshotEntry } from '../../src/snapshots/index.ts';
 import { fileNameOf } from '../arguments.ts';
 
@@ -42,7 +43,10 @@ export class DumpFolder {
     const { type, ...fields } = entry;
     const [name, line] =
       entry.type === 'row'
-        ? [join('collections', `${fileNameOf(entry.collection)}.jsonl`), jsonLine(entry.row)]
+        ? [
+            join('collections', `${fileNameOf(entry.collection)}.jsonl`),
+            jsonLine(markedAsStored(entry.row)),
+          ]
         : [`${type}s.jsonl`, jsonLine(fields)];
     this.#buffers.set(name, (this.#buffers.get(name) ?? '') + line);
     this.#chars += line.length;

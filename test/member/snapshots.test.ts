@@ -48,7 +48,10 @@ describe('a dump', () => {
     await folder.flush();
     const names = readdirSync(join(path, 'collections'));
     assert.deepEqual(names, ['%2E%2E%2F%2E%2E%2Fa.jsonl']);
-    assert.equal(readFileSync(join(path, 'collections', names[0]!), 'utf8'), '{"id":1}\n');
+    assert.equal(
+      readFileSync(join(path, 'collections', names[0]!), 'utf8'),
+      '{"id":1,"$stored":{"id":"number","*":"missing"}}\n',
+    );
   });
 });
 

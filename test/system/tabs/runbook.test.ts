@@ -146,7 +146,7 @@ describe('the runbook', () => {
 
     await operator.run(`dump shop.age ${IDENTITY} --out dump`).ends(0);
     const dumped = (name: string): string => readFileSync(operator.path(`dump/${name}`), 'utf8');
-    assert.equal(dumped('collections/orders.jsonl'), '{"id":1,"state":"open"}\n');
+    assert.match(dumped('collections/orders.jsonl'), /^\{"id":1,"state":"open","\$stored":.*\}\n$/);
     assert.ok(Number(/"bob","value":(\d+)/.exec(dumped('keys.jsonl'))?.[1]) >= confirmed);
     await operator
       .run(`dump shop.age ${IDENTITY}`)

@@ -8,9 +8,10 @@ import { openText, type TextSource } from './decode-text.ts';
 import { FileError } from './file-error.ts';
 import { ImportPlan } from './import-plan.ts';
 import { jsonRecord, streamJson } from './json-rows.ts';
+import { readerOf, type FileReader } from './older-rows.ts';
 import { checkOptions, type FileContent, type ImportFileOptions } from './options.ts';
 import { Pacer } from './pacer.ts';
-import { RowReader, type Fields } from './row-reader.ts';
+import type { Fields } from './row-reader.ts';
 import { findTable, isBlank } from './table-header.ts';
 import { TableRecords } from './table-rows.ts';
 import { surveyTable } from './table-survey.ts';
@@ -20,7 +21,7 @@ const SURVEY_RATIO = 0.2;
 
 interface Job {
   readonly text: TextSource;
-  readonly reader: RowReader;
+  readonly reader: FileReader;
   readonly key: string;
   readonly options: ImportFileOptions;
   readonly pacer: Pacer;
@@ -36,7 +37,7 @@ export async function importRows<Row, Input>(
 ): Promise<number> {
   const context = ringContextOf(collection);
   if (!context) throw invalid('the first argument of importFile must be a collection');
-  checkOptions(options);
+  checkOptions(options, context.validator.version);
   const { environment } = context.layout;
   const [pacer, call] = [new Pacer(environment, options.signal), bulkOptions(options)];
   const text = await openText(content, options.encoding, pacer);
@@ -44,7 +45,8 @@ export async function importRows<Row, Input>(
   await unlessAborted(context.awaitMerges(call), options.signal);
   const plan = new ImportPlan(context, (await context.layout.readSchema(call)).indexes);
   const { row, key } = collection;
-  const job = { text, reader: new RowReader(row, key, options), key, options, pacer };
+  const reader = readerOf({ schema: row, key, validator: context.validator }, options);
+  const job = { text, reader, key, options, pacer };
   const format = options.format ?? (await detectFormat(text));
   for await (const [line, fields] of format === 'csv' ? tableRows(job) : jsonRows(job)) {
     plan.add(line, fields);

@@ -60,7 +60,7 @@ export class ImportPlan {
       throw new FileError(line, 'a file may have at most 1,000,000 rows');
     }
     const indexes = this.#indexes.map(({ index }) => index);
-    const row = fields as StoredRow;
+    const row = this.#context.validator.withFiniteEnds(fields) as StoredRow;
     const byteCount = checkStorable(withFolded(indexes, row), line);
     try {
       const id = checkId(row[this.#context.key], this.#context.key);

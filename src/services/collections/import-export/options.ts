@@ -47,6 +47,8 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
    * `exportFile` marked are. `false` passes every value through the validator.
    */
   readonly stored?: boolean;
+  /** The `version` of the collection from which the file was exported. `upgrade` converts its rows. Default: the current one. */
+  readonly version?: number;
   /** Replaces existing rows with the same key. By default they are refused. */
   readonly replace?: boolean;
   /** Called while the file is read and checked, with a ratio from 0 to 1. Nothing is written yet. */
@@ -69,7 +71,7 @@ export function columnOptions(options: ImportFileOptions, field: string): Column
   return { ...options, ...(typeof own === 'string' ? { type: own } : own) };
 }
 
-export function checkOptions(options: ImportFileOptions): void {
+export function checkOptions(options: ImportFileOptions, versionMax: number): void {
   if (typeof options !== 'object' || options === null) throw invalid('options must be an object');
   const { format, separator, columns = {}, fields = {} } = options;
   if (format !== undefined && format !== 'csv' && format !== 'jsonl') {
@@ -89,6 +91,7 @@ export function checkOptions(options: ImportFileOptions): void {
   for (const name of ['ignoreUnknown', 'allowShortLines', 'stored'] as const) {
     checks.type(name, options[name] ?? false, 'boolean');
   }
+  checks.integer('version', options.version ?? versionMax, [0, versionMax]);
   checkColumn(options);
   for (const field of Object.keys(fields)) checkColumn(columnOptions(options, field));
 }

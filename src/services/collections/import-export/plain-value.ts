@@ -2,16 +2,18 @@ import { fromBase64, toBase64 } from '../../../kit/bytes.ts';
 import type { Value } from '../../../index.ts';
 import { isExact } from './numbers.ts';
 
-/** The only field of the object that stands for bytes, which JSON does not have. */
-const BYTES = '$bytes';
+/** The only field of an object that stands for a value that JSON lacks, here or in a dump. An application's own gets one more `$`. */
+const TAG = /^\$+(bytes|number)$/;
 
 /** A stored value as JSON has it. Bytes become `{ $bytes: ⟨base64⟩ }`. */
 export function toPlain(value: Value): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof Uint8Array) return { [BYTES]: toBase64(value) };
+  if (value instanceof Uint8Array) return { $bytes: toBase64(value) };
   if (Array.isArray(value)) return (value as readonly Value[]).map(toPlain);
   const fields = Object.entries(value as Readonly<Record<string, Value>>);
-  return Object.fromEntries(fields.map(([name, field]) => [name, toPlain(field)]));
+  const nameOf = (name: string): string =>
+    fields.length === 1 && TAG.test(name) ? `$${name}` : name;
+  return Object.fromEntries(fields.map(([name, field]) => [nameOf(name), toPlain(field)]));
 }
 
 /** Parses JSON and reverses `toPlain`. Throws where `JSON.parse` would silently round an integer. */
@@ -29,9 +31,8 @@ function revive(plain: unknown): Value {
   if (typeof plain !== 'object' || plain === null) return plain as Value;
   if (Array.isArray(plain)) return plain.map(revive);
   const fields = Object.entries(plain);
-  const [first] = fields;
-  if (fields.length === 1 && first?.[0] === BYTES && typeof first[1] === 'string') {
-    return fromBase64(first[1]);
-  }
+  const [tag = '', inner] = (fields.length === 1 && fields[0]) || [];
+  if (tag === '$bytes' && typeof inner === 'string') return fromBase64(inner);
+  if (TAG.test(tag.slice(1))) return { [tag.slice(1)]: revive(inner) };
   return Object.fromEntries(fields.map(([name, field]) => [name, revive(field)]));
 }

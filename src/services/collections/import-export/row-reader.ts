@@ -293,7 +293,11 @@ function refusal(line: number, slots: Slots, issues: readonly StandardIssue[]): 
   return new FileError(line, describeIssues(cause ? [cause] : issues) + found, { fields });
 }
 
-function doubtful(line: number, field: string, { cell, reading: { doubt } }: Slot): FileError {
+export function doubtful(
+  line: number,
+  field: string,
+  { cell, reading: { doubt } }: Pick<Slot, 'cell' | 'reading'>,
+): FileError {
   const subject =
     cell.isEmpty || cell.text === undefined ? field : `${quote(cell.text)} in ${field}`;
   return new FileError(line, `${subject} ${doubt?.problem}`, {

@@ -24,6 +24,14 @@ export function storedTypeOf(value: unknown): StoredType {
   return type === 'string' || type === 'number' || type === 'boolean' ? type : 'json';
 }
 
+/** A row with marks for all its values, for a writer that does not know the validator. */
+export function markedAsStored(row: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const marks = Object.entries(row).map(([field, value]) => [field, storedTypeOf(value)]);
+  return Object.hasOwn(row, MARKS)
+    ? row
+    : { ...row, [MARKS]: { ...Object.fromEntries(marks), [WHOLE_ROW]: 'missing' } };
+}
+
 /** Reads the marks of a row from its property, or from the JSON in its cell. */
 export function readMarks(given: unknown, line: number): Marks {
   if (given === undefined || given === '') return NO_MARKS;

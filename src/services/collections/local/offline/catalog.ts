@@ -1,7 +1,5 @@
 import type { Transaction } from '../../../../index.ts';
-import { CollectionError } from '../../model/errors.ts';
-import { VERSION, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { Fields } from '../../model/schema/update-fields.ts';
+import { VERSION, versionOf, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { RowContext, RowStep } from '../../support/backend.ts';
 import { replayChanges, type RowChange } from '../../support/row-changes.ts';
 import {
@@ -12,6 +10,7 @@ import {
   updateStep,
 } from '../../support/row-steps.ts';
 import type { ActionFunction, Caller } from './contract.ts';
+import { olderPatchStep, type Patch } from './older-edits.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';
 
@@ -57,7 +56,7 @@ export class Catalog {
     const { kind, group, name, version, args } = intent;
     if (kind === 'undo') return this.#changesWork(args as readonly StoredChange[]);
     if (kind === 'row') {
-      const context = this.#contextOf(group, version);
+      const context = this.contextOf(group, version);
       return context && (async tx => applyStep(context, tx, await stepOf(context, intent)));
     }
     const functions = this.#groups.get(groupKey(group, version))?.functions;
@@ -66,7 +65,7 @@ export class Catalog {
   }
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */
-  #contextOf(name: string, version: number): RowContext | null {
+  contextOf(name: string, version: number): RowContext | null {
     const context = this.tables.get(name)?.context ?? this.remoteContexts.get(name);
     return context && context.validator.version >= version ? context : null;
   }
@@ -74,11 +73,11 @@ export class Catalog {
   #changesWork(stored: readonly StoredChange[]): ActionWork | null {
     const changes: RowChange[] = [];
     for (const { collection, version, ...change } of stored) {
-      const context = this.#contextOf(collection, version);
+      const context = this.contextOf(collection, version);
       if (!context) return null;
       changes.push({ context, ...change });
     }
-    return tx => replayChanges(tx, changes);
+    return async tx => replayChanges(tx, await Promise.all(changes.map(upgraded)));
   }
 }
 
@@ -91,29 +90,26 @@ export function undoIntent(changes: readonly RowChange[]): Intent {
   return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
 }
 
-export async function stepOf(
-  context: RowContext,
-  { name, version, args }: Intent,
-): Promise<RowStep> {
+export async function stepOf(context: RowContext, intent: Intent): Promise<RowStep> {
+  const { name, version, args } = intent;
   if (name === 'insert' || name === 'put') {
     const stored = { ...(args as StoredRow), ...(version > 0 && { [VERSION]: version }) };
     const row = await context.validator.current(stored);
     const valid = { id: row[context.key] as RowId, row };
     return name === 'insert' ? insertValidStep(context, valid) : putValidStep(context, valid);
   }
-  const { id, changes } = args as { readonly id: RowId; readonly changes: Fields };
+  const { id, changes } = args as Patch;
   if (name === 'delete') return deleteStep(context, id);
-  const step = await updateStep(context, id, changes);
-  if (version === context.validator.version) return step;
-  // As for an old page that is still open: only the fields that the upgraded row has mean the same.
-  const change: RowStep['change'] = async before => {
-    const row = before && (await context.validator.read(before));
-    const gone = row && Object.keys(changes).find(field => !Object.hasOwn(row, field));
-    if (gone === undefined) return step.change(before);
-    const text = `version ${version} has changed ${gone}, which rows of version ${context.validator.version} do not have`;
-    throw new CollectionError('outdated', text);
-  };
-  return { id, change };
+  return version === context.validator.version
+    ? updateStep(context, id, changes)
+    : olderPatchStep(context, intent);
+}
+
+/** An earlier version of the page may have recorded the change. */
+async function upgraded({ context, id, before, after }: RowChange): Promise<RowChange> {
+  const current = async (row: StoredRow | undefined) =>
+    row && versionOf(row) < context.validator.version ? context.validator.current(row) : row;
+  return { context, id, before: await current(before), after: await current(after) };
 }
 
 function groupKey(name: string, version: number): string {

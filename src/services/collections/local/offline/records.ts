@@ -30,6 +30,8 @@ export const actionSchema = v.object({
   args: v.unknown(),
   /** For a remote store, which validates a new row again: the validator's input, if `args` differs from it. */
   input: v.exactOptional(v.unknown()),
+  /** For a patch: the stored row that its author saw, and the stored values that it has put there. */
+  base: v.exactOptional(v.object({ row: rowSchema, values: v.record(v.string(), v.unknown()) })),
   atMs: v.number(),
   byteCount: count,
   /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
@@ -71,12 +73,20 @@ export const metaSchema = v.object({
   rejectedRevision: count,
 });
 
+export const latestSchema = v.object({
+  version: count,
+  fields: v.array(v.string()),
+  optional: v.array(v.string()),
+});
+
 export const tableSchema = v.object({
   /** Grows with every write of the table's rows. The first write is a complete copy. */
   revision: count,
   lineage: v.string(),
   /** The keys that the latest revisions have changed, oldest first. */
   log: v.array(v.array(v.string())),
+  /** The latest version of the collection when the rows were read. */
+  latest: v.optional(latestSchema),
 });
 
 export const rowRecordSchema = v.tuple([v.string(), rowSchema]);
@@ -95,7 +105,10 @@ export type SeenRow = v.InferOutput<typeof seenRowSchema>;
 export type SavedAction = v.InferOutput<typeof actionSchema>;
 export type Action = Omit<SavedAction, 'position'>;
 /** What an action does, without its place in the outbox. */
-export type Intent = Pick<Action, 'kind' | 'group' | 'name' | 'version' | 'args' | 'input'>;
+export type Intent = Pick<
+  Action,
+  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base'
+>;
 export type Failure = v.InferOutput<typeof failureSchema>;
 export type Rejection = v.InferOutput<typeof rejectionSchema>;
 export type Meta = v.InferOutput<typeof metaSchema>;

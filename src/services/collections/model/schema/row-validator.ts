@@ -22,6 +22,7 @@ export interface Versioning {
   readonly version?: number | undefined;
   readonly upgrade?: ((stored: never, version: number) => unknown) | undefined;
   readonly search?: readonly string[];
+  readonly noOverlap?: unknown;
 }
 
 /** Converts between the application's inputs, stored rows, and the rows that this version of the page reads. */
@@ -35,11 +36,13 @@ export class RowValidator {
   readonly #schema: StandardSchema;
   readonly #key: string;
   readonly #upgrade: Versioning['upgrade'];
+  /** The fields that end an interval of `noOverlap`. */
+  readonly #ends: readonly unknown[];
   readonly #parts: SchemaParts | null;
   readonly #variants: readonly (SchemaParts | null)[];
 
   constructor(schema: StandardSchema, key: string, versioning: Versioning = {}) {
-    const { version = 0, upgrade, search = [] } = versioning;
+    const { version = 0, upgrade, search = [], noOverlap } = versioning;
     const standard = (schema as Partial<StandardSchema> | undefined)?.['~standard'];
     if (typeof standard?.validate !== 'function') {
       throw invalid('row must be a Standard Schema validator, such as v.object({ … }) of Valibot');
@@ -52,6 +55,7 @@ export class RowValidator {
     this.#schema = schema;
     this.#key = key;
     this.#upgrade = upgrade;
+    this.#ends = Object.values(noOverlap ?? {}).map(rule => (rule as Fields | null)?.['to']);
     this.#parts = partsOf(schema);
     this.#variants = variantsOf(schema).map(partsOf);
     this.defaulted = this.#parts?.defaulted.filter(field => field !== key) ?? null;
@@ -134,7 +138,17 @@ export class RowValidator {
       // Without the validator's answer, an input of the stored type is taken as it is.
       return typeof input === typeof row[field] ? [[field, input]] : [];
     });
-    return Object.fromEntries(fields) as Fields;
+    return this.withFiniteEnds(Object.fromEntries(fields) as Fields);
+  }
+
+  /** Infinity cannot be stored. As the end of an interval it becomes the largest number. */
+  withFiniteEnds<Row extends Fields>(row: Row): Row {
+    if (!this.#ends.some(end => row[end as string] === Infinity)) return row;
+    const fields = Object.entries(row).map(([field, value]) => [
+      field,
+      value === Infinity && this.#ends.includes(field) ? Number.MAX_VALUE : value,
+    ]);
+    return Object.fromEntries(fields) as Row;
   }
 
   /** The row to store in place of another. The creation id, and fields that this version does not declare, are kept. */
@@ -220,7 +234,7 @@ export class RowValidator {
       throw new CollectionError('invalid-row', `a row must be an object, got ${kindOf(output)}`);
     }
     // What is undefined is not stored: it is the same as missing.
-    const fields = Object.entries(output).filter(
+    const fields = Object.entries(this.withFiniteEnds(output as StoredRow)).filter(
       ([field, value]) => value !== undefined && field !== VERSION && field !== CREATION,
     );
     if (version > 0) fields.push([VERSION, version]);
