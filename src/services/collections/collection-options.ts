@@ -13,16 +13,26 @@ type FieldOf<Row> = keyof Row & string;
 export interface NoOverlapOptions<Row> {
   /** Only rows with the same values in these fields are compared. Default: all rows are. */
   readonly equal?: readonly IndexField<Row>[];
-  /** The field with the start of the interval, inclusive: a number or a string. */
+  /** The field with the start of the interval, inclusive: a number or a string. ISO times with an offset compare as instants. */
   readonly from: FieldOf<Row>;
-  /** The field with its end, exclusive. */
+  /** The field with its end, exclusive. `Infinity` means "for ever", and is stored as `Number.MAX_VALUE`. */
   readonly to: FieldOf<Row>;
+  /** Makes an end that is null or missing mean "for ever". Default false: such a row is exempt. */
+  readonly openEnd?: boolean;
 }
 
 /** A collection, as the option `references` needs it. */
 interface Referenced {
   readonly name: string;
   readonly row: StandardSchema;
+}
+
+/** The long form of an entry of the option `references`. */
+export interface ReferenceOptions {
+  /** The collection that has the referred rows, or `'self'`. */
+  readonly to: Referenced | 'self';
+  /** With `'cascade'`, the deletion of a row deletes the rows that refer to it. Default `'restrict'`: it rejects. */
+  readonly onDelete?: 'cascade' | 'restrict';
 }
 
 /** Options of `collection`. */
@@ -43,10 +53,12 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
    */
   readonly noOverlap?: Readonly<Record<string, NoOverlapOptions<OutputOf<Schema>>>>;
   /**
-   * Fields that hold the key of a row of another collection, or null. A write rejects with `not-found` if that row does
-   * not exist, and its deletion rejects with `referenced`.
+   * Fields that hold the key of a row of another collection or of `'self'`, or null. A write rejects with `not-found`
+   * if that row does not exist, and its deletion rejects with `referenced` unless it cascades.
    */
-  readonly references?: { readonly [Field in FieldOf<OutputOf<Schema>>]?: Referenced };
+  readonly references?: {
+    readonly [Field in FieldOf<OutputOf<Schema>>]?: Referenced | 'self' | ReferenceOptions;
+  };
   /** The version of the rows that this page stores, a non-negative integer. Default 0. */
   readonly version?: number;
   /**

@@ -31,7 +31,7 @@ import type { RowConflict } from './ring/merges/row-conflicts.ts';
 import type { RowGap } from './ring/recovery/salvage.ts';
 import { RingBackend } from './ring/ring-backend.ts';
 import type { InsertAllOptions } from './ring/writes/insert-all.ts';
-import { RowOperations } from './row-operations.ts';
+import { RowOperations, type InOptions } from './row-operations.ts';
 import { LiveSearch } from './search/live-search.ts';
 import type { SearchIndex } from './search/search-index.ts';
 import {
@@ -58,6 +58,8 @@ import {
   type StoreTransaction,
 } from './support/store.ts';
 import { limited, within } from './support/waiting.ts';
+import { register } from './support/opened-collections.ts';
+import { checkFields } from './support/latest-version.ts';
 
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
@@ -113,7 +115,7 @@ export class Collection<Row, Input = Row> extends Resource {
     this.key = key;
     this.#searchFields = search;
     const remote = remoteOf(ring);
-    const constraints = readConstraints(ring, options);
+    const constraints = readConstraints(ring, name, options);
     const declared = [...declarations(unique, true), ...declarations(indexes, false)];
     const context: RowContext = {
       ...{ name, key, constraints, onConflict, store: ring, rowSchema: row },
@@ -135,6 +137,7 @@ export class Collection<Row, Input = Row> extends Resource {
       deleteRows: (query, call) => this.#bulk(rows => rows.deleteRows(query, call), call),
     };
     contexts.set(this, context);
+    register(context);
     openedNames(ring).add(name);
   }
 
@@ -200,13 +203,13 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   /** Returns the row operations and queries for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
-  in(transaction: StoreTransaction): RowOperations<Row, Input> {
+  in(transaction: StoreTransaction, options: InOptions = {}): RowOperations<Row, Input> {
     if (typeof transaction?.partition !== 'function') {
       throw invalid(
         `the argument of in must be a transaction, as in ring.transaction(tx => ${this.name}.in(tx).get(id))`,
       );
     }
-    return new RowOperations(this.#context, transaction);
+    return new RowOperations(this.#context, transaction, options);
   }
 
   /** Creates a query for the rows that meet the conditions; `{}` matches all rows. Reads nothing yet. */
@@ -292,6 +295,7 @@ export class Collection<Row, Input = Row> extends Resource {
         this.#indexOf(copy),
         within(this.#context.environment, copy.refresh(), waitMs, signal),
       ]);
+      checkFields(this.#context, this.#searchFields);
       const hits = index.search(text).slice(0, limit);
       return {
         hits: hits.map(({ key, score }) => ({ row: copy.rows.get(key) as Row, score })),

@@ -2,6 +2,7 @@ export { collection, type Collection } from './collection.ts';
 export type {
   CollectionOptions,
   NoOverlapOptions,
+  ReferenceOptions,
   ObserveSearchOptions,
   SearchOptions,
   SearchResult,
@@ -63,3 +64,4 @@ export { RowsSource, type RowsState } from './bindings/rows-source.ts';
 export type { Member, Point } from './presence/members.ts';
 export { Presence } from './presence/presence.ts';
 export { UndoManager, type UndoOptions, type UndoState } from './undo/undo-manager.ts';
+export type { InOptions } from './row-operations.ts';

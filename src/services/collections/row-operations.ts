@@ -16,14 +16,23 @@ import {
 } from './support/row-steps.ts';
 import type { StoreTransaction } from './support/store.ts';
 import { TransactionQuery } from './transaction-query.ts';
+import { checks } from './model/errors.ts';
+
+/** Options of `Collection.in`. */
+export interface InOptions {
+  /** Checks the constraints of these writes at the end of the transaction, instead of at once. Default false. */
+  readonly deferred?: boolean;
+}
 
 /** Reads and writes rows inside a transaction. All its writes commit together or not at all. */
 export class RowOperations<Row, Input> {
   readonly #context: RowContext;
   readonly #tx: StoreTransaction;
+  readonly #isDeferred: boolean;
 
   /** Use `Collection.in` to get this object. */
-  constructor(context: RowContext, tx: StoreTransaction) {
+  constructor(context: RowContext, tx: StoreTransaction, { deferred = false }: InOptions = {}) {
+    this.#isDeferred = checks.type('deferred', deferred, 'boolean');
     this.#context = context;
     this.#tx = tx;
   }
@@ -36,7 +45,11 @@ export class RowOperations<Row, Input> {
 
   /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */
   where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): TransactionQuery<Row> {
-    return new TransactionQuery(useIn(this.#context, this.#tx), readWhere(conditions, scan));
+    return new TransactionQuery(
+      this.#context,
+      useIn(this.#context, this.#tx),
+      readWhere(conditions, scan),
+    );
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
@@ -61,7 +74,7 @@ export class RowOperations<Row, Input> {
 
   #apply<Result>(step: Promise<RowStep>): Promise<Result> {
     const apply = async (): Promise<unknown> =>
-      await applyStep(this.#context, this.#tx, await step);
+      await applyStep(this.#context, this.#tx, await step, { isDeferred: this.#isDeferred });
     return tieTo(this.#tx, apply()) as Promise<Result>;
   }
 }

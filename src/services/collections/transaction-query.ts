@@ -1,19 +1,22 @@
 import type { IndexField } from './model/folded.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
-import type { TransactionRows, Use } from './support/backend.ts';
+import type { RowContext, TransactionRows, Use } from './support/backend.ts';
 import { readOrder, readSize } from './support/query-steps.ts';
 import type { Page, PageOptions, QueryOptions } from './support/query-types.ts';
+import { unlessOutdated } from './support/latest-version.ts';
 
 /**
  * An immutable query that is part of a transaction. The transaction commits only if each call would still return the
  * same rows, and runs again otherwise. The rows include the transaction's awaited writes.
  */
 export class TransactionQuery<Row> {
+  readonly #context: RowContext;
   readonly #use: Use<TransactionRows>;
   readonly #options: QueryOptions;
 
   /** Use `collection.in(tx).where` to create such a query. */
-  constructor(use: Use<TransactionRows>, options: QueryOptions) {
+  constructor(context: RowContext, use: Use<TransactionRows>, options: QueryOptions) {
+    this.#context = context;
     this.#use = use;
     this.#options = options;
   }
@@ -24,7 +27,11 @@ export class TransactionQuery<Row> {
     { reverse = false }: { readonly reverse?: boolean } = {},
   ): TransactionQuery<Row> {
     const order = readOrder(fields);
-    return new TransactionQuery(this.#use, { ...this.#options, order, isReversed: reverse });
+    return new TransactionQuery(this.#context, this.#use, {
+      ...this.#options,
+      order,
+      isReversed: reverse,
+    });
   }
 
   /** Returns the first matching row, or undefined. Writes behind that row rarely cause a conflict. */
@@ -47,10 +54,14 @@ export class TransactionQuery<Row> {
 
   /** Counts the matching rows by reading their index entries. It conflicts as `all` does. */
   count(): Promise<number> {
-    return this.#use(rows => rows.count(this.#options));
+    return this.#read(rows => rows.count(this.#options));
   }
 
   #find(window: RowWindow, limit: number): Promise<RowPage> {
-    return this.#use(rows => rows.find(this.#options, window, limit));
+    return this.#read(rows => rows.find(this.#options, window, limit));
+  }
+
+  async #read<T>(read: (rows: TransactionRows) => Promise<T>): Promise<T> {
+    return unlessOutdated(this.#context, this.#options, await this.#use(read));
   }
 }

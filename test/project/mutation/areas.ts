@@ -1,6 +1,7 @@
 import { accessArea } from './access.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
+import { constraintsArea } from './constraints.ts';
 import { continuationArea } from './continuation.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
@@ -53,6 +54,7 @@ export const AREAS: readonly Area[] = [
   loadArea,
   objectsArea,
   queuesArea,
+  constraintsArea,
   offlineArea,
   accessArea,
   managementArea,

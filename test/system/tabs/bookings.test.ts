@@ -9,6 +9,8 @@ import { untilPerfect } from './rings.ts';
 
 const PAGE = '/test/system/tabs/pages/collections.html';
 
+const PREVIOUS = '/previous.html';
+
 const PAIR_COUNT = isLong ? 100 : 4;
 /** Pairs at the same time, each in a room of its own. */
 const ROUND_SIZE = 4;
@@ -18,6 +20,7 @@ type Way = 'action' | 'noOverlap';
 
 declare global {
   interface Window {
+    hotel: Record<'rooms' | 'stays', Collection<Record<string, string>>>;
     club: {
       bookings: Collection<Booking>;
       slots: Collection<Booking>;
@@ -62,6 +65,37 @@ async function openClub(options: { network: string; signaling?: string }): Promi
   await Promise.all([bookings.ready(), slots.ready()]);
 }
 
+/** In a page of either release. One of 10975ca3 knows no cascades. */
+async function openHotel(cascades: boolean): Promise<void> {
+  const { collection } = window.collections;
+  const ring = (window.ring = await window.Tabring.join({ network: 'hotel', role: 'member' }));
+  type Row = Record<string, string>;
+  const validate = (value: unknown) => ({ value: value as Row });
+  const types = undefined as { input: Row; output: Row } | undefined;
+  const row = { '~standard': { version: 1, vendor: 'test', validate, types } } as const;
+  const rooms = collection(ring, 'rooms', { row });
+  const stays = collection(ring, 'stays', {
+    row,
+    noOverlap: { slot: { equal: ['room'], from: 'from', to: 'to' } },
+    references: { room: cascades ? { to: rooms, onDelete: 'cascade' } : rooms },
+  });
+  window.hotel = { rooms, stays };
+  await stays.ready();
+}
+
+/** Resolves to `stored` or the error's code. */
+function stay(tab: Tab, id: string, from: string, to: string): Promise<unknown> {
+  const row = { id, room: 'hall', from: `2027-03-01T${from}`, to: `2027-03-01T${to}` };
+  return tab.evaluate(
+    one =>
+      window.hotel.stays.insert(one).then(
+        () => 'stored',
+        (error: { code: string }) => error.code,
+      ),
+    row,
+  );
+}
+
 /** Books at this time of the wall clock. Resolves to `confirmed` or the error's message for each booking. */
 function book(tab: Tab, way: Way, rows: readonly Booking[], atMs = 0): Promise<string[]> {
   return tab.evaluate(
@@ -86,7 +120,10 @@ describe('bookings in real tabs', () => {
   }
 
   before(async () => {
-    lab = await Lab.start({ ...NO_GRACE, pages: { [OLD]: releasedPage('849a641') } });
+    lab = await Lab.start({
+      ...NO_GRACE,
+      pages: { [OLD]: releasedPage('849a641'), [PREVIOUS]: releasedPage('10975ca3') },
+    });
     browser = await lab.launch();
   });
   after(() => lab.close());
@@ -177,5 +214,39 @@ describe('bookings in real tabs', () => {
     assert.deepEqual(violations, [
       { constraint: 'slot', code: 'overlap', row: slot('b', 11), other: slot('a', 10) },
     ]);
+  });
+
+  it('compare instants, swap and cascade beside a tab of 10975ca3 that keeps writing', async () => {
+    const old = await browser.openTab(`${PREVIOUS}?wait`);
+    await old.evaluate(openHotel, false);
+    await old.evaluate(() => window.hotel.rooms.insert({ id: 'hall' }));
+    assert.equal(await stay(old, 'a', '09:00Z', '10:00Z'), 'stored');
+    const today = await browser.openTab(PAGE);
+    await today.waitFor(() => 'collections' in window);
+    await today.evaluate(openHotel, true);
+    await untilPerfect([old, today]);
+
+    assert.equal(await stay(today, 'b', '11:00+02:00', '12:00+02:00'), 'overlap');
+    assert.equal(await stay(today, 'b', '12:00+02:00', '13:00+02:00'), 'stored');
+    await today.evaluate(() =>
+      window.ring!.transaction(async tx => {
+        const stays = window.hotel.stays.in(tx, { deferred: true });
+        const [a, b] = await Promise.all([stays.get('a'), stays.get('b')]);
+        await Promise.all([stays.put({ ...a, id: 'b' }), stays.put({ ...b, id: 'a' })]);
+      }),
+    );
+    assert.equal(await stay(old, 'c', '04:30-05:00', '04:45-05:00'), 'stored');
+    const conflicts = await today.evaluate(() => window.hotel.stays.conflicts());
+    assert.deepEqual(
+      conflicts.map(({ id, code, other }) => [id, code, other]),
+      [['c', 'overlap', 'b']],
+    );
+
+    const remove = (tab: Tab) =>
+      tab.evaluate(() =>
+        window.hotel.rooms.delete('hall').catch((error: { code: string }) => error.code),
+      );
+    assert.deepEqual([await remove(old), await remove(today)], ['referenced', true]);
+    assert.equal(await old.evaluate(() => window.hotel.stays.where({}).count()), 0);
   });
 });

@@ -3,6 +3,7 @@ import type { RowStep, SavedAction, StoredRow } from '../../collections/remote/c
 import {
   applyStep,
   checkedWork,
+  cascadeOnlyAsDeclared,
   commitBatch,
   guarded,
   readAhead,
@@ -57,6 +58,7 @@ export class BatchWriter {
       signal,
       receipts: receiptsOf(device, browser),
       begin: async (tx, actions) => {
+        cascadeOnlyAsDeclared(tx);
         const [user] = await Promise.all([
           authority.userIn(tx, reading, device, this.#caller.user.id),
           this.#readAhead(tx, actions),

@@ -1,4 +1,4 @@
-import type { Constraint, NoOverlap, Reference, Referrer } from './constraints/constraint.ts';
+import type { Constraint, IntervalRule, Referrer } from './constraints/constraint.ts';
 
 /** An index as all tabs know it, whether their code declares it or not: so each can write to it. */
 export type IndexRecord = {
@@ -10,6 +10,8 @@ export type IndexRecord = {
   /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
   readonly wants?: RowShape;
   readonly constraints?: readonly Constraint[];
+  /** Makes it the span index of a `noOverlap`, which no query reads. See constraints/span-index.ts. */
+  readonly span?: IntervalRule;
 };
 
 /** What a version of a page expects of stored rows. */
@@ -51,10 +53,16 @@ export type SchemaRecord = {
 };
 
 /** What a page's code wants of an index. */
-export type IndexDeclaration = Pick<IndexRecord, 'fields' | 'isUnique' | 'wants' | 'constraints'>;
+export type IndexDeclaration = Pick<
+  IndexRecord,
+  'fields' | 'isUnique' | 'wants' | 'constraints' | 'span'
+>;
 
 /** A constraint as a page declares it. `name` is its key in the options. */
-export type DeclaredOn<Parent> = { readonly name: string; readonly index: IndexDeclaration } & (
-  | { readonly constraint: NoOverlap; readonly parent: null }
-  | { readonly constraint: Reference; readonly parent: Parent }
-);
+export type DeclaredOn<Parent> = {
+  readonly name: string;
+  readonly index: IndexDeclaration;
+  readonly constraint: Constraint;
+  /** The collection that a reference names; null if that is its own, and for other constraints. */
+  readonly parent: Parent | null;
+};

@@ -16,3 +16,4 @@ export { recordChanges, type RowChange } from '../support/row-changes.ts';
 export { checkedWork, type RowRule } from './checked-work.ts';
 export { readAhead, ringQuery, untrustedStep } from './ring-rows.ts';
 export { applyStep } from '../support/row-steps.ts';
+export { cascadeOnlyAsDeclared } from '../ring/constraints/deletion.ts';

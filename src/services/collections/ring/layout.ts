@@ -2,7 +2,7 @@ import type { Environment, Value } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
 import { asService } from '../../../kit/transactions.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
-import { isFolded } from '../model/folded.ts';
+import { findIndex, revised, without, type SchemaWishes } from '../model/schema-revision.ts';
 import type {
   DroppedIndex,
   IndexDeclaration,
@@ -23,7 +23,9 @@ import {
 } from '../support/store.ts';
 import { BOUNDS } from './runs/run-upkeep.ts';
 import { SortedMap, WHOLE } from './runs/sorted-map.ts';
+import { latestVersion } from '../support/latest-version.ts';
 
+export { findIndex };
 export type { DroppedIndex, IndexDeclaration, IndexRecord, RowShape, SchemaRecord };
 
 /** The maps of a collection, as the network has them in which it was made. */
@@ -38,17 +40,13 @@ export const SCHEMA = 'schema';
 /** Where each founding is noted, beside the schema: where two networks meet, only one of them keeps its schema. */
 const [FOUNDINGS, FOUNDINGS_END] = ['rows/', 'rows0'];
 
-/** Backlogs that are kept, for the versions of a page that may be open at once; the oldest is dropped. */
-const BACKLOGS_MAX = 3;
-/** Dropped indexes that are remembered, so that open tabs do not add them again. */
-const DROPPED_MAX = 32;
-
 /** Where a collection is kept, and by which schema. */
 export class Layout {
   readonly store: PartitionStore;
   readonly environment: Environment;
   /** The partition with the schema. */
   readonly name: string;
+  readonly #collection: string;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
   /** Whether this tab has ever read a stored schema. */
@@ -57,6 +55,7 @@ export class Layout {
   constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
     checkName(name);
     this.store = store;
+    this.#collection = name;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
   }
@@ -64,6 +63,11 @@ export class Layout {
   /** The rows, once the schema is known. */
   get rows(): SortedMap {
     return this.rowsOf(asSchema(this.#known));
+  }
+
+  /** The key field, once the schema is known. */
+  get key(): string {
+    return this.#known?.key ?? 'id';
   }
 
   rowsOf(schema: Pick<SchemaRecord, 'rows'>): SortedMap {
@@ -80,6 +84,7 @@ export class Layout {
   async readSchema(options: StoreCallOptions = {}): Promise<SchemaRecord> {
     const value = await this.store.partition(this.name).get(SCHEMA, options);
     this.#known = asSchema(value);
+    latestVersion(this.store, this.#collection, this.#known.latest);
     this.hasExisted ||= value !== undefined;
     return this.#known;
   }
@@ -182,37 +187,22 @@ export class Layout {
    * Makes the collection, and adds the indexes that are missing. Those of a new collection are complete, as
    * it has no rows; those of others are to be built.
    */
-  async declare(
-    wanted: (schema: SchemaRecord) => readonly IndexDeclaration[],
-    key: string,
-  ): Promise<SchemaRecord> {
+  async declare(wishes: SchemaWishes): Promise<SchemaRecord> {
+    const { key } = wishes;
     const schema = await this.readSchema();
     if (schema.number > 0 && schema.key === undefined) await this.#checkRowsHave(key);
-    if (schema.key === key && missing(schema, wanted(schema)).length === 0) return schema;
+    if (schema.key === key && revised(schema, wishes, () => '') === schema) return schema;
     const work = async (tx: StoreTransaction): Promise<void> => {
       const before = asSchema(await tx.partition(this.name).get(SCHEMA));
       if ((before.key ?? key) !== key) throw this.#otherKey(before.key, key);
-      const isNew = before.number === 0;
-      const added = missing(before, wanted(before)).map((index): IndexRecord => ({
-        ...index,
-        id: newId(this.environment),
-        isReady: isNew,
-      }));
-      const number = before.number + 1;
-      if (isNew) {
-        return this.#found(tx, { number, key, indexes: added, rows: newRows(this.environment) });
+      const after = revised(before, wishes, () => newId(this.environment));
+      if (before.number === 0)
+        return this.#found(tx, { ...after, rows: newRows(this.environment) });
+      if (after === before) return before.key ? undefined : this.#write(tx, { ...before, key });
+      for (const index of after.indexes) {
+        if (!before.indexes.some(({ id }) => id === index.id)) this.entries(index).create(tx);
       }
-      if (added.length === 0) return before.key ? undefined : this.#write(tx, { ...before, key });
-      for (const index of added) this.entries(index).create(tx);
-      // A release that cannot fold may build the index: the backlog then lists all rows for a tab that can.
-      const isFolding = added.some(({ fields }) => fields.some(isFolded));
-      const kept = before.indexes.map(index =>
-        isFolding && index.wants ? { ...index, isReady: false } : index,
-      );
-      const indexes = [...kept, ...added];
-      const oldest = indexes.filter(({ wants }) => wants).slice(0, -BACKLOGS_MAX);
-      const dropped = oldest.map(({ id }) => ({ id, isCleared: false }));
-      this.#write(tx, without({ ...before, number, key, indexes }, dropped));
+      this.#write(tx, after);
     };
     await asService(this.store).transaction(work);
     return this.readSchema();
@@ -240,16 +230,9 @@ export class Layout {
   }
 
   #otherKey(stored: string | undefined, declared: string): Error {
-    const text = `the key field of ${this.name.slice(this.name.indexOf('/') + 1)} is ${stored}, and cannot become ${declared}`;
+    const text = `the key field of ${this.#collection} is ${stored}, and cannot become ${declared}`;
     return invalid(`${text}: copy the rows into a new collection`);
   }
-}
-
-function without(schema: SchemaRecord, gone: readonly DroppedIndex[]): SchemaRecord {
-  const indexes = schema.indexes.filter(index => !gone.some(({ id }) => id === index.id));
-  const all = [...(schema.dropped ?? []), ...gone];
-  const dropped = all.filter(({ isCleared }, at) => !isCleared || at >= all.length - DROPPED_MAX);
-  return { ...schema, indexes, dropped };
 }
 
 const newId = (environment: Environment): string => randomHex(environment, 6);
@@ -257,21 +240,4 @@ const newRows = (environment: Environment): string => `${FOUNDINGS}${newId(envir
 
 export function asSchema(value: Value | undefined): SchemaRecord {
   return { number: 0, indexes: [], rows: 'rows', ...(value as SchemaRecord | undefined) };
-}
-
-/** An index is what it has, not how the code calls it. */
-export function findIndex(
-  schema: SchemaRecord,
-  { fields, isUnique, wants }: IndexDeclaration,
-): IndexRecord | undefined {
-  return schema.indexes.find(
-    index =>
-      index.isUnique === isUnique &&
-      index.fields.join('\n') === fields.join('\n') &&
-      isSameValue(index.wants, wants),
-  );
-}
-
-function missing(schema: SchemaRecord, declared: readonly IndexDeclaration[]): IndexDeclaration[] {
-  return declared.filter(index => !findIndex(schema, index));
 }

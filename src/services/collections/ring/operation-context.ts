@@ -3,6 +3,11 @@ import type { RowContext } from '../support/backend.ts';
 import type { StoreCallOptions, StoreReadOptions, StoreTransaction } from '../support/store.ts';
 import type { IndexDeclaration, Layout } from './layout.ts';
 import type { OnRun, SortedMap } from './runs/sorted-map.ts';
+import type { Backend } from '../support/backend.ts';
+import type { Value } from '../../../index.ts';
+
+/** The tab's lineage, and the last lineage that was merged into it. */
+export type History = readonly [lineage: string | null, merged: Value];
 
 /** What queries and changes of rows need of their collection. */
 export interface OperationContext extends RowContext {
@@ -21,6 +26,12 @@ export interface OperationContext extends RowContext {
   backlogOf(index: IndexDeclaration): IndexDeclaration | null;
   /** Resolves when rows that older pages have written are in their place in this index. */
   catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void>;
+  /** The tab's lineage and the last merge, as far as this collection has waited for them. */
+  history(): History;
+  /** Has the background work look for rows that break a constraint. */
+  auditSoon(): void;
+  /** The ring's side of another collection of this page. */
+  ringOf(declared: RowContext): Backend & { readonly context: OperationContext };
   /** Hears of what is about to be written. */
   onWrite(key: string): void;
 }

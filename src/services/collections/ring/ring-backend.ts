@@ -28,7 +28,7 @@ import {
   type StoreTransaction,
 } from '../support/store.ts';
 import { inTime, unlessAborted } from '../support/waiting.ts';
-import { checkExistingRows, declareConstraints } from './constraints/constraint-upkeep.ts';
+import { ConstraintUpkeep } from './constraints/constraint-upkeep.ts';
 import { findViolations, type Violation } from './constraints/violations.ts';
 import { IndexUpkeep } from './indexes/index-upkeep.ts';
 import { Layout } from './layout.ts';
@@ -63,6 +63,7 @@ export class RingBackend implements Backend {
   readonly #layout: Layout;
   readonly #constraints: readonly Declared[];
   readonly #upkeep: IndexUpkeep;
+  readonly #rules: ConstraintUpkeep;
   readonly #queue: WriteQueue<RowStep>;
   readonly #takeOver: TakeOver;
   readonly #barrier: MergeBarrier;
@@ -78,9 +79,10 @@ export class RingBackend implements Backend {
   constructor(declared: RowContext) {
     const { store, name, environment } = declared;
     this.#layout = new Layout(store, name, { onError: error => environment.reportError(error) });
-    this.#constraints = declared.constraints.map(one =>
-      one.parent ? { ...one, parent: ringOf(one.parent).context } : one,
-    );
+    this.#constraints = declared.constraints.map(one => ({
+      ...one,
+      parent: one.parent && ringOf(one.parent).context,
+    }));
     this.#caches = cachesOf(store, name, () => new Set());
     const context: OperationContext = {
       ...declared,
@@ -89,15 +91,19 @@ export class RingBackend implements Backend {
       awaitMerges: call => this.#barrier.beforeWrite(call),
       guard: (tx, reading, call) => this.#barrier.guard(tx, reading, call),
       untilComplete: rows => this.#barrier.untilComplete(rows),
-      untilBuilt: () => this.#upkeep.build(),
+      untilBuilt: () => this.#upkeep.complete(),
       backlogOf: index => this.#upkeep.backlogOf(index),
       catchUp: (index, call, onRun) => this.#upkeep.catchUp(index, call, onRun),
+      history: () => this.#barrier.history,
+      auditSoon: () => this.#reunion.hurry(),
+      ringOf,
       onWrite: key => this.#caches.forEach(cache => cache.onWrite(key)),
     };
     this.context = context;
     backends.set(context, this);
     this.conflicts = new RowConflicts(context);
     this.#upkeep = new IndexUpkeep(context, context.indexes);
+    this.#rules = new ConstraintUpkeep(context, this.#constraints);
     this.#queue = WriteQueue.of(store, name);
     this.#takeOver = new TakeOver(context, this.conflicts, context.onConflict as OnRowConflict);
     this.#salvage = new Salvage(context);
@@ -105,7 +111,9 @@ export class RingBackend implements Backend {
       this.#salvage.suspect();
       return this.#openMaps();
     });
-    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier);
+    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier, () =>
+      this.#rules.audit(),
+    );
   }
 
   async read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage> {
@@ -182,7 +190,7 @@ export class RingBackend implements Backend {
     this.#barrier.suspect();
     await this.#barrier.finish();
     await this.#upkeep.ready();
-    await checkExistingRows(this.context, this.#constraints);
+    await this.#rules.checkExistingRows();
   }
 
   async violations(options: StoreCallOptions): Promise<readonly Violation<StoredRow>[]> {
@@ -192,6 +200,7 @@ export class RingBackend implements Backend {
 
   async listConflicts(options: StoreCallOptions): Promise<readonly RowConflict<StoredRow>[]> {
     await this.#openMerged(options);
+    await inTime(this.#layout.environment, this.#rules.audit(), options);
     return this.conflicts.list(options);
   }
 
@@ -261,7 +270,7 @@ export class RingBackend implements Backend {
       await this.#barrier.finish();
       await this.#salvage.end(moving);
     }
-    await declareConstraints(this.context, this.#constraints);
+    await this.#rules.declare();
     this.#didOpen = true;
     if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.
   }

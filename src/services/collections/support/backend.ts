@@ -9,6 +9,7 @@ import { environmentOf } from './environment.ts';
 import type { QueryOptions, ReadOptions } from './query-types.ts';
 import { RowCopy, type RowSource, type SourcePorts } from './row-copy.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
+import type { WriteMode } from '../model/constraints/constraint.ts';
 
 /* What the public classes need of the place where the rows are: the ring, a gateway, or an offline copy. */
 
@@ -69,7 +70,7 @@ export interface TransactionRows {
   find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage>;
   count(query: QueryOptions): Promise<number>;
   /** Resolves to the row after the step, or for a deletion to whether there was a row. */
-  apply(step: RowStep): Promise<unknown>;
+  apply(step: RowStep, mode?: WriteMode): Promise<unknown>;
 }
 
 export interface ObserveTerms {

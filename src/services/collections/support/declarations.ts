@@ -1,10 +1,9 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { findConstraint } from '../model/constraints/constraint.ts';
+import { withConstraint, type Constraint } from '../model/constraints/constraint.ts';
 import { checks, invalid } from '../model/errors.ts';
 import { isFolded } from '../model/folded.ts';
-import type { DeclaredOn } from '../model/schema-record.ts';
+import type { DeclaredOn, IndexDeclaration } from '../model/schema-record.ts';
 import { isSameValue } from '../model/values/same-value.ts';
-import type { IndexDeclaration } from '../ring/layout.ts';
 import { contexts, type RowContext } from './backend.ts';
 import type { PartitionStore } from './store.ts';
 
@@ -13,6 +12,7 @@ type Declared = DeclaredOn<RowContext>;
 /** Reads the options `noOverlap` and `references`. Throws `invalid-argument`. */
 export function readConstraints(
   store: PartitionStore,
+  collection: string,
   {
     noOverlap = {},
     references = {},
@@ -27,7 +27,9 @@ export function readConstraints(
   }
   return [
     ...Object.entries(noOverlap).map(([name, rule]) => readNoOverlap(name, rule)),
-    ...Object.entries(references).map(([field, parent]) => readReference(store, field, parent)),
+    ...Object.entries(references).map(([field, parent]) =>
+      readReference({ store, name: collection }, field, parent),
+    ),
   ];
 }
 
@@ -39,8 +41,7 @@ export function withConstraints(
   const all = [...indexes];
   for (const { index, constraint } of declared) {
     const at = all.findIndex(each => !each.isUnique && isSameValue(each.fields, index.fields));
-    if (findConstraint(all[at], constraint)) continue;
-    const constraints = [...(all[at]?.constraints ?? []), constraint];
+    const constraints = withConstraint(all[at], constraint);
     all[at < 0 ? all.length : at] = { ...index, constraints };
   }
   return all;
@@ -51,15 +52,22 @@ function readNoOverlap(name: string, rule: unknown): Declared {
     equal = [],
     from,
     to,
+    openEnd = false,
     ...others
   } = isRecord(rule) ? rule : ({} as Record<string, unknown>);
+  checks.type(`noOverlap.${name}.openEnd`, openEnd, 'boolean');
   if (Array.isArray(equal) && isPlainField(from) && isPlainField(to)) {
     const fields: unknown[] = [...equal, from];
     const isValid =
       new Set([...fields, to]).size > fields.length && Object.keys(others).length === 0;
     if (isValid && fields.every(field => typeof field === 'string')) {
       const index = { fields, isUnique: false };
-      return { name, index, constraint: { type: 'noOverlap', to }, parent: null };
+      const constraint: Constraint = {
+        type: 'noOverlap',
+        to,
+        ...(openEnd === true && { openEnd }),
+      };
+      return { name, index, constraint, parent: null };
     }
   }
   throw invalid(
@@ -67,19 +75,29 @@ function readNoOverlap(name: string, rule: unknown): Declared {
   );
 }
 
-function readReference(store: PartitionStore, field: string, collection: unknown): Declared {
-  const parent = contexts.get(collection as object);
-  if (!parent || parent.store !== store) {
-    throw checks.refusal(`references.${field}`, 'a collection of the same ring', collection);
+function readReference(
+  { store, name }: Pick<RowContext, 'store' | 'name'>,
+  field: string,
+  given: unknown,
+): Declared {
+  const terms = isRecord(given) && 'to' in given ? given : { to: given };
+  const { to, onDelete = 'restrict', ...others } = terms as Record<string, unknown>;
+  const [subject, [unknown]] = [`references.${field}`, Object.keys(others)];
+  const parent = to === 'self' ? null : contexts.get(to as object);
+  if (parent !== null && parent?.store !== store) {
+    throw checks.refusal(subject, "a collection of the same ring, or 'self'", to);
   }
+  if (onDelete !== 'restrict' && onDelete !== 'cascade') {
+    throw checks.refusal(`${subject}.onDelete`, "'cascade' or 'restrict'", onDelete);
+  }
+  if (unknown) throw invalid(`${subject} has no option ${unknown}: expected to and onDelete`);
   if (isFolded(field)) throw invalid(`references needs plain fields, got ${field}`);
-  const index = { fields: [field], isUnique: false };
-  return {
-    name: field,
-    index,
-    constraint: { type: 'references', collection: parent.name },
-    parent,
+  const constraint: Constraint = {
+    type: 'references',
+    collection: parent?.name ?? name,
+    ...(onDelete === 'cascade' && { onDelete }),
   };
+  return { name: field, index: { fields: [field], isUnique: false }, constraint, parent };
 }
 
 function isPlainField(field: unknown): field is string {

@@ -3,7 +3,7 @@ import { versionOf, type RowId, type StoredRow } from '../model/index-entry.ts';
 import { visible } from '../model/schema/row-validator.ts';
 import { changedFields } from '../model/schema/update-fields.ts';
 import { isSameValue } from '../model/values/same-value.ts';
-import type { RowContext } from './backend.ts';
+import type { RowContext, RowStep } from './backend.ts';
 import { applyStep } from './row-steps.ts';
 import type { StoreTransaction } from './store.ts';
 
@@ -30,7 +30,7 @@ export function changesOf(tx: StoreTransaction): RowChange[] | undefined {
   return recorded.get(tx);
 }
 
-/** What takes all of it back, the last one first: on the way no two rows ever share a unique value. */
+/** What takes all of it back, the last one first. */
 export function inverse(changes: readonly RowChange[]): readonly RowChange[] {
   return changes
     .toReversed()
@@ -43,7 +43,8 @@ export async function replayChanges(
   changes: readonly RowChange[],
 ): Promise<void> {
   for (const change of changes) {
-    await applyStep(change.context, tx, { id: change.id, change: row => changedRow(change, row) });
+    const step: RowStep = { id: change.id, change: row => changedRow(change, row) };
+    await applyStep(change.context, tx, step, { isReplay: true });
   }
 }
 

@@ -5,6 +5,7 @@ import { checkId } from '../model/schema/row-validator.ts';
 import { newCreation } from '../model/values/creation.ts';
 import type { RowCall, RowContext, RowStep, TransactionRows, Use } from './backend.ts';
 import type { StoreTransaction } from './store.ts';
+import type { WriteMode } from '../model/constraints/constraint.ts';
 
 /**
  * An update: new values for some fields, or a function that returns the new row. The function may run more than once.
@@ -96,7 +97,8 @@ export function applyStep(
   context: RowContext,
   tx: StoreTransaction,
   given: RowStep,
+  mode?: WriteMode,
 ): Promise<unknown> {
   const step = stepFilters.get(tx)?.(context, given) ?? given;
-  return useIn(context, tx)(rows => rows.apply(step));
+  return useIn(context, tx)(rows => rows.apply(step, mode));
 }

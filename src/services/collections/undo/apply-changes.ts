@@ -4,6 +4,7 @@ import { isSameValue } from '../model/values/same-value.ts';
 import { fieldsOf, replayChanges, type RowChange } from '../support/row-changes.ts';
 import { useIn } from '../support/row-steps.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../support/store.ts';
+import { checkedAtEnd } from '../support/last-checks.ts';
 
 /**
  * Makes changes that were recorded, in one transaction. Throws `changed` when a field of theirs is not as it was before them. When
@@ -15,7 +16,7 @@ export async function applyChanges(
   options: StoreCallOptions,
 ): Promise<void> {
   await asService(store).transaction(async tx => {
-    if (!(await isDone(tx, changes))) await replayChanges(tx, changes);
+    if (!(await isDone(tx, changes))) await checkedAtEnd(tx, () => replayChanges(tx, changes));
   }, options);
 }
 

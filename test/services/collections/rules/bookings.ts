@@ -5,6 +5,8 @@ import {
   encodeKey,
   type KeyPart,
   type PartitionStore,
+  type ReadOptions,
+  type RowConflict,
   type StoreTransaction,
 } from '../../../../src/services/collections/index.ts';
 import { findIndex } from '../../../../src/services/collections/ring/layout.ts';
@@ -134,4 +136,37 @@ export function weakened(
       };
     },
   };
+}
+
+export const OK = 'no error';
+
+type Bound = number | string;
+
+/** A row for a collection without a validator. */
+export function slot(id: string, from: Bound, to: Bound | null, room = 'hall') {
+  return { id, room, from, to };
+}
+
+type Listed = {
+  where(all: Record<never, never>): {
+    all(options: ReadOptions): Promise<{ readonly id?: unknown }[]>;
+  };
+};
+
+/** The keys of all rows of these collections, with pending writes. */
+export async function keysOf(...collections: readonly Listed[]): Promise<string> {
+  const rows = await Promise.all(collections.map(one => one.where({}).all({ optimistic: true })));
+  return rows
+    .flat()
+    .map(({ id }) => id)
+    .join(' ');
+}
+
+export async function breachesOf(rows: {
+  conflicts(): Promise<readonly RowConflict<unknown>[]>;
+}): Promise<string[]> {
+  const all = await rows.conflicts();
+  return all
+    .map(({ id, field, code, other }) => [id, field, code, other ?? []].flat().join(' '))
+    .sort();
 }

@@ -130,8 +130,8 @@ describeInLabs('noOverlap', (it, lab) => {
     await slots.update('long', { to: 10 });
     await slots.ready();
     const { indexes } = await ringContextOf(slots)!.layout.readSchema();
-    expect(indexes.map(({ constraints }) => constraints)).to.eql([
-      [{ type: 'noOverlap', to: 'to', isChecked: true }],
+    expect(indexes.flatMap(({ constraints = [] }) => constraints)).to.eql([
+      { type: 'noOverlap', to: 'to', isChecked: true },
     ]);
 
     await slots.rebuild();
@@ -209,9 +209,10 @@ describeInLabs('references', (it, lab) => {
     await bookings.insert(booking('a', 1));
     await bookings.close();
     await ringContextOf(bookings)!.layout.beginAnew(); // The first step of `rebuild`.
-    expect(await codeOf(rooms.delete('hall'))).to.equal('index-building');
-    await bookings.ready();
+    const unaware = roomsOf(await lab.openTab());
+    expect(await codeOf(unaware.delete('hall'))).to.equal('index-building');
     expect(await codeOf(rooms.delete('hall'))).to.equal('referenced');
+    expect(await codeOf(unaware.delete('hall'))).to.equal('referenced');
   });
 
   it('are checked for existing rows in ready', async () => {

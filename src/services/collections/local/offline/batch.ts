@@ -4,6 +4,7 @@ import type { PartitionStore, StorePage } from '../../support/store.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { Receipts, type Counted } from './receipts.ts';
 import type { Failure, Meta } from './records.ts';
+import { checkedAtEnd } from '../../support/last-checks.ts';
 
 /** Actions run one after the other, each with reads of its own. */
 const TIMEOUT_MS = 30_000;
@@ -68,7 +69,7 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     partition.put(lineage, receipt); // First, so that it has room in the transaction.
     for (const action of failure ? [] : open) {
       doneCount = results.length;
-      doneCount = results.push(await ports.run(tx, action, caller));
+      doneCount = results.push(await checkedAtEnd(tx, () => ports.run(tx, action, caller)));
     }
     await ports.end?.(open);
     const others = page.entries.filter(([key]) => key !== lineage);

@@ -4,9 +4,11 @@ import { visible } from '../../model/schema/row-validator.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { SlotValue, Table } from './table.ts';
 
+type Condition = Pick<RowOrder, 'onlyKey' | 'meets'>;
+
 interface Reading {
   readonly table: Table;
-  readonly order: RowOrder;
+  readonly order: Condition;
   /** The table's rows that met the conditions, without the action's own writes. */
   readonly rows: ReadonlyMap<string, StoredRow>;
 }
@@ -31,17 +33,26 @@ export class DraftQueries {
     writes: ReadonlyMap<string, SlotValue> | undefined,
     { order, window }: { readonly order: RowOrder; readonly window: RowWindow },
   ): RowPage {
+    const page = order.page(this.filter(table, writes, order), window);
+    return { rows: structuredClone(page.rows), end: page.end };
+  }
+
+  /** The rows that meet a condition, unordered. They are no copies. */
+  filter(
+    table: Table,
+    writes: ReadonlyMap<string, SlotValue> | undefined,
+    order: Condition,
+  ): StoredRow[] {
     const rows = matching(table, order);
     this.#readings.push({ table, order, rows });
     const kept = [...rows].filter(([key]) => !writes?.has(key)).map(([, row]) => row);
     // The other slots are deleted rows and unique values.
     const written = [...(writes?.values() ?? [])].filter(value => typeof value === 'object');
-    const page = order.page([...kept, ...written.map(visible)], window);
-    return { rows: structuredClone(page.rows), end: page.end };
+    return [...kept, ...written.map(visible).filter(row => order.meets(row))];
   }
 }
 
-function matching(table: Table, order: RowOrder): Map<string, StoredRow> {
+function matching(table: Table, order: Condition): Map<string, StoredRow> {
   const rows = new Map<string, StoredRow>();
   for (const key of order.onlyKey === null ? table.keys() : [order.onlyKey]) {
     const row = table.row(key, true);

@@ -13,8 +13,9 @@ import { Draft } from '../../support/row-steps.ts';
 import { rowName } from './dependencies.ts';
 import { DraftQueries } from './draft-queries.ts';
 import { runAsDraft } from './drafting.ts';
-import { checkLocalOverlaps } from './local-checks.ts';
+import { cascadeLocally, checkLocalOverlaps, type LocalFilter } from './local-checks.ts';
 import type { SlotValue, Table } from './table.ts';
+import type { WriteMode } from '../../model/constraints/constraint.ts';
 
 type Slots = Map<Table, Map<string, SlotValue>>;
 
@@ -28,6 +29,10 @@ export class DraftRun {
   readonly #writes: Slots = new Map();
   readonly #queries = new DraftQueries();
   readonly #changes: RowChange[] = [];
+  /** The changes that only follow from a deletion. The commit may find other such rows. */
+  readonly #cascaded = new Set<RowChange>();
+  /** The first change of each row that is checked at the end, by the row's name. */
+  readonly #deferred = new Map<string, RowChange>();
   /** The names of the rows that the action has read with `get` or a query. */
   readonly #got = new Set<string>();
   /** False if the action has written a row without knowing the row that it replaces. */
@@ -43,9 +48,9 @@ export class DraftRun {
     return this.failure || !this.#isUndoable ? [] : this.#changes;
   }
 
-  /** All changes of rows, also those before a failure. */
+  /** The changes that the action itself has made, also those before a failure. */
   get written(): readonly RowChange[] {
-    return this.#changes;
+    return this.#changes.filter(change => !this.#cascaded.has(change));
   }
 
   /** Whether the action has changed a row of which this tab has seen a later state in the ring. */
@@ -84,6 +89,7 @@ export class DraftRun {
     try {
       this.result = await runAsDraft(() => work(tx));
       checkAwaited(tx);
+      this.#checkDeferred();
     } catch (error) {
       this.failure ??= { error };
     }
@@ -118,7 +124,7 @@ export class DraftRun {
       find,
       count: async query => (await find(query, { size: Infinity })).rows.length,
       get: id => this.#get(context, id),
-      apply: step => this.#apply(context, step),
+      apply: (step, mode = {}) => this.#apply(context, step, mode),
     };
   }
 
@@ -136,7 +142,7 @@ export class DraftRun {
     return page;
   }
 
-  async #apply(context: RowContext, step: RowStep): Promise<unknown> {
+  async #apply(context: RowContext, step: RowStep, mode: WriteMode): Promise<unknown> {
     const { id } = step;
     // A new row needs no old one, so it does not end the run where the old one is not local.
     const table = step.row ? this.#tables.get(context.name) : this.#tableWith(context, id);
@@ -144,32 +150,69 @@ export class DraftRun {
     if (!table) return visible(step.row ?? {});
     const before = this.#row(table, id);
     const after = structuredClone(await step.change(before));
-    checkLocalOverlaps(context, (order, window) => this.#select(context, order, window), {
-      id,
-      before,
-      after,
-    });
     if (this.#row(table, id) !== before) {
       // The order of concurrent writes is decided by the real transaction.
       return this.#abort(notLocal('rows that one action writes twice at the same time'));
     }
-    this.#write(table, { context, id, before, after });
+    const [change, name] = [{ context, id, before, after }, rowName(context.name, id)];
+    if (!mode.isDeferred && !mode.isReplay && !this.#deferred.has(name)) this.#check(table, change);
+    else if (!this.#deferred.has(name)) this.#deferred.set(name, change);
+    this.#write(table, change);
+    if (before && !after && !mode.isReplay && !this.#isOver) this.#cascade(change);
     return after ? structuredClone(visible(after)) : before !== undefined;
+  }
+
+  readonly #filter: LocalFilter = ({ name }, meets) => {
+    const table = this.#tables.get(name);
+    if (!table?.hasCopy) return null;
+    return this.#queries.filter(table, this.#writes.get(table), { onlyKey: null, meets });
+  };
+
+  #check(table: Table, change: RowChange): void {
+    const { id, after } = change;
+    for (const { slot, index } of after ? table.uniquesOf(id, after) : []) {
+      const owner = (this.#read(table, slot) ?? id) as RowId;
+      if (after && owner !== id) throw duplicateValue(index, after, owner);
+    }
+    checkLocalOverlaps(this.#filter, change);
+  }
+
+  #checkDeferred(): void {
+    for (const { context, id, before } of this.#deferred.values()) {
+      const table = this.#tableWith(context, id);
+      const after = this.#row(table, id);
+      this.#check(table, { context, id, before, after });
+      this.#claim(table, id, after);
+    }
+  }
+
+  #cascade(deletion: RowChange): void {
+    const isWhole = cascadeLocally(this.#filter, deletion, (context, id) => {
+      const table = this.#tableWith(context, id);
+      const change = { context, id, before: this.#row(table, id), after: undefined };
+      this.#cascaded.add(change);
+      this.#write(table, change);
+    });
+    this.#isUndoable &&= isWhole;
   }
 
   #write(table: Table, change: RowChange): void {
     const { id, before, after } = change;
-    const wanted = after ? table.uniquesOf(id, after) : [];
-    for (const { slot, index } of wanted) {
-      const owner = (this.#read(table, slot) ?? id) as RowId;
-      if (after && owner !== id) throw duplicateValue(index, after, owner);
-    }
     if (this.#isOver) return; // The action has not awaited this write, which the real transaction refuses.
     const writes = slotsOf(this.#writes, table);
-    for (const { slot } of before ? table.uniquesOf(id, before) : []) writes.set(slot, undefined);
-    for (const { slot } of wanted) writes.set(slot, id);
+    for (const { slot } of before ? table.uniquesOf(id, before) : []) {
+      if (this.#read(table, slot) === id) writes.set(slot, undefined);
+    }
+    this.#claim(table, id, after);
     writes.set(rowKey(id), after);
     this.#changes.push(change);
+  }
+
+  /** Gives a row those of its unique values that are free. */
+  #claim(table: Table, id: RowId, row: StoredRow | undefined): void {
+    for (const { slot } of row ? table.uniquesOf(id, row) : []) {
+      if (this.#read(table, slot) === undefined) slotsOf(this.#writes, table).set(slot, id);
+    }
   }
 
   #tableWith({ name }: RowContext, id: RowId): Table {

@@ -2,38 +2,59 @@ import {
   changedInterval,
   overlapError,
   overlaps,
-  ruleOf,
+  rulesOf,
   storedIntervalOf,
-  type IntervalChange,
 } from '../../model/constraints/intervals.ts';
-import { sourceOf } from '../../model/folded.ts';
-import { RowOrder, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
+import type { RowId, StoredRow } from '../../model/index-entry.ts';
 import type { RowContext } from '../../support/backend.ts';
-import { readWhere } from '../../support/query-steps.ts';
+import { declaredChildren } from '../../support/opened-collections.ts';
+import type { RowChange } from '../../support/row-changes.ts';
 
-/** A few local neighbours suffice: the commit decides. */
-const LOCAL_COUNT = 8;
+/*
+ * What a run on local rows knows of `noOverlap` and `references`. A copy may be behind, or have only the rows that its
+ * user may read. So a missing row proves nothing, and references are checked only by the commit.
+ */
 
-/** Checks `noOverlap` against the local rows, so that an offline write is refused at once. */
-export function checkLocalOverlaps(
+/** The local rows that pass a test; null if there is no copy. */
+export type LocalFilter = (
   context: RowContext,
-  select: (order: RowOrder, window: RowWindow) => RowPage | null,
-  change: IntervalChange,
+  test: (row: StoredRow) => boolean,
+) => readonly StoredRow[] | null;
+
+/** Throws `overlap` or `invalid-row`, so that an offline write is refused at once. */
+export function checkLocalOverlaps(
+  filter: LocalFilter,
+  { context, id, before, after }: RowChange,
 ): void {
-  const { id, after = {} } = change;
-  for (const index of context.indexes) {
-    for (const constraint of index.constraints ?? []) {
-      const rule = constraint.type === 'noOverlap' && ruleOf(index, constraint);
-      const interval = rule && changedInterval(rule, change);
-      if (!interval) continue;
-      const equal = rule.equal.map(field => [field, after[sourceOf(field)]]);
-      const conditions = Object.fromEntries([...equal, [rule.from, { to: after[rule.to] }]]);
-      const query = { ...readWhere(conditions, true), order: [rule.from], isReversed: true };
-      const order = new RowOrder(query, null, context.key);
-      const other = select(order, { size: LOCAL_COUNT })?.rows.find(
-        row => order.idOf(row) !== id && overlaps(interval, storedIntervalOf(rule, row)),
-      );
-      if (other) throw overlapError(rule, id, order.idOf(other));
+  for (const rule of rulesOf(context.indexes)) {
+    const interval = changedInterval(rule, before, after);
+    if (!interval) continue;
+    const isRival = (row: StoredRow): boolean =>
+      row[context.key] !== id && overlaps(interval, storedIntervalOf(rule, row));
+    const [other] = filter(context, isRival) ?? [];
+    if (other) throw overlapError(rule, id, other[context.key] as RowId);
+  }
+}
+
+/**
+ * Calls `remove` for the local rows that the deletion of this row cascades to. Returns false if a collection that may
+ * have such rows has no copy.
+ */
+export function cascadeLocally(
+  filter: LocalFilter,
+  root: Pick<RowChange, 'context' | 'id'>,
+  remove: (context: RowContext, id: RowId) => void,
+): boolean {
+  let isWhole = true;
+  const levels = [{ context: root.context, ids: new Set<unknown>([root.id]) }];
+  for (const { context: parent, ids } of levels) {
+    for (const { context, field } of declaredChildren(parent).filter(one => one.isCascade)) {
+      const rows = filter(context, row => ids.has(row[field]));
+      isWhole &&= rows !== null;
+      const own = (rows ?? []).map(row => row[context.key] as RowId);
+      for (const id of own) remove(context, id);
+      if (own.length > 0) levels.push({ context, ids: new Set(own) });
     }
   }
+  return isWhole;
 }

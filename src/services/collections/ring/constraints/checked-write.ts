@@ -1,17 +1,19 @@
+import { codeOf } from '../../../../kit/errors.ts';
+import { constraintCount, type WriteMode } from '../../model/constraints/constraint.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import type { OperationContext } from '../operation-context.ts';
+import { checkWritable } from '../../model/schema/versions.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { Turns } from '../../support/turns.ts';
+import type { OperationContext } from '../operation-context.ts';
 import {
   writeRow,
   type PlannedChange,
   type RowChange,
   type RowGate,
 } from '../writes/row-writer.ts';
-import { constraintCount } from '../../model/constraints/constraint.ts';
-import { ruleOf } from '../../model/constraints/intervals.ts';
-import { checkNoOverlap } from './no-overlap.ts';
-import { checkNoChildren, checkParent } from './references.ts';
+import { DeferredChecks } from './deferred-checks.ts';
+import { deleteDependents, planDeletion, referrersOf } from './deletion.ts';
+import { checkParents, checkRow, needsUnbuilt } from './row-checks.ts';
 
 /** What the check of one constraint usually takes of a transaction's keys and ranges, when it was read ahead. */
 export const KEYS_PER_CHECK = 4;
@@ -19,75 +21,95 @@ export const KEYS_PER_CHECK = 4;
 /** Writes that one transaction makes at the same time are checked one after the other, so that each sees the others. */
 const turns = new WeakMap<StoreTransaction, Turns>();
 
+/** One attempt to write a row. `write` returns false if the row has to be read again. */
+interface Attempt {
+  readonly context: OperationContext;
+  readonly tx: StoreTransaction;
+  readonly planned: PlannedChange;
+  readonly write: () => boolean;
+  /** Null if the write is checked at once. */
+  readonly deferred: DeferredChecks | null;
+}
+
 /**
  * Like `writeRow`, for a write of the application: it keeps the constraints of the stored schema. Upgrades, repairs and
  * merges only move rows that exist, and must not be refused.
  */
-export function writeChecked(
+export async function writeChecked(
   context: OperationContext,
   tx: StoreTransaction,
   id: RowId,
   change: RowChange,
+  { isDeferred = false, isReplay = false }: WriteMode = {},
 ): Promise<StoredRow | undefined> {
-  const gate: RowGate = (planned, write) => {
-    if (!hasChecks(planned)) return write();
+  const deferred = DeferredChecks.of(tx, { context, id }, isDeferred || isReplay);
+  const gate: RowGate = async (planned, write) => {
+    checkWritable(context, planned);
+    if (needsUnbuilt(planned)) {
+      await context.untilBuilt();
+      return false;
+    }
+    if (!deferred && !hasChecks(context, planned)) return write();
+    const attempt = { context, tx, planned, write, deferred };
     const own = turns.get(tx) ?? new Turns();
     turns.set(tx, own);
     // Otherwise each of many parents would cost a round trip. The check in its turn decides.
-    const ahead = own.isBusy
-      ? Promise.allSettled([check(context, tx, planned, 'references')])
-      : null;
+    const ahead =
+      own.isBusy && !deferred && Promise.allSettled([checkParents(context, tx, planned)]);
     return own.take(async () => {
       if (ahead) await ahead;
-      await check(context, tx, planned);
-      return write();
+      const isWritten = await (planned.after ? put(attempt) : remove(attempt, !isReplay));
+      if (isWritten && deferred) await deferred.handOver(context, tx, planned);
+      return isWritten;
     });
   };
-  return writeRow(context.layout, tx, id, change, gate);
+  return writeRow(context.layout, tx, id, change, { gate, checking: deferred ? 'later' : 'now' });
 }
 
-/** Reads what the checks of many writes will read, for all of them at once. Undefined rows are to be deleted. */
+function hasChecks(context: OperationContext, { schema, before, after }: PlannedChange): boolean {
+  if (!after) return before !== undefined && referrersOf(context, schema).length > 0;
+  return constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
+}
+
+async function put({ context, tx, planned, write, deferred }: Attempt): Promise<boolean> {
+  try {
+    if (!deferred) await checkRow(context, tx, planned);
+  } catch (error) {
+    // The check has found a newer schema, in which the constraint is dropped or has another index.
+    const isNewer = (await context.layout.schema(1)).number !== planned.schema.number;
+    if (isNewer && codeOf(error) === 'no-index') return false;
+    throw error;
+  }
+  if (!write()) return false;
+  deferred?.add(context, planned);
+  return true;
+}
+
+async function remove(attempt: Attempt, cascades: boolean): Promise<boolean> {
+  const { context, tx, planned, write, deferred } = attempt;
+  if (!planned.before) return write();
+  const roots = { context, schema: planned.schema, ids: [planned.id] };
+  const dependents = cascades
+    ? await planDeletion(tx, roots, { cascades, restricts: !deferred })
+    : [];
+  if (!write()) return false;
+  for (const rows of [roots, ...dependents]) deferred?.addDeleted(rows);
+  await deleteDependents(tx, roots, dependents);
+  return true;
+}
+
+/** Reads what the checks of many new rows will read, for all of them at once. */
 export async function prepareChecks(
   context: OperationContext,
   tx: StoreTransaction,
-  rows: readonly { readonly id: RowId; readonly row: StoredRow | undefined }[],
+  rows: readonly { readonly id: RowId; readonly row: StoredRow }[],
 ): Promise<void> {
   const { layout } = context;
   const schema = await layout.schema(1);
-  if (!schema.referrers && constraintCount(schema.indexes) === 0) return;
+  if (constraintCount(schema.indexes) === 0) return;
   const checks = rows.map(async ({ id, row: after }) => {
     const before = (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
-    const planned = { schema, id, before, after };
-    if (hasChecks(planned)) await check(context, tx, planned);
+    await checkRow(context, tx, { schema, id, before, after });
   });
   await Promise.allSettled(checks); // The checks of the writes themselves decide.
-}
-
-function hasChecks({ schema, before, after }: PlannedChange): boolean {
-  if (after) return constraintCount(schema.indexes) > 0;
-  return before !== undefined && schema.referrers !== undefined;
-}
-
-/** Waits for all checks: a caller may catch a refusal and commit, and then no read must be open. */
-async function check(
-  context: OperationContext,
-  tx: StoreTransaction,
-  planned: PlannedChange,
-  only?: 'references',
-): Promise<void> {
-  const { schema, id, after } = planned;
-  const checks = after
-    ? schema.indexes.flatMap(index =>
-        (index.constraints ?? [])
-          .filter(({ type }) => type === (only ?? type))
-          .map(constraint =>
-            constraint.type === 'noOverlap'
-              ? checkNoOverlap(context, tx, { index, rule: ruleOf(index, constraint) }, planned)
-              : checkParent(context, tx, { ...constraint, field: index.fields[0] ?? '' }, planned),
-          ),
-      )
-    : (schema.referrers ?? []).map(referrer => checkNoChildren(context, tx, referrer, id));
-  for (const result of await Promise.allSettled(checks)) {
-    if (result.status === 'rejected') throw result.reason;
-  }
 }

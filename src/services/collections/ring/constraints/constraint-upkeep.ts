@@ -1,79 +1,156 @@
-import {
-  findConstraint,
-  type Constraint,
-  type Referrer,
-} from '../../model/constraints/constraint.ts';
+import type { Value } from '../../../../index.ts';
+import { codeOf } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { findConstraint, type Referrer } from '../../model/constraints/constraint.ts';
+import { isSpanIndex } from '../../model/constraints/span-index.ts';
 import { CollectionError } from '../../model/errors.ts';
-import type { StoredRow } from '../../model/index-entry.ts';
+import type { RowId, StoredRow } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import { reportLasting } from '../../support/environment.ts';
+import { declaredChildren } from '../../support/opened-collections.ts';
 import { BACKGROUND } from '../../support/store.ts';
-import { findIndex, type SchemaRecord } from '../layout.ts';
+import { Turns } from '../../support/turns.ts';
+import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
+import { recordBreach } from '../merges/row-conflicts.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';
+import { sortListed } from './span-upkeep.ts';
 import { findViolations, type Violation } from './violations.ts';
 
-/** Records a page's constraints in the stored schemas, so that all tabs keep them. Their indexes are declared already. */
-export async function declareConstraints(
-  { layout, name }: OperationContext,
-  declared: readonly Declared[],
-): Promise<void> {
-  for (const one of declared) {
-    if (one.parent) await addReferrer(one.parent, { collection: name, field: one.name });
-    const add = (schema: SchemaRecord): SchemaRecord | undefined => {
-      const index = findIndex(schema, one.index);
-      if (!index || findConstraint(index, one.constraint)) return undefined;
-      return { ...withConstraint(schema, one, one.constraint), number: schema.number + 1 };
-    };
-    if (add(await layout.schema(1))) await layout.update(add);
-  }
-}
+/** The last merge and the version after which all rows were checked against a reference. */
+type Audited = { readonly merged: Value; readonly version: number };
 
-/** Checks the existing rows against each constraint that has not passed this check yet. Throws for the first violation. */
-export async function checkExistingRows(
-  context: OperationContext,
-  declared: readonly Declared[],
-): Promise<void> {
-  const { layout } = context;
-  await declareConstraints(context, declared);
-  for (const one of declared) {
-    const storedIn = (schema: SchemaRecord) =>
-      findConstraint(findIndex(schema, one.index), one.constraint);
-    if (storedIn(await layout.schema(1))?.isChecked) continue;
-    // From here on every tab keeps the constraint, so the scan misses nothing.
-    for (const each of one.parent ? [layout, one.parent.layout] : [layout]) {
-      await each.require((await each.readSchema()).number);
+const NEVER: Audited = { merged: null, version: 0 };
+
+/** The work on constraints that belongs to no write. Their records are stored with the indexes. */
+export class ConstraintUpkeep {
+  readonly #context: OperationContext;
+  readonly #declared: readonly Declared[];
+  readonly #audits = new Turns();
+
+  constructor(context: OperationContext, declared: readonly Declared[]) {
+    this.#context = context;
+    this.#declared = declared;
+  }
+
+  /** Tells the parents of this collection about its references, and has its children tell it about theirs. */
+  async declare(): Promise<void> {
+    const context = this.#context;
+    for (const { constraint, name: field, parent } of this.#declared) {
+      if (constraint.type !== 'references') continue;
+      await parent?.open();
+      await addReferrer(parent ?? context, { collection: context.name, field });
     }
-    const [violation, ...others] = await findViolations(context, [one], BACKGROUND);
-    if (violation) throw errorOf(context, violation, others.length);
-    await layout.update(schema =>
-      storedIn(schema)
-        ? withConstraint(schema, one, { ...one.constraint, isChecked: true })
-        : undefined,
+    const schema = await context.layout.schema(1);
+    for (const { context: child, field } of declaredChildren(context)) {
+      if (hasReferrer(schema, { collection: child.name, field })) continue;
+      // For the other tabs. It waits for this collection, and a deletion in this tab waits for it.
+      const opening = context.ringOf(child).context.open();
+      opening.catch((error: unknown) => reportLasting(child.environment, error));
+    }
+  }
+
+  /** Checks the existing rows against each constraint that has not passed this check yet. Throws for the first violation. */
+  async checkExistingRows(): Promise<void> {
+    const context = this.#context;
+    const { layout } = context;
+    await this.declare();
+    for (const one of this.#declared) {
+      if (storedIn(await layout.schema(1), one)?.isChecked) continue;
+      // From here on every tab keeps the constraint, so the scan misses nothing.
+      for (const each of one.parent ? [layout, one.parent.layout] : [layout]) {
+        await each.require((await each.readSchema()).number);
+      }
+      const [violation, ...others] = await findViolations(context, [one], BACKGROUND);
+      if (violation) throw errorOf(context, violation, others.length);
+      await layout.update(schema => asChecked(schema, one));
+    }
+  }
+
+  /** Records as conflicts the rows that have come to break a constraint without a check, as in a merge or an upgrade. */
+  async audit(): Promise<void> {
+    const context = this.#context;
+    // A merge may have replaced the schema with one that lacks this page's constraints.
+    if (context.indexes.some(isRule)) await context.open();
+    return this.#audits.take(async () => {
+      const known = await context.layout.schema(1);
+      if (!known.indexes.some(isRule)) return;
+      // While rows are upgraded, an old one may seem to overlap a new one.
+      if (known.indexes.some(({ isReady }) => !isReady)) await context.untilBuilt();
+      const { indexes } = await context.layout.schema(1);
+      const affected = indexes.find(index => isRule(index) && context.backlogOf(index));
+      if (affected) await context.catchUp(affected, BACKGROUND).catch(unlessInvalidRow);
+      for (const index of indexes.filter(isSpanIndex)) await sortListed(context.layout, index);
+      for (const one of this.#declared) await this.#auditReference(one);
+    });
+  }
+
+  /** Reads all rows, once for each merge and each version. The backlog checks rows that older pages write later. */
+  async #auditReference(one: Declared): Promise<void> {
+    const context = this.#context;
+    const { layout, store, key, validator } = context;
+    const due: Audited = { merged: context.history()[1], version: validator.version };
+    if (one.constraint.type !== 'references' || isSameValue(due, NEVER)) return;
+    if (!storedIn(await layout.schema(1), one)) return;
+    const partition = `${layout.name}/conflicts/audited`;
+    const note = (await store.partition(partition).get(one.name, BACKGROUND)) as
+      | Audited
+      | undefined;
+    const { merged, version } = note ?? NEVER;
+    if (merged === due.merged && version >= due.version) return;
+    for (const { row } of await findViolations(context, [one], BACKGROUND)) {
+      const breach = { id: row[key] as RowId, field: one.name, code: 'not-found' } as const;
+      const stored = (await validator.accept(row)).row;
+      await asService(store).transaction(
+        tx => recordBreach(layout, tx, { ...breach, row: stored }),
+        BACKGROUND,
+      );
+    }
+    const done = { ...due, version: Math.max(version, due.version) };
+    await asService(store).transaction(
+      async tx => tx.partition(partition).put(one.name, done),
+      BACKGROUND,
     );
   }
 }
 
-async function addReferrer(parent: OperationContext, referrer: Referrer): Promise<void> {
-  const add = (schema: SchemaRecord): SchemaRecord | undefined => {
-    const { referrers = [], number } = schema;
-    if (referrers.some(each => isSameValue(each, referrer))) return undefined;
-    return { ...schema, referrers: [...referrers, referrer], number: number + 1 };
-  };
-  await parent.open();
-  if (add(await parent.layout.schema(1))) await parent.layout.update(add);
+function isRule({ isUnique, span, constraints }: IndexDeclaration): boolean {
+  return isUnique || span !== undefined || constraints !== undefined;
 }
 
-/** Adds the constraint to its index, or replaces its record there. */
-function withConstraint(
-  schema: SchemaRecord,
-  declared: Declared,
-  record: Constraint,
-): SchemaRecord {
-  const own = findIndex(schema, declared.index);
-  const others = own?.constraints?.filter(each => each !== findConstraint(own, record)) ?? [];
-  const indexes = schema.indexes.map(index =>
-    index === own ? { ...index, constraints: [...others, record] } : index,
-  );
+/** A row that cannot be upgraded must not hide the conflicts of others. `ready` and queries report it. */
+function unlessInvalidRow(error: unknown): void {
+  if (codeOf(error) !== 'invalid-row') throw error;
+}
+
+function storedIn(schema: SchemaRecord, { index, constraint }: Declared) {
+  return findConstraint(findIndex(schema, index), constraint);
+}
+
+function asChecked(schema: SchemaRecord, declared: Declared): SchemaRecord | undefined {
+  const stored = storedIn(schema, declared);
+  if (!stored) return undefined;
+  const indexes = schema.indexes.map(({ constraints, ...index }) => ({
+    ...index,
+    ...(constraints && {
+      constraints: constraints.map(one =>
+        one === stored ? { ...one, isChecked: true as const } : one,
+      ),
+    }),
+  }));
   return { ...schema, indexes };
+}
+
+function hasReferrer({ referrers = [] }: SchemaRecord, referrer: Referrer): boolean {
+  return referrers.some(each => isSameValue(each, referrer));
+}
+
+async function addReferrer({ layout }: OperationContext, referrer: Referrer): Promise<void> {
+  const add = (schema: SchemaRecord): SchemaRecord | undefined => {
+    const { referrers = [], number } = schema;
+    if (hasReferrer(schema, referrer)) return undefined;
+    return { ...schema, referrers: [...referrers, referrer], number: number + 1 };
+  };
+  if (add(await layout.schema(1))) await layout.update(add);
 }
 
 function errorOf(

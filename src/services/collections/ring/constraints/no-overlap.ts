@@ -1,43 +1,138 @@
-import { codeOf } from '../../../../kit/errors.ts';
 import {
-  changedInterval,
   overlapError,
   overlaps,
+  spansOverlap,
   storedIntervalOf,
-  type IntervalChange,
-  type IntervalRule,
+  type Interval,
 } from '../../model/constraints/intervals.ts';
-import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import {
+  listedRange,
+  sortedKey,
+  sortedRange,
+  spanEntryOf,
+  spanIn,
+  type SpanEntry,
+  type SpanIndex,
+} from '../../model/constraints/span-index.ts';
+import { indexKey, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoreTransaction } from '../../support/store.ts';
-import type { IndexRecord } from '../layout.ts';
+import { findIndex, type Layout } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { rowsIn } from '../queries/index-reader.ts';
+import { entriesIn } from '../queries/index-reader.ts';
 import { openSource } from '../queries/open-source.ts';
+import { WHOLE, type MapEntry } from '../runs/sorted-map.ts';
+import { allOf } from '../writes/entry-writer.ts';
 
-/**
- * Throws `overlap`. Stored intervals are disjoint, so only the last one that begins before the end of the new one can
- * reach into it.
- */
+/** A row's interval, and the span index of its rule. */
+export interface Claim {
+  readonly index: SpanIndex;
+  readonly id: RowId;
+  readonly interval: Interval;
+}
+
+/** The listed entries by index and group, for many checks with no write between them. */
+export type Lists = Map<string, Promise<readonly MapEntry[]>>;
+
+/** Throws `overlap`, or `no-index` if the span index has been dropped. */
 export async function checkNoOverlap(
   context: OperationContext,
   tx: StoreTransaction,
-  { index, rule }: { readonly index: IndexRecord; readonly rule: IntervalRule },
-  change: IntervalChange,
+  claim: Claim,
+  lists: Lists = new Map(),
 ): Promise<void> {
-  const interval = changedInterval(rule, change);
-  if (!interval) return;
-  if (!index.isReady) await context.untilBuilt();
-  const range = { from: interval.group, to: interval.to, reverse: true, limit: 1 };
-  const source = await openSource(context, tx, index, range).catch((error: unknown) => {
-    if (codeOf(error) === 'no-index') return null; // The constraint was dropped with its index.
-    throw error;
-  });
-  const isOther = (row: StoredRow): boolean => {
-    const own = storedIntervalOf(rule, row);
-    return row[context.key] !== change.id && own !== null && own !== 'invalid';
+  const { layout } = context;
+  const { index, id, interval } = claim;
+  const [map, list] = [layout.entries(index), { ...listedRange(interval.group), limit: Infinity }];
+  const name = `${index.id} ${interval.group}`;
+  // The real read meets the same errors.
+  const ahead = Promise.allSettled([lists.has(name) || map.readIn(tx, list)]);
+  const last = { ...sortedRange(interval), reverse: true, limit: 1 };
+  const { schema } = await openSource(context, tx, index, last).finally(() => ahead);
+  // A row stays in the backlog if its upgrade takes a unique value. Its interval counts all the same.
+  const declared = context.backlogOf(index);
+  const backlog = declared && findIndex(schema, declared);
+  const readLists = async (): Promise<MapEntry[]> => {
+    const behind = backlog
+      ? entriesIn(tx, layout.entries(backlog), { ...WHOLE, limit: Infinity })
+      : [];
+    const [own = [], others = []] = await allOf([entriesIn(tx, map, list), behind]);
+    if (own.some(([, entry]) => !(entry as SpanEntry).isReported)) context.auditSoon();
+    return [
+      ...own,
+      ...others.map(([key, entry]): MapEntry => [key, { id: (entry as SpanEntry).id }]),
+    ];
   };
-  const [neighbour] = source ? await rowsIn(tx, source, range, isOther) : [];
-  if (neighbour && overlaps(interval, storedIntervalOf(rule, neighbour.row))) {
-    throw overlapError(rule, change.id, neighbour.row[context.key] as RowId);
+  const listed = lists.get(name) ?? readLists();
+  lists.set(name, listed);
+  const rivals = await allOf([
+    sortedRival(layout, tx, claim),
+    listed.then(entries => listedRival(context, tx, claim, entries)),
+  ]);
+  const other = rivals.find(rival => rival !== undefined);
+  if (other !== undefined) throw overlapError(index.span, id, other);
+}
+
+/**
+ * A row of the sorted part that overlaps the interval. If there is none, the interval may be added to that part: this
+ * has deleted the outdated entries in its way.
+ */
+export async function sortedRival(
+  layout: Layout,
+  tx: StoreTransaction,
+  { index, id, interval }: Claim,
+): Promise<RowId | undefined> {
+  const map = layout.entries(index);
+  for (let limit = 1; ; limit *= 2) {
+    const found = await entriesIn(tx, map, { ...sortedRange(interval), reverse: true, limit });
+    const inTheWay = found.filter(([, entry]) => spansOverlap(interval, entry as SpanEntry));
+    const confirm = async ([key, value]: MapEntry): Promise<RowId | undefined> => {
+      const { id: other, from, to } = value as SpanEntry;
+      const current = storedIntervalOf(index.span, await rowIn(layout, tx, other));
+      if (isSameValue(current, { group: interval.group, from, to })) return other;
+      (await map.runOf(tx, key)).run.delete(key);
+      return undefined;
+    };
+    const ids = await allOf(inTheWay.map(confirm));
+    const rival = ids.find(other => other !== undefined && other !== id);
+    if (rival !== undefined || inTheWay.length < limit) return rival;
   }
+}
+
+async function listedRival(
+  context: OperationContext,
+  tx: StoreTransaction,
+  { index, id, interval }: Claim,
+  entries: readonly MapEntry[],
+): Promise<RowId | undefined> {
+  for (const [, value] of entries) {
+    const [{ id: other }, span] = [value as SpanEntry, spanIn(index.span, value)];
+    if (other === id || (span && !spansOverlap(interval, span))) continue;
+    const stored = await rowIn(context.layout, tx, other);
+    const row = stored && (await context.validator.current(stored));
+    if (overlaps(interval, storedIntervalOf(index.span, row))) return other;
+  }
+  return undefined;
+}
+
+/** Moves a row's entry to the sorted part. `sortedRival` must have found no other row. */
+export async function sortEntry(
+  layout: Layout,
+  tx: StoreTransaction,
+  { index, id, interval }: Claim,
+  row: StoredRow,
+): Promise<void> {
+  const map = layout.entries(index);
+  const [listed, sorted] = [indexKey(index, row, id), sortedKey(interval, id)];
+  const [from, to] = await Promise.all([map.runOf(tx, listed), map.runOf(tx, sorted)]);
+  from.run.delete(listed);
+  to.run.put(sorted, spanEntryOf(id, interval));
+}
+
+export async function rowIn(
+  layout: Layout,
+  tx: StoreTransaction,
+  id: RowId,
+): Promise<StoredRow | undefined> {
+  return (await layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
 }

@@ -1,18 +1,19 @@
 import { asService } from '../../../../kit/transactions.ts';
 import {
+  byStart,
   overlaps,
+  overlapsAmong,
   ruleOf,
   storedIntervalOf,
   type Interval,
-  type IntervalRule,
 } from '../../model/constraints/intervals.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import { compareKeys } from '../../model/sort-key.ts';
 import { append } from '../../model/values/groups.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
+import type { IntervalRule } from '../../model/constraints/constraint.ts';
 
 const CALLS_AT_ONCE = 32;
 
@@ -39,9 +40,10 @@ export async function findViolations(
 ): Promise<Violation<StoredRow>[]> {
   const violations: Violation<StoredRow>[] = [];
   for (const one of declared) {
-    const suspicions = one.parent
-      ? await suspectOrphans(context, { field: one.name, parent: one.parent }, options)
-      : await suspectOverlaps(context, ruleOf(one.index, one.constraint), options);
+    const suspicions =
+      one.constraint.type === 'references'
+        ? await suspectOrphans(context, { field: one.name, parent: one.parent ?? context }, options)
+        : await suspectOverlaps(context, ruleOf(one.index, one.constraint), options);
     const results = await inGroups(suspicions, check =>
       asService(context.layout.store).transaction(check, options),
     );
@@ -72,11 +74,8 @@ async function suspectOverlaps(
     if (interval === 'invalid') suspicions.push(suspect(id));
     else if (interval) intervals.push({ ...interval, id });
   }
-  // Keys begin with the group, so the first interval of a group also ends after all those of earlier groups.
-  let longest: (typeof intervals)[number] | undefined;
-  for (const interval of intervals.sort((a, b) => compareKeys(a.from, b.from))) {
-    if (longest && overlaps(interval, longest)) suspicions.push(suspect(interval.id, longest.id));
-    if (!longest || compareKeys(interval.to, longest.to) > 0) longest = interval;
+  for (const [row, other] of overlapsAmong(intervals.sort(byStart))) {
+    suspicions.push(suspect(row.id, other.id));
   }
   return suspicions;
 }
@@ -136,7 +135,8 @@ async function rowIn(
   return stored === undefined ? undefined : validator.read(stored as StoredRow);
 }
 
-async function inGroups<Item, Result>(
+/** Makes the calls, some at a time. */
+export async function inGroups<Item, Result>(
   items: readonly Item[],
   call: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {

@@ -3,14 +3,7 @@ import { asService } from '../../../../kit/transactions.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
-import {
-  entryOf,
-  hasEntry,
-  indexKey,
-  isBehind,
-  type RowId,
-  type StoredRow,
-} from '../../model/index-entry.ts';
+import { isBehind, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import {
   asSchema,
   findIndex,
@@ -20,7 +13,10 @@ import {
   type Layout,
 } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { blaming, prepareEntries, putEntry, refusedBy, writeRow } from '../writes/row-writer.ts';
+import { entryKey, entryValue } from '../../model/entries.ts';
+import { recordDuplicate } from '../merges/row-conflicts.ts';
+import { blaming, putEntry, refusedBy } from '../writes/entry-writer.ts';
+import { prepareEntries, writeRow } from '../writes/row-writer.ts';
 import { BOUNDS } from '../runs/run-upkeep.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
@@ -67,6 +63,10 @@ export async function buildIndexes(
     } catch (error) {
       const failed = failureOf(error);
       if (failed) {
+        await asService(layout.store).transaction(
+          tx => recordDuplicate(layout, tx, error),
+          BACKGROUND,
+        );
         await layout.drop(failed.index.id, failed.reason);
         continue;
       }
@@ -164,20 +164,22 @@ async function putEntries(
 ): Promise<void> {
   const planned = rows.flatMap(([rowKey, value]) => {
     const [[id], row] = [decodeKey(rowKey) as [RowId], value as StoredRow];
-    return indexes
-      .filter(index => hasEntry(index, row))
-      .map(index => blaming(index, () => ({ index, id, row, key: indexKey(index, row, id) })));
+    const plan = (index: IndexRecord) => {
+      const key = entryKey(index, { id, row }, false);
+      return key === undefined ? [] : [{ index, id, row, key, isRead: index.isUnique }];
+    };
+    return indexes.map(index => blaming(index, () => plan(index)));
   });
-  const entries = await Promise.all(planned);
+  const entries = (await Promise.all(planned)).flat();
   const room = indexes.map(index => {
     const own = entries.filter(entry => entry.index === index);
-    const writes = own.map(({ id, row, key }) => ({ key, byteCount: sizeOf(entryOf(id, row)) }));
+    const writes = own.map(one => ({ key: one.key, byteCount: sizeOf(entryValue(index, one)) }));
     return layout.entries(index).makeRoom(writes);
   });
   await Promise.all(room);
   // Read at once, so that they are then written without waiting for each other's reads.
   await prepareEntries(layout, tx, entries);
   for (const { index, id, row, key } of entries) {
-    await blaming(index, () => putEntry({ layout, tx, index, id }, key, row));
+    await blaming(index, () => putEntry({ layout, tx, index, id }, { key, row }));
   }
 }

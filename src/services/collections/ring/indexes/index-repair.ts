@@ -19,6 +19,8 @@ import { decodeKey } from '../../model/sort-key.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
 import { BACKGROUND, type StoreTransaction } from '../../support/store.ts';
 import { withoutTakenValues } from './taken-values.ts';
+import { isSpanIndex } from '../../model/constraints/span-index.ts';
+import { repairSpans } from '../constraints/span-upkeep.ts';
 
 interface Repair {
   readonly context: OperationContext;
@@ -44,8 +46,9 @@ export async function repairCollection(
   for (const index of indexes) await repairRuns(layout.store, layout.entries(index));
   for (const index of indexes) {
     // A record without fields lists rows for later work, and is not an index of all rows.
-    if (index.fields.length > 0) await repairIndex({ context, conflicts, index });
+    if (index.fields.length > 0 && !index.span) await repairIndex({ context, conflicts, index });
   }
+  for (const index of indexes.filter(isSpanIndex)) await repairSpans(layout, index);
 }
 
 async function repairIndex(repair: Repair): Promise<void> {

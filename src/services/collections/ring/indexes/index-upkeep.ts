@@ -10,6 +10,9 @@ import type { OperationContext } from '../operation-context.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import { within } from '../../support/waiting.ts';
+import { fieldsOfRule } from '../../model/constraints/intervals.ts';
+import { latestOf } from '../../model/schema/versions.ts';
+import { lacksSpans } from '../constraints/row-checks.ts';
 
 /** Keeps the stored schema in line with what this page declares: builds indexes, and brings old rows up to date. */
 export class IndexUpkeep {
@@ -21,6 +24,7 @@ export class IndexUpkeep {
   readonly #ids = new Map<IndexDeclaration, string>();
   readonly #warned = new Set<string>();
   #building: Promise<void> | undefined;
+  #hasDeclared = false;
 
   constructor(context: OperationContext, indexes: readonly IndexDeclaration[]) {
     this.#context = context;
@@ -66,7 +70,8 @@ export class IndexUpkeep {
   }
 
   /** The backlog of the rows that may be in the wrong place of this index; null if there can be none. */
-  backlogOf({ fields }: IndexDeclaration): IndexDeclaration | null {
+  backlogOf(index: IndexDeclaration): IndexDeclaration | null {
+    const fields = index.span ? [...index.fields, ...fieldsOfRule(index.span)] : index.fields;
     const wants = this.#backlog?.wants;
     const isAffected =
       wants && (wants.version > 0 || fields.some(one => wants.fields.includes(one)));
@@ -96,7 +101,10 @@ export class IndexUpkeep {
     const declared = [...this.#indexes, ...(this.#backlog ? [this.#backlog] : [])];
     const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
       declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
-    const schema = await this.#context.layout.declare(wanted, this.#context.key);
+    const { layout, key } = this.#context;
+    const [latest, mayReplace] = [await latestOf(this.#context), !this.#hasDeclared];
+    const schema = await layout.declare({ key, indexes: wanted, latest, mayReplace });
+    this.#hasDeclared = true;
     for (const each of declared) {
       const id = findIndex(schema, each)?.id;
       if (id !== undefined) this.#ids.set(each, id);
@@ -117,6 +125,12 @@ export class IndexUpkeep {
     this.#warned.add(error.message);
     // oxlint-disable-next-line no-console -- No call is there to reject.
     console.warn(`tabring: some rows of ${this.#context.name} cannot be indexed: ${error.message}`);
+  }
+
+  /** Like `build`, but it also adds the span index of a `noOverlap` that an earlier release has just stored. */
+  async complete(): Promise<void> {
+    if (lacksSpans(await this.#context.layout.schema(1))) await this.#declare(false);
+    await this.build();
   }
 
   /** Builds the indexes that are not ready. Calls share the work. */

@@ -4,7 +4,7 @@ import { asService } from '../../../../kit/transactions.ts';
 import { inTime } from '../../support/waiting.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
 import { SCHEMA } from '../layout.ts';
-import type { OperationContext } from '../operation-context.ts';
+import type { History, OperationContext } from '../operation-context.ts';
 import { isCompact } from './placement.ts';
 import type { RowConflicts } from './row-conflicts.ts';
 import {
@@ -25,9 +25,6 @@ const [MERGED, LATEST] = ['merged', 'latest'];
 
 /** Tabs that take over the same rows conflict with each other, and a shared read may time out before its caller. */
 const ATTEMPTS_MAX = 5;
-
-/** The tab's lineage, and the last lineage that was merged into it. */
-type History = readonly [lineage: string | null, merged: Value];
 
 /** The work for one history and one map of rows, which all callers share. */
 type Pass = {
@@ -71,6 +68,11 @@ export class MergeBarrier {
     this.#context = context;
     this.#takeOver = takeOver;
     this.#conflicts = conflicts;
+  }
+
+  /** The history that this tab has read last. */
+  get history(): History {
+    return this.#pass ? (JSON.parse(this.#pass.history) as History) : [null, null];
   }
 
   /** Makes the next call look for work again. A merge by tabs of an earlier release does not change `merged`. */

@@ -17,6 +17,7 @@ export class Reunion {
   readonly #layout: Layout;
   readonly #takeOver: TakeOver;
   readonly #barrier: MergeBarrier;
+  readonly #audit: () => Promise<void>;
   #pauseMs = FIRST_PAUSE_MS;
   #cancel = (): void => {};
   #isWorking = false;
@@ -24,7 +25,14 @@ export class Reunion {
   /** Whether there may have been a reunion since the last check. */
   #isRepairDue = false;
 
-  constructor(layout: Layout, takeOver: TakeOver, barrier: MergeBarrier) {
+  /** `audit` finds the rows that break a constraint. */
+  constructor(
+    layout: Layout,
+    takeOver: TakeOver,
+    barrier: MergeBarrier,
+    audit: () => Promise<void>,
+  ) {
+    this.#audit = audit;
     this.#barrier = barrier;
     this.#layout = layout;
     this.#takeOver = takeOver;
@@ -44,6 +52,11 @@ export class Reunion {
     this.#isRepairDue = true;
     this.#pauseMs = FIRST_PAUSE_MS;
     if (!this.#isWorking) this.#plan();
+  }
+
+  /** Like `wake`, but it never puts off a look that is due soon. */
+  hurry(): void {
+    if (!this.#isRepairDue || this.#pauseMs > FIRST_PAUSE_MS) this.wake();
   }
 
   stop(): void {
@@ -71,6 +84,7 @@ export class Reunion {
       for (const founding of foundings) {
         if ((await this.#takeOver.run(founding)) > 0) this.#pauseMs = FIRST_PAUSE_MS;
       }
+      if (this.#unfollow) await this.#audit();
       if (foundings.length === 0 && !this.#isRepairDue) this.#pauseMs = Infinity;
     } catch (error) {
       reportLasting(this.#layout.environment, error);

@@ -14,18 +14,31 @@ import {
   type StoreTransaction,
 } from '../../support/store.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
+import { sourceOf } from '../../model/folded.ts';
+import type { Layout } from '../layout.ts';
+import { duplicates } from '../writes/entry-writer.ts';
 
-/** A row that has lost a unique value to another row, when two networks merged. */
+/** A row that has lost a unique value when two networks merged, or with `code` one that breaks a constraint. */
 export interface RowConflict<Row> {
   /** The name of the collection. */
   readonly collection: string;
   /** The key of the row. */
   readonly id: RowId;
-  /** The field that the stored row has lost. If it is the key field, the other row was kept instead of this one. */
+  /**
+   * The field that the stored row has lost. If it is the key field, the other row was kept instead of this one. With
+   * `code`, it is the field that breaks the constraint; for an interval, its start.
+   */
   readonly field: string;
-  /** The row as it was before the merge. */
+  /** The row as it was before the merge, or when it was found to break the constraint. */
   readonly row: Row;
+  /** Set if the row was kept whole, but breaks a constraint: the code with which a write of it would be refused. */
+  readonly code?: 'overlap' | 'not-found' | 'duplicate' | 'invalid-row';
+  /** For `overlap` and `duplicate`: the key of the other row. */
+  readonly other?: RowId;
 }
+
+/** A stored row that breaks a constraint. */
+type Breach = Omit<RowConflict<StoredRow>, 'collection'>;
 
 /** A row as it was, and the fields that it loses. */
 interface Loss {
@@ -39,6 +52,39 @@ const PARTITION_COUNT = 8;
 
 /** A transaction cannot write a larger row twice. */
 export const TWICE_BYTES_MAX = 2 ** 18;
+
+/**
+ * Records a row that breaks a constraint, and returns the bytes that this has written. The key names no lost field, so
+ * earlier releases do not list the record: their listeners would try to restore that field.
+ */
+export async function recordBreach(
+  layout: Layout,
+  tx: StoreTransaction,
+  { id, row, field, code, other }: Breach,
+): Promise<number> {
+  const partition = tx.partition(partitionOf(layout, hashOf(id)));
+  const key = encodeKey([hashOf(id), JSON.stringify({ field, code, other })]);
+  if ((await partition.get(key)) !== undefined) return 0;
+  partition.put(key, row);
+  return sizeOf(row);
+}
+
+/** Records the rows of an error `duplicate` that upkeep has met. Does nothing for other errors. */
+export async function recordDuplicate(
+  layout: Layout,
+  tx: StoreTransaction,
+  error: unknown,
+): Promise<void> {
+  const found = duplicates.get(error as object);
+  if (!found) return;
+  const { index, ...rows } = found;
+  const field = sourceOf(index.fields.at(-1) ?? '');
+  await recordBreach(layout, tx, { ...rows, field, code: 'duplicate' });
+}
+
+function partitionOf({ name }: Layout, hash: number): string {
+  return `${name}/conflicts/${hash % PARTITION_COUNT}`;
+}
 
 /**
  * Keeps the original of each row that has lost a unique value, until the application resolves the conflict. The key of a
@@ -122,7 +168,12 @@ export class RowConflicts {
       for (const [key, stored] of await entriesOf(layout.store.partition(name), range)) {
         const row = await validator.read(stored as StoredRow);
         const id = row[keyField] as RowId;
-        for (const field of decodeKey(key).slice(2) as string[]) {
+        const [, detail, ...fields] = decodeKey(key);
+        if (typeof detail === 'string') {
+          const breach = JSON.parse(detail) as Omit<Breach, 'id' | 'row'>;
+          found.push({ key, conflict: { collection, id, row, ...breach } });
+        }
+        for (const field of fields as string[]) {
           found.push({ key: key + field, conflict: { collection, id, field, row } });
         }
       }
@@ -132,15 +183,13 @@ export class RowConflicts {
   }
 
   get #partitions(): string[] {
-    return Array.from({ length: PARTITION_COUNT }, (_, number) => this.#partition(number));
+    return Array.from({ length: PARTITION_COUNT }, (_, at) =>
+      partitionOf(this.#context.layout, at),
+    );
   }
 
   #partitionOf(id: RowId): string {
-    return this.#partition(hashOf(id) % PARTITION_COUNT);
-  }
-
-  #partition(number: number): string {
-    return `${this.#context.layout.name}/conflicts/${number}`;
+    return partitionOf(this.#context.layout, hashOf(id));
   }
 
   async #warnIfInvalid(lost: readonly string[]): Promise<void> {

@@ -13,6 +13,7 @@ import { inRows } from '../writes/row-limit.ts';
 import { applySteps } from '../writes/row-operations.ts';
 import { entriesIn, mapOf, rowsIn } from './index-reader.ts';
 import { openSource } from './open-source.ts';
+import type { WriteMode } from '../../model/constraints/constraint.ts';
 
 /** The rows of one collection in a transaction of the ring. */
 export class RingTransaction implements TransactionRows {
@@ -32,9 +33,9 @@ export class RingTransaction implements TransactionRows {
     return value === undefined ? undefined : validator.read(value as StoredRow);
   }
 
-  async apply(step: RowStep): Promise<unknown> {
+  async apply(step: RowStep, mode?: WriteMode): Promise<unknown> {
     try {
-      const [result] = await applySteps(this.#context, this.#tx, [step]);
+      const [result] = await applySteps(this.#context, this.#tx, [step], mode);
       return (result as PromiseFulfilledResult<unknown>).value;
     } catch (error) {
       throw inRows(this.#tx, error);

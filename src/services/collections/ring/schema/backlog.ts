@@ -9,6 +9,9 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import { referencesOf } from '../../model/constraints/constraint.ts';
+import { checkParent } from '../constraints/references.ts';
+import { recordBreach, recordDuplicate } from '../merges/row-conflicts.ts';
 
 /*
  * Index entries are made from rows as they are stored. A row that an older page writes without a default, or in an older
@@ -47,25 +50,47 @@ export async function drainBacklog(
   const { layout } = context;
   const map = layout.entries(backlog);
   const refusals: unknown[] = [];
-  const settle = async (tx: StoreTransaction, key: string): Promise<void> => {
+  /** Returns the error of a row that is refused. */
+  const settle = async (tx: StoreTransaction, key: string): Promise<unknown[]> => {
     const { run, value } = await map.locate(tx, key);
-    if (value === undefined) return; // Another tab was faster.
-    await migrateRow(context, tx, key);
+    if (value === undefined) return []; // Another tab was faster.
+    try {
+      await migrateRow(context, tx, key);
+    } catch (error) {
+      if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'invalid-row') throw error;
+      await recordDuplicate(layout, tx, error);
+      return [error];
+    }
+    await recordOrphan(context, tx, key);
     run.delete(key);
+    return [];
   };
   for (let from = KEY_START; ;) {
     const { entries } = await map.page({ from, to: KEY_END, limit: ROWS_AT_ONCE }, options, onRun);
     const settling = entries.map(([key]) =>
-      asService(layout.store)
-        .transaction(tx => settle(tx, key), options)
-        .catch((error: unknown) => {
-          if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'invalid-row') throw error;
-          refusals.push(error);
-        }),
+      asService(layout.store).transaction(tx => settle(tx, key), options),
     );
-    await Promise.all(settling);
+    refusals.push(...(await Promise.all(settling)).flat());
     const last = entries[ROWS_AT_ONCE - 1];
     if (!last) return refusals;
     from = behind(last[0]);
+  }
+}
+
+/** A default or an upgrade may have given the row a parent that does not exist. */
+async function recordOrphan(
+  context: OperationContext,
+  tx: StoreTransaction,
+  key: string,
+): Promise<void> {
+  const { layout } = context;
+  const row = (await layout.rows.locate(tx, key)).value as StoredRow | undefined;
+  if (!row) return;
+  const child = { id: decodeKey(key)[0] as RowId, row };
+  for (const rule of referencesOf((await layout.schema(1)).indexes)) {
+    await checkParent(context, tx, rule, child).catch((error: unknown) => {
+      if (codeOf(error) !== 'not-found' && codeOf(error) !== 'invalid-row') throw error;
+      return recordBreach(layout, tx, { ...child, field: rule.field, code: 'not-found' });
+    });
   }
 }

@@ -15,6 +15,7 @@ import { decodeKey, KEY_END } from '../../model/sort-key.ts';
 import { BACKGROUND, pagesOf, type StoreTransaction } from '../../support/store.ts';
 import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
+import { isEnforced } from '../constraints/row-checks.ts';
 
 /** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
 export type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
@@ -89,7 +90,9 @@ export class TakeOver {
 
   /** Returns how many rows were still there. */
   async #move(run: string, rows: readonly NewRow[]): Promise<number> {
-    await makeRoomFor(this.#layout, rows);
+    // An incomplete unique index would let a duplicate in, and then fail.
+    if (!isEnforced(await this.#layout.schema(1))) await this.#context.untilBuilt();
+    await makeRoomFor(this.#layout, rows, false);
     const { store, name } = this.#layout;
     const moved = await asService(store).transaction(async tx => {
       const schema = asSchema(await tx.partition(name).get(SCHEMA));

@@ -1,10 +1,16 @@
+import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
-import { Batches } from './batches.ts';
-import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/checked-write.ts';
-import { rowKey, type StoredRow } from '../../model/index-entry.ts';
-import type { OperationContext } from '../operation-context.ts';
-import { prepareRows, type NewRow } from './row-writer.ts';
+import { referencesOf } from '../../model/constraints/constraint.ts';
+import { inDependencyOrder } from '../../model/constraints/dependency-order.ts';
+import { rowKey, type NewRow, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
+import { KEYS_PER_CHECK } from '../constraints/checked-write.ts';
+import { deleteDependents, planDeletion, referrersOf } from '../constraints/deletion.ts';
+import type { SchemaRecord } from '../layout.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { Batches } from './batches.ts';
+import { inRows } from './row-limit.ts';
+import { prepareRows, writeRow } from './row-writer.ts';
 
 /** Of the 256 keys of a transaction; the rest is for rows that change or move meanwhile. */
 const KEYS_MAX = 240;
@@ -16,7 +22,10 @@ export interface Deletion {
   matches(stored: StoredRow): Promise<boolean>;
 }
 
-/** Deletes rows, some in each transaction. Returns how many. */
+/** Rows that have to be deleted together: one row, or a cycle of references. */
+type Unit = readonly NewRow[];
+
+/** Deletes rows, some in each transaction. Returns how many, without those that their deletion cascades to. */
 export async function deleteInBatches(
   context: OperationContext,
   deletion: Deletion,
@@ -25,44 +34,78 @@ export async function deleteInBatches(
   const { layout, onWrite } = context;
   const batches = new Batches(() => {});
   let count = 0;
-  const remove = async (tx: StoreTransaction, rows: readonly NewRow[]): Promise<number> => {
-    await prepareRows(layout, tx, rows);
-    await prepareChecks(
-      context,
-      tx,
-      rows.map(({ id }) => ({ id, row: undefined })),
-    );
-    let removed = 0;
-    for (const { id } of rows) {
-      const { value } = await layout.rows.locate(tx, rowKey(id));
-      if (value === undefined || !(await deletion.matches(value as StoredRow))) continue;
-      await writeChecked(context, tx, id, () => undefined);
-      removed += 1;
+  const remove = async (units: readonly Unit[]): Promise<void> => {
+    const rows = units.flat();
+    for (const { id } of rows) onWrite(rowKey(id));
+    try {
+      const work = (tx: StoreTransaction) => deleteSome(context, tx, rows, deletion);
+      const removed = await asService(layout.store).transaction(work, options);
+      count += removed;
+    } catch (error) {
+      // Their cascades together may be too large for one transaction.
+      if (codeOf(error) !== 'invalid-argument' || units.length === 1) throw error;
+      await remove(units.slice(0, units.length >> 1));
+      await remove(units.slice(units.length >> 1));
     }
-    return removed;
   };
   try {
     // All are read first: reading drops runs that have become empty, which would conflict with the deletions.
     const rows: NewRow[] = [];
     for await (const some of deletion.found) rows.push(...some);
-    const { indexes, referrers = [] } = await layout.schema(1);
+    const schema = await layout.schema(1);
+    const units = childrenFirst(context, schema, rows);
     // The row and each entry may be in a run of its own, whose bounds count as well.
     const keysPerRow =
       (layout.rows.journal?.isActive ? 3 : 2) +
-      2 * indexes.length +
-      KEYS_PER_CHECK * referrers.length;
+      schema.indexes.reduce((sum, { span }) => sum + (span ? 4 : 2), 0) +
+      KEYS_PER_CHECK * referrersOf(context, schema).length;
     const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
-    for (let at = 0; at < rows.length; at += size) {
-      const batch = rows.slice(at, at + size);
-      const keys = batch.map(({ id }) => rowKey(id));
-      await batches.add(keys, async () => {
-        for (const key of keys) onWrite(key);
-        const removed = await asService(layout.store).transaction(tx => remove(tx, batch), options);
-        count += removed;
-      });
+    for (let at = 0; at < units.length; at += size) {
+      const batch = units.slice(at, at + size);
+      const keys = batch.flat().map(({ id }) => rowKey(id));
+      await batches.add(keys, () => remove(batch));
+      if (ownFields(context, schema).length > 0) await batches.end();
     }
   } finally {
     await batches.end();
   }
   return count;
+}
+
+/** The fields that refer to other rows of the same collection. */
+function ownFields({ name }: OperationContext, { indexes }: SchemaRecord): string[] {
+  return referencesOf(indexes).flatMap(rule => (rule.collection === name ? rule.field : []));
+}
+
+function childrenFirst(context: OperationContext, schema: SchemaRecord, rows: NewRow[]): Unit[] {
+  const fields = ownFields(context, schema);
+  if (fields.length === 0) return rows.map(row => [row]);
+  const byId = new Map<unknown, NewRow>(rows.map(row => [row.id, row]));
+  const parentsOf = ({ row }: NewRow): NewRow[] => fields.flatMap(one => byId.get(row[one]) ?? []);
+  return inDependencyOrder([...byId.values()], parentsOf).reverse();
+}
+
+async function deleteSome(
+  context: OperationContext,
+  tx: StoreTransaction,
+  rows: readonly NewRow[],
+  { matches }: Deletion,
+): Promise<number> {
+  const { layout } = context;
+  try {
+    await prepareRows(layout, tx, rows);
+    const ids = new Set<RowId>();
+    for (const { id } of rows) {
+      const { value } = await layout.rows.locate(tx, rowKey(id));
+      if (value !== undefined && (await matches(value as StoredRow))) ids.add(id);
+    }
+    if (ids.size === 0) return 0;
+    const roots = { context, schema: await layout.schema(1), ids: [...ids] };
+    const dependents = await planDeletion(tx, roots, { cascades: true, restricts: true });
+    for (const id of ids) await writeRow(layout, tx, id, () => undefined);
+    await deleteDependents(tx, roots, dependents);
+    return ids.size;
+  } catch (error) {
+    throw inRows(tx, error);
+  }
 }

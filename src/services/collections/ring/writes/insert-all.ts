@@ -10,10 +10,13 @@ import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
-import { prepareRows, type NewRow } from './row-writer.ts';
+import { prepareRows, type NewRow, type RowChange } from './row-writer.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
 import { newCreation } from '../../model/values/creation.ts';
+import { checkedAtEnd } from '../../support/last-checks.ts';
+import { isEnforced } from '../constraints/row-checks.ts';
+import { unlessAborted } from '../../support/waiting.ts';
 
 /** Owners of all releases take 256 keys and 1.5 MiB, of which some are left for runs that are split meanwhile. */
 const KEYS_MAX = 240;
@@ -39,20 +42,29 @@ export interface InsertAllOptions extends StoreCallOptions {
   readonly onProgress?: (count: number) => void;
 }
 
+/** The same for an import. */
+export interface BulkInsertOptions extends InsertAllOptions {
+  /** Writes all rows in one transaction, and checks the constraints at its end. */
+  readonly isAtomic?: boolean;
+}
+
 interface Job extends OperationContext {
   /** The schema by which the rows were planned. */
   readonly schema: SchemaRecord;
-  readonly options: InsertAllOptions;
+  readonly options: BulkInsertOptions;
 }
 
 /** Returns how many rows were written. */
 export async function insertInBatches(
   inputs: Iterable<unknown>,
   context: OperationContext,
-  options: InsertAllOptions,
+  options: BulkInsertOptions,
 ): Promise<number> {
   const { layout, validator } = context;
   const batches = new Batches(written => options.onProgress?.(written));
+  // Outside the transactions, whose time this would use up.
+  if (!isEnforced(await layout.schema(1)))
+    await unlessAborted(context.untilBuilt(), options.signal);
   let schema = await layout.schema(1);
   let count = 0;
   try {
@@ -81,6 +93,8 @@ export async function insertInBatches(
 async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
   const { layout, schema, options } = job;
   await makeRoomForAll(layout, rows);
+  if (options.isAtomic && rows.length > 0)
+    return batches.add(keysOf(rows), () => commit(job, rows));
   // A replaced row may give up a unique value that a later row takes.
   const keepsOrder =
     isConstrained(job) || (options.replace && schema.indexes.some(({ isUnique }) => isUnique));
@@ -136,14 +150,7 @@ async function writeEach(
   const countMax = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
   const batches = new Batches(onProgress);
   for (const part of inParts(rows, { countMax, bytesMax: BYTES_MAX / copies })) {
-    const keys = keysOf(part);
-    await batches.add(keys, () => {
-      for (const key of keys) job.onWrite(key);
-      return asService(layout.store).transaction(
-        tx => writeRows(job, tx, part),
-        bulkOptions(options),
-      );
-    });
+    await batches.add(keysOf(part), () => commit(job, part));
     if (isConstrained(job)) await batches.end();
   }
   await batches.end();
@@ -158,20 +165,29 @@ function keysOf(rows: readonly NewRow[]): string[] {
   return rows.map(({ id }) => rowKey(id));
 }
 
+function commit(job: Job, rows: readonly NewRow[]): Promise<void> {
+  for (const key of keysOf(rows)) job.onWrite(key);
+  return asService(job.layout.store).transaction(
+    tx => checkedAtEnd(tx, () => writeRows(job, tx, rows)),
+    bulkOptions(job.options),
+  );
+}
+
 async function writeRows(job: Job, tx: StoreTransaction, rows: readonly NewRow[]): Promise<void> {
   const { layout, validator, guard, options } = job;
-  const { replace = false } = options;
+  const { replace = false, isAtomic: isDeferred = false } = options;
   const [{ id: first }] = rows as [NewRow];
   await guard(tx, layout.rows.runOf(tx, rowKey(first)), bulkOptions(options));
   await prepareRows(layout, tx, rows);
-  await prepareChecks(job, tx, rows);
+  if (!isDeferred) await prepareChecks(job, tx, rows);
   for (const { id, row } of rows) {
-    await writeChecked(job, tx, id, before => {
+    const change: RowChange = before => {
       if (!before || replace) return validator.replace(before, row);
       throw new CollectionError(
         'duplicate',
         `a row with the key ${JSON.stringify(id)} already exists`,
       );
-    });
+    };
+    await writeChecked(job, tx, id, change, { isDeferred });
   }
 }

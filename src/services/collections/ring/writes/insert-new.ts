@@ -7,6 +7,7 @@ import type { Entry, PlannedRow } from './planned-row.ts';
 import { isWithin } from '../runs/run-directory.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import { append } from '../../model/values/groups.ts';
+import { isEnforced } from '../constraints/row-checks.ts';
 
 /** An owner handles all entries of a transaction in one task. More would block its page. */
 const ENTRIES_MAX = 1_200;
@@ -62,7 +63,7 @@ export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean
  * a row or a unique value exists already, or the collection has changed since the rows were planned.
  */
 export async function insertIfNew(
-  { layout, guard }: OperationContext,
+  { layout, guard, validator }: OperationContext,
   schema: SchemaRecord,
   { runs }: RowBatch,
   options: StoreCallOptions,
@@ -73,7 +74,10 @@ export async function insertIfNew(
   const isCurrent = (await layout.schema(1)).number === schema.number;
   // A network that continues another one has to note each row in its journal.
   if (isRepeated || !isCurrent || layout.rows.journal?.isActive) return false;
-  if (constraintCount(schema.indexes) > 0) return false;
+  // Such rows need the checks of a single write.
+  const isOutdated = (schema.latest?.version ?? 0) > validator.version;
+  const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
+  if (hasChecks || isOutdated || !isEnforced(schema)) return false;
   const insertRun = async (
     tx: StoreTransaction,
     entries: readonly Entry[],

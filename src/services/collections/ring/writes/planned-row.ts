@@ -2,7 +2,8 @@ import type { NewRow } from '../../model/index-entry.ts';
 import type { Value } from '../../../../index.ts';
 import { sleep } from '../../../../kit/waiting.ts';
 import { withFolded } from '../../model/folded.ts';
-import { entryOf, hasEntry, indexKey, rowKey } from '../../model/index-entry.ts';
+import { entryKey, entryValue } from '../../model/entries.ts';
+import { rowKey } from '../../model/index-entry.ts';
 import type { Layout, SchemaRecord } from '../layout.ts';
 import type { PlannedWrite } from '../runs/run-split.ts';
 import { compareKeys } from '../../model/sort-key.ts';
@@ -26,19 +27,20 @@ export interface PlannedRow extends NewRow {
   readonly byteCount: number;
 }
 
-/** Throws for a row that cannot be indexed. */
+/** Throws for a row that cannot be indexed. `isChecked`: see `entryKey`. */
 export function planRow(
   layout: Layout,
   { indexes }: SchemaRecord,
   { id, row }: NewRow,
+  isChecked = true,
 ): PlannedRow {
   const stored = withFolded(indexes, row);
   const byteCount = sizeOf(stored);
   const entries: Entry[] = [{ map: layout.rows, key: rowKey(id), value: stored, byteCount }];
   for (const index of indexes) {
-    if (!hasEntry(index, stored)) continue;
-    const value = index.wants ? { id } : entryOf(id, stored, layout.environment);
-    const key = indexKey(index, stored, id);
+    const key = entryKey(index, { id, row: stored }, isChecked);
+    if (key === undefined) continue;
+    const value = entryValue(index, { id, row: stored }, layout.environment);
     entries.push({ map: layout.entries(index), key, value, byteCount: sizeOf(value) });
   }
   const bytes = entries.reduce((sum, entry) => sum + sizeOf(entry.key) + entry.byteCount, 0);

@@ -5,7 +5,8 @@ import { changesOf } from '../../support/row-changes.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { writeChecked } from '../constraints/checked-write.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { keepRoomFor, prepareRow } from './row-writer.ts';
+import { keepRoomFor, prepareRow, type RowChange } from './row-writer.ts';
+import type { WriteMode } from '../../model/constraints/constraint.ts';
 
 /**
  * Applies steps to one row in their order, with one write. A step that throws is skipped. The result of a step is the
@@ -15,6 +16,7 @@ export async function applySteps(
   context: OperationContext,
   tx: StoreTransaction,
   steps: readonly RowStep[],
+  mode?: WriteMode,
 ): Promise<readonly PromiseSettledResult<unknown>[]> {
   const { layout, validator } = context;
   const [{ id, row: known }] = steps as [RowStep];
@@ -28,7 +30,7 @@ export async function applySteps(
   const recorded = changesOf(tx);
   let results: PromiseSettledResult<unknown>[] = [];
   let before: StoredRow | undefined;
-  const after = await writeChecked(context, tx, id, async found => {
+  const change: RowChange = async found => {
     // Undo takes back the user's change, not the upgrade that is written with it.
     before = recorded && found ? await validator.current(found) : found;
     results = [];
@@ -45,7 +47,8 @@ export async function applySteps(
     }
     if (row && !known) await keepRoomFor(layout, { id, row }, tx);
     return row;
-  });
+  };
+  const after = await writeChecked(context, tx, id, change, mode);
   // Copies, as the caller may write to what it has given or is given.
   recorded?.push({ context, ...structuredClone({ id, before, after }) });
   return results;

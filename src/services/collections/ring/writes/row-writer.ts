@@ -1,21 +1,14 @@
 import { CodedError } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
-import { CollectionError, invalid } from '../../model/errors.ts';
+import { entryKey } from '../../model/entries.ts';
+import { invalid } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
-import {
-  duplicateValue,
-  entryOf,
-  hasEntry,
-  indexKey,
-  rowKey,
-  type IndexEntry,
-  type RowId,
-  type StoredRow,
-} from '../../model/index-entry.ts';
+import { indexKey, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { leftSignal, type StoreTransaction } from '../../support/store.ts';
 import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
+import { allOf, blaming, planEntry, type Checking } from './entry-writer.ts';
 import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
 import { countRow, inRows } from './row-limit.ts';
 import { RowTurns } from './row-turns.ts';
@@ -47,17 +40,33 @@ export interface PlannedChange {
 /** Throws to refuse a change, or returns the result of `write`. */
 export type RowGate = (planned: PlannedChange, write: () => boolean) => boolean | Promise<boolean>;
 
-/** The indexes that rows were refused by, by the error. */
-export const refusedBy = new WeakMap<object, IndexRecord>();
+export interface WriteTerms {
+  readonly gate: RowGate;
+  /** When the gate checks the constraints. */
+  readonly checking: Checking;
+}
+
+const UNCHECKED: WriteTerms = { gate: (_, write) => write(), checking: 'never' };
+
+/** The key of an entry that a write uses. `isRead`: the write depends on what is stored there. */
+export interface EntryPlace {
+  readonly index: IndexRecord;
+  readonly key: string;
+  readonly isRead: boolean;
+}
 
 /**
  * Splits runs that are too large for these rows and their entries, now and then. Before a transaction reads them, as
  * far as that is possible: it would have to run again.
  */
-export async function makeRoomFor(layout: Layout, rows: readonly NewRow[]): Promise<void> {
+export async function makeRoomFor(
+  layout: Layout,
+  rows: readonly NewRow[],
+  isChecked = true,
+): Promise<void> {
   const schema = await layout.schema(1);
   // All keys before the first call: what cannot be indexed is refused here.
-  const planned = rows.map(row => planRow(layout, schema, row));
+  const planned = rows.map(row => planRow(layout, schema, row, isChecked));
   await makeRoomForAll(layout, planned);
 }
 
@@ -86,7 +95,7 @@ export async function writeRow(
   tx: StoreTransaction,
   id: RowId,
   change: RowChange,
-  gate: RowGate = (_, write) => write(),
+  { gate, checking }: WriteTerms = UNCHECKED,
 ): Promise<StoredRow | undefined> {
   const key = rowKey(id);
   for (let count = 0; count < TURNS_MAX; count++) {
@@ -99,9 +108,9 @@ export async function writeRow(
     const { indexes } = schema;
     const after = changed && withFolded(indexes, changed);
     // A row is refused before the first write: a caller may catch that, and commit the rest.
-    const writes = await Promise.all(
+    const writes = await allOf(
       indexes.map(index =>
-        blaming(index, () => planEntry({ layout, tx, index, id }, before, after)),
+        blaming(index, () => planEntry({ layout, tx, index, id }, { before, after }, checking)),
       ),
     );
     const uniques = indexes.flatMap(index =>
@@ -131,80 +140,18 @@ export async function writeRow(
   );
 }
 
-/** Notes the index of an error in `refusedBy`. */
-export async function blaming<T>(index: IndexRecord, work: () => T | Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    if (error instanceof CollectionError) refusedBy.set(error, index);
-    throw error;
-  }
-}
-
 /** The entries that rows need. Throws for what cannot be indexed. */
-function entriesOf(indexes: readonly IndexRecord[], rows: readonly NewRow[]) {
+function entriesOf(indexes: readonly IndexRecord[], rows: readonly NewRow[]): EntryPlace[] {
   return rows.flatMap(({ id, row: given }) => {
     const row = withFolded(indexes, given);
-    return indexes
-      .filter(index => hasEntry(index, row))
-      .map(index => ({ index, key: indexKey(index, row, id) }));
+    return indexes.flatMap(index => {
+      const key = entryKey(index, { id, row }, true);
+      if (key === undefined) return [];
+      const own = { index, key, isRead: index.isUnique };
+      // A stored row of this key may be in the listed part of a span index.
+      return index.span ? [own, { index, key: indexKey(index, row, id), isRead: true }] : own;
+    });
   });
-}
-
-interface EntryContext {
-  readonly layout: Layout;
-  readonly tx: StoreTransaction;
-  readonly index: IndexRecord;
-  readonly id: RowId;
-}
-
-/** Returns what makes the entry of one index fit the row. */
-async function planEntry(
-  context: EntryContext,
-  before: StoredRow | undefined,
-  after: StoredRow | undefined,
-): Promise<() => void> {
-  const { layout, tx, index, id } = context;
-  // Entries of a backlog stay until it is drained.
-  const keyBefore = before && !index.wants ? indexKey(index, before, id) : undefined;
-  const keyAfter = after && hasEntry(index, after) ? indexKey(index, after, id) : undefined;
-  let remove = (): void => {};
-  if (keyBefore !== undefined && keyBefore !== keyAfter && !index.isUnique) {
-    const { run } = await layout.entries(index).runOf(tx, keyBefore);
-    remove = () => run.delete(keyBefore);
-  } else if (keyBefore !== undefined && keyBefore !== keyAfter) {
-    const { run, value } = await layout.entries(index).locate(tx, keyBefore);
-    // While a unique index is built the entry may be missing, or another row's.
-    if ((value as IndexEntry | undefined)?.id === id) remove = () => run.delete(keyBefore);
-  }
-  if (!after || keyAfter === undefined) return remove;
-  const put = await planPut(context, keyAfter, after);
-  return () => {
-    remove();
-    put();
-  };
-}
-
-/** Throws `duplicate` when another row has the entry of a unique index. */
-export async function putEntry(context: EntryContext, key: string, row: StoredRow): Promise<void> {
-  (await planPut(context, key, row))();
-}
-
-async function planPut(
-  { layout, tx, index, id }: EntryContext,
-  key: string,
-  row: StoredRow,
-): Promise<() => void> {
-  const entries = layout.entries(index);
-  const entry = index.wants ? { id } : entryOf(id, row, layout.environment);
-  if (!index.isUnique) {
-    const { run } = await entries.runOf(tx, key); // The key has that of the row: no other row can be there.
-    return () => run.put(key, entry);
-  }
-  const { run, value } = await entries.locate(tx, key);
-  const other = (value as IndexEntry | undefined)?.id ?? id;
-  if (other !== id) throw duplicateValue(index, row, other);
-  return () => run.put(key, entry);
 }
 
 /** Reads what `writeRow` will read for a row that is known already, in one round trip instead of two. */
@@ -214,8 +161,8 @@ export async function prepareRow(layout: Layout, tx: StoreTransaction, row: NewR
   const entries = entriesOf(indexes, [row]);
   await Promise.all([
     layout.rows.locate(tx, rowKey(row.id)),
-    ...entries.map(({ index, key }) =>
-      index.isUnique ? layout.entries(index).locate(tx, key) : layout.entries(index).runOf(tx, key),
+    ...entries.map(({ index, key, isRead }) =>
+      isRead ? layout.entries(index).locate(tx, key) : layout.entries(index).runOf(tx, key),
     ),
   ]);
 }
@@ -240,9 +187,9 @@ export async function prepareRows(
 export async function prepareEntries(
   layout: Layout,
   tx: StoreTransaction,
-  entries: readonly { readonly index: IndexRecord; readonly key: string }[],
+  entries: readonly EntryPlace[],
 ): Promise<void> {
   await Promise.all(entries.map(({ index, key }) => layout.entries(index).runOf(tx, key)));
-  const unique = entries.filter(({ index }) => index.isUnique);
-  await Promise.all(unique.map(({ index, key }) => layout.entries(index).locate(tx, key)));
+  const read = entries.filter(({ isRead }) => isRead);
+  await Promise.all(read.map(({ index, key }) => layout.entries(index).locate(tx, key)));
 }
