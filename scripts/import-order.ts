@@ -16,6 +16,14 @@ export const ORDER: readonly string[] = [
   'src/testing',
 ];
 
+const COLLECTIONS = 'src/services/collections/';
+
+/** The same inside collections. `.` stands for the public classes, which are the files beside `index.ts`. */
+const COLLECTIONS_ORDER: readonly string[] =
+  'model support ring local search . bindings sql import-export undo presence remote index.ts elements'.split(
+    ' ',
+  );
+
 /** From here on, a folder uses only the kit and the public entries of other folders. */
 const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/collections');
 
@@ -60,11 +68,22 @@ function objection(file: string, target: string): string | null {
     return isAllowed ? null : `${from} must not import from ${to}`;
   }
   const [rank, targetRank] = [rankOf(file), rankOf(target)];
-  if (rank === targetRank) return null;
+  if (rank === targetRank)
+    return file.startsWith(COLLECTIONS) ? objectionInCollections(file, target) : null;
   if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
   const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
   const isInner = rank < FIRST_ON_PUBLIC_API || rank >= FIRST_ON_STORED_ITEMS;
   return isInner || isPublic ? null : 'use a public entry, or the kit';
+}
+
+function objectionInCollections(...paths: [file: string, target: string]): string | null {
+  const [rank = -1, targetRank = -1] = paths.map(path => {
+    const [first = '', ...rest] = path.slice(COLLECTIONS.length).split('/');
+    return COLLECTIONS_ORDER.indexOf(rest.length > 0 || first === 'index.ts' ? first : '.');
+  });
+  if (rank < 0 || targetRank < 0)
+    return 'add its folder to COLLECTIONS_ORDER in scripts/import-order.ts';
+  return targetRank <= rank ? null : 'a folder of collections imports only from those before it';
 }
 
 function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[] {

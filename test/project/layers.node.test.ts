@@ -74,6 +74,43 @@ describe('the import order', () => {
     }
   });
 
+  it('orders the folders of collections', () => {
+    const root = 'src/services/collections';
+    const order =
+      'model support ring local search . bindings sql import-export undo presence remote elements';
+    const folders = order.split(' ').map(name => posix.join(root, name));
+    const faultsOf = (from: string, to: string): string[] =>
+      checkImports(
+        new Map([[`${from}/a.ts`, `import './${posix.relative(from, `${to}/b.ts`)}';`]]),
+      );
+    for (const [rank, from] of folders.entries()) {
+      for (const [other, to] of folders.entries()) {
+        assert.equal(faultsOf(from, to).length, other <= rank ? 0 : 1, `${from} imports ${to}`);
+      }
+    }
+    assert.match(faultsOf(`${root}/future`, `${root}/model`).join(), /add its folder/);
+  });
+
+  it("keeps the backend of a peer out of a client's code", () => {
+    const sources = readSources();
+    const loaded = new Set(
+      ['access/client/index.ts', 'collections/index.ts', 'collections/local/offline/engine.ts'].map(
+        path => `src/services/${path}`,
+      ),
+    );
+    for (const file of loaded) {
+      const imports = sources
+        .get(file)
+        ?.matchAll(/^(?:import|export) (?!type )[^;]*? from '(\.[^']+)'/gm);
+      for (const [, path = ''] of imports ?? []) {
+        const target = posix.join(file, '..', path);
+        assert.doesNotMatch(target, /collections\/ring\//, `${file} imports ${target}`);
+        loaded.add(target);
+      }
+    }
+    assert.ok(loaded.has('src/services/collections/query.ts'));
+  });
+
   it('refuses a folder that has no place in the order', () => {
     assert.match(checkImports(new Map([['src/future/a.ts', '']])).join(), /add its folder/);
   });
