@@ -1,5 +1,5 @@
 import { DEPTH_MAX } from '../core/kernel/codec.ts';
-import { isBytes, type Flaw } from '../core/kernel/flaw.ts';
+import { findFlaw, isBytes, type Flaw } from '../core/kernel/flaw.ts';
 import type { Value } from '../core/kernel/value.ts';
 
 type Path = readonly (string | number)[];
@@ -79,4 +79,10 @@ function stepText(name: string | number): string {
   }
   const isCut = name.length > NAME_CHARS_MAX;
   return `[${JSON.stringify(isCut ? `${name.slice(0, NAME_CHARS_MAX)}…` : name)}]`;
+}
+
+/** Why a value cannot be stored, apart from its size; null if it can. */
+export function whyUnstorable(value: unknown): string | null {
+  const flaw = findFlaw(value, DEPTH_MAX);
+  return flaw && describeFlaw(value, flaw);
 }

@@ -28,8 +28,16 @@ export function leaveSignal(ring: Tabring): AbortSignal {
   return controller.signal;
 }
 
+/** The base of a class whose objects an application may keep in reactive state. */
+export abstract class Handle {
+  /** With a tag of its own, Vue does not wrap this object in a proxy, which would lack its private fields. */
+  get [Symbol.toStringTag](): string {
+    return 'Handle';
+  }
+}
+
 /** The base of a class that holds resources. */
-export abstract class Resource implements Closable {
+export abstract class Resource extends Handle implements Closable {
   abstract close(): Closing;
 
   /** Calls `close`, for `await using`. */

@@ -29,7 +29,7 @@ import type { Violation } from './ring/constraints/violations.ts';
 import type { IndexDeclaration } from './ring/layout.ts';
 import type { RowConflict } from './ring/merges/row-conflicts.ts';
 import type { RowGap } from './ring/recovery/salvage.ts';
-import { RingBackend } from './ring/ring-backend.ts';
+import type { RingBackend } from './ring/ring-backend.ts';
 import type { InsertAllOptions } from './ring/writes/insert-all.ts';
 import { RowOperations, type InOptions } from './row-operations.ts';
 import { LiveSearch } from './search/live-search.ts';
@@ -46,7 +46,7 @@ import { environmentOf, reportLasting } from './support/environment.ts';
 import { openedNames } from './support/opened-names.ts';
 import { readWhere } from './support/query-steps.ts';
 import type { Conditions, ReadOptions, WhereOptions } from './support/query-types.ts';
-import { RowCopy } from './support/row-copy.ts';
+import type { RowCopy } from './support/row-copy.ts';
 import { stepFor, type RowUpdate } from './support/row-steps.ts';
 import {
   callOptions,

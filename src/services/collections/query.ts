@@ -1,12 +1,15 @@
+import { Handle } from '../../kit/closing.ts';
 import { observeQuery, type ObservedRows, type QueryObserver } from './local/observe-query.ts';
 import { checks } from './model/errors.ts';
 import type { IndexField } from './model/folded.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
 import { isSameValue } from './model/values/same-value.ts';
+import { unlessOutdated } from './support/latest-version.ts';
 import { reportIfInside } from './support/outside-report.ts';
 import { readOrder, readSize, rowOrderOf } from './support/query-steps.ts';
 import type {
   ObserveRowsOptions,
+  OfflineReadOptions,
   Page,
   PageOptions,
   QueryOptions,
@@ -24,12 +27,13 @@ export interface QueryPorts extends ObservedRows {
  * An immutable query on a collection. Creating it reads nothing; `page`, `all`, `count` and `observe` each read the
  * current rows.
  */
-export class Query<Row> {
+export class Query<Row> extends Handle {
   readonly #ports: QueryPorts;
   readonly #options: QueryOptions;
 
   /** Use `Collection.where` to create a query. */
   constructor(ports: QueryPorts, options: QueryOptions) {
+    super();
     this.#ports = ports;
     this.#options = options;
   }
@@ -77,7 +81,10 @@ export class Query<Row> {
     reportIfInside(this.#ports.context, options);
     if (options.optimistic) return (await this.#find({ size: Infinity }, options)).rows.length;
     const call = { ...options, ...readOptions(options) };
-    return this.#ports.use(rows => rows.count(this.#options, call));
+    const count = await this.#ports.use((rows, isInside) =>
+      rows.count(this.#options, forReader(call, isInside)),
+    );
+    return unlessOutdated(this.#ports.context, this.#options, count);
   }
 
   /**
@@ -104,7 +111,12 @@ export class Query<Row> {
   async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
     const { context, pending, use } = this.#ports;
     const call = { ...options, ...readOptions(options) };
-    const read = (): Promise<RowPage> => use(rows => rows.read(this.#options, window, call));
+    const read = async (): Promise<RowPage> =>
+      unlessOutdated(
+        context,
+        this.#options,
+        await use((rows, isInside) => rows.read(this.#options, window, forReader(call, isInside))),
+      );
     if (!options.optimistic) return read();
     const view = pending.open(rowOrderOf(context, this.#options), window);
     try {
@@ -113,6 +125,10 @@ export class Query<Row> {
       view.close();
     }
   }
+}
+
+function forReader(options: ReadOptions, isInside = false): OfflineReadOptions {
+  return { ...options, isInside };
 }
 
 function plain({ equal, ranges, ...others }: QueryOptions): object {

@@ -4,10 +4,11 @@ import { withSignals, withTimeout } from '../../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
   hasFunction,
+  isReopened,
   rowIntent,
-  visible,
   withEngine,
   type Backend,
+  type Intent,
   type ObserveTerms,
   type QueryOptions,
   type RowCall,
@@ -57,6 +58,7 @@ export class RemoteCollection implements Backend {
     this.#connection = connection;
     this.#sender = sender;
     this.#context = context;
+    if (isReopened(context.store, ['remote', context.name, context.validator.version])) return;
     // At once, so that this page sends the writes of earlier visits. If the code fails to load, each write says so.
     withEngine(context.store, engine => engine.declare(context)).catch(() => {});
   }
@@ -116,9 +118,11 @@ export class RemoteCollection implements Backend {
     const { signal: given, timeoutMs } = checks.wait(options);
     return withSignals([given, closed], either =>
       withTimeout(environment, { signal: either, timeoutMs }, AccessError, async signal => {
-        const result = await this.#commit(call, step);
+        const intent = step.then(prepared => rowIntent(this.#context, call, prepared));
+        intent.catch(() => {}); // The outbox reports it in its turn.
+        const result = await this.#commit(intent);
         const { id, row } = await step;
-        if (row) return visible(row);
+        if (row) return (await intent).args;
         // The answer was lost with a gateway, or another tab has sent the write.
         if (call.type === 'delete') return result ?? true;
         const known = {
@@ -130,10 +134,9 @@ export class RemoteCollection implements Backend {
     );
   }
 
-  async #commit(call: RowCall, step: Promise<RowStep>): Promise<Value | undefined> {
+  async #commit(intent: Promise<Intent>): Promise<Value | undefined> {
     const [context, { results }] = [this.#context, this.#sender];
-    const intent = () => step.then(prepared => rowIntent(context, call, prepared));
-    const ticket = await withEngine(context.store, engine => engine.queue(intent()));
+    const ticket = await withEngine(context.store, engine => engine.queue(intent));
     ticket.saved.catch(() => {}); // `committed` rejects, too.
     const id = await ticket.id;
     results.set(id, undefined);

@@ -1,3 +1,4 @@
+import { Handle } from '../../../kit/closing.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../model/queries/keep-identity.ts';
 import type { Query } from '../query.ts';
@@ -22,7 +23,7 @@ export interface RowsState<Row> {
  * Adapts a query to any view library. It observes the query while it has a listener, and keeps the last rows. They
  * include this tab's pending writes.
  */
-export class RowsSource<Row> {
+export class RowsSource<Row> extends Handle {
   /** The state before the first read. */
   static readonly LOADING: RowsState<never> = {
     rows: [],
@@ -39,6 +40,7 @@ export class RowsSource<Row> {
 
   /** If `former` is for the same query with another size, its rows are shown until the new ones are read. */
   constructor(query: Query<Row>, size?: number, former?: RowsSource<Row> | null) {
+    super();
     if (former && former.#query.isSameAs(query)) {
       const { rows, hasMore } = former.state;
       const isCut = size !== undefined && size < rows.length;

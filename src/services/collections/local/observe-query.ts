@@ -3,7 +3,8 @@ import { onAbort } from '../../../kit/waiting.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowPage } from '../model/queries/row-order.ts';
 import { isSameValue } from '../model/values/same-value.ts';
-import type { RowContext, RowFeed, Rows, RowSink, Use } from '../support/backend.ts';
+import type { RowContext, RowFeed, Rows, RowSink } from '../support/backend.ts';
+import { unlessOutdated } from '../support/latest-version.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
 import { untilLeft } from '../support/store.ts';
@@ -14,7 +15,8 @@ const NONE: ReadonlySet<RowId> = new Set();
 /** The rows of a collection, and this tab's writes of them that are under way. */
 export interface ObservedRows {
   readonly context: RowContext;
-  readonly use: Use<Rows>;
+  /** An offline collection also tells whether the caller is part of a transaction's function. */
+  readonly use: <T>(work: (rows: Rows, isInside?: boolean) => T | Promise<T>) => Promise<T>;
   readonly pending: PendingWrites;
 }
 
@@ -46,7 +48,12 @@ export function observeQuery(
   const reread = (): void => feed?.refresh();
   const view = optimistic ? writes.open(order, { size }, { redraw, reread }) : null;
   const show = (page: RowPage): void => {
-    read = page;
+    try {
+      read = unlessOutdated(context, query, page);
+    } catch (error) {
+      read = undefined;
+      return sink.onError(error);
+    }
     redraw();
   };
   const sink: RowSink = {

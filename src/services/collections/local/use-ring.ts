@@ -1,4 +1,4 @@
-import { RingBackend } from '../ring/ring-backend.ts';
+import type { RingBackend } from '../ring/ring-backend.ts';
 import type { RowContext, Use } from '../support/backend.ts';
 import { perStore } from '../support/store.ts';
 

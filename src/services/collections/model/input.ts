@@ -18,9 +18,9 @@ export function copyInput<T>(input: T): T {
     for (const [name, member] of Object.entries(value)) {
       const copied = copy(member, depth + 1);
       // An assignment would set the prototype, and so hide a property that has to be refused.
-      if (name === '__proto__')
+      if (name === '__proto__') {
         Object.defineProperty(own, name, { value: copied, enumerable: true });
-      else (own as Record<string, unknown>)[name] = copied;
+      } else (own as Record<string, unknown>)[name] = copied;
     }
     return own;
   };

@@ -5,7 +5,7 @@ import { remoteOf, type Remote } from '../local/remote.ts';
 import { checks, CollectionError } from '../model/errors.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
 import { perStore, type PartitionStore } from '../support/store.ts';
-import { Members, type Member, type Point } from './members.ts';
+import type { Members, Member, Point } from './members.ts';
 import { Room } from './room.ts';
 
 const NAME_LENGTH_MAX = 50;

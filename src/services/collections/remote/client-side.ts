@@ -2,11 +2,12 @@
 
 export type { Batch } from '../local/offline/batch.ts';
 export { rowIntent } from '../local/offline/row-intent.ts';
+export { isReopened } from '../local/offline/drafting.ts';
 export { revivers } from '../local/offline/failures.ts';
 export { MemoryRecords, recordsDevice } from '../local/offline/memory-device.ts';
 export { withEngine } from '../local/offline/on-demand.ts';
 export { Receipts } from '../local/offline/receipts.ts';
-export { idOf, type Failure, type SavedAction } from '../local/offline/records.ts';
+export { idOf, type Failure, type Intent, type SavedAction } from '../local/offline/records.ts';
 export { REMOTE } from '../local/remote.ts';
 export { CollectionError, type CollectionErrorCode } from '../model/errors.ts';
 export type { RowPage, RowWindow } from '../model/queries/row-order.ts';

@@ -17,7 +17,7 @@ import {
 } from '../support/backend.ts';
 import { reportLasting } from '../support/environment.ts';
 import type { QueryOptions, ReadOptions } from '../support/query-types.ts';
-import { RowCopy, type SourcePorts } from '../support/row-copy.ts';
+import type { RowCopy, SourcePorts } from '../support/row-copy.ts';
 import {
   callOptions,
   leftSignal,

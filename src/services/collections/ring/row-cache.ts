@@ -4,7 +4,7 @@ import { isSameValue } from '../model/values/same-value.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 import { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.ts';
 import { within } from '../support/waiting.ts';
-import { Layout } from './layout.ts';
+import type { Layout } from './layout.ts';
 import { isPlain, observeRun, type ObservedRun } from './runs/observed-runs.ts';
 import { isWithin, type RunEntry } from './runs/run-directory.ts';
 import { asBounds, BOUNDS } from './runs/run-upkeep.ts';

@@ -2,12 +2,12 @@ import type { Environment } from '../../../index.ts';
 import type { RowId } from '../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
 import type { DeclaredOn, IndexDeclaration } from '../model/schema-record.ts';
-import { RowValidator } from '../model/schema/row-validator.ts';
+import type { RowValidator } from '../model/schema/row-validator.ts';
 import type { StandardSchema } from '../model/schema/standard-schema.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 import { environmentOf } from './environment.ts';
 import type { QueryOptions, ReadOptions } from './query-types.ts';
-import { RowCopy, type RowSource, type SourcePorts } from './row-copy.ts';
+import type { RowCopy, RowSource, SourcePorts } from './row-copy.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from './store.ts';
 import type { WriteMode } from '../model/constraints/constraint.ts';
 

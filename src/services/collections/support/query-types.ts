@@ -18,11 +18,17 @@ export interface WhereOptions {
 
 /** Options of the calls that read rows. */
 export interface ReadOptions extends StoreReadOptions {
-  /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
+  /**
+   * True includes this tab's writes that are not committed yet, and the actions in the outbox; false never does. By
+   * default, only an offline collection includes them, and only when it answers from its copy.
+   */
   readonly optimistic?: boolean;
   /** Marks a read inside a transaction's function as deliberately not part of it, so that it is not reported. */
   readonly outside?: boolean;
 }
+
+/** `isInside`: the reader is a transaction's function, which must not wait for the outbox that runs it. */
+export type OfflineReadOptions = ReadOptions & { readonly isInside?: boolean };
 
 /** Options of `Query.page`. */
 export interface PageOptions extends ReadOptions {
@@ -43,7 +49,9 @@ export interface Page<Row> {
 }
 
 /** Options of `Query.observe`. */
-export interface ObserveRowsOptions extends Pick<ReadOptions, 'optimistic'> {
+export interface ObserveRowsOptions {
+  /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
+  readonly optimistic?: boolean;
   /** The maximum number of rows, 1 to 1,000. Default 50. */
   readonly size?: number;
   /** Also calls back when only `hasMore` has changed. Default false. */

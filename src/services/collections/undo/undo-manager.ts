@@ -1,14 +1,15 @@
 import type { Environment } from '../../../index.ts';
+import { Handle } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
-import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
-import { inTime } from '../support/waiting.ts';
-import { checks } from '../model/errors.ts';
 import { changesOfCall, type ActionCall } from '../local/offline/actions.ts';
 import { withEngine } from '../local/offline/on-demand.ts';
+import { checks } from '../model/errors.ts';
 import { isSameValue } from '../model/values/same-value.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
+import { inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
 import {
   callOptions,
   checkStore,
@@ -17,8 +18,8 @@ import {
   type StoreCallOptions,
   type StoreTransaction,
 } from '../support/store.ts';
+import { inTime } from '../support/waiting.ts';
 import { applyChanges } from './apply-changes.ts';
-import { inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
 
 const STEPS_MAX = 100;
 
@@ -59,7 +60,7 @@ interface Step {
  *
  * Calls take effect in call order.
  */
-export class UndoManager {
+export class UndoManager extends Handle {
   readonly #store: PartitionStore;
   readonly #stepCountMax: number;
   readonly #environment: Environment;
@@ -71,6 +72,7 @@ export class UndoManager {
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(ring: PartitionStore, { steps = STEPS_MAX, onError }: UndoOptions = {}) {
+    super();
     this.#store = checkStore(ring);
     this.#environment = environmentOf(ring, { onError });
     this.#listeners = new Listeners(this.#environment);

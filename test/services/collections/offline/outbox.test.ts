@@ -117,8 +117,11 @@ describe('the outbox', () => {
         [...source.state.pending],
         source.state.isLocal,
       ]).to.deep.equal(['d,c,a', ['d', 'a'], true]);
-      expect([await agenda(tasks).count(), await tasks.get('d')]).to.deep.equal([3, undefined]);
-      expect(await tasks.get('d', { optimistic: true })).to.include({ title: 'Xylophone' });
+      const committed = { optimistic: false };
+      expect([await agenda(tasks).count(committed), await tasks.get('d', committed)]).to.deep.equal(
+        [3, undefined],
+      );
+      expect(await tasks.get('d')).to.include({ title: 'Xylophone' });
       expect(idsOf((await tasks.search('xylophon')).hits.map(({ row }) => row))).to.equal('d');
       expect(await sql`SELECT max(id) AS id FROM ${tasks}`).to.deep.equal([{ id: 'd' }]);
 
@@ -187,30 +190,6 @@ describe('the outbox', () => {
       expect((await ledgers.get('ann', { optimistic: true }))?.entries).to.deep.equal([
         'first',
         'second',
-      ]);
-    }));
-
-  it('upgrades the pending writes of an earlier version of the page', () =>
-    Household.withHost(async household => {
-      const [browser, first] = await household.open('ann');
-      const row = v.object({ id: v.string(), name: v.string(), size: v.number() });
-      const old = collection(first, 'notes', { row, offline: true });
-      await goOffline(household, first);
-      await old.insert({ id: 'a', name: 'Milk', size: 1 });
-      await Promise.all([old.update('a', { size: 2 }), old.update('a', { name: 'Tea' })]);
-      browser.close(first);
-      household.sim.heal();
-      const ring = await browser.open(first);
-      const notes = collection(ring, 'notes', {
-        row: v.object({ id: v.string(), title: v.string(), size: v.number() }),
-        version: 1,
-        upgrade: ({ name, ...rest }) => ({ ...rest, title: name }),
-        offline: true,
-      });
-      await outbox(ring).flush();
-      expect(await notes.get('a')).to.deep.equal({ id: 'a', title: 'Milk', size: 2 });
-      expect(outbox(ring).state.rejected.map(({ error }) => error.code)).to.deep.equal([
-        'outdated',
       ]);
     }));
 

@@ -149,7 +149,7 @@ export class RingOutbox extends LitElement {
   }
 
   #renderButton(label: string, work: () => Promise<unknown>): TemplateResult {
-    const onClick = async (): Promise<unknown> => {
+    const onClick = async (): Promise<void> => {
       // The button that has the focus is about to be removed.
       this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
       this.#failure = await work().then(

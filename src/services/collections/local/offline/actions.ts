@@ -2,11 +2,12 @@ import type { Transaction } from '../../../../index.ts';
 import { kindOf } from '../../../../kit/checks.ts';
 import { reportOutsideWrite } from '../../../../kit/transactions.ts';
 import { checks, invalid } from '../../model/errors.ts';
-import { checkStore, type PartitionStore } from '../../support/store.ts';
+import { copyInput } from '../../model/input.ts';
 import type { RowChange } from '../../support/row-changes.ts';
+import { checkStore, type PartitionStore } from '../../support/store.ts';
 import type { ActionGroup } from './catalog.ts';
 import type { ActionFunction } from './contract.ts';
-import { isInDraft } from './drafting.ts';
+import { isInDraft, isReopened } from './drafting.ts';
 import { reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */
@@ -61,9 +62,11 @@ export function actions<
   checkActions(name, functions);
   checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
   const group = { name, version, functions };
-  withEngine(ring, engine => engine.define(group)).catch((error: unknown) =>
-    reportOffline(ring, error),
-  );
+  if (!isReopened(ring, ['actions', name, version])) {
+    withEngine(ring, engine => engine.define(group)).catch((error: unknown) =>
+      reportOffline(ring, error),
+    );
+  }
   const call = (action: string, args: unknown): ActionCall => {
     if (ring.isInTransaction || isInDraft()) {
       throw invalid(`${name}.${action} cannot be called in a transaction, which may run again`);
@@ -111,7 +114,7 @@ function checkActions(name: unknown, functions: unknown): void {
 /** The caller may reuse its object while the call waits. */
 function copyOf(args: unknown): unknown {
   try {
-    return structuredClone(args);
+    return structuredClone(copyInput(args));
   } catch (error) {
     throw invalid(`the argument of an action must be plain data: ${String(error)}`);
   }

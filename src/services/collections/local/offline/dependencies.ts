@@ -17,7 +17,7 @@ import {
  * An edit applies only to the row that its author saw.
  *
  * 1. A row that an action creates has the same creation id in every run, so later actions can name it while it is pending.
- * 2. An action fails if it has seen a row that a rejected action would have created.
+ * 2. An action fails if it has seen, or refers to, a row that a rejected action would have created.
  * 3. It also fails if it writes a row that lacks the creation id that it has seen. A row without any id passes.
  * 4. If an action saw no row, but finds one and changes it, the row gets the action's creation id as a further one.
  */

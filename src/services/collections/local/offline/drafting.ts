@@ -1,10 +1,29 @@
 import { Scope } from '../../../../kit/transactions.ts';
+import { perStore, type PartitionStore } from '../../support/store.ts';
 
 const drafts = /* @__PURE__ */ new Scope(null);
+const openCounts = /* @__PURE__ */ perStore<{ count: number }>();
+/** Unlike `isInDraft`, it needs no stack traces. */
+let runningCount = 0;
 
 /** Runs an action against the local rows. */
-export function runAsDraft(work: () => unknown): Promise<unknown> {
-  return drafts.run(work);
+export async function runAsDraft(work: () => unknown): Promise<unknown> {
+  runningCount += 1;
+  try {
+    return await drafts.run(work);
+  } finally {
+    runningCount -= 1;
+  }
+}
+
+/**
+ * Notes that a collection or a group of actions is opened, and returns whether an action may be opening it again. That
+ * must not count as news, because news make all pending actions run again, and this one would open it again.
+ */
+export function isReopened(store: PartitionStore, traits: readonly unknown[]): boolean {
+  return (
+    openCounts(store, JSON.stringify(traits), () => ({ count: 0 })).count++ > 0 && runningCount > 0
+  );
 }
 
 /** Like `Tabring.isInTransaction`, but only for such a run. */

@@ -73,6 +73,7 @@ export class Engine {
     this.#mirror = mirror;
     this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
     this.#intake = new Intake({
+      device,
       mirror,
       environment,
       refresh: () => this.refresh(),

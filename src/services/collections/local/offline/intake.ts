@@ -2,16 +2,17 @@ import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
-import { unlessAborted } from '../../support/waiting.ts';
 import { CollectionError } from '../../model/errors.ts';
+import { Turns } from '../../support/turns.ts';
+import { unlessAborted } from '../../support/waiting.ts';
 import { retriesOf, toRetry } from './dependencies.ts';
+import type { Device } from './device.ts';
 import type { DraftRun } from './draft.ts';
 import { leftError, OutboxError } from './errors.ts';
 import { errorOf } from './failures.ts';
 import type { Mirror, Place } from './mirror.ts';
 import { measure } from './plain-data.ts';
 import { idOf, type Action, type Intent } from './records.ts';
-import { Turns } from '../../support/turns.ts';
 
 const PENDING_COUNT_MAX = 10_000;
 const PENDING_BYTES_MAX = 32_000_000;
@@ -40,6 +41,7 @@ export interface IntakePorts {
   refresh(): Promise<void>;
   /** The result of a write to disk: its error, or null. */
   onSaved(error: unknown): void;
+  readonly device: Pick<Device, 'holdPage'>;
 }
 
 interface Terms {
@@ -100,6 +102,7 @@ export class Intake {
       }
     });
     const saved = admitted.then(async ({ run, saving }) => saving.then(() => run));
+    this.#ports.device.holdPage?.(saved);
     const committed = admitted.then(async ({ action, saving }) =>
       this.#outcome(action, await saving),
     );

@@ -1,13 +1,14 @@
 import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { CollectionError } from '../../model/errors.ts';
+import { Turns } from '../../support/turns.ts';
 import type { Catalog } from './catalog.ts';
 import type { Disk, News, Settlement } from './disk.ts';
 import type { DraftRun } from './draft.ts';
+import { baseOf } from './older-edits.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
 import type { Table } from './table.ts';
-import { Turns } from '../../support/turns.ts';
 
 /** Without other changes, the time of the last contact is written this often. */
 const CONTACT_WRITE_MS = 60_000;
@@ -84,7 +85,11 @@ export class Mirror {
       const run = await this.#overlay.run(called);
       if (!accepts(run)) return { run, action: null };
       const seen = await this.#overlay.seenBy(called, run);
-      const action = seen.length > 0 ? { ...called, seen } : called;
+      const action = {
+        ...called,
+        ...(seen.length > 0 && { seen }),
+        ...baseOf(called, run.written),
+      };
       this.fresh.set(action, null);
       this.#overlay.show(action, run);
       return { run, action };

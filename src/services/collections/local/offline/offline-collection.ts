@@ -1,7 +1,8 @@
 import type { Environment } from '../../../../index.ts';
+import { Deferred } from '../../../../kit/waiting.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey } from '../../model/index-entry.ts';
-import { RowOrder, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
+import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type {
   ObserveTerms,
@@ -12,8 +13,8 @@ import type {
   RowStep,
 } from '../../support/backend.ts';
 import { rowOrderOf } from '../../support/query-steps.ts';
-import type { QueryOptions, ReadOptions } from '../../support/query-types.ts';
-import { RowCopy } from '../../support/row-copy.ts';
+import type { OfflineReadOptions, QueryOptions, ReadOptions } from '../../support/query-types.ts';
+import type { RowCopy } from '../../support/row-copy.ts';
 import { hasFunction } from '../../support/row-steps.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import { inTime, unlessAborted, within } from '../../support/waiting.ts';
@@ -37,13 +38,6 @@ export interface OfflinePorts extends TableFeedPorts {
   hasLeft(): boolean;
   flush(): Promise<void>;
   detach(): void;
-}
-
-interface FindRequest {
-  readonly order: RowOrder;
-  readonly window: RowWindow;
-  /** Reads the rows from the ring. */
-  read(): Promise<RowPage>;
 }
 
 /** The reads and writes of one `Collection` object with `offline: true`. */
@@ -83,39 +77,55 @@ export class OfflineCollection implements OfflineRows {
     return (await this.read(query, { size: Infinity }, options)).rows.length;
   }
 
-  async read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage> {
-    const { optimistic = false, signal, timeoutMs } = options;
-    const request: FindRequest = {
-      order: rowOrderOf(this.#context, query, window.after),
-      window,
-      read: () => this.#context.use(rows => rows.read(query, window, options)),
-    };
+  async read(
+    query: QueryOptions,
+    window: RowWindow,
+    options: OfflineReadOptions,
+  ): Promise<RowPage> {
+    const { optimistic, isInside = false, signal, timeoutMs } = options;
     const { environment, mirror, synchronizer } = this.#ports;
-    const table = this.#table;
-    const saved =
-      table.revision < 0 && (await unlessAborted(this.#savedPage(request, optimistic), signal));
-    if (saved) return saved;
+    const [table, order] = [this.#table, rowOrderOf(this.#context, query, window.after)];
+    const read = (): Promise<RowPage> =>
+      this.#context.use(rows => rows.read(query, window, options));
+    // An action that is being committed must not see the effects of its own run on local rows.
+    const hasPending = optimistic ?? !isInside;
+    if (table.revision < 0 && window.after === undefined) {
+      const request = { order, size: window.size, isOptimistic: hasPending };
+      const saved = await unlessAborted(this.#ports.pages.follow(request), signal);
+      const isForRing = this.#ports.hasLeft() || (this.#isOnline && !optimistic);
+      // A saved page lacks the writes of this visit.
+      if (saved && !isForRing && !this.#ports.intake.isUsed) return saved;
+    }
     await unlessAborted(this.#ready(), signal);
-    if (this.#ports.hasLeft()) return request.read(); // It rejects, as for any collection.
+    const untilMs = environment.now() + PATIENCE_MS;
+    const isBehind =
+      !optimistic && !isInside && !(await this.#untilCommitted(order, options)) && hasPending;
+    if (this.#ports.hasLeft()) return read(); // It rejects, as for any collection.
     if (table.failure !== null) throw table.failure;
     // A gateway's cursors belong to the index of the read rule, so pages come from the copy, which it keeps current.
-    const isPaged =
-      this.#context.isRemote && request.window.size < Infinity && request.order.onlyKey === null;
-    if (isPaged && !table.hasCopy && !optimistic) {
-      await inTime(environment, this.#firstCopy(), { signal, timeoutMs: timeoutMs ?? TIMEOUT_MS });
-    } else if (!table.hasCopy) {
-      if (!optimistic) return request.read();
+    const isPaged = this.#context.isRemote && window.size < Infinity && order.onlyKey === null;
+    if (optimistic) {
       // Pending rows are shown also if the others cannot be read.
-      await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
-    } else if (!optimistic && !isPaged && this.#isOnline) {
-      const page = await this.#readInTime(request, signal);
+      if (!table.hasCopy) {
+        await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
+      }
+    } else if (!table.hasCopy) {
+      if (!isPaged && !isBehind) return read();
+      if (order.onlyKey === null) {
+        await inTime(environment, this.#firstCopy(), {
+          signal,
+          timeoutMs: timeoutMs ?? TIMEOUT_MS,
+        });
+      }
+    } else if (!isPaged && !isBehind && this.#isOnline) {
+      const page = await this.#readInTime(read(), untilMs - environment.now(), signal);
       for (const row of page?.rows ?? []) {
-        const key = rowKey(request.order.idOf(row));
+        const key = rowKey(order.idOf(row));
         if (!isSameValue(row, table.row(key, false))) table.doubt(key);
       }
       if (page) return page;
     }
-    const page = await mirror.view(() => selectRows(table, request, optimistic));
+    const page = await mirror.view(() => selectRows(table, { order, window }, hasPending));
     return { ...page, isLocal: !(optimistic || isPaged) || !this.#isOnline };
   }
 
@@ -155,12 +165,34 @@ export class OfflineCollection implements OfflineRows {
     this.#ports.detach();
   }
 
-  /** Null if the read must see a write of this tab, or can ask the ring. */
-  async #savedPage({ order, window }: FindRequest, isOptimistic: boolean): Promise<RowPage | null> {
-    if (window.after !== undefined) return null;
-    const page = await this.#ports.pages.follow({ order, size: window.size, isOptimistic });
-    const isForRing = this.#ports.hasLeft() || (this.#isOnline && !isOptimistic);
-    return isForRing || this.#ports.intake.isUsed ? null : page;
+  /** Waits a short time for the pending writes that the query may find. Returns whether they are all decided. */
+  async #untilCommitted(
+    { onlyKey }: RowOrder,
+    { signal, timeoutMs }: ReadOptions,
+  ): Promise<boolean> {
+    const { environment, intake, mirror, synchronizer } = this.#ports;
+    const table = this.#table;
+    if (mirror.actions.length + mirror.fresh.size === 0) return true;
+    const keys = onlyKey === null ? [...table.keys()] : [onlyKey];
+    if (!keys.some(key => table.isPending(key))) return true;
+    const ended = new Deferred<void>();
+    let last = Infinity;
+    const isDone = (): boolean => (mirror.meta?.settled ?? 0) >= last;
+    const check = (): void => {
+      const { status, hasWork } = synchronizer;
+      const isComing = status === 'online' || (status === 'connecting' && !table.hasCopy);
+      if (isDone() || !isComing || (!hasWork && last < Infinity)) ended.reach();
+    };
+    table.listeners.add(check);
+    void intake.saved().then(() => {
+      last = mirror.meta?.last ?? 0;
+      check();
+    });
+    const patienceMs = Math.min(PATIENCE_MS, timeoutMs ?? Infinity);
+    await within(environment, ended.reached, patienceMs, signal).finally(() =>
+      table.listeners.delete(check),
+    );
+    return isDone();
   }
 
   async #ready(): Promise<void> {
@@ -182,12 +214,12 @@ export class OfflineCollection implements OfflineRows {
 
   /** Null if the ring does not answer soon. */
   async #readInTime(
-    { read }: FindRequest,
+    reading: Promise<RowPage>,
+    timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<RowPage | null> {
-    const reading = read();
     try {
-      if (await within(this.#ports.environment, reading, PATIENCE_MS, signal)) return await reading;
+      if (await within(this.#ports.environment, reading, timeoutMs, signal)) return await reading;
     } catch (error) {
       if (signal?.aborted || !isTransient(error)) throw error;
     }

@@ -1,11 +1,12 @@
 import type { Environment } from '../../../../index.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
+import { isInTransaction } from '../../../../kit/transactions.ts';
 import { CollectionError } from '../../model/errors.ts';
-import type { RowContext, Use } from '../../support/backend.ts';
+import type { RowContext } from '../../support/backend.ts';
 import { environmentOf, reportLasting } from '../../support/environment.ts';
 import type { PartitionStore } from '../../support/store.ts';
 import type { OfflineRows } from './contract.ts';
-import { isInDraft } from './drafting.ts';
+import { isInDraft, isReopened } from './drafting.ts';
 import type { Engine } from './engine.ts';
 
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
@@ -59,18 +60,28 @@ export class OfflineLink {
 
   constructor(context: RowContext) {
     this.#context = context;
-    this.use(() => {}).catch((error: unknown) => reportLasting(context.environment, error));
+    const { store, name, key, validator, indexes, environment } = context;
+    if (isReopened(store, ['offline', name, key, validator.version, indexes])) return;
+    this.#attach(() => {}).catch((error: unknown) => reportLasting(environment, error));
   }
 
-  readonly use: Use<OfflineRows> = async work => {
+  /** `work` also hears whether the caller is part of a transaction's function. */
+  readonly use = async <T>(
+    work: (rows: OfflineRows, isInside: boolean) => T | Promise<T>,
+  ): Promise<T> => {
     // The call would wait for the run that makes it.
     if (isInDraft()) {
       throw new CollectionError('incomplete', 'an action reads local rows only with in(tx)');
     }
+    const isInside = isInTransaction();
+    return this.#attach(rows => work(rows, isInside));
+  };
+
+  #attach<T>(work: (rows: OfflineRows) => T | Promise<T>): Promise<T> {
     return withEngine(this.#context.store, engine =>
       work((this.#rows ??= engine.attach(this.#context))),
     );
-  };
+  }
 
   close(): Promise<void> {
     return withEngine(this.#context.store, () => {

@@ -1,12 +1,13 @@
+import { Handle } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import type { WaitOptions } from '../../../../kit/waiting.ts';
-import { limited } from '../../support/waiting.ts';
-import { leftError } from './errors.ts';
-import { environmentOf, observeState, type BackgroundOptions } from '../../support/environment.ts';
 import { checks } from '../../model/errors.ts';
+import { environmentOf, observeState, type BackgroundOptions } from '../../support/environment.ts';
 import { checkStore, leftSignal, type PartitionStore } from '../../support/store.ts';
+import { limited } from '../../support/waiting.ts';
 import type { OutboxState } from './contract.ts';
 import type { Engine } from './engine.ts';
+import { leftError } from './errors.ts';
 import { loadedEngine, reporters, reportOffline, withEngine } from './on-demand.ts';
 
 const outboxes = new WeakMap<PartitionStore, Outbox>();
@@ -24,7 +25,7 @@ export function outbox(ring: PartitionStore, options: BackgroundOptions = {}): O
 }
 
 /** The pending and rejected actions of this browser. Created by `outbox`. */
-export class Outbox {
+export class Outbox extends Handle {
   /** The state until the outbox has been read from disk. */
   static readonly LOADING: OutboxState = {
     status: 'connecting',
@@ -46,6 +47,7 @@ export class Outbox {
 
   /** Use `outbox` to get this object. */
   constructor(store: PartitionStore) {
+    super();
     this.#store = store;
     withEngine(store, engine => {
       engine.listeners.add(() => this.#listeners.emit());

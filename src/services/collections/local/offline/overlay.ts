@@ -1,6 +1,8 @@
 import type { Environment } from '../../../../index.ts';
-import type { RowChange } from '../../support/row-changes.ts';
+import { rowKey } from '../../model/index-entry.ts';
 import { creationsOf } from '../../model/values/creation.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { RowChange } from '../../support/row-changes.ts';
 import { within } from '../../support/waiting.ts';
 import type { Catalog } from './catalog.ts';
 import { guarded, rowName } from './dependencies.ts';
@@ -40,9 +42,10 @@ export class Overlay {
     return run;
   }
 
-  /** The rows that a new action has written in this run, as they were before. The run must not be shown yet. */
+  /** The rows that a new action has written in this run, as they were before, and the pending rows that it refers to. The run must not be shown yet. */
   async seenBy(action: Action, run: DraftRun): Promise<SeenRow[]> {
-    if (action.kind === 'row' && action.name === 'insert') return []; // It never changes an existing row.
+    const parents = run.written.flatMap(change => this.#pendingParentsOf(change));
+    if (action.kind === 'row' && action.name === 'insert') return parents; // It never changes an existing row.
     const changes = new Map<string, RowChange>();
     for (const change of run.written) {
       if (!changes.has(nameOf(change))) changes.set(nameOf(change), change);
@@ -50,11 +53,13 @@ export class Overlay {
     for (const name of await this.#upserted(action, run, [...changes.values()])) {
       changes.delete(name);
     }
-    return Array.from(changes, ([name, { context, id, before }]) => {
+    const written = Array.from(changes, ([name, { context, id, before }]) => {
       const by = before && this.#creators.get(name);
       const creation = before ? (creationsOf(before)[0] ?? '') : null;
       return { collection: context.name, id, creation, ...(by !== undefined && { by }) };
     });
+    const others = new Map(parents.map(row => [rowName(row.collection, row.id), row]));
+    return [...written, ...[...others].flatMap(([name, row]) => (changes.has(name) ? [] : row))];
   }
 
   show(action: Action, run: DraftRun): void {
@@ -87,6 +92,26 @@ export class Overlay {
       const known = changed === 'catalog' ? undefined : former.get(idOf(action));
       this.show(action, known?.isCurrent ? known : await this.run(action));
     }
+  }
+
+  /** The rows that a change begins to refer to, and that pending actions have created. */
+  #pendingParentsOf({ context, before, after }: RowChange): SeenRow[] {
+    return context.constraints.flatMap(
+      ({
+        constraint,
+        index: {
+          fields: [field = ''],
+        },
+      }) => {
+        const id = after?.[field];
+        const isNew = (typeof id === 'string' || typeof id === 'number') && id !== before?.[field];
+        if (constraint.type !== 'references' || !isNew) return [];
+        const { collection } = constraint;
+        const by = this.#creators.get(rowName(collection, id));
+        const row = by && this.#catalog.tables.get(collection)?.slot(rowKey(id));
+        return row ? { collection, id, creation: creationsOf(row as StoredRow)[0] ?? '', by } : [];
+      },
+    );
   }
 
   /**

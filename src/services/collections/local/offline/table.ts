@@ -179,8 +179,9 @@ export class Table {
   }
 
   #ownedBy(row: SlotValue): (readonly [slot: string, id: RowId])[] {
-    if (typeof row !== 'object' || !this.context.indexes.some(({ isUnique }) => isUnique))
+    if (typeof row !== 'object' || !this.context.indexes.some(({ isUnique }) => isUnique)) {
       return [];
+    }
     const id = row[this.context.key] as RowId;
     try {
       return this.uniquesOf(id, row).map(({ slot }) => [slot, id]);

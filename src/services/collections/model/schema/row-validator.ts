@@ -1,13 +1,14 @@
-import { messageOf } from '../../../../kit/errors.ts';
 import type { Value } from '../../../../index.ts';
 import { kindOf } from '../../../../kit/checks.ts';
+import { messageOf } from '../../../../kit/errors.ts';
 import { checks, CollectionError, invalid, outdatedPage } from '../errors.ts';
 import { isFolded } from '../folded.ts';
-import { VERSION, versionOf, type RowId, type StoredRow } from '../index-entry.ts';
-import { withNestedDefaults } from './nested-defaults.ts';
-import type { NewRow } from '../index-entry.ts';
+import { VERSION, versionOf, type NewRow, type RowId, type StoredRow } from '../index-entry.ts';
+import { copyInput } from '../input.ts';
 import { CREATION, creationsOf, withCreations } from '../values/creation.ts';
 import { isSameValue } from '../values/same-value.ts';
+import { checkStorable } from '../values/storable.ts';
+import { withNestedDefaults } from './nested-defaults.ts';
 import { discriminatorOf, partsOf, variantsOf, type SchemaParts } from './schema-parts.ts';
 import { describeIssues, type StandardSchema } from './standard-schema.ts';
 import {
@@ -68,7 +69,15 @@ export class RowValidator {
 
   /** The row to store for an input. `creation` is its creation id. */
   async validate(input: unknown, creation?: string): Promise<NewRow> {
-    return this.#store(await outputOf(this.#schema, input), this.version, creation);
+    const valid = this.#store(await outputOf(this.#schema, input), this.version, creation);
+    checkStorable(valid.row);
+    return valid;
+  }
+
+  /** Throws `invalid-argument` if a patch gives a field a value that cannot be stored, as far as that shows without the row. */
+  checkPatch(patch: Fields): void {
+    const fields = Object.entries(this.withFiniteEnds(this.preview({}, patch)));
+    checkStorable(Object.fromEntries(fields.filter(([, value]) => value !== undefined)));
   }
 
   /** The row to store for what is the validator's output already. */
@@ -108,7 +117,7 @@ export class RowValidator {
     const isFunction = typeof update === 'function';
     // A copy, because the function may write to it.
     const changes = isFunction
-      ? this.#changesBy(before, await update(structuredClone(before)))
+      ? this.#changesBy(before, copyInput(await update(structuredClone(before))))
       : (update as Fields);
     const version = Math.max(versionOf(stored), this.version);
     const gone = Object.keys(changes).find(field => !Object.hasOwn(before, field));
@@ -117,6 +126,7 @@ export class RowValidator {
     const after = await applyFields({ schema: this.#schema, parts }, before, changes);
     const output = isFunction ? keepUntouched(before, changes, after) : after;
     const next = this.#store(output, version, stored[CREATION]);
+    checkStorable(next.row);
     if (next.id === before[this.#key]) return next.row;
     throw invalid(
       `an update cannot change the ${this.#key}: delete the row and insert another one`,

@@ -26,7 +26,7 @@ import type { QueryOptions } from '../../support/query-types.ts';
 import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
 import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { SortedMap, WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
+import { type SortedMap, WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { PageDeriver } from './derive-page.ts';
 import { LiveRows } from './live-rows.ts';
