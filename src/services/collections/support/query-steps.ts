@@ -12,7 +12,7 @@ import {
 } from '../model/queries/query-plan.ts';
 import { meets, RowOrder, type RowWindow } from '../model/queries/row-order.ts';
 import { behind, compareKeys, encodeKey } from '../model/sort-key.ts';
-import type { IndexDeclaration, IndexRecord } from '../ring/layout.ts';
+import type { IndexDeclaration, IndexRecord } from '../model/schema-record.ts';
 import type { RowContext } from './backend.ts';
 import type { QueryOptions } from './query-types.ts';
 
