@@ -22,6 +22,7 @@ import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
 import { needsRing, RemoteCollection, unsupported } from './remote-collection.ts';
 import { RemoteRoom } from './remote-room.ts';
 import { clientLineage, RemoteSender, ringLineage } from './remote-sender.ts';
+import { wholeRows } from './whole-rows.ts';
 
 /** The options that `connect` and `gateway.connect` have in common. */
 export interface DeviceOptions extends WaitOptions {
@@ -242,6 +243,7 @@ export class Client extends Resource {
       },
       send: (...call) => sender.send(...call),
       receipts: (browser, signal) => sender.receipts(browser, signal),
+      wholeRows: (...call) => wholeRows(connection, ...call),
       room: name => new RemoteRoom(connection, name, this.device),
       caller: () => ({ id: this.#user.id ?? '', level: this.#user.level }),
       watch: (onChange, onClose) => {

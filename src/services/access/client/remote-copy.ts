@@ -1,10 +1,14 @@
 import {
+  latestVersion,
   RowCopy,
+  type LatestVersion,
+  type RowContext,
   type RowSource,
   type SourcePorts,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
+import type { Update } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 import { applyUpdate } from './entries.ts';
 
@@ -27,7 +31,7 @@ export class RemoteCopy extends RowCopy implements RowSource {
   #isAnswered = false;
   #error: Error | null = null;
 
-  constructor(connection: Connection, name: string, { onStale }: SourcePorts) {
+  constructor(connection: Connection, { name, store }: RowContext, { onStale }: SourcePorts) {
     super();
     this.#connection = connection;
     const settle = (error: Error | null): void => {
@@ -39,6 +43,7 @@ export class RemoteCopy extends RowCopy implements RowSource {
       { type: 'copy', collection: name },
       {
         onAnswer: answer => {
+          latestVersion(store, name, ((answer.value as Update).head as LatestVersion) ?? undefined);
           for (const key of applyUpdate(this.#latest, answer)) this.#touched.add(key);
           settle(null);
         },

@@ -1,16 +1,22 @@
 import type { Value } from '../../../index.ts';
+import { isRecord } from '../../../kit/checks.ts';
 import { isValue } from '../../../kit/codec.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import {
+  changedFields,
+  CollectionError,
   idOf,
+  outdatedPage,
   Receipts,
   type Batch,
   type Failure,
+  type Fields,
+  type Outgoing,
   type SavedAction,
   type StorePage,
 } from '../../collections/remote/client-side.ts';
 import { pack } from '../protocol/arguments.ts';
-import type { Decision, WireAction } from '../protocol/frames.ts';
+import { IGNORED_COUNT_MAX, type Decision, type WireAction } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 
 /** Longer than the gateway's transaction. A link that is silent ends sooner by itself. */
@@ -47,16 +53,16 @@ export class RemoteSender {
   }
 
   async send(
-    { browser, lineage, doubted, actions: all, failure: given }: Batch<SavedAction>,
+    { browser, lineage, doubted, actions: all, failure: given }: Batch<Outgoing>,
     signal: AbortSignal,
     beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
   ): Promise<number> {
     await this.#connection.reach();
     const [first] = all as readonly [SavedAction];
-    const sendable = given ? [] : toWire(all);
+    const sendable = given ? [] : toWire(all, action => !this.results.has(idOf(action)));
     const failure = given ?? (sendable.length === 0 ? UNSENDABLE : null);
     const actions = failure
-      ? [{ ...wireOf({ ...first, args: null, input: null }), seen: [] }]
+      ? [{ ...wireOf({ ...first, args: null, input: null, ignored: [] }), seen: [] }]
       : sendable;
     await beforeSending(all.slice(0, actions.length));
     const call = {
@@ -67,10 +73,12 @@ export class RemoteSender {
       lineage: ringLineage(lineage),
       person: this.#connection.user.id,
     };
-    const { items, value } = await this.#connection.callOnce(
-      { type: 'send', ...call },
-      { signal, timeoutMs: SEND_MS },
-    );
+    const { items, value } = await this.#connection
+      .callOnce({ type: 'send', ...call }, { signal, timeoutMs: SEND_MS })
+      .catch((error: unknown) => {
+        const isOutdated = error instanceof CollectionError && error.code === 'outdated';
+        throw isOutdated ? outdatedPage(error.message, 'the edit waits in the outbox') : error;
+      });
     const { isDenied, receipts } = value as Decision;
     // No gateway can commit a denied action, so its verdict needs no place in the ring.
     const denial = [
@@ -105,12 +113,12 @@ export function ringLineage(lineage: string): string {
   return lineage.slice(lineage.indexOf(' ') + 1);
 }
 
-/** The first actions that fit a frame. */
-function toWire(actions: readonly SavedAction[]): WireAction[] {
+/** The first actions that fit a frame. A write whose caller awaits the commit cannot wait for a new page. */
+function toWire(actions: readonly Outgoing[], canWait: (action: Outgoing) => boolean): WireAction[] {
   const batch: WireAction[] = [];
   let byteCount = 0;
   for (const action of actions) {
-    const wire = wireOf(action);
+    const wire = { ...wireOf(action), canWait: canWait(action) };
     if (!isValue(wire, DEPTH_MAX) || wire.seen.length > SEEN_COUNT_MAX) break;
     byteCount += sizeOf(wire);
     if (byteCount > (batch.length === 0 ? BATCH_BYTES_MAX : USUAL_BYTES_MAX)) break;
@@ -119,7 +127,7 @@ function toWire(actions: readonly SavedAction[]): WireAction[] {
   return batch;
 }
 
-function wireOf(action: SavedAction): WireAction {
+function wireOf(action: Outgoing): WireAction {
   const {
     writer,
     number,
@@ -131,12 +139,20 @@ function wireOf(action: SavedAction): WireAction {
     version,
     creation,
     seen = [],
+    ignored,
   } = action;
+  const isListed = ignored && ignored.length <= IGNORED_COUNT_MAX && ignored.every(path => path.length <= 200);
   return {
     ...{ writer, number, position, atMs, group, name, version },
     ...(creation !== undefined && { creation }),
+    ...(isListed && { ignored: [...ignored] }),
+    ...(isRecord(action.input) && { stored: pack(differing(action.args as Fields, action.input)) }),
     kind: kind === 'row' ? 'row' : 'named',
     args: pack('input' in action ? action.input : action.args),
     seen: seen.map(row => ({ collection: row.collection, id: row.id, creation: row.creation })),
   };
+}
+
+function differing(row: Fields, input: Fields): Fields {
+  return Object.fromEntries(changedFields(row, input).map(field => [field, row[field]]));
 }

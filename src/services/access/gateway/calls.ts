@@ -1,9 +1,10 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
-import { isSameValue } from '../../collections/remote/client-side.ts';
+import { isSameValue, type StoredRow } from '../../collections/remote/client-side.ts';
 import { rowKey } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
-import type { Answer, Call, CallOf, Decision } from '../protocol/frames.ts';
+import type { Answer, Call, CallOf, Decision, WireQuery } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
+import { hashOfRows } from '../protocol/rows-hash.ts';
 import { ScopedQuery, scopeOf } from './reads.ts';
 import type { Caller, Services } from './services.ts';
 import type { Subscription } from './subscription.ts';
@@ -11,6 +12,7 @@ import { BatchWriter, receiptsOf } from './writes.ts';
 
 /** A read keeps its place until its rows are sent, which bounds the memory of a link. */
 const READS_AT_ONCE = 8;
+const ALL_ROWS: WireQuery = { conditions: {}, order: [], isReversed: false };
 const DONE: Answer = { items: [], value: null };
 
 /** Runs the calls of one link. */
@@ -50,6 +52,7 @@ export class Calls {
     switch (call.type) {
       case 'read':
       case 'count':
+      case 'whole':
         return this.#read(call);
       case 'send':
         return this.#send(call);
@@ -79,23 +82,27 @@ export class Calls {
   }
 
   /** Reads for the user that the link had, and again if the confirmed user has another scope. */
-  async #read(call: CallOf<'read' | 'count'>): Promise<Answer> {
+  async #read(call: CallOf<'read' | 'count' | 'whole'>): Promise<Answer> {
     const { rules, limits } = this.#services;
     const { signal } = this.#caller;
-    const served = rules.collection(call.collection);
+    const all = (call.type === 'whole' ? call.copies : [call]).map(one => rules.collection(one.collection));
     const readAs = async (user: User): Promise<Answer> => {
-      const query = new ScopedQuery(served, call.query, scopeOf(rules, served, user), limits);
+      const wire = call.type === 'whole' ? ALL_ROWS : call.query;
+      const queries = all.map(served => new ScopedQuery(served, wire, scopeOf(rules, served, user), limits));
+      if (call.type === 'whole') return wholeAnswer(call, await ScopedQuery.whole(queries, signal));
+      const [query] = queries as [ScopedQuery];
       if (call.type === 'count') return { items: [], value: await query.count(signal) };
       const { rows, end } = await query.read(call.size, call.after, signal);
       return { items: rows, value: end };
     };
+    const scopesOf = (user: User) => all.map(served => rules.scope(served, user));
     let { user } = this.#caller;
     for (let count = 0; count < 3; count++) {
-      const scope = rules.scope(served, user);
+      const scopes = scopesOf(user);
       const reading = readAs(user);
       await Promise.allSettled([reading]); // An error, too, may depend on the rows.
       user = await this.#caller.confirm();
-      if (isSameValue(scope, rules.scope(served, user))) return reading;
+      if (isSameValue(scopes, scopesOf(user))) return reading;
     }
     throw new AccessError('busy', "the user's rights kept changing during the call");
   }
@@ -117,4 +124,10 @@ export class Calls {
     await Promise.all(syncs);
     return { items: results, value: { isDenied, receipts } satisfies Decision };
   }
+}
+
+/** The value has the number of rows that are sent for each collection, or null where the client's copy has them. */
+function wholeAnswer({ copies }: CallOf<'whole'>, tables: readonly (readonly StoredRow[])[]): Answer {
+  const sent = tables.map((rows, at) => (hashOfRows(rows) === copies[at]?.hash ? null : rows));
+  return { items: sent.flatMap(rows => rows ?? []), value: sent.map(rows => rows?.length ?? null) };
 }

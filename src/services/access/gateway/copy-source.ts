@@ -1,6 +1,6 @@
 import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import type { RowSource } from '../../collections/remote/client-side.ts';
+import { latestVersion, type LatestVersion, type RowSource } from '../../collections/remote/client-side.ts';
 import { ringOf, type OperationContext } from '../../collections/remote/gateway-side.ts';
 import { Rounds } from '../rounds.ts';
 import type { Limits } from './limits.ts';
@@ -30,6 +30,11 @@ export class WholeCopy {
     this.copy.listen(({ removed, added }) => {
       for (const key of [...removed, ...added.map(row => row.key)]) this.#touched.add(key);
     });
+  }
+
+  /** An old page needs it to know which fields the rows have lost. */
+  get latest(): LatestVersion | undefined {
+    return latestVersion(this.#context.store, this.#context.name);
   }
 
   sync(keys: readonly string[] | null): Promise<void> {
@@ -109,6 +114,6 @@ export class CopySource extends Source {
     } catch (refusal) {
       error = refusal;
     }
-    this.change(changes, null, error);
+    this.change(changes, whole.latest ?? null, error);
   }
 }

@@ -185,6 +185,7 @@ export class Door {
       version,
       lineage: this.reading.lineage,
       isContinuation,
+      readsWhole: true,
     });
     // The user may have changed while it was read.
     if (this.#latest.root.revision > standing.revision) await guest.link.review(this.#latest);

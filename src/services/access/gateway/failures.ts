@@ -1,6 +1,6 @@
 import { codeOf } from '../../../kit/errors.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
-import type { Failure } from '../../collections/remote/client-side.ts';
+import { CollectionError, type Failure } from '../../collections/remote/client-side.ts';
 import { failureOf, isTransient } from '../../collections/remote/gateway-side.ts';
 import { AccessError, Refusal } from '../errors.ts';
 
@@ -15,10 +15,18 @@ const TEXTS = new Map<unknown, string>([
     'no index of the gateway serves this query together with the fields of its read rule',
   ],
   ['not-found', 'the row, or a row that it refers to, does not exist'],
-  ['outdated', 'the row has another version than this page: reload the page'],
+  ['outdated', 'the page and the gateway have different versions of the rows: reload the page'],
   ['overlap', 'the row overlaps another row'],
   ['referenced', 'another row refers to this row'],
 ]);
+
+/** Names the path of a value that the client itself has sent. */
+export class UnknownField extends CollectionError {
+  constructor(collection: string, path: string) {
+    const text = `the gateway's validator of ${collection} would drop the field ${path.slice(0, 100)}`;
+    super('outdated', `${text}: deploy the gateway, or reload the page`);
+  }
+}
 
 export function denied(): AccessError {
   return new AccessError('denied', 'no rule of the gateway allows this for this user');
@@ -28,6 +36,7 @@ export function denied(): AccessError {
 export function publicFailure(error: unknown, reporter: Reporter): Failure {
   // No text of these two classes contains stored data, unless the application has put it there.
   if (error instanceof Refusal || error instanceof AccessError) return failureOf(error);
+  if (error instanceof UnknownField) return failureOf(error);
   const code = codeOf(error);
   if (isTransient(error)) {
     return failureOf(

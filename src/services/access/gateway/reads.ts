@@ -1,7 +1,7 @@
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { Query } from '../../collections/index.ts';
-import type { RowPage, StoredRow } from '../../collections/remote/client-side.ts';
-import { meets, readWhere, ringQuery } from '../../collections/remote/gateway-side.ts';
+import { latestVersion, type QueryOptions, type RowPage, type StoredRow } from '../../collections/remote/client-side.ts';
+import { checkReadable, fieldsOfQuery, meets, readWhere, ringQuery, RingQuery, unlessOutdated, type OperationContext } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
@@ -28,10 +28,19 @@ export function checkSize(rowCount: number, byteCount: number, limits: Limits): 
   throw new AccessError('too-large', text);
 }
 
+/** An old client's query of a field that the gateway's own version has replaced would fail as one without an index. */
+function checkVersion(context: OperationContext, query: QueryOptions): void {
+  const { name, store, validator } = context;
+  if (!validator.hasUpgrade || validator.fields.length === 0) return;
+  checkReadable({ name, validator: { version: 0 } }, latestVersion(store, name), fieldsOfQuery(query));
+}
+
 /** A client's query with its scope added, so that counts and cursors cover only visible rows. */
 export class ScopedQuery {
   /** Null if the conditions contradict the scope. */
   readonly #query: Query<StoredRow> | null;
+  readonly #context: OperationContext;
+  readonly #options: QueryOptions;
   readonly #scope: Fixed;
   readonly #isByKey: boolean;
   readonly #limits: Limits;
@@ -60,17 +69,42 @@ export class ScopedQuery {
       equal.set(field, value);
     }
     const { order, isReversed } = wire;
-    this.#query = isEmpty
-      ? null
-      : ringQuery(context, { ...asked, equal, ranges, order, isReversed });
+    this.#context = context;
+    this.#options = { ...asked, equal, ranges, order, isReversed };
+    checkVersion(context, { ...asked, order });
+    this.#query = isEmpty ? null : ringQuery(context, this.#options);
     this.#scope = scope;
     this.#limits = limits;
+  }
+
+  /** All rows of each query, as of one moment. None of them may contradict its scope. */
+  static async whole(queries: readonly ScopedQuery[], signal: AbortSignal): Promise<StoredRow[][]> {
+    const [first] = queries;
+    if (!first) return [];
+    // Each query may have the limits by itself.
+    const { rowCount, rowBytes } = first.#limits;
+    const limits = { ...first.#limits, rowCount: rowCount * queries.length, rowBytes: rowBytes * queries.length };
+    let [count, byteCount] = [0, 0];
+    const found = await RingQuery.whole(
+      queries.map(query => new RingQuery(query.#context, query.#options)),
+      { signal },
+      rows => checkSize((count += rows.length), (byteCount += sizeOf(rows)), limits),
+    );
+    return queries.map((query, at) => {
+      const rows = query.#visible(unlessOutdated(query.#context, query.#options, found[at] ?? []));
+      checkSize(rows.length, sizeOf(rows), query.#limits);
+      return rows;
+    });
   }
 
   /** With a size of null, all rows. */
   async read(size: number | null, after: string | null, signal: AbortSignal): Promise<RowPage> {
     const rows: StoredRow[] = [];
     if (!this.#query) return { rows, end: null };
+    // Between two pages, a row could move to the part that is read already.
+    if (size === null && after === null && !this.#isByKey) {
+      return { rows: (await ScopedQuery.whole([this], signal)).flat(), end: null };
+    }
     let [end, byteCount, pageSize] = [after, 0, FIRST_PAGE_SIZE];
     do {
       const options = {

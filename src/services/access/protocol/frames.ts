@@ -9,6 +9,7 @@ export const PROTOCOL = 1;
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
+export const IGNORED_COUNT_MAX = 256;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const text = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax));
@@ -58,6 +59,12 @@ const actionSchema = v.object({
   version: count,
   /** See `pack`. */
   args: value,
+  /** Of a new row, packed: the stored values that differ from its input. A later version upgrades these. */
+  stored: v.exactOptional(value),
+  /** The paths of `args` that the client's validator leaves out. The gateway's may leave out no others. */
+  ignored: v.exactOptional(list(name, IGNORED_COUNT_MAX)),
+  /** If it needs another version of the page or the gateway, the call fails with `outdated` and decides nothing. */
+  canWait: v.exactOptional(v.boolean()),
   creation: v.exactOptional(actionId),
   seen: list(
     v.object({
@@ -96,6 +103,10 @@ const callSchema = v.variant('type', [
     after: v.nullable(text(2_048)),
   }),
   kind('count', { collection: name, query: querySchema }),
+  /** All rows of these collections as of one moment, except where they have the hash. Only if the welcome offers it. */
+  kind('whole', {
+    copies: list(v.object({ collection: name, hash: v.nullable(count) }), 16),
+  }),
   kind('send', {
     browser: id,
     lineage: name,
@@ -136,7 +147,7 @@ const userSchema = v.object({
 
 const gatewayFrameSchema = v.variant('type', [
   kind('challenge', { key: bytes(65), nonce: bytes(32), signature: bytes(64) }),
-  kind('welcome', { user: userSchema, version: count, lineage: name, isContinuation: v.boolean() }),
+  kind('welcome', { user: userSchema, version: count, lineage: name, isContinuation: v.boolean(), readsWhole: v.exactOptional(v.boolean()) }),
   kind('user', { user: userSchema }),
   kind('ping', {}),
   kind('bye', { failure: failureSchema }),

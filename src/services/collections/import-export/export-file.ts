@@ -1,8 +1,9 @@
 import type { Value } from '../../../index.ts';
 import type { Collection } from '../collection.ts';
+import { wholeRows } from '../local/whole-rows.ts';
 import { invalid } from '../model/errors.ts';
 import type { StoredRow } from '../model/index-entry.ts';
-import { environmentOfCollection } from '../support/backend.ts';
+import { contexts, environmentOfCollection } from '../support/backend.ts';
 import { callOptions } from '../support/store.ts';
 import { writeCell } from './csv.ts';
 import { findMarks } from './export-marks.ts';
@@ -27,7 +28,10 @@ export async function exportRows<Row, Input>(
   if (![',', ';', '\t'].includes(separator)) {
     throw invalid('separator must be a comma, a semicolon or a tab');
   }
-  const rows = (await collection.where({}).all(callOptions(options))) as readonly StoredRow[];
+  const [context, call] = [contexts.get(collection), callOptions(options)];
+  if (!context) throw invalid('the first argument of exportFile must be a collection');
+  const whole = await wholeRows([context], call);
+  const rows = whole?.[0] ?? ((await collection.where({}).all(call)) as readonly StoredRow[]);
   if (rows.some(row => MARKS in row)) throw invalid(`the field name ${MARKS} is reserved in files`);
   const pacer = new Pacer(environmentOfCollection(collection), signal);
   const job = { schema: collection.row, key: collection.key, pacer };

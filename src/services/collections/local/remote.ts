@@ -1,9 +1,16 @@
+import type { StoredRow } from '../model/values/stored-row.ts';
 import type { Backend, RowContext, Use } from '../support/backend.ts';
-import type { PartitionStore, StorePage } from '../support/store.ts';
+import type { PartitionStore, StoreCallOptions, StorePage } from '../support/store.ts';
 import type { Batch } from './offline/batch.ts';
 import type { Caller } from './offline/contract.ts';
 import type { Device } from './offline/device.ts';
 import type { SavedAction } from './offline/records.ts';
+
+/** An action as a client sends it. */
+export type Outgoing = SavedAction & {
+  /** The paths of its input that this page's validator leaves out. A gateway may leave out only these. */
+  readonly ignored?: readonly string[];
+};
 
 /** What replaces partitions and transactions for a store that has none: a client. */
 export interface Remote {
@@ -15,12 +22,21 @@ export interface Remote {
    * afterwards must include them. Rejects only if the call is to be repeated.
    */
   send(
-    batch: Batch<SavedAction>,
+    batch: Batch<Outgoing>,
     signal: AbortSignal,
     beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
   ): Promise<number>;
   /** With null as `browser`, it only waits for the other side, and returns no receipts. */
   receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
+  /**
+   * All rows of these collections as of one moment. A copy that has exactly these rows is returned itself. Null if the
+   * other side is of an earlier release.
+   */
+  wholeRows(
+    contexts: readonly RowContext[],
+    copies: readonly (readonly StoredRow[])[],
+    options: StoreCallOptions,
+  ): Promise<(readonly StoredRow[])[] | null>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
   /** The user of an action's run on local rows. */

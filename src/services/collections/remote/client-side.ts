@@ -30,3 +30,9 @@ export { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.t
 export { hasFunction } from '../support/row-steps.ts';
 export type { StorePage } from '../support/store.ts';
 export { Turns } from '../support/turns.ts';
+export { needsNewPage, outdatedPage } from '../model/errors.ts';
+export type { LatestVersion } from '../model/schema-record.ts';
+export { changedFields, type Fields } from '../model/schema/update-fields.ts';
+export { hashOf } from '../model/values/hash-value.ts';
+export { latestVersion } from '../support/latest-version.ts';
+export type { Outgoing } from '../local/remote.ts';

@@ -1,10 +1,14 @@
 import { isRecord } from '../../../kit/checks.ts';
 import { stepOf } from '../local/offline/catalog.ts';
+import { notUpgraded, renamed } from '../local/offline/older-edits.ts';
 import type { Intent } from '../local/offline/records.ts';
 import { PendingWrites } from '../local/pending-writes.ts';
-import { CollectionError, invalid } from '../model/errors.ts';
+import { invalid, outdatedPage } from '../model/errors.ts';
 import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
+import { ignoredBy } from '../model/schema/ignored-fields.ts';
+import { inputFor } from '../model/schema/older-patches.ts';
 import { visible } from '../model/schema/row-validator.ts';
+import type { Fields } from '../model/schema/update-fields.ts';
 import { Query } from '../query.ts';
 import type { OperationContext } from '../ring/operation-context.ts';
 import { prepareRow } from '../ring/writes/row-writer.ts';
@@ -22,24 +26,76 @@ export function ringQuery(context: OperationContext, query: QueryOptions): Query
   return new Query({ context, pending, use: context.use, deleteRows }, query);
 }
 
-/** The step for a write that another participant has sent. Unlike a peer's own, its row is an input of the validator. */
-export async function untrustedStep(context: OperationContext, intent: Intent): Promise<RowStep> {
-  const { name, version, args } = intent;
-  const { validator } = context;
+/** A write as a client sends it. */
+export interface UntrustedIntent extends Omit<Intent, 'input' | 'base'> {
+  /** The paths of its input that the client's validator leaves out; undefined if it cannot tell. */
+  readonly ignored?: readonly string[];
+  /** Of a new row: the stored values that differ from its input. */
+  readonly stored?: unknown;
+}
+
+/**
+ * The step for a write that another participant has sent. Unlike a peer's own, its row is an input of the validator.
+ * `onDropped` gets the path of a value that only the writer's validator keeps, and may throw.
+ */
+export async function untrustedStep(
+  context: OperationContext,
+  intent: UntrustedIntent,
+  onDropped: (path: string) => void,
+): Promise<RowStep> {
+  const { name, version, args, ignored = [] } = intent;
+  const { validator, rowSchema } = context;
   if (version > validator.version) {
-    throw new CollectionError(
-      'outdated',
-      `this page knows no version ${version} of ${context.name}`,
-    );
+    throw outdatedPage(`this page knows no version ${version} of ${context.name}`);
   }
   if (!isRecord(args) || (name === 'update' && !isRecord(args['changes']))) {
     throw invalid('the argument of a write must be an object');
   }
-  if (name !== 'insert' && name !== 'put') return stepOf(context, intent);
-  const row = visible(args as StoredRow);
-  const input =
-    version < validator.version ? await validator.read({ ...row, [VERSION]: version }) : row;
-  return (name === 'insert' ? insertStep : putStep)(context, input);
+  const checkKept = async (input: Fields, row?: Fields): Promise<void> => {
+    const path = (await ignoredBy(rowSchema, input, row))?.find(one => !ignored.includes(one));
+    if (path !== undefined) onDropped(path);
+  };
+  if (name === 'insert' || name === 'put') {
+    const given = visible(args as StoredRow);
+    const input = version < validator.version ? await upgradedInput(context, intent, given) : given;
+    const step = await (name === 'insert' ? insertStep : putStep)(context, input);
+    await checkKept(input);
+    return step;
+  }
+  const step = await stepOf(context, { ...intent, version: validator.version });
+  if (name !== 'update') return step;
+  const change: RowStep['change'] = async before => {
+    if (!before) return step.change(before);
+    const row = await validator.read(before);
+    const patch =
+      version === validator.version
+        ? (args['changes'] as Fields)
+        : await renamed(context, intent, row).catch(() => {
+            throw outdatedPage(`only a new page can upgrade this patch of version ${version}`);
+          });
+    const after = await validator.update(before, patch);
+    await checkKept(patch, row);
+    return after;
+  };
+  return { id: step.id, change };
+}
+
+/** `upgrade` converts stored values, so the input is chosen that gives its result. */
+async function upgradedInput(
+  context: OperationContext,
+  intent: UntrustedIntent,
+  given: Fields,
+): Promise<Fields> {
+  const { validator } = context;
+  const { version, stored } = intent;
+  const old = visible({ ...given, ...(isRecord(stored) && stored) } as StoredRow);
+  const wanted = await validator.read({ ...old, [VERSION]: version });
+  const guess = await validator.upgrade(given, version).catch(() => null); // It may expect stored values.
+  const outputOf = async (input: Fields): Promise<Fields> => (await validator.validate(input)).row;
+  const input = await inputFor(validator, { wanted, guess: isRecord(guess) ? guess : {} }, outputOf);
+  if (input) return input;
+  await validator.validate(wanted); // Says so if the row is not valid at all.
+  throw notUpgraded(context, intent, 'a new row');
 }
 
 /** Reads what the step will read, so that this takes no round trip of its own. It writes nothing. */

@@ -1,13 +1,13 @@
 import type { Value } from '../../../index.ts';
-import type { StoredRow } from '../model/index-entry.ts';
 import { groupsOf } from '../model/values/groups.ts';
 import { distinct, type Term, type Tuple } from './compile.ts';
 import { joinTables } from './join.ts';
 import { parse } from './parse.ts';
 import { Plan } from './plan.ts';
-import { Table, type TableSource } from './table.ts';
+import { Table } from './table.ts';
 import { QueryText } from './tokens.ts';
 import { compare, keyOfAll, toResult, type Datum } from './values.ts';
+import { wholeCopies, type Readable } from './whole-copies.ts';
 
 /** The joined rows behind one row of the result: exactly one, unless the query has groups or aggregates. */
 type Group = readonly Tuple[];
@@ -18,11 +18,6 @@ interface SortKey {
   readonly term: Term;
   readonly isDescending?: boolean;
   readonly areNullsFirst?: boolean;
-}
-
-/** The part of a collection that queries use. */
-interface Readable extends TableSource {
-  localRows(): Promise<readonly unknown[]>;
 }
 
 /** Parses a query, reads its collections, and runs it. */
@@ -37,13 +32,12 @@ export async function runQuery(
     throw text.error(`expected a collection, got ${value === null ? 'null' : typeof value}`, at);
   });
   // A collection that is joined with itself is read once, so that both sides have the same rows.
-  const readings = new Map<Readable, Promise<readonly unknown[]>>();
-  const tables = sources.map(async ({ collection, alias }) => {
-    const reading = readings.get(collection) ?? collection.localRows();
-    readings.set(collection, reading);
-    return new Table(collection, alias, (await reading) as readonly StoredRow[]);
-  });
-  return run(new Plan(select, await Promise.all(tables), text));
+  const collections = [...new Set(sources.map(({ collection }) => collection))];
+  const rows = await wholeCopies(collections);
+  const tables = sources.map(
+    ({ collection, alias }) => new Table(collection, alias, rows[collections.indexOf(collection)] ?? []),
+  );
+  return run(new Plan(select, tables, text));
 }
 
 function isReadable(value: unknown): value is Readable {

@@ -48,12 +48,16 @@ export class Scope {
   resolve(column: Column): Field {
     const { source, name, isQuoted, at } = column;
     const [field, ...others] = this.candidates(column);
-    if (field && others.length === 0) return field;
+    if (field && others.length === 0) {
+      field.table.checkKept(field.name);
+      return field;
+    }
     if (field) {
       const choices = [field, ...others].map(each => `${each.table.name}.${each.name}`);
       throw this.#text.error(`the column ${name} is ambiguous: write ${listOf(choices)}`, at);
     }
     const sources = this.sources(source, at);
+    for (const { table } of sources) table.checkKept(name); // No row has it any more.
     const unknown = sources.find(({ table }) => table.isUnknown);
     if (unknown) return { ...unknown, name };
     const known = listOf([...new Set(sources.flatMap(({ table }) => table.names))]);

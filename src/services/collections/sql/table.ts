@@ -2,6 +2,8 @@ import type { StoredRow } from '../model/index-entry.ts';
 import { describeSchema, type FieldType } from '../model/schema/schema-fields.ts';
 import type { StandardSchema } from '../model/schema/standard-schema.ts';
 import { groupsOf } from '../model/values/groups.ts';
+import { contexts } from '../support/backend.ts';
+import { checkFields } from '../support/latest-version.ts';
 import {
   BOOLEAN,
   compare,
@@ -49,6 +51,7 @@ export class Table {
   readonly rows: readonly StoredRow[];
   /** True if there are no rows and the validator does not list all fields: any name may be a column. */
   readonly isUnknown: boolean;
+  readonly #source: TableSource;
   readonly #declared = new Map<string, Types>();
   readonly #columns = new Map<string, TableColumn>();
   #names: readonly string[] | undefined;
@@ -58,6 +61,7 @@ export class Table {
     const { key } = source;
     this.name = alias ?? source.name;
     this.key = key;
+    this.#source = source;
     this.rows = rows.toSorted((a, b) => compare(a[key] ?? null, b[key] ?? null));
     const shape = describeSchema(source.row, 'output');
     this.isUnknown = rows.length === 0 && (shape?.isOpen ?? true);
@@ -88,6 +92,12 @@ export class Table {
     this.#folded ??= groupsOf(this.names, lowerAscii);
     const found = this.#folded.get(lowerAscii(name)) ?? [];
     return found.includes(name) ? [name] : found;
+  }
+
+  /** Throws `outdated` if upgraded rows have lost this field. */
+  checkKept(name: string): void {
+    const context = contexts.get(this.#source);
+    if (context && !this.rows.every(row => Object.hasOwn(row, name))) checkFields(context, [name]);
   }
 
   column(name: string): TableColumn {

@@ -57,7 +57,7 @@ export interface OutboxState {
   readonly pending: readonly PendingAction[];
   /** The actions that were rejected and not dismissed, oldest first. */
   readonly rejected: readonly RejectedAction[];
-  /** Whether the first pending action waits for a page that knows it, and holds back the others. */
+  /** Whether the first pending action waits for a page that knows it, or for a newer one, and holds back the others. */
   readonly isBlocked: boolean;
   /** When this browser last reached a majority, in ms since the epoch; null if it never has. */
   readonly lastContactMs: number | null;

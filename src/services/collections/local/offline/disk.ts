@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { CollectionError } from '../../model/errors.ts';
+import type { LatestVersion } from '../../model/schema-record.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { OutboxError } from './errors.ts';
@@ -45,6 +46,7 @@ export interface TableNews {
   /** Whether `rows` has all rows, not only the changed ones. */
   readonly isWhole: boolean;
   readonly rows: RowChanges;
+  readonly latest?: LatestVersion | undefined;
 }
 
 /** What a tab has read so far. */
@@ -75,12 +77,17 @@ export interface Settlement {
   readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
 }
 
+/** Tells the tab the latest version of a collection that is on disk, and returns the one that the tab knows. */
+type LatestPort = (name: string, stored: LatestVersion | undefined) => LatestVersion | undefined;
+
 /** The outbox and the local copies on disk. Each method is one transaction. */
 export class Disk {
   readonly #device: Device;
+  readonly #latest: LatestPort;
 
-  constructor(device: Device) {
+  constructor(device: Device, latest: LatestPort) {
     this.#device = device;
+    this.#latest = latest;
   }
 
   /** Null if the database is empty. */
@@ -97,6 +104,7 @@ export class Disk {
       for (const [name, revision] of known.revisions) {
         const news = await readTable(tx, name, before ? revision : -1);
         if (news) tables.set(name, news);
+        this.#latest(name, news?.latest);
       }
       return {
         meta,
@@ -109,7 +117,11 @@ export class Disk {
 
   /** The saved pages of a table that are up to date. */
   readPages(name: string): Promise<readonly SavedPage[]> {
-    return this.#device.transact('readonly', async tx => (await pagesOf(tx, name))?.pages ?? []);
+    return this.#device.transact('readonly', async tx => {
+      const [record, { latest }] = await Promise.all([pagesOf(tx, name), tableOf(tx, name)]);
+      this.#latest(name, latest);
+      return record?.pages ?? [];
+    });
   }
 
   /** Adds pages to those of other tabs, unless the rows or actions have changed since they were made. */
@@ -181,7 +193,7 @@ export class Disk {
     const { actions, rejections, tables, lineage, contactMs } = settlement;
     await this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
-      for (const [name, table] of tables) await writeTable(tx, name, lineage, table);
+      for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
       for (const { position } of actions) tx.delete(actionKey(position));
       for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
       const ids = new Set(actions.map(idOf));
@@ -310,7 +322,7 @@ async function listRejected(tx: DiskTransaction, from: number): Promise<Rejectio
 async function tableOf(tx: DiskTransaction, name: string) {
   const record = await tx.get(tableKey(name));
   return record === undefined
-    ? { revision: 0, lineage: null, log: [] }
+    ? { revision: 0, lineage: null, log: [], latest: undefined }
     : parseRecord(tableSchema, record);
 }
 
@@ -320,7 +332,7 @@ async function readTable(
   name: string,
   known: number,
 ): Promise<TableNews | null> {
-  const { revision, lineage, log } = await tableOf(tx, name);
+  const { revision, lineage, log, latest } = await tableOf(tx, name);
   if (revision === known) return null;
   const isWhole = known <= 0 || known > revision || revision - known > log.length;
   const keys = isWhole ? [] : [...new Set(log.slice(known - revision).flat())];
@@ -331,7 +343,7 @@ async function readTable(
   for (const record of records) {
     if (record !== undefined) rows.set(...parseRecord(rowRecordSchema, record));
   }
-  return { revision, lineage, isWhole, rows };
+  return { revision, lineage, isWhole, rows, latest };
 }
 
 async function writeTable(
@@ -339,6 +351,7 @@ async function writeTable(
   name: string,
   lineage: string,
   { revision, rows }: { readonly revision: number; readonly rows: RowChanges },
+  latestOf: LatestPort,
 ): Promise<void> {
   const before = await tableOf(tx, name);
   if (before.revision !== revision) throw superseded();
@@ -348,5 +361,7 @@ async function writeTable(
   }
   tx.delete(pagesKey(name)); // They may have a deleted row.
   const log = rows.size > LOG_KEYS_MAX ? [] : [...before.log, [...rows.keys()]];
-  tx.put(tableKey(name), { revision: revision + 1, lineage, log: log.slice(-LOG_LENGTH_MAX) });
+  const record = { revision: revision + 1, lineage, log: log.slice(-LOG_LENGTH_MAX) };
+  const latest = latestOf(name, before.latest);
+  tx.put(tableKey(name), latest ? { ...record, latest } : record);
 }

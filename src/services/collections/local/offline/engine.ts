@@ -6,6 +6,7 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf } from '../../support/environment.ts';
 import type { RowChange } from '../../support/row-changes.ts';
+import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
 import { unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
@@ -62,7 +63,7 @@ export class Engine {
       devices.get(ring) ??
       remote?.device ??
       (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
-    const parts = { environment, device, disk: new Disk(device), catalog: this.#catalog };
+    const parts = { environment, device, disk: new Disk(device, (name, news) => latestVersion(ring, name, news)), catalog: this.#catalog };
     const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
     this.listeners = new Listeners(environment);
     this.#onError = onError;
@@ -94,12 +95,13 @@ export class Engine {
 
   get state(): OutboxState {
     const { status, contactMs, hasWork, problem } = this.#synchronizer;
+    const blocking = hasWork ? undefined : this.#mirror.actions[0];
     return this.#states.of(this.#mirror, {
       status,
-      isBlocked: this.#mirror.actions.length > 0 && !hasWork,
+      isBlocked: blocking !== undefined,
       lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
       isDurable: this.#device.isDurable,
-      error: this.#saveError ?? problem,
+      error: this.#saveError ?? problem ?? (blocking ? this.#states.unknown(blocking) : null),
     });
   }
 
@@ -109,6 +111,7 @@ export class Engine {
     const table = known ?? new Table(context, () => this.#synchronizer.wake());
     if (known && !isSameDeclaration(known.context, context)) known.redeclare(context);
     this.#catalog.tables.set(table.name, table);
+    this.#synchronizer.sender.release();
     this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
     const pages =
       this.#pages.get(table) ??
@@ -128,12 +131,15 @@ export class Engine {
   }
 
   define(group: ActionGroup): void {
-    if (this.#catalog.define(group)) void this.#mirror.changeCatalog();
+    if (!this.#catalog.define(group)) return;
+    this.#synchronizer.sender.release();
+    void this.#mirror.changeCatalog();
   }
 
   /** Lets this page send the writes of a remote collection that has no local copy. */
   declare(context: RowContext): void {
     this.#catalog.remoteContexts.set(context.name, context);
+    this.#synchronizer.sender.release();
     void this.#mirror.changeCatalog();
   }
 
@@ -156,6 +162,24 @@ export class Engine {
     const remote = remoteOf(this.#ring);
     if (remote) throw remote.needsRing('undo');
     await this.#intake.write(() => undoIntent(changes), options);
+  }
+
+  /** Whether this browser keeps a copy of the collection. */
+  isOffline({ name }: RowContext): boolean {
+    return this.#catalog.tables.has(name);
+  }
+
+  /** Whether the committed rows can be read within seconds, and include this browser's actions. */
+  async isCurrent(signal: AbortSignal | undefined): Promise<boolean> {
+    const synchronizer = this.#synchronizer;
+    if (synchronizer.status === 'connecting') await unlessAborted(this.refresh(), signal);
+    if (synchronizer.status !== 'online' || this.state.isBlocked) return false;
+    await this.#intake.saved();
+    const last = this.#mirror.actions.at(-1)?.position ?? 0;
+    const late = new AbortController();
+    const settled = this.#untilSettled(last, late.signal);
+    settled.catch(() => {}); // It is aborted below.
+    return within(this.#environment, settled, PATIENCE_MS, signal).finally(() => late.abort());
   }
 
   async flush(signal?: AbortSignal): Promise<void> {

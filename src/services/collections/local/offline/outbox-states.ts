@@ -1,3 +1,4 @@
+import { CollectionError } from '../../model/errors.ts';
 import type { OutboxState, PendingAction, RejectedAction } from './contract.ts';
 import { errorOf } from './failures.ts';
 import type { Mirror } from './mirror.ts';
@@ -7,6 +8,7 @@ import { idOf, type Action, type Rejection } from './records.ts';
 export class OutboxStates {
   readonly #pending = new WeakMap<Action, PendingAction>();
   readonly #rejected = new WeakMap<Rejection, RejectedAction>();
+  readonly #unknown = new WeakMap<Action, Error>();
   #rejections: readonly Rejection[] | undefined;
   #last: OutboxState | undefined;
 
@@ -31,6 +33,15 @@ export class OutboxStates {
     const fields = Object.keys(next) as (keyof OutboxState)[];
     this.#last = last && fields.every(field => next[field] === last[field]) ? last : next;
     return this.#last;
+  }
+
+  /** The error of an outbox whose first action this page does not define. */
+  unknown(action: Action): Error {
+    const { group, name, version } = action;
+    const text = `this page does not define version ${version} of the pending action ${group}.${name}: open a page that does, or cancel it`;
+    const known = this.#unknown.get(action) ?? new CollectionError('outdated', text);
+    this.#unknown.set(action, known);
+    return known;
   }
 
   #describe(action: Action): PendingAction {

@@ -73,10 +73,10 @@ export const metaSchema = v.object({
   rejectedRevision: count,
 });
 
-export const latestSchema = v.object({
+const latestSchema = v.object({
   version: count,
-  fields: v.array(v.string()),
-  optional: v.array(v.string()),
+  fields: v.pipe(v.array(v.string()), v.readonly()),
+  optional: v.pipe(v.array(v.string()), v.readonly()),
 });
 
 export const tableSchema = v.object({

@@ -1,8 +1,8 @@
 import type { Environment } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
-import { CollectionError } from '../../model/errors.ts';
+import { CollectionError, needsNewPage } from '../../model/errors.ts';
 import type { PartitionStore } from '../../support/store.ts';
-import { remoteOf } from '../remote.ts';
+import { remoteOf, type Outgoing } from '../remote.ts';
 import { commitBatch, type Batch } from './batch.ts';
 import type { ActionWork, Catalog } from './catalog.ts';
 import { guarded, orphanError } from './dependencies.ts';
@@ -10,6 +10,7 @@ import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf } from './failures.ts';
 import type { Mirror } from './mirror.ts';
+import { outgoing } from './outgoing.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from './records.ts';
 
@@ -37,29 +38,55 @@ export interface SenderPorts {
 export class Sender {
   readonly #ports: SenderPorts;
   #countMax = FIRST_COUNT;
+  /** The action that this page is too old to commit. It stays in the outbox for a new page. */
+  #held: { readonly id: string; readonly error: unknown } | null = null;
 
   constructor(ports: SenderPorts) {
     this.#ports = ports;
   }
 
+  /** Why this page holds the first pending action back; null if it does not. */
+  get heldError(): unknown {
+    const { actions, meta } = this.#ports.mirror;
+    const [first] = actions;
+    const isHeld = first && meta && this.knows(first, meta) && !this.canSend(first, meta);
+    return isHeld ? this.#held?.error : null;
+  }
+
+  /** Lets the held action be tried again, because the page or the other side may be another one now. */
+  release(): void {
+    this.#held = null;
+  }
+
+  /** Whether this page can run the action, or have it run. A gateway has its own definitions. */
+  knows(action: SavedAction, { cancelled }: Meta): boolean {
+    const { store, catalog } = this.#ports;
+    return !!remoteOf(store) || cancelled.includes(idOf(action)) || catalog.workOf(action) !== null;
+  }
+
   /** Whether this page can decide the action. */
-  canSend(action: SavedAction, { cancelled }: Meta): boolean {
-    return cancelled.includes(idOf(action)) || this.#ports.catalog.workOf(action) !== null;
+  canSend(action: SavedAction, meta: Meta): boolean {
+    const id = idOf(action);
+    return this.#held?.id === id ? meta.cancelled.includes(id) : this.knows(action, meta);
   }
 
   /** Returns the actions that this call has committed. Rejects only with transient errors. */
   async send(pending: readonly SavedAction[], round: Round): Promise<readonly SavedAction[]> {
     const { environment, mirror } = this.#ports;
     const batch = this.#batchOf(pending, round.meta);
-    if (!batch.actions[0]) return [];
+    const [first] = batch.actions;
+    if (!first) return [];
     const startMs = environment.now();
     const count = await this.#decide(batch, round).catch((error: unknown) => {
       if (codeOf(error) === 'timeout' || codeOf(error) === 'conflict') this.#adapt(false);
-      throw error;
+      if (!needsNewPage(error)) throw error;
+      this.#held = { id: idOf(first), error };
+      void mirror.publish();
+      return 0;
     });
     this.#adapt(count === batch.actions.length && environment.now() - startMs < SLOW_MS);
     // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
-    if (count === 0) mirror.suspectRowsOf(batch.actions[0]);
+    if (count === 0) mirror.suspectRowsOf(first);
     return batch.actions.slice(0, count);
   }
 
@@ -90,13 +117,18 @@ export class Sender {
   /** Returns how many actions this call has committed. */
   async #decide(batch: Batch<SavedAction>, { meta, signal }: Round): Promise<number> {
     const { store, catalog, mirror, disk } = this.#ports;
-    const end = (actions: readonly SavedAction[]): Promise<void> =>
-      disk.markTried(meta, actions, batch.failure !== null);
     const remote = remoteOf(store);
-    if (remote) return remote.send(batch, signal, end);
+    const sent = remote ? await this.#toSend(batch) : batch;
+    const end = (actions: readonly SavedAction[]): Promise<void> =>
+      disk.markTried(meta, actions, sent.failure !== null);
+    if (remote) return remote.send(sent, signal, end);
     const works = new Map(batch.actions.map(action => [action, catalog.workOf(action)]));
     const { results } = await commitBatch(batch, {
-      ...{ store, signal, end, failureOf },
+      ...{ store, signal, end },
+      failureOf: error => {
+        if (needsNewPage(error)) throw error;
+        return failureOf(error);
+      },
       receipts: receiptsName(batch.browser),
       begin: async () => {},
       admits: () => {
@@ -107,6 +139,23 @@ export class Sender {
         await guarded(action, works.get(action) as ActionWork, mirror.isRejected)(tx),
     });
     return results.length;
+  }
+
+  /** The batch for a gateway. It ends before an action that cannot be upgraded, which is rejected when it is the first. */
+  async #toSend(batch: Batch<SavedAction>): Promise<Batch<Outgoing>> {
+    if (batch.failure) return batch;
+    const actions: Outgoing[] = [];
+    for (const action of batch.actions) {
+      const { kind, group, version } = action;
+      const context = kind === 'row' && this.#ports.catalog.contextOf(group, version);
+      try {
+        actions.push(context ? await outgoing(context, action) : action);
+      } catch (error) {
+        if (actions.length > 0) break;
+        return { ...batch, actions: [action], failure: failureOf(error) };
+      }
+    }
+    return { ...batch, actions };
   }
 
   #adapt(isFast: boolean): void {

@@ -55,12 +55,14 @@ export class Synchronizer {
     return actions[0] !== undefined && meta !== null && this.sender.canSend(actions[0], meta);
   }
 
-  /** The error of the last round, unless it only says that there is no majority, or that the lock was taken away. */
+  /**
+   * The error of the last round, unless it only says that there is no majority, or that the lock was taken away. Or
+   * else why an action is held back.
+   */
   get problem(): unknown {
     const { error } = this;
-    return isDiskError(error) || !(isTransient(error) || error instanceof DOMException)
-      ? error
-      : null;
+    const isLasting = isDiskError(error) || !(isTransient(error) || error instanceof DOMException);
+    return (isLasting ? error : null) ?? this.sender.heldError;
   }
 
   wake(): void {
@@ -79,6 +81,7 @@ export class Synchronizer {
   /** The ring's state has changed. `isReachable` is false if the majority may be lost. */
   onRingChange(isReachable: boolean): void {
     this.#isSuspended = false;
+    this.sender.release();
     if (!isReachable && this.status !== 'other-network') this.#setStatus('offline', this.error);
     this.#pause?.abort();
     this.wake();
@@ -227,7 +230,7 @@ export class Synchronizer {
       for (const action of mirror.actions) {
         const verdict = receipts.verdictOf(action, meta.doubted);
         // A page that does not know the action may not have the collections that it has written.
-        const isForeign = verdict === 'committed' && !this.sender.canSend(action, meta);
+        const isForeign = verdict === 'committed' && !this.sender.knows(action, meta);
         if (verdict === 'open' || isForeign) break;
         actions.push(action);
         if (verdict === 'committed') lastCommitted = action.position;

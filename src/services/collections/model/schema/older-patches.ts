@@ -91,3 +91,25 @@ async function tryUpgrade(
   const row = await validator.upgrade(part, version).catch(() => null);
   return isRecord(row) ? row : null;
 }
+
+/**
+ * An input that a validator turns into these stored values; null if none is found. A gateway takes only inputs, but
+ * `upgrade` returns stored values. `guess` is what `upgrade` makes of the old input, which is right for a renamed field.
+ */
+export async function inputFor(
+  validator: RowValidator,
+  { wanted, guess, row = {} }: { readonly wanted: Fields; readonly guess: Fields; readonly row?: StoredRow },
+  outputOf: (input: Fields) => Promise<Fields>,
+): Promise<Fields | null> {
+  const shown = validator.preview(row, wanted);
+  const isKept = (field: string): boolean => isSameValue(shown[field], wanted[field]);
+  const pick = (choose: (field: string) => boolean): Fields =>
+    Object.fromEntries(Object.keys(wanted).map(one => [one, (choose(one) ? wanted : guess)[one]]));
+  for (const input of [pick(isKept), wanted, pick(field => !Object.hasOwn(guess, field))]) {
+    const output = await outputOf(input).catch(() => null); // Then it is not the input.
+    const isRight = (field: string): boolean =>
+      wanted[field] === undefined || isSameValue(output?.[field], wanted[field]) || (input[field] !== undefined && output?.[field] === undefined); // The validator does not declare it.
+    if (output && Object.keys(wanted).every(isRight)) return input;
+  }
+  return null;
+}

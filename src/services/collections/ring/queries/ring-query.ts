@@ -8,8 +8,11 @@ import {
 import type { Plan } from '../../model/queries/query-plan.ts';
 import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../model/schema-record.ts';
+import { fieldsOfQuery } from '../../model/schema/versions.ts';
+import { compareKeys } from '../../model/sort-key.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowFeed, RowSink } from '../../support/backend.ts';
+import { unlessOutdated } from '../../support/latest-version.ts';
 import {
   comparable,
   cut,
@@ -26,10 +29,12 @@ import type { QueryOptions } from '../../support/query-types.ts';
 import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
 import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { type SortedMap, WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
+import { WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { PageDeriver } from './derive-page.ts';
+import { mapOf, type Source } from './index-reader.ts';
 import { LiveRows } from './live-rows.ts';
+import { readWhole, type RowLimit, type WholeRange } from './whole-reads.ts';
 
 /** Hear of the runs that a reading depends on. */
 type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
@@ -47,14 +52,48 @@ export class RingQuery {
     this.#plan = planOf(context, options);
   }
 
-  async read({ size, after }: RowWindow, call: StoreReadOptions): Promise<RowPage> {
-    const reading = size === Infinity ? this.#readWhole(call) : this.#read(size, after, call);
-    return this.#present(await reading);
+  /** All rows of queries that have plans, in one store, as they were at one moment. */
+  static async whole(
+    queries: readonly RingQuery[],
+    call: StoreCallOptions,
+    limit?: RowLimit,
+  ): Promise<(readonly StoredRow[])[]> {
+    const found = await RingQuery.#whole(queries, call, limit);
+    const pages = queries.map((query, at) => query.#presentAll(found[at] ?? []));
+    return (await Promise.all(pages)).map(({ rows }) => rows);
   }
 
-  async count(call: StoreReadOptions): Promise<number> {
+  static async #whole(
+    queries: readonly RingQuery[],
+    call: StoreCallOptions,
+    limit?: RowLimit,
+  ): Promise<(readonly Found[])[]> {
+    const ranges = await Promise.all(queries.map(query => query.#rangeOf(call)));
+    for (const range of ranges) {
+      const isOnly = ranges.length === 1;
+      // A transaction keeps all that it reads in memory, so the limit is checked before.
+      if (!limit && !(isOnly && range.runCount === 1)) continue;
+      const { found, isOneRead } = await range.read(limit);
+      if (isOnly && isOneRead) return [found];
+    }
+    return readWhole(ranges, call);
+  }
+
+  async read({ size, after }: RowWindow, call: StoreReadOptions): Promise<RowPage> {
+    const reading =
+      size === Infinity
+        ? this.#readEvery(call).then(found => this.#presentAll(found))
+        : this.#read(size, after, call).then(page => this.#present(page));
+    return this.#withSchema(reading, call);
+  }
+
+  count(call: StoreReadOptions): Promise<number> {
+    return this.#withSchema(this.#count(call), call);
+  }
+
+  async #count(call: StoreReadOptions): Promise<number> {
     if (this.#plan === null) return (await this.#scan(call)).length;
-    const map = await this.#open(this.#plan, call);
+    const map = mapOf(await this.#open(this.#plan, call));
     let count = 0;
     for await (const entries of map.pages(this.#plan, call)) count += entries.length;
     return count;
@@ -92,16 +131,59 @@ export class RingQuery {
     return { refresh: () => void live.refresh(), stop: live.start() };
   }
 
-  async #readWhole(options: StoreCallOptions): Promise<FoundPage> {
+  /** A tab that has slept may not have heard of a new version yet. The schema is read beside the rows, to save a round trip. */
+  async #withSchema<T>(reading: Promise<T>, call: StoreReadOptions): Promise<T> {
+    const { key, layout } = this.#context;
+    const mayBeLost = fieldsOfQuery(this.#options).some(field => field !== key);
+    if (!mayBeLost || call.consistency === 'local') return reading;
+    return (await Promise.all([reading, layout.readSchema(callOptions(call))]))[0];
+  }
+
+  /** A row never changes its key, so only a reading of an index can miss one that moves. */
+  async #readEvery(options: StoreReadOptions): Promise<readonly Found[]> {
+    if (this.#plan?.index && options.consistency !== 'local') {
+      return (await RingQuery.#whole([this], options)).flat();
+    }
     const parts: (readonly Found[])[] = [];
     for await (const found of this.#readAll(options)) parts.push(found);
-    return { found: this.#options.isReversed ? parts.flat().reverse() : parts.flat(), end: null };
+    return parts.flat();
+  }
+
+  async #rangeOf(options: StoreCallOptions): Promise<WholeRange> {
+    const plan = this.#plan as Plan;
+    const source = await this.#open(plan, options);
+    const map = mapOf(source);
+    const range = { from: plan.from, to: plan.to };
+    const isEmpty = compareKeys(plan.from, plan.to) >= 0;
+    const runs = isEmpty ? [] : await map.runs(plan.from, plan.to, options);
+    const read: WholeRange['read'] = async limit => {
+      const parts: (readonly Found[])[] = [];
+      let readCount = 0;
+      const onRun = (): number => (readCount += 1);
+      // `pages` would list the runs again.
+      const pages = runs.length > 1 ? map.pages(plan, options, onRun) : [(await map.page({ ...range, limit: Infinity }, options, onRun)).entries];
+      for await (const entries of pages) {
+        if (plan.index) readCount += entries.filter(([, one]) => !('row' in (one as IndexEntry))).length;
+        const found = await this.#rowsOf(plan.index, entries, options);
+        limit?.(found.map(({ row }) => row));
+        parts.push(found);
+      }
+      return { found: parts.flat(), isOneRead: readCount <= 1 };
+    };
+    return { source, range, runCount: Math.max(runs.length, 1), read };
   }
 
   async *#stored(options: StoreCallOptions): AsyncGenerator<readonly NewRow[]> {
     for await (const found of this.#readAll(options)) {
-      yield found.map(({ row }) => ({ id: row[this.#context.key] as RowId, row }));
+      // Every upgraded row would meet the condition that a lost field is null.
+      await this.#withSchema(Promise.resolve(), options);
+      const rows = unlessOutdated(this.#context, this.#options, found);
+      yield rows.map(({ row }) => ({ id: row[this.#context.key] as RowId, row }));
     }
+  }
+
+  #presentAll(found: readonly Found[]): Promise<RowPage> {
+    return this.#present({ found: this.#options.isReversed ? found.toReversed() : found, end: null });
   }
 
   async #present({ found, end }: FoundPage): Promise<RowPage> {
@@ -116,11 +198,12 @@ export class RingQuery {
     return found.map(({ row }) => row).filter(row => last.get(row[key]) === row);
   }
 
-  async #open(plan: Plan, options: StoreReadOptions, onBacklog?: OnRun): Promise<SortedMap> {
+  async #open(plan: Plan, options: StoreReadOptions, onBacklog?: OnRun): Promise<Source> {
     const { layout, open, name } = this.#context;
     await open(options);
-    if (plan.index === null) return layout.rows;
-    const known = findIndex(await layout.schema(1, callOptions(options)), plan.index);
+    const schema = await layout.schema(0, callOptions(options));
+    if (plan.index === null) return { layout, schema, index: null };
+    const known = findIndex(schema, plan.index);
     // Another tab may have completed it.
     const index = known?.isReady
       ? known
@@ -128,7 +211,7 @@ export class RingQuery {
     if (!index?.isReady) throw unusable(name, plan.index, index);
     // Rewriting the backlog takes a majority, which a local read must not wait for.
     if (options.consistency !== 'local') await this.#context.catchUp(index, options, onBacklog);
-    return layout.entries(index);
+    return { layout, schema, index };
   }
 
   async #read(
@@ -140,7 +223,7 @@ export class RingQuery {
     const plan = this.#plan;
     const { isReversed: reverse } = this.#options;
     if (plan === null) return scanPage(await this.#scan(options, onRun), { size, after }, reverse);
-    const map = await this.#open(plan, options, onBacklog);
+    const map = mapOf(await this.#open(plan, options, onBacklog));
     let rest: Rest | null = cut(plan, after, reverse);
     const found: Found[] = [];
     while (rest !== null && found.length <= size) {
@@ -177,7 +260,7 @@ export class RingQuery {
       yield await this.#scan(options);
       return;
     }
-    const map = await this.#open(plan, options);
+    const map = mapOf(await this.#open(plan, options));
     for await (const entries of map.pages(plan, options)) {
       yield await this.#rowsOf(plan.index, entries, options);
     }
