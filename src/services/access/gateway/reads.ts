@@ -1,7 +1,7 @@
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { Query } from '../../collections/index.ts';
-import { latestVersion, type QueryOptions, type RowPage, type StoredRow } from '../../collections/remote/client-side.ts';
-import { checkReadable, fieldsOfQuery, meets, readWhere, ringQuery, RingQuery, unlessOutdated, type OperationContext } from '../../collections/remote/gateway-side.ts';
+import { type QueryOptions, type RowPage, type StoredRow } from '../../collections/remote/client-side.ts';
+import { checkReadable, fieldsOf, fieldsOfQuery, meets, readWhere, ringQuery, RingQuery, unlessOutdated, type OperationContext } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
@@ -30,9 +30,10 @@ export function checkSize(rowCount: number, byteCount: number, limits: Limits): 
 
 /** An old client's query of a field that the gateway's own version has replaced would fail as one without an index. */
 function checkVersion(context: OperationContext, query: QueryOptions): void {
-  const { name, store, validator } = context;
+  const { name, validator } = context;
   if (!validator.hasUpgrade || validator.fields.length === 0) return;
-  checkReadable({ name, validator: { version: 0 } }, latestVersion(store, name), fieldsOfQuery(query));
+  const own = { version: validator.version, fields: [...fieldsOf(context)], optional: [] };
+  checkReadable({ name, validator: { version: 0 } }, own, fieldsOfQuery(query));
 }
 
 /** A client's query with its scope added, so that counts and cursors cover only visible rows. */

@@ -105,7 +105,7 @@ const callSchema = v.variant('type', [
   kind('count', { collection: name, query: querySchema }),
   /** All rows of these collections as of one moment, except where they have the hash. Only if the welcome offers it. */
   kind('whole', {
-    copies: list(v.object({ collection: name, hash: v.nullable(count) }), 16),
+    copies: v.pipe(list(v.object({ collection: name, hash: v.nullable(count) }), 16), v.check(all => new Set(all.map(one => one.collection)).size === all.length)),
   }),
   kind('send', {
     browser: id,

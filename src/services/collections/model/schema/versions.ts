@@ -101,7 +101,7 @@ export function checkWritable(
 }
 
 /** A validator need not list its fields, so those of the indexes count too. */
-function fieldsOf({ key, validator, indexes }: Declaration): Set<string> {
+export function fieldsOf({ key, validator, indexes }: Declaration): Set<string> {
   return new Set([key, ...validator.fields, ...indexes.flatMap(fieldsOfIndex)]);
 }
 
