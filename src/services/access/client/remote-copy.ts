@@ -1,8 +1,6 @@
 import {
-  latestVersion,
   RowCopy,
   type LatestVersion,
-  type RowContext,
   type RowSource,
   type SourcePorts,
   type StoredRow,
@@ -31,7 +29,7 @@ export class RemoteCopy extends RowCopy implements RowSource {
   #isAnswered = false;
   #error: Error | null = null;
 
-  constructor(connection: Connection, { name, store }: RowContext, { onStale }: SourcePorts) {
+  constructor(connection: Connection, name: string, { onStale, onLatest }: SourcePorts) {
     super();
     this.#connection = connection;
     const settle = (error: Error | null): void => {
@@ -43,7 +41,8 @@ export class RemoteCopy extends RowCopy implements RowSource {
       { type: 'copy', collection: name },
       {
         onAnswer: answer => {
-          latestVersion(store, name, ((answer.value as Update).head as LatestVersion) ?? undefined);
+          const { head } = answer.value as Update;
+          if (head) onLatest?.(head as LatestVersion);
           for (const key of applyUpdate(this.#latest, answer)) this.#touched.add(key);
           settle(null);
         },

@@ -114,7 +114,10 @@ export function ringLineage(lineage: string): string {
 }
 
 /** The first actions that fit a frame. A write whose caller awaits the commit cannot wait for a new page. */
-function toWire(actions: readonly Outgoing[], canWait: (action: Outgoing) => boolean): WireAction[] {
+function toWire(
+  actions: readonly Outgoing[],
+  canWait: (action: Outgoing) => boolean,
+): WireAction[] {
   const batch: WireAction[] = [];
   let byteCount = 0;
   for (const action of actions) {
@@ -141,7 +144,8 @@ function wireOf(action: Outgoing): WireAction {
     seen = [],
     ignored,
   } = action;
-  const isListed = ignored && ignored.length <= IGNORED_COUNT_MAX && ignored.every(path => path.length <= 200);
+  const isListed =
+    ignored && ignored.length <= IGNORED_COUNT_MAX && ignored.every(path => path.length <= 200);
   return {
     ...{ writer, number, position, atMs, group, name, version },
     ...(creation !== undefined && { creation }),

@@ -85,10 +85,14 @@ export class Calls {
   async #read(call: CallOf<'read' | 'count' | 'whole'>): Promise<Answer> {
     const { rules, limits } = this.#services;
     const { signal } = this.#caller;
-    const all = (call.type === 'whole' ? call.copies : [call]).map(one => rules.collection(one.collection));
+    const all = (call.type === 'whole' ? call.copies : [call]).map(one =>
+      rules.collection(one.collection),
+    );
     const readAs = async (user: User): Promise<Answer> => {
       const wire = call.type === 'whole' ? ALL_ROWS : call.query;
-      const queries = all.map(served => new ScopedQuery(served, wire, scopeOf(rules, served, user), limits));
+      const queries = all.map(
+        served => new ScopedQuery(served, wire, scopeOf(rules, served, user), limits),
+      );
       if (call.type === 'whole') return wholeAnswer(call, await ScopedQuery.whole(queries, signal));
       const [query] = queries as [ScopedQuery];
       if (call.type === 'count') return { items: [], value: await query.count(signal) };
@@ -127,7 +131,10 @@ export class Calls {
 }
 
 /** The value has the number of rows that are sent for each collection, or null where the client's copy has them. */
-function wholeAnswer({ copies }: CallOf<'whole'>, tables: readonly (readonly StoredRow[])[]): Answer {
+function wholeAnswer(
+  { copies }: CallOf<'whole'>,
+  tables: readonly (readonly StoredRow[])[],
+): Answer {
   const sent = tables.map((rows, at) => (hashOfRows(rows) === copies[at]?.hash ? null : rows));
   return { items: sent.flatMap(rows => rows ?? []), value: sent.map(rows => rows?.length ?? null) };
 }

@@ -1,6 +1,10 @@
 import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { latestVersion, type LatestVersion, type RowSource } from '../../collections/remote/client-side.ts';
+import {
+  latestVersion,
+  type LatestVersion,
+  type RowSource,
+} from '../../collections/remote/client-side.ts';
 import { ringOf, type OperationContext } from '../../collections/remote/gateway-side.ts';
 import { Rounds } from '../rounds.ts';
 import type { Limits } from './limits.ts';

@@ -1,7 +1,21 @@
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { Query } from '../../collections/index.ts';
-import { type QueryOptions, type RowPage, type StoredRow } from '../../collections/remote/client-side.ts';
-import { checkReadable, fieldsOf, fieldsOfQuery, meets, readWhere, ringQuery, RingQuery, unlessOutdated, type OperationContext } from '../../collections/remote/gateway-side.ts';
+import {
+  type QueryOptions,
+  type RowPage,
+  type StoredRow,
+} from '../../collections/remote/client-side.ts';
+import {
+  checkReadable,
+  fieldsOf,
+  fieldsOfQuery,
+  meets,
+  readWhere,
+  ringQuery,
+  RingQuery,
+  unlessOutdated,
+  type OperationContext,
+} from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
@@ -84,7 +98,11 @@ export class ScopedQuery {
     if (!first) return [];
     // Each query may have the limits by itself.
     const { rowCount, rowBytes } = first.#limits;
-    const limits = { ...first.#limits, rowCount: rowCount * queries.length, rowBytes: rowBytes * queries.length };
+    const limits = {
+      ...first.#limits,
+      rowCount: rowCount * queries.length,
+      rowBytes: rowBytes * queries.length,
+    };
     let [count, byteCount] = [0, 0];
     const found = await RingQuery.whole(
       queries.map(query => new RingQuery(query.#context, query.#options)),

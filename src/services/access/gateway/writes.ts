@@ -1,5 +1,10 @@
 import type { Transaction, Value } from '../../../index.ts';
-import type { RowStep, SavedAction, StoredRow } from '../../collections/remote/client-side.ts';
+import {
+  needsNewPage,
+  type RowStep,
+  type SavedAction,
+  type StoredRow,
+} from '../../collections/remote/client-side.ts';
 import {
   applyStep,
   checkedWork,
@@ -16,9 +21,12 @@ import { AccessError } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
-import { denied, publicFailure } from './failures.ts';
+import { denied, publicFailure, UnknownField } from './failures.ts';
 import { mayPass } from './rules.ts';
 import type { Caller, Services } from './services.ts';
+
+/** The collections for which a dropped field was reported. A client must not be able to flood the log. */
+const reported = new WeakSet<object>();
 
 export interface Outcome extends Decision {
   /** One for each committed action. */
@@ -70,7 +78,12 @@ export class BatchWriter {
         throw new AccessError('unreachable', 'the batch was sent for another user');
       },
       run: (tx, action, { user }) => this.#run(tx, action, user),
-      failureOf: error => publicFailure(error, reporter),
+      failureOf: error => {
+        const isOutdated = needsNewPage(error) || error instanceof UnknownField;
+        // Only the first action of a batch is ever rejected.
+        if (isOutdated && this.#batch.actions[0]?.canWait) throw error;
+        return publicFailure(error, reporter);
+      },
     });
     return { ...decided, changes: caller.changes };
   }
@@ -91,7 +104,18 @@ export class BatchWriter {
   #stepOf(action: WireAction): Promise<RowStep> {
     const { context } = this.#services.rules.collection(action.group);
     const step =
-      this.#steps.get(action) ?? untrustedStep(context, { ...action, args: unpack(action.args) });
+      this.#steps.get(action) ??
+      untrustedStep(
+        context,
+        { ...action, args: unpack(action.args), stored: unpack(action.stored) },
+        path => {
+          const error = new UnknownField(context.name, path);
+          if (action.ignored) throw error;
+          // The client's own validator may leave it out, too, so the write goes on.
+          if (!reported.has(context)) this.#services.reporter.reportError(error);
+          reported.add(context);
+        },
+      );
     this.#steps.set(action, step);
     return step;
   }

@@ -105,7 +105,10 @@ const callSchema = v.variant('type', [
   kind('count', { collection: name, query: querySchema }),
   /** All rows of these collections as of one moment, except where they have the hash. Only if the welcome offers it. */
   kind('whole', {
-    copies: v.pipe(list(v.object({ collection: name, hash: v.nullable(count) }), 16), v.check(all => new Set(all.map(one => one.collection)).size === all.length)),
+    copies: v.pipe(
+      list(v.object({ collection: name, hash: v.nullable(count) }), 16),
+      v.check(all => new Set(all.map(one => one.collection)).size === all.length),
+    ),
   }),
   kind('send', {
     browser: id,
@@ -147,7 +150,13 @@ const userSchema = v.object({
 
 const gatewayFrameSchema = v.variant('type', [
   kind('challenge', { key: bytes(65), nonce: bytes(32), signature: bytes(64) }),
-  kind('welcome', { user: userSchema, version: count, lineage: name, isContinuation: v.boolean(), readsWhole: v.exactOptional(v.boolean()) }),
+  kind('welcome', {
+    user: userSchema,
+    version: count,
+    lineage: name,
+    isContinuation: v.boolean(),
+    readsWhole: v.exactOptional(v.boolean()),
+  }),
   kind('user', { user: userSchema }),
   kind('ping', {}),
   kind('bye', { failure: failureSchema }),

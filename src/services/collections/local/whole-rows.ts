@@ -32,7 +32,9 @@ export async function wholeRows(
   if (!offline) return read();
   if (!(await engine?.isCurrent(options.signal))) return null;
   // Many rows take longer than the patience, so one row shows whether there is an answer.
-  const probe = offline.use(rows => rows.read(readWhere({ [offline.key]: 0 }, false), { size: 1 }, options));
+  const probe = offline.use(rows =>
+    rows.read(readWhere({ [offline.key]: 0 }, false), { size: 1 }, options),
+  );
   const reading = read();
   reading.catch(() => {}); // It is not awaited if the probe fails.
   try {

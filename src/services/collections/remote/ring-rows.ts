@@ -92,7 +92,11 @@ async function upgradedInput(
   const wanted = await validator.read({ ...old, [VERSION]: version });
   const guess = await validator.upgrade(given, version).catch(() => null); // It may expect stored values.
   const outputOf = async (input: Fields): Promise<Fields> => (await validator.validate(input)).row;
-  const input = await inputFor(validator, { wanted, guess: isRecord(guess) ? guess : {} }, outputOf);
+  const input = await inputFor(
+    validator,
+    { wanted, guess: isRecord(guess) ? guess : {} },
+    outputOf,
+  );
   if (input) return input;
   await validator.validate(wanted); // Says so if the row is not valid at all.
   throw notUpgraded(context, intent, 'a new row');

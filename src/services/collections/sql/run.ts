@@ -35,7 +35,8 @@ export async function runQuery(
   const collections = [...new Set(sources.map(({ collection }) => collection))];
   const rows = await wholeCopies(collections);
   const tables = sources.map(
-    ({ collection, alias }) => new Table(collection, alias, rows[collections.indexOf(collection)] ?? []),
+    ({ collection, alias }) =>
+      new Table(collection, alias, rows[collections.indexOf(collection)] ?? []),
   );
   return run(new Plan(select, tables, text));
 }

@@ -41,7 +41,11 @@ async function confirmed(group: readonly Readable[], copies: Rows[]): Promise<Ro
   const isSeen = (moment: Moment): boolean =>
     [...seen].every(([each, rows]) => areIdentical(rows, moment.get(each)));
   if (group.some(each => moments.get(each)?.some(isSeen))) return copies;
-  const whole = await wholeRows(group.map(each => contexts.get(each) as RowContext), {}, copies);
+  const whole = await wholeRows(
+    group.map(each => contexts.get(each) as RowContext),
+    {},
+    copies,
+  );
   if (!whole) return copies;
   if (group.every(({ key }, at) => areEqual(key, copies[at] ?? [], whole[at] ?? []))) {
     for (const [each, rows] of seen) {

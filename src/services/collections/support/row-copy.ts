@@ -1,3 +1,4 @@
+import type { LatestVersion } from '../model/schema-record.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 
@@ -58,4 +59,6 @@ export interface SourcePorts {
   onStale(): void;
   /** A transaction of this tab is about to write the row. */
   onWrite?(key: string): void;
+  /** A gateway has named the latest version of the collection. */
+  onLatest?(latest: LatestVersion): void;
 }

@@ -63,7 +63,12 @@ export class Engine {
       devices.get(ring) ??
       remote?.device ??
       (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
-    const parts = { environment, device, disk: new Disk(device, (name, news) => latestVersion(ring, name, news)), catalog: this.#catalog };
+    const parts = {
+      environment,
+      device,
+      disk: new Disk(device, (name, news) => latestVersion(ring, name, news)),
+      catalog: this.#catalog,
+    };
     const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
     this.listeners = new Listeners(environment);
     this.#onError = onError;

@@ -23,7 +23,12 @@ export async function outgoing(context: RowContext, action: SavedAction): Promis
   const changes = isOlder ? await upgraded(context, action) : patch.changes;
   const row = isOlder ? {} : visible(action.base?.row ?? {});
   const ignored = await ignoredBy(rowSchema, changes, row);
-  return { ...action, version: validator.version, args: { id: patch.id, changes }, ...(ignored && { ignored }) };
+  return {
+    ...action,
+    version: validator.version,
+    args: { id: patch.id, changes },
+    ...(ignored && { ignored }),
+  };
 }
 
 async function upgraded(context: RowContext, action: SavedAction): Promise<Fields> {
@@ -35,7 +40,9 @@ async function upgraded(context: RowContext, action: SavedAction): Promise<Field
   const wanted = await upgradePatch(validator, base.row, base.values);
   // `upgrade` expects stored values, and may fail for inputs.
   const guess = await upgradePatch(validator, base.row, changes).catch(() => ({}));
-  const input = await inputFor(validator, { wanted, guess, row }, one => validator.update(row, one));
+  const input = await inputFor(validator, { wanted, guess, row }, one =>
+    validator.update(row, one),
+  );
   if (!input) throw notUpgraded(context, action, Object.keys(changes).join(', '));
   return input;
 }

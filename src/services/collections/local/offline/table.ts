@@ -3,6 +3,7 @@ import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts
 import { visible } from '../../model/schema/row-validator.ts';
 import type { IndexDeclaration } from '../../ring/layout.ts';
 import type { RowContext } from '../../support/backend.ts';
+import { latestVersion } from '../../support/latest-version.ts';
 import type { RowChanges, TableNews } from './disk.ts';
 import { RingCopy } from './ring-copy.ts';
 
@@ -171,7 +172,11 @@ export class Table {
   }
 
   #follow(): RingCopy {
-    return new RingCopy(this.context, { onStale: this.#onStale, onWrite: key => this.doubt(key) });
+    return new RingCopy(this.context, {
+      onStale: this.#onStale,
+      onWrite: key => this.doubt(key),
+      onLatest: latest => latestVersion(this.context.store, this.name, latest),
+    });
   }
 
   #touch(slot: string): void {

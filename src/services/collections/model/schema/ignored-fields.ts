@@ -14,7 +14,11 @@ export async function ignoredBy(
   const parts = row && partsOf(schema);
   // To remove a field is a change as well, which a validator ignores if it does not know the field.
   const given = Object.entries(input).flatMap(([field, value]): [string, unknown][] =>
-    value !== undefined ? [[field, value]] : parts && !parts.fields.includes(field) ? [[field, null]] : [],
+    value !== undefined
+      ? [[field, value]]
+      : parts && !parts.fields.includes(field)
+        ? [[field, null]]
+        : [],
   );
   const fields = Object.fromEntries(given);
   const result = await (parts ? parts.pick(Object.keys(fields)) : schema)['~standard'].validate(

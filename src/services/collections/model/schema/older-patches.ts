@@ -98,7 +98,11 @@ async function tryUpgrade(
  */
 export async function inputFor(
   validator: RowValidator,
-  { wanted, guess, row = {} }: { readonly wanted: Fields; readonly guess: Fields; readonly row?: StoredRow },
+  {
+    wanted,
+    guess,
+    row = {},
+  }: { readonly wanted: Fields; readonly guess: Fields; readonly row?: StoredRow },
   outputOf: (input: Fields) => Promise<Fields>,
 ): Promise<Fields | null> {
   const shown = validator.preview(row, wanted);
@@ -108,7 +112,9 @@ export async function inputFor(
   for (const input of [pick(isKept), wanted, pick(field => !Object.hasOwn(guess, field))]) {
     const output = await outputOf(input).catch(() => null); // Then it is not the input.
     const isRight = (field: string): boolean =>
-      wanted[field] === undefined || isSameValue(output?.[field], wanted[field]) || (input[field] !== undefined && output?.[field] === undefined); // The validator does not declare it.
+      wanted[field] === undefined ||
+      isSameValue(output?.[field], wanted[field]) ||
+      (input[field] !== undefined && output?.[field] === undefined); // The validator does not declare it.
     if (output && Object.keys(wanted).every(isRight)) return input;
   }
   return null;

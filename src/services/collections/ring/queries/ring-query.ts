@@ -161,9 +161,13 @@ export class RingQuery {
       let readCount = 0;
       const onRun = (): number => (readCount += 1);
       // `pages` would list the runs again.
-      const pages = runs.length > 1 ? map.pages(plan, options, onRun) : [(await map.page({ ...range, limit: Infinity }, options, onRun)).entries];
+      const pages =
+        runs.length > 1
+          ? map.pages(plan, options, onRun)
+          : [(await map.page({ ...range, limit: Infinity }, options, onRun)).entries];
       for await (const entries of pages) {
-        if (plan.index) readCount += entries.filter(([, one]) => !('row' in (one as IndexEntry))).length;
+        if (plan.index)
+          readCount += entries.filter(([, one]) => !('row' in (one as IndexEntry))).length;
         const found = await this.#rowsOf(plan.index, entries, options);
         limit?.(found.map(({ row }) => row));
         parts.push(found);
@@ -183,7 +187,10 @@ export class RingQuery {
   }
 
   #presentAll(found: readonly Found[]): Promise<RowPage> {
-    return this.#present({ found: this.#options.isReversed ? found.toReversed() : found, end: null });
+    return this.#present({
+      found: this.#options.isReversed ? found.toReversed() : found,
+      end: null,
+    });
   }
 
   async #present({ found, end }: FoundPage): Promise<RowPage> {

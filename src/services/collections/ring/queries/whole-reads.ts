@@ -24,7 +24,9 @@ export interface WholeRange {
   /** The number of its runs, as far as it is known. */
   readonly runCount: number;
   /** Reads its rows run by run. One read is atomic by itself. */
-  read(limit?: RowLimit): Promise<{ readonly found: readonly Found[]; readonly isOneRead: boolean }>;
+  read(
+    limit?: RowLimit,
+  ): Promise<{ readonly found: readonly Found[]; readonly isOneRead: boolean }>;
 }
 
 /**
@@ -72,6 +74,7 @@ async function readUntilSteady(ranges: readonly WholeRange[]): Promise<(readonly
 }
 
 function keptChanging(cause: unknown): CollectionError {
-  const text = 'the rows kept changing, so they could not be read as of one moment: try again later';
+  const text =
+    'the rows kept changing, so they could not be read as of one moment: try again later';
   return new CollectionError('busy', text, { cause });
 }
