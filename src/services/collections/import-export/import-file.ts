@@ -6,7 +6,7 @@ import { inTime, unlessAborted } from '../support/waiting.ts';
 import { streamCsv, withoutMark, type CsvRecord } from './csv.ts';
 import { openText, type TextSource } from './decode-text.ts';
 import { FileError } from './file-error.ts';
-import { ImportPlan } from './import-plan.ts';
+import { ImportPlan, type Part } from './import-plan.ts';
 import { jsonRecord, streamJson } from './json-rows.ts';
 import { readerOf, type FileReader } from './older-rows.ts';
 import { checkOptions, type FileContent, type ImportFileOptions } from './options.ts';
@@ -52,9 +52,9 @@ export async function importRows<Row, Input>(
     plan.add(line, fields);
     await pacer.pause();
   }
-  await plan.checkAgainstStored(options.replace ?? false, { call, pacer });
+  const parts = await plan.check(options.replace ?? false, { call, pacer });
   options.onCheckProgress?.(1);
-  await write(collection, plan, job);
+  await write(collection, { parts, total: plan.count }, job);
   return plan.count;
 }
 
@@ -105,30 +105,26 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
 
 async function write<Row, Input>(
   collection: Collection<Row, Input>,
-  plan: ImportPlan,
+  { parts, total }: { readonly parts: Iterable<Part>; readonly total: number },
   { options, pacer }: Job,
 ): Promise<void> {
   const { replace = false } = options;
   let written = 0;
-  for (const part of plan.parts()) {
+  for (const { rows: part, isAtomic } of parts) {
     const before = written;
     const onProgress = (count: number): void => {
       written = before + count;
-      options.onProgress?.(written, plan.count);
+      options.onProgress?.(written, total);
     };
     try {
       await pacer.pause();
       const rows = part.map(({ row }) => row as Input);
-      await collection.insertAll(rows, {
-        ...bulkOptions(options),
-        replace,
-        validate: false,
-        onProgress,
-      });
+      const terms = { ...bulkOptions(options), replace, validate: false, onProgress, isAtomic };
+      await collection.insertAll(rows, terms);
     } catch (cause) {
       const line = part[written - before]?.line;
       if (!(cause instanceof CollectionError) || line === undefined) throw cause;
-      const problem = `${cause.message}; the ${written} rows before this line are written`;
+      const problem = `${cause.message}; ${written} rows are written`;
       throw new FileError(line, problem, { code: cause.code, cause });
     }
   }

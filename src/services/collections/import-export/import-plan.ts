@@ -8,6 +8,7 @@ import {
   type RowId,
   type StoredRow,
 } from '../model/index-entry.ts';
+import { orderForImport, type ImportPart } from '../ring/constraints/import-order.ts';
 import type { IndexRecord } from '../ring/layout.ts';
 import type { OperationContext } from '../ring/operation-context.ts';
 import { checkId } from '../model/schema/row-validator.ts';
@@ -32,9 +33,12 @@ export interface PlannedRow {
   readonly id: RowId;
   readonly row: StoredRow;
   readonly byteCount: number;
-  /** It takes over a unique value from an earlier row of the file, which must be written first. */
-  mustWait: boolean;
+  /** Earlier rows of the file whose unique values it takes over. They must be written first. */
+  holders?: PlannedRow[];
 }
+
+/** Rows for one call of `insertAll`. */
+export type Part = ImportPart<PlannedRow>;
 
 type RowsByKey = Map<string, PlannedRow>;
 
@@ -47,7 +51,7 @@ export class ImportPlan {
   /** `indexes` are the stored ones: writes obey those that only other tabs declare, too. */
   constructor(context: OperationContext, indexes: readonly IndexRecord[]) {
     this.#context = context;
-    const real = indexes.filter(index => !index.wants);
+    const real = indexes.filter(index => !index.wants && !index.span);
     this.#indexes = real.map(index => ({ index, rows: new Map() }));
   }
 
@@ -64,7 +68,7 @@ export class ImportPlan {
     const byteCount = checkStorable(withFolded(indexes, row), line);
     try {
       const id = checkId(row[this.#context.key], this.#context.key);
-      this.#add({ line, id, row, byteCount, mustWait: false });
+      this.#add({ line, id, row, byteCount });
     } catch (cause) {
       if (cause instanceof FileError || !(cause instanceof CollectionError)) throw cause;
       throw new FileError(line, cause.message, { cause });
@@ -92,8 +96,8 @@ export class ImportPlan {
     }
   }
 
-  /** Throws `duplicate` for the first line whose key or unique value is taken in the collection. */
-  async checkAgainstStored(replace: boolean, reading: Reading): Promise<void> {
+  /** Throws for the first line whose key or unique value is taken, or that breaks a constraint. Returns the parts to write. */
+  async check(replace: boolean, reading: Reading): Promise<Iterable<Part>> {
     const { layout, key } = this.#context;
     let first: { readonly line: number; readonly error: () => FileError } | undefined;
     const refuse = (line: number, error: () => FileError): void => {
@@ -111,30 +115,41 @@ export class ImportPlan {
         const { line, id, row } = planned;
         const holder = (entry as IndexEntry).id;
         if (holder === id) return;
-        if (replace && (this.#rows.get(rowKey(holder))?.line ?? Infinity) < line) {
-          planned.mustWait = true;
-          return;
-        }
+        const replacing = replace ? this.#rows.get(rowKey(holder)) : undefined;
+        if (replacing && replacing.line < line) return void (planned.holders ??= []).push(replacing);
         const problem = `the ${valuesOf(row, index.fields)} must be unique, and the existing row ${JSON.stringify(holder)} has it`;
         refuse(line, () => new FileError(line, problem, { code: 'duplicate' }));
       });
     }
+    const { call, pacer } = reading;
+    const order = await orderForImport(this.#context, [...this.#rows.values()], {
+      call,
+      pause: async () => pacer.pause(),
+      needs: ({ holders }) => holders,
+    });
+    if ('refused' in order) {
+      const { refused, other, error: cause } = order;
+      const problem = cause.message + (other ? `, which is in line ${other.line}` : '');
+      const code = cause.code === 'invalid-row' ? 'invalid-file' : cause.code;
+      refuse(refused.line, () => new FileError(refused.line, problem, { code, cause }));
+    }
     if (first) throw first.error();
+    return 'parts' in order ? order.parts.flatMap(part => [...this.#cut(part)]) : [];
   }
 
-  /** The rows in file order, in parts that are written one after the other. */
-  *parts(): Generator<readonly PlannedRow[]> {
+  *#cut({ rows, isAtomic }: Part): Generator<Part> {
     const countMax = PART_KEYS_MAX / (1 + this.#indexes.length);
     let [part, bytes]: [PlannedRow[], number] = [[], 0];
-    for (const planned of this.#rows.values()) {
-      if (planned.mustWait || part.length >= countMax || bytes >= PART_BYTES_MAX) {
-        yield part;
+    for (const planned of rows) {
+      const isDue = planned.holders || part.length >= countMax || bytes >= PART_BYTES_MAX;
+      if (isDue && !isAtomic && part.length > 0) {
+        yield { rows: part, isAtomic };
         [part, bytes] = [[], 0];
       }
       part.push(planned);
       bytes += planned.byteCount;
     }
-    if (part.length > 0) yield part;
+    if (part.length > 0) yield { rows: part, isAtomic };
   }
 }
 

@@ -53,7 +53,7 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   readonly replace?: boolean;
   /** Called while the file is read and checked, with a ratio from 0 to 1. Nothing is written yet. */
   readonly onCheckProgress?: (ratio: number) => void;
-  /** Called with the number of leading rows that are written, and the number of all rows. */
+  /** Called with the number of rows that are written, and the number of all rows. */
   readonly onProgress?: (count: number, total: number) => void;
 }
 
