@@ -33,7 +33,7 @@ export interface PlannedRow {
   readonly id: RowId;
   readonly row: StoredRow;
   readonly byteCount: number;
-  /** Earlier rows of the file whose unique values it takes over. They must be written first. */
+  /** Rows of the file whose unique values it takes over. They must be written first. */
   holders?: PlannedRow[];
 }
 
@@ -116,7 +116,7 @@ export class ImportPlan {
         const holder = (entry as IndexEntry).id;
         if (holder === id) return;
         const replacing = replace ? this.#rows.get(rowKey(holder)) : undefined;
-        if (replacing && replacing.line < line) return void (planned.holders ??= []).push(replacing);
+        if (replacing) return void (planned.holders ??= []).push(replacing);
         const problem = `the ${valuesOf(row, index.fields)} must be unique, and the existing row ${JSON.stringify(holder)} has it`;
         refuse(line, () => new FileError(line, problem, { code: 'duplicate' }));
       });

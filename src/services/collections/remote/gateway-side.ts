@@ -17,7 +17,6 @@ export { checkedWork, type RowRule } from './checked-work.ts';
 export { readAhead, ringQuery, untrustedStep } from './ring-rows.ts';
 export { applyStep } from '../support/row-steps.ts';
 export { cascadeOnlyAsDeclared } from '../ring/constraints/deletion.ts';
-export { checkReadable, fieldsOfQuery } from '../model/schema/versions.ts';
 export { checkReadable, fieldsOf, fieldsOfQuery } from '../model/schema/versions.ts';
 export { RingQuery } from '../ring/queries/ring-query.ts';
 export { unlessOutdated } from '../support/latest-version.ts';
