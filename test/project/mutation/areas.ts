@@ -27,6 +27,7 @@ import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { turnsArea } from './turns.ts';
+import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
 /** All of them: a new part of the source brings its own file, and is added here. */
@@ -57,6 +58,7 @@ export const AREAS: readonly Area[] = [
   constraintsArea,
   offlineArea,
   accessArea,
+  versionsArea,
   managementArea,
   keepingArea,
   streamsArea,

@@ -99,14 +99,17 @@ export class Engine {
   }
 
   get state(): OutboxState {
-    const { status, contactMs, hasWork, problem } = this.#synchronizer;
+    const { status, contactMs, hasWork, problem, sender } = this.#synchronizer;
     const blocking = hasWork ? undefined : this.#mirror.actions[0];
     return this.#states.of(this.#mirror, {
       status,
       isBlocked: blocking !== undefined,
       lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
       isDurable: this.#device.isDurable,
-      error: this.#saveError ?? problem ?? (blocking ? this.#states.unknown(blocking) : null),
+      error:
+        this.#saveError ??
+        problem ??
+        (blocking ? (sender.heldError ?? this.#states.unknown(blocking)) : null),
     });
   }
 

@@ -55,14 +55,12 @@ export class Synchronizer {
     return actions[0] !== undefined && meta !== null && this.sender.canSend(actions[0], meta);
   }
 
-  /**
-   * The error of the last round, unless it only says that there is no majority, or that the lock was taken away. Or
-   * else why an action is held back.
-   */
+  /** The error of the last round, unless it only says that there is no majority, or that the lock was taken away. */
   get problem(): unknown {
     const { error } = this;
-    const isLasting = isDiskError(error) || !(isTransient(error) || error instanceof DOMException);
-    return (isLasting ? error : null) ?? this.sender.heldError;
+    return isDiskError(error) || !(isTransient(error) || error instanceof DOMException)
+      ? error
+      : null;
   }
 
   wake(): void {
