@@ -59,7 +59,7 @@ import {
 } from './support/store.ts';
 import { limited, within } from './support/waiting.ts';
 import { register } from './support/opened-collections.ts';
-import { checkFields } from './support/latest-version.ts';
+import { checkFields, latestVersion } from './support/latest-version.ts';
 
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
@@ -120,7 +120,7 @@ export class Collection<Row, Input = Row> extends Resource {
     const context: RowContext = {
       ...{ name, key, constraints, onConflict, store: ring, rowSchema: row },
       environment: environmentOf(ring, options),
-      validator: new RowValidator(row, key, options),
+      validator: new RowValidator(row, key, options, () => latestVersion(ring, name)),
       indexes: withConstraints(declared, constraints),
       isRemote: remote !== undefined,
       use: work => use(work),

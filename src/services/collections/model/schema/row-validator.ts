@@ -5,6 +5,7 @@ import { checks, CollectionError, invalid, outdatedPage } from '../errors.ts';
 import { isFolded } from '../folded.ts';
 import { VERSION, versionOf, type NewRow, type RowId, type StoredRow } from '../index-entry.ts';
 import { copyInput } from '../input.ts';
+import type { LatestVersion } from '../schema-record.ts';
 import { CREATION, creationsOf, withCreations } from '../values/creation.ts';
 import { isSameValue } from '../values/same-value.ts';
 import { checkStorable } from '../values/storable.ts';
@@ -37,12 +38,19 @@ export class RowValidator {
   readonly #schema: StandardSchema;
   readonly #key: string;
   readonly #upgrade: Versioning['upgrade'];
+  /** The latest version of the collection, as far as this tab has heard. */
+  readonly #latest: () => LatestVersion | undefined;
   /** The fields that end an interval of `noOverlap`. */
   readonly #ends: readonly unknown[];
   readonly #parts: SchemaParts | null;
   readonly #variants: readonly (SchemaParts | null)[];
 
-  constructor(schema: StandardSchema, key: string, versioning: Versioning = {}) {
+  constructor(
+    schema: StandardSchema,
+    key: string,
+    versioning: Versioning = {},
+    latest = (): LatestVersion | undefined => undefined,
+  ) {
     const { version = 0, upgrade, search = [], noOverlap } = versioning;
     const standard = (schema as Partial<StandardSchema> | undefined)?.['~standard'];
     if (typeof standard?.validate !== 'function') {
@@ -56,6 +64,7 @@ export class RowValidator {
     this.#schema = schema;
     this.#key = key;
     this.#upgrade = upgrade;
+    this.#latest = latest;
     this.#ends = Object.values(noOverlap ?? {}).map(rule => (rule as Fields | null)?.['to']);
     this.#parts = partsOf(schema);
     this.#variants = variantsOf(schema).map(partsOf);
@@ -120,7 +129,11 @@ export class RowValidator {
       ? this.#changesBy(before, copyInput(await update(structuredClone(before))))
       : (update as Fields);
     const version = Math.max(versionOf(stored), this.version);
-    const gone = Object.keys(changes).find(field => !Object.hasOwn(before, field));
+    const latest = version > this.version ? this.#latest() : undefined;
+    const kept = latest?.version === version ? latest.fields : [];
+    const gone = Object.keys(changes).find(
+      one => !Object.hasOwn(before, one) && !kept.includes(one),
+    );
     if (version > this.version && gone !== undefined) throw this.#outdated(stored, gone);
     const parts = await this.#partsFor({ ...before, ...changes }, changes);
     const after = await applyFields({ schema: this.#schema, parts }, before, changes);
