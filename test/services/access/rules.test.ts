@@ -42,6 +42,7 @@ describe('the rules of writes, against raw frames', () => {
       expect(
         await raw.write('comments', 'insert', { ...text('a', raw.id), extra: 1, '~version': 9 }),
       ).to.equal('committed');
+      expect(String(post.errors.splice(0))).to.match(/would drop the field extra/);
       expect(await post.db.comments.put(text('a', raw.id))).to.deep.equal(text('a', raw.id));
       expect(await raw.write('undo', 'apply', [], { kind: 'undo' })).to.equal('closed');
     }));
