@@ -404,6 +404,7 @@ export class ReplicaKeeper {
   /** The peer ends on purpose: the remaining owners may go on without it. */
   onLastWords(peer: PeerId, words: LastWordsMessage, out: ReplicaOut): void {
     this.parts.lastWords.onHeard(peer, words, out);
+    this.#changer.onLastWords(out);
     this.quorums.askAgain(out);
     // Slots with open transactions, which the peer may have managed, are taken over at once.
     for (const { slot } of this.#slots.parts()) {

@@ -64,7 +64,7 @@ const mutants = mutantsOf({
       why: 'The others are a majority with whoever comes back, and know of nothing.',
     },
     'ballot-below-those-of-the-goodbyes': {
-      source: `if (!remaining || compareBallots(ballot, remaining.above) <= 0) return false;`,
+      source: `if (!remaining || compareBallots(ballot, remaining.above) < 0) return false;`,
       replacement: `if (!remaining) return false;`,
       why: 'What one of those had accepted is taken for later than what was chosen.',
     },

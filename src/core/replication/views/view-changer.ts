@@ -82,7 +82,7 @@ export type StartOptions = {
  * a new one.
  *
  * Where all other owners have said goodbye, the remaining ones need no majority: all of them promise and accept, with a
- * ballot above all promises of the others. When those come back, they have an older view, and every majority that they
+ * ballot that no promise of the others exceeds. When those come back, they have an older view, and every majority that they
  * may ask includes a cell that remained. A view chosen this way is durable here before any peer hears of it: else this
  * peer could say goodbye itself without knowing of it. The senior's half (`SeniorsHalf`) chooses in the same way.
  */
@@ -246,6 +246,24 @@ export class ViewChanger {
     }
   }
 
+  /**
+   * An owner has said goodbye, so the votes that an attempt already has may be enough. Waiting for its timeout would
+   * take longer than the next owner needs to leave.
+   */
+  onLastWords(out: ReplicaOut): void {
+    const byBallot = new Map<Ballot, Change[]>();
+    for (const change of [...this.#changes.values()]) {
+      const remaining = this.#isOver(change) ? null : this.#remaining(change);
+      if (!remaining || remaining.replicas.length >= this.#parts.placement.majority) continue;
+      if (compareBallots(change.ballot, remaining.above) < 0) this.abandon(change.slot);
+      else pushTo(byBallot, change.ballot, change);
+    }
+    for (const [ballot, changes] of byBallot) {
+      this.#conclude(changes, out);
+      this.#propose(changes, ballot, out);
+    }
+  }
+
   /** Gives up attempts that have taken too long, or whose slot has a new view. */
   expire(out: ReplicaOut): void {
     for (const change of [...this.#changes.values()]) {
@@ -275,11 +293,9 @@ export class ViewChanger {
   }
 
   #onPrepared(owner: PeerId, ballot: Ballot, answer: ViewPrepareOk, out: ReplicaOut): void {
-    const { slots } = this.#parts;
     if (answer.card) this.#census?.onCard(owner, answer.card);
     this.#onRefusals(ballot, answer, out);
-    const ready: Change[] = [];
-    const noted: Change[] = [];
+    const promised: Change[] = [];
     for (const { slots: runs, replicas, accepted } of answer.groups) {
       for (const slot of slotsOf(runs)) {
         const change = this.#current(slot, ballot);
@@ -287,21 +303,32 @@ export class ViewChanger {
         for (const replica of replicas) {
           if (change.base.owners[replica] === owner) change.promises.set(replica, accepted);
         }
-        if (!this.#isEnough(change, change.promises)) continue;
-        const begun = highest(change.promises);
-        // Choosing the same owners again ends the epoch, and with it the promises and the outdated offers.
-        if (this.#displacesAlwaysOn(change)) change.wanted = sameOwners(change.base);
-        if (!begun && slots.noteLast(slot, change.base)) {
-          noted.push(change);
-          continue;
-        }
-        change.proposal = begun ?? change.wanted;
-        change.arbiter = null;
-        this.#measure(change, out.now);
-        change.untilMs = out.now + change.requestTimeoutMs;
-        change.mute.clear();
-        ready.push(change);
+        promised.push(change);
       }
+    }
+    this.#propose(promised, ballot, out);
+  }
+
+  /** Starts the second phase of those changes that have enough promises. */
+  #propose(changes: readonly Change[], ballot: Ballot, out: ReplicaOut): void {
+    const { slots } = this.#parts;
+    const ready: Change[] = [];
+    const noted: Change[] = [];
+    for (const change of changes) {
+      if (change.proposal || !this.#isEnough(change, change.promises)) continue;
+      const begun = highest(change.promises);
+      // Choosing the same owners again ends the epoch, and with it the promises and the outdated offers.
+      if (this.#displacesAlwaysOn(change)) change.wanted = sameOwners(change.base);
+      if (!begun && slots.noteLast(change.slot, change.base)) {
+        noted.push(change);
+        continue;
+      }
+      change.proposal = begun ?? change.wanted;
+      change.arbiter = null;
+      this.#measure(change, out.now);
+      change.untilMs = out.now + change.requestTimeoutMs;
+      change.mute.clear();
+      ready.push(change);
     }
     const proposals = ready.flatMap(({ proposal }) => proposal ?? []);
     this.#parts.confirmations.whenIntroduced(proposals, () => {
@@ -350,8 +377,7 @@ export class ViewChanger {
 
   #onAccepted(owner: PeerId, ballot: Ballot, answer: ViewAcceptOk, out: ReplicaOut): void {
     this.#onRefusals(ballot, answer, out);
-    const chosen: Change[] = [];
-    const ofRemaining: Change[] = [];
+    const accepted = new Set<Change>();
     for (const { slots: runs, replicas } of answer.groups) {
       for (const slot of slotsOf(runs)) {
         const change = this.#current(slot, ballot);
@@ -359,9 +385,19 @@ export class ViewChanger {
         for (const replica of replicas) {
           if (change.base.owners[replica] === owner) change.accepts.add(replica);
         }
-        if (change.accepts.size >= this.#parts.placement.majority) chosen.push(change);
-        else if (this.#isEnough(change, change.accepts)) ofRemaining.push(change);
+        accepted.add(change);
       }
+    }
+    this.#conclude(accepted, out);
+  }
+
+  /** Chooses the views of those changes that have enough acceptances. */
+  #conclude(changes: Iterable<Change>, out: ReplicaOut): void {
+    const chosen: Change[] = [];
+    const ofRemaining: Change[] = [];
+    for (const change of changes) {
+      if (change.accepts.size >= this.#parts.placement.majority) chosen.push(change);
+      else if (this.#isEnough(change, change.accepts)) ofRemaining.push(change);
     }
     if (chosen.length > 0) this.#choose(chosen, out);
     this.#keep(ofRemaining, out);
@@ -377,7 +413,7 @@ export class ViewChanger {
     if (votes.size >= this.#parts.placement.majority) return true;
     const { ballot } = change;
     const remaining = this.#remaining(change);
-    if (!remaining || compareBallots(ballot, remaining.above) <= 0) return false;
+    if (!remaining || compareBallots(ballot, remaining.above) < 0) return false;
     return remaining.replicas.every(replica => votes.has(replica));
   }
 
