@@ -5,6 +5,9 @@ import { isBulk, isStrange, type PeerMessage } from './protocol.ts';
 /** A message with values that needs more than one frame is bulk. */
 const LARGE_BYTES = 16_000;
 
+/** A smaller copy mostly says that nothing is missing. Its slots are blocked until it arrives, so it must not queue. */
+const COPY_BYTES = 4_000;
+
 /** The messages of a large plan are bulk from this size on, also without values. */
 const LARGE_PLAN_BYTES = 128_000;
 
@@ -49,10 +52,11 @@ export class BulkQueue {
     const length = bytes?.length ?? 0;
     const isLarge =
       (length > LARGE_BYTES && VALUE_TYPES.test(type)) ||
-      (length > LARGE_PLAN_BYTES && type.startsWith('transaction.'));
+      (length > LARGE_PLAN_BYTES && type.startsWith('transaction.')) ||
+      ((!bytes || length > COPY_BYTES) && isBulk(message));
     const topic = this.#entries.length > 0 ? topicOf(message) : null;
     const isFollowing = topic !== null && this.#entries.some(entry => entry.topic === topic);
-    if (!isLarge && !isFollowing && !isBulk(message)) return 'usual';
+    if (!isLarge && !isFollowing) return 'usual';
     const isCopy = bytes && this.#entries.some(one => one.bytes && isSameBytes(one.bytes, bytes));
     return isCopy ? 'duplicate' : 'bulk';
   }

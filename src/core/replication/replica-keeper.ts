@@ -386,6 +386,8 @@ export class ReplicaKeeper {
     const { returnMs, takeoverMs } = this.#config;
     this.parts.doubt(peer, out);
     this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now, hasEnded);
+    // The senior's card must say that it keeps its half before the next tick can plan that.
+    this.#planner?.report(out.now);
     this.#wake(out);
   }
 

@@ -92,10 +92,13 @@ export class Confirmations {
     const { slots, ring, placement } = this.#parts;
     if (!placement.hasHalf) return false;
     let isAnyDue = false;
-    for (const { slot, view, cells } of slots.all()) {
-      if (cells.size === 0 || view.isClosed) continue;
+    for (const { slots: alike, view, cellCount } of slots.alike()) {
+      if (cellCount === 0 || view.isClosed) continue;
       for (const [replica, owner] of view.owners.entries()) {
-        if (owner === ring.self.peer || this.#epochOf(owner, slot) !== NEVER) continue;
+        if (owner === ring.self.peer) continue;
+        const epochs = this.#exchanges.get(owner)?.epochs;
+        const slot = alike.find(one => (epochs?.[one.slot] ?? NEVER) === NEVER)?.slot;
+        if (slot === undefined) continue;
         const { waiting, dueMs, tryCount } = this.#exchangeWith(owner);
         if (waiting) continue;
         if (dueMs <= out.now) this.#ask(owner, placement.cell(slot, replica), out);

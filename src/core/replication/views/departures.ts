@@ -109,8 +109,8 @@ export class Departures {
 
   /** The owners of the slots in which this peer has a cell. */
   #coOwners(): Set<PeerId> {
-    const all = [...this.#parts.slots.all()];
-    return ownersOf(all.filter(({ view, cells }) => cells.size > 0 && !view.isClosed));
+    const all = this.#parts.slots.alike();
+    return ownersOf(all.filter(({ view, cellCount }) => cellCount > 0 && !view.isClosed));
   }
 
   /** The peers whose browsers have left. A tab that another tab of its browser will adopt has not. */

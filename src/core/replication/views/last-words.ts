@@ -122,6 +122,11 @@ export class LastWords {
     });
   }
 
+  /** Whether so many of these owners have said goodbye that the others may be no majority. */
+  mayLackMajority({ owners }: View): boolean {
+    return owners.filter(owner => !this.#notes.has(owner)).length < this.#placement.majority;
+  }
+
   /**
    * The cells whose owners have not said goodbye, if they may choose the next view by themselves: they overlap with
    * every majority, and one of them is this peer's.
@@ -131,10 +136,10 @@ export class LastWords {
     if (view.isClosed || this.#slots.isForgotten(slot) || !view.owners.includes(self)) return null;
     const replicas: number[] = [];
     let above: Ballot | null = null;
-    for (const [replica, owner] of view.owners.entries()) {
+    view.owners.forEach((owner, replica) => {
       if (owner === self || !this.#hasLeft(owner, slot, view.epoch)) replicas.push(replica);
       else above = higher(above, this.#notes.get(owner)?.promised ?? null);
-    }
+    });
     const isEnough = replicas.length >= this.#placement.recoveryQuorum;
     return isEnough && replicas.length < view.owners.length ? { replicas, above } : null;
   }

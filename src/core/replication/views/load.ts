@@ -4,9 +4,9 @@ import type { ReplicaParts } from '../replica-parts.ts';
 /** How near this peer is to its storage limits, and how much of the network's data that stands for. */
 export function loadOf({ items, slots, placement, config }: ReplicaParts): Load {
   let [slotCount, cellCount] = [0, 0];
-  for (const { cells } of slots.all()) {
-    slotCount += Number(cells.size > 0);
-    cellCount += cells.size;
+  for (const alike of slots.alike()) {
+    if (alike.cellCount > 0) slotCount += alike.slots.length;
+    cellCount += alike.cellCount * alike.slots.length;
   }
   if (slotCount === 0) return { own: 0, counted: 0, isPartial: false };
   const own = Math.max(

@@ -1,4 +1,4 @@
-import { pushTo, type PeerId } from '../../kernel/machine.ts';
+import { isSameList, pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { Copier } from '../content/copier.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { KeeperPorts, ReplicaParts } from '../replica-parts.ts';
@@ -65,6 +65,8 @@ export class Mover {
     this.#renewBatch(wanted, due, out.now);
     const [urgent, patient] = [new Map<number, Proposal>(), new Map<number, Proposal>()];
     const toCopy = new Map<PeerId, number[]>();
+    // Equal slots share one proposal, and then one view, which later steps compare by identity first.
+    let last: { readonly view: View; readonly wish: Wish; readonly proposal: Proposal } | undefined;
     for (const [slot, wish] of wanted) {
       const view = slots.view(slot);
       if (!view || !due.has(slot)) continue;
@@ -74,9 +76,11 @@ export class Mover {
       const isUrgent = wish.priority === 'urgent';
       // An urgent move cannot wait for a source that does not answer. It copies the data once it owns the cell.
       if (source === null || copy?.state === 'complete' || (isUrgent && copy?.state === 'failed')) {
-        const { owners, since } = replaceOwner(view, wish.replicas, ring.self.peer);
-        for (const replica of wish.renewed) since[replica] = view.epoch + 1;
-        (isUrgent ? urgent : patient).set(slot, { owners, since });
+        if (last?.view !== view || !isSameWish(last.wish, wish)) {
+          last = { view, wish, proposal: replaceOwner(view, wish.replicas, ring.self.peer) };
+          for (const replica of wish.renewed) last.proposal.since[replica] = view.epoch + 1;
+        }
+        (isUrgent ? urgent : patient).set(slot, last.proposal);
       } else if (!copy || (copy.state === 'failed' && copy.retryMs <= out.now)) {
         const failureCount = copy?.failureCount ?? 0;
         this.#copies.set(slot, { epoch: view.epoch, state: 'running', failureCount, retryMs: 0 });
@@ -154,4 +158,8 @@ export class Mover {
       owners.find(owner => !post.isSuspected(owner) && !lastWords.hasSaidGoodbye(owner)) ?? null
     );
   }
+}
+
+function isSameWish(a: Wish, b: Wish): boolean {
+  return isSameList(a.replicas, b.replicas) && isSameList(a.renewed, b.renewed);
 }

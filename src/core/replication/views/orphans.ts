@@ -39,15 +39,18 @@ export class Orphans {
     const { slots, lastWords, ring } = this.#parts;
     if (lastWords.isEmpty) return this.#needed.clear();
     if (ring.standing !== 'member') return;
-    for (const { slot, view } of slots.parts()) {
-      const remaining = this.#remaining(slot, view);
-      if (!remaining) {
-        this.#needed.delete(slot);
-        continue;
+    const orphans = new Set<number>();
+    for (const alike of slots.alike()) {
+      if (alike.cellCount === 0 || !lastWords.mayLackMajority(alike.view)) continue;
+      const replicas = alike.view.owners.map((_, replica) => replica);
+      for (const { slot, view } of alike.slots) {
+        const remaining = this.#remaining(slot, view);
+        if (!remaining) continue;
+        orphans.add(slot);
+        yield { slot, replicas: replicas.filter(replica => !remaining.includes(replica)) };
       }
-      const replicas = view.owners.map((_, replica) => replica);
-      yield { slot, replicas: replicas.filter(replica => !remaining.includes(replica)) };
     }
+    for (const slot of this.#needed) if (!orphans.has(slot)) this.#needed.delete(slot);
   }
 
   /** How long absent owners of any slot may take to come back. The remaining owners of an orphan take turns. */

@@ -53,8 +53,8 @@ export class OwnerLinks {
     if (!isFew && !isCompact) return;
     const isMember = own.traits.role === 'member' || own.traits.role === 'always-on';
     const linksToAll = isCompact && (isMember || ring.sizeEstimate <= LINKED_RING_SIZE_MAX);
-    const all = [...slots.all()];
-    this.#owners = ownersOf(all.filter(({ cells }) => cells.size > 0));
+    const all = slots.alike();
+    this.#owners = ownersOf(all.filter(({ cellCount }) => cellCount > 0));
     const linked = linksToAll ? ownersOf(all) : this.#owners;
     if (ring.standing !== 'member') return;
     for (const { ref } of candidates) {

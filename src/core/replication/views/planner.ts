@@ -181,6 +181,7 @@ export class Planner {
     const madeBefore = this.#made;
     this.#made = new Set();
     let verdict: Verdict | null = null;
+    let toAsk: readonly PeerId[] = [];
     const isQuiet = this.quiet.hasCome(out.now);
     let hasBackground = false;
     this.#isSteady = true;
@@ -193,6 +194,7 @@ export class Planner {
       if (!view || view.isClosed) continue; // The owners of a closed view stay until the slot is dissolved.
       if (!verdict || !fits(verdict, slot, view, hosted)) {
         verdict = this.#judge(slot, view, hosted, out.now);
+        toAsk = this.#toAsk(slot, verdict, isQuiet);
       }
       const isBackground = verdict.move?.priority === 'background';
       // Another host's move may bring one of this host, and only owners are told of it.
@@ -200,21 +202,21 @@ export class Planner {
       const move = isBackground && !isQuiet ? null : verdict.move;
       if ((move && !isBackground) || verdict.isUnsure) this.#isSteady = false;
       const awaited = move && move.priority !== 'urgent' ? this.#unready(slot, verdict) : [];
-      const asked = [...awaited, ...this.#toAsk(slot, verdict, isQuiet)];
-      for (const peer of asked) addQuestion(peer, slot);
+      for (const peer of awaited) addQuestion(peer, slot);
+      for (const peer of toAsk) addQuestion(peer, slot);
       // The pause between questions has grown while this host waited for the previous change.
       if (plannedBefore.get(slot) !== view.epoch) {
         for (const peer of awaited) this.census.hurry(peer);
       }
       if (!move || awaited.length > 0 || this.#lacksVoters(slot, verdict)) continue;
-      const { peer, ...wish } = move;
+      const { peer, replicas, renewed, priority } = move;
       if (peer === ring.self.peer) {
-        if (!mayReplace(wishes.get(slot), wish.priority)) continue;
-        wishes.set(slot, { isPlanned: true, ...wish });
+        if (!mayReplace(wishes.get(slot), priority)) continue;
+        wishes.set(slot, { isPlanned: true, replicas, renewed, priority });
       } else {
         const groups = offers.get(peer) ?? new SlotGroups<Offer>();
-        const key = `${viewKey(view)} ${wish.replicas.join()} ${wish.renewed.join()}`;
-        groups.add(key, slot, { view, ...wish });
+        const key = `${viewKey(view)} ${replicas.join()} ${renewed.join()}`;
+        groups.add(key, slot, { view, replicas, renewed, priority });
         offers.set(peer, groups);
         this.#made.add(`${peer} ${key}`);
         // The pause between questions has grown while this host waited for an absent owner.
@@ -240,14 +242,13 @@ export class Planner {
   ): Iterable<readonly [number, readonly number[]]> {
     if (!this.departures.hasAny) return hosted;
     const all = new Map(hosted);
-    let last: { readonly owners: readonly PeerId[]; readonly vacant: number[] } | undefined;
-    for (const { slot, view } of this.#parts.slots.all()) {
-      if (!last || !isSameList(view.owners, last.owners)) {
-        last = { owners: view.owners, vacant: this.departures.vacancies(view) };
+    for (const { slots, view } of this.#parts.slots.alike()) {
+      const vacant = this.departures.vacancies(view);
+      if (vacant.length === 0) continue;
+      for (const { slot } of slots) {
+        const own = hosted.get(slot);
+        all.set(slot, own ? [...own, ...vacant.filter(one => !own.includes(one))] : vacant);
       }
-      if (last.vacant.length === 0) continue;
-      const own = hosted.get(slot);
-      all.set(slot, own ? [...new Set([...own, ...last.vacant])] : last.vacant);
     }
     return [...all].sort((a, b) => a[0] - b[0]);
   }
@@ -425,7 +426,7 @@ function fits(verdict: Verdict, slot: number, view: View, hosted: readonly numbe
   return (
     slot >= verdict.slot &&
     slot <= verdict.lastSlot &&
-    viewKey(view) === viewKey(verdict.view) &&
+    (view === verdict.view || viewKey(view) === viewKey(verdict.view)) &&
     isSameList(hosted, verdict.hosted)
   );
 }

@@ -85,7 +85,8 @@ export class SeniorsHalf {
     if (ring.standing !== 'member' && ring.standing !== 'isolated') return isWaiting;
     const proposals = new Map<number, Proposal>();
     const halves = new Map<number, readonly number[]>();
-    for (const known of slots.all()) {
+    const own = slots.alike().filter(({ view }) => seniorOf(view) === ring.self.peer);
+    for (const known of own.flatMap(alike => alike.slots)) {
       const { slot, view } = known;
       if (!this.#isSenior(known)) continue;
       const epoch = confirmations.firstEpoch(slot, view.owners);

@@ -39,11 +39,13 @@ function slotsIn(list: readonly unknown[]): number {
 
 export function toRuns(slots: Iterable<number>): SlotRuns {
   const runs: SlotRuns = [];
-  for (const slot of [...new Set(slots)].sort((a, b) => a - b)) {
-    const run = runs.at(-1);
-    if (run && run[1] === slot - 1) run[1] = slot;
-    else runs.push([slot, slot]);
-  }
+  let run: [number, number] | undefined;
+  Uint32Array.from(slots)
+    .sort()
+    .forEach(slot => {
+      if (run && run[1] >= slot - 1) run[1] = slot;
+      else runs.push((run = [slot, slot]));
+    });
   return runs;
 }
 

@@ -1,4 +1,4 @@
-import type { Change, PeerId } from '../../kernel/machine.ts';
+import { isSameList, type Change, type PeerId } from '../../kernel/machine.ts';
 import type { CellState, ReplicaOut } from '../replica-contract.ts';
 import {
   blockKey,
@@ -16,6 +16,7 @@ import {
   isSameEpoch,
   isSameLineage,
   replicasOf,
+  seniorOf,
   type Accepted,
   type Ballot,
   type Lineage,
@@ -59,6 +60,15 @@ export type Slot = {
   phaseMs: number;
 };
 
+/** Neighbouring slots with the same owners and the same senior. In compact placement these are mostly all slots. */
+export type Alike = {
+  /** The view of the first one. */
+  readonly view: View;
+  /** The number of this peer's cells in each of them. */
+  readonly cellCount: number;
+  readonly slots: readonly Slot[];
+};
+
 /** Slots whose records are damaged, and for some of them the view since which all promises are known again. */
 export type SlotDamage = {
   readonly slots: ReadonlySet<number>;
@@ -97,6 +107,7 @@ export class SlotTable {
   readonly #open = new Set<number>();
   /** Views that must be durable before this peer uses them, with the views before them. */
   readonly #coming = new Map<number, { readonly view: View; readonly before: View }>();
+  #alike: readonly Alike[] | null = null;
 
   constructor(
     self: PeerId,
@@ -137,6 +148,18 @@ export class SlotTable {
 
   all(): Iterable<Slot> {
     return this.#slots.values();
+  }
+
+  /** All slots in the order of `all`, so that a check which depends on the owners alone runs once for many slots. */
+  alike(): readonly Alike[] {
+    if (this.#alike) return this.#alike;
+    const groups: (Alike & { readonly slots: Slot[] })[] = [];
+    for (const known of this.#slots.values()) {
+      const last = groups.at(-1);
+      if (last && isAlike(last.view, known.view)) last.slots.push(known);
+      else groups.push({ view: known.view, cellCount: known.cells.size, slots: [known] });
+    }
+    return (this.#alike = groups);
   }
 
   /** Slots in which this peer has a part. */
@@ -199,6 +222,7 @@ export class SlotTable {
     const isAllKnown = this.#remember(slot, view);
     this.#coming.delete(slot);
     this.#slots.set(slot, this.#next(slot, view, before, isAllKnown));
+    this.#alike = null;
     this.touch(slot);
     return true;
   }
@@ -284,6 +308,7 @@ export class SlotTable {
       proposedMs: 0,
       phaseMs: 0,
     });
+    this.#alike = null;
     this.touch(slot);
   }
 
@@ -354,6 +379,7 @@ export class SlotTable {
     const slots = [...this.#dirty];
     this.#dirty.clear();
     const blocks = new Set<number>();
+    let last: { readonly of: Slot; readonly record: KeptRecord } | undefined;
     for (const slot of slots) {
       const known = this.#slots.get(slot);
       if (!known) continue;
@@ -362,7 +388,10 @@ export class SlotTable {
       if (!this.#stored.has(slot)) continue;
       const coming = this.#coming.get(slot);
       const kept = coming ? this.#next(slot, coming.view, coming.before, true) : known;
-      this.#kept.set(slot, keptRecord(toRecord(kept)));
+      if (!last || !isSameRecord(last.of, kept)) {
+        last = { of: kept, record: keptRecord(toRecord(kept)) };
+      }
+      this.#kept.set(slot, { ...last.record, slot });
       blocks.add(blockOf(slot));
     }
     const changes = [...blocks].map((block): Change => {
@@ -383,13 +412,31 @@ export class SlotTable {
   }
 }
 
+function isAlike(a: View, b: View): boolean {
+  if (a === b) return true;
+  return a.isClosed === b.isClosed && isSameList(a.owners, b.owners) && seniorOf(a) === seniorOf(b);
+}
+
+/** Whether two slots certainly have equal records. One message gives the same objects to all of its slots. */
+function isSameRecord(a: Slot, b: Slot): boolean {
+  if (a.view !== b.view || a.before !== b.before || a.retained !== b.retained) return false;
+  if (a.promised !== b.promised || a.accepted !== b.accepted) return false;
+  if (a.collected !== b.collected || a.raised !== b.raised) return false;
+  for (const replica of a.cells.keys()) {
+    if (a.cells.get(replica) !== b.cells.get(replica)) return false;
+  }
+  return true;
+}
+
 function hasLostCell({ cells }: Slot): boolean {
-  return [...cells.values()].includes('lost');
+  for (const state of cells.values()) if (state === 'lost') return true;
+  return false;
 }
 
 function isOpen({ cells, accepted, retained }: Slot): boolean {
-  const isLearning = [...cells.values()].some(state => state !== 'holding');
-  return isLearning || accepted !== null || retained !== null;
+  if (accepted !== null || retained !== null) return true;
+  for (const state of cells.values()) if (state !== 'holding') return true;
+  return false;
 }
 
 /**
@@ -403,15 +450,15 @@ function isPartOf({ cells, retained, promised }: Slot): boolean {
 /** The replicas whose data for the slot's view is here. */
 export function holdingReplicas({ cells }: Slot): number[] {
   const replicas: number[] = [];
-  for (const [replica, state] of cells) if (state === 'holding') replicas.push(replica);
+  cells.forEach((state, replica) => state === 'holding' && replicas.push(replica));
   return replicas;
 }
 
 export function learningReplicas({ cells }: Slot): number[] {
   const replicas: number[] = [];
-  for (const [replica, state] of cells) {
+  cells.forEach((state, replica) => {
     if (state === 'learning' || state === 'relearning') replicas.push(replica);
-  }
+  });
   return replicas;
 }
 

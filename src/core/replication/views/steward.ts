@@ -29,6 +29,13 @@ const RANK_SHARE = 0.25;
 /** A cell that its view gives to this peer, and the ring to another one. */
 type Stray = { readonly known: Slot; readonly cell: Cell };
 
+/** The cells of this peer's range, and their replicas by slot. `key` is equal for equal ranges. */
+type Range = {
+  readonly key: string;
+  readonly cells: readonly Cell[];
+  readonly hosted: ReadonlyMap<number, readonly number[]>;
+};
+
 type Contest = { readonly epoch: number; readonly count: number; readonly untilMs: number };
 
 /**
@@ -43,6 +50,7 @@ export class Steward {
   readonly #planner: Planner | null;
   readonly #changer: ViewChanger;
   readonly #mover: Mover;
+  #lastRange: Range | null = null;
   #hasBackground = false;
   /** By slot, since when owners of wanted cells have been gone. */
   readonly #goneMs = new Map<number, number>();
@@ -110,13 +118,8 @@ export class Steward {
   /** Starts the next steps, if any. Returns whether there is work in progress. */
   advance(out: ReplicaOut): boolean {
     const { slots, placement } = this.#parts;
-    const unknown: Cell[] = [];
-    const hosted = new Map<number, number[]>();
-    for (const cell of this.#range()) {
-      const slot = placement.slotOfCell(cell);
-      if (!slots.get(slot)) unknown.push(cell);
-      pushTo(hosted, slot, placement.replicaOf(cell));
-    }
+    const { cells, hosted } = this.#range();
+    const unknown = cells.filter(cell => !slots.get(placement.slotOfCell(cell)));
     const { wishes, isBusy } = this.#planner?.plan(hosted, out) ?? this.#wishRange(hosted);
     for (const { slot, replicas } of [...this.#lost(), ...this.orphans.all()]) {
       const all = new Set([...(wishes.get(slot)?.replicas ?? []), ...replicas]);
@@ -196,11 +199,15 @@ export class Steward {
     if (asItIs.size > 0) this.#changer.start(asItIs, out);
   }
 
-  *#range(): Iterable<Cell> {
+  #range(): Range {
     const { ring, placement } = this.#parts;
-    if (ring.standing !== 'member') return;
-    const run = placement.cellsIn(ring.pred.position, ring.self.position);
-    if (run) yield* placement.each(run);
+    const key = ring.standing === 'member' ? `${ring.pred.position} ${ring.self.position}` : '';
+    if (this.#lastRange?.key === key) return this.#lastRange;
+    const run = key === '' ? null : placement.cellsIn(ring.pred.position, ring.self.position);
+    const cells = run ? [...placement.each(run)] : [];
+    const hosted = new Map<number, number[]>();
+    for (const cell of cells) pushTo(hosted, placement.slotOfCell(cell), placement.replicaOf(cell));
+    return (this.#lastRange = { key, cells, hosted });
   }
 
   /** Passes the wishes that need not wait any more to the mover. */
@@ -289,7 +296,7 @@ export class Steward {
   /** This peer's own cells that the ring makes others responsible for. */
   #strays(): Stray[] {
     const { slots, placement } = this.#parts;
-    const range = new Set(this.#range());
+    const range = new Set(this.#range().cells);
     const strays: Stray[] = [];
     for (const known of slots.all()) {
       for (const replica of known.cells.keys()) {

@@ -153,6 +153,7 @@ export class ViewChanger {
     const { slots, ring, confirmations } = this.#parts;
     const begun: Change[] = [];
     const alone: Change[] = [];
+    let introduced: Proposal | undefined;
     for (const [slot] of wanted) {
       const known = slots.get(slot);
       const promised = known?.promised?.counter ?? 0;
@@ -184,7 +185,8 @@ export class ViewChanger {
         untilMs: out.now + requestTimeoutMs,
       };
       this.#changes.set(slot, change);
-      confirmations.introduce(slot, proposal, out);
+      if (proposal !== introduced) confirmations.introduce(slot, proposal, out);
+      introduced = proposal;
       if (this.#isAlone(change)) alone.push(change);
       else begun.push(change);
     }
@@ -330,7 +332,7 @@ export class ViewChanger {
       change.mute.clear();
       ready.push(change);
     }
-    const proposals = ready.flatMap(({ proposal }) => proposal ?? []);
+    const proposals = new Set(ready.flatMap(({ proposal }) => proposal ?? []));
     this.#parts.confirmations.whenIntroduced(proposals, () => {
       const open = ready.filter(change => this.#current(change.slot, ballot) === change);
       for (const change of open) change.untilMs = out.now + change.requestTimeoutMs;

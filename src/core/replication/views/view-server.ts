@@ -106,6 +106,7 @@ export class ViewServer {
         out.count('view.strangeProposal');
         continue;
       }
+      const accepted = { ballot, proposal };
       for (const slot of slotsOf(runs)) {
         const known = this.#inEpoch(slot, view, newer, out);
         const replicas = known ? holdingReplicas(known) : [];
@@ -118,7 +119,7 @@ export class ViewServer {
         known.phaseMs = isPromised ? out.now - known.proposedMs : 0;
         known.proposedMs = out.now;
         known.promised = ballot;
-        known.accepted = { ballot, proposal };
+        known.accepted = accepted;
         slots.touch(slot);
         took.add(replicas.join(), slot, replicas);
       }

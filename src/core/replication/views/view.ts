@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { isSameList, type PeerId } from '../../kernel/machine.ts';
+import type { PeerId } from '../../kernel/machine.ts';
 import { count, peerId, quantity } from '../../kernel/schema.ts';
 
 /** Identifies one founding of a network: views are compared within one lineage only. */
@@ -64,16 +64,9 @@ export function replaceOwner(view: View, replicas: Iterable<number>, owner: Peer
   return { owners, since };
 }
 
-/** The owners of these slots. Neighbouring slots mostly have the same ones, and are skipped. */
-export function ownersOf(slots: Iterable<{ readonly view: View }>): Set<PeerId> {
-  const all = new Set<PeerId>();
-  let last: readonly PeerId[] = [];
-  for (const { view } of slots) {
-    if (isSameList(view.owners, last)) continue;
-    last = view.owners;
-    for (const owner of last) all.add(owner);
-  }
-  return all;
+/** The owners of these slots. */
+export function ownersOf(slots: readonly { readonly view: View }[]): Set<PeerId> {
+  return new Set(slots.flatMap(({ view }) => view.owners));
 }
 
 /** The same owners, in the next epoch. */
@@ -86,8 +79,17 @@ export function closing({ owners, since }: View): Proposal {
   return { owners, since, isClosed: true };
 }
 
-export function nextView({ lineage, epoch }: View, { owners, since, isClosed }: Proposal): View {
-  return { lineage, epoch: epoch + 1, owners, since, ...(isClosed && { isClosed }) };
+const nextViews = new WeakMap<Proposal, { readonly base: View; readonly next: View }>();
+
+/** Slots that share a view and a proposal get the same object. */
+export function nextView(base: View, proposal: Proposal): View {
+  const known = nextViews.get(proposal);
+  if (known?.base === base) return known.next;
+  const { lineage, epoch } = base;
+  const { owners, since, isClosed } = proposal;
+  const next = { lineage, epoch: epoch + 1, owners, since, ...(isClosed && { isClosed }) };
+  nextViews.set(proposal, { base, next });
+  return next;
 }
 
 /** Below 0 if `a` is lower. */
@@ -121,9 +123,17 @@ export function isSameEpoch(a: View, b: View | null): boolean {
   return b !== null && isSameLineage(a.lineage, b.lineage) && a.epoch === b.epoch;
 }
 
+const proposalKeys = new WeakMap<Proposal, string>();
+
 /** Equal for equal proposals, and different for others. */
-export function proposalKey({ owners, since, isClosed }: Proposal): string {
-  return `${isClosed ? 'closed ' : ''}${owners.join(' ')} ${since.join(' ')}`;
+export function proposalKey(proposal: Proposal): string {
+  let key = proposalKeys.get(proposal);
+  if (key === undefined) {
+    const { owners, since, isClosed } = proposal;
+    key = `${isClosed ? 'closed ' : ''}${owners.join(' ')} ${since.join(' ')}`;
+    proposalKeys.set(proposal, key);
+  }
+  return key;
 }
 
 /** The replicas of a slot that the view gives to `peer`. */
