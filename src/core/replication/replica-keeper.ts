@@ -175,6 +175,7 @@ export class ReplicaKeeper {
       confirm: (item, out) => this.observed.onConfirmed(item, out),
       together: (items, out) => this.observed.onDecided(items, out),
       copy: (source, slot, out, onEnd) => copier.copy(source, [slot], out, onEnd),
+      copyFrozen: (owner, slots, out) => this.#learner.copyFrozen(owner, slots, out),
       drop: (keys, out) => this.#stored.drop(keys, out),
       empty: (slots, out) => this.#stored.empty(slots, out),
       wake: out => this.#wake(out),

@@ -148,6 +148,10 @@ export const replicaPull = v.object({
   knowsLargePlans: v.exactOptional(v.literal(true)),
   /** As in `view.prepare`. */
   knowsBatches: v.exactOptional(v.literal(true)),
+  /** Only slots that are frozen in the named epoch are wanted. */
+  wantsFrozen: v.exactOptional(v.literal(true)),
+  /** The asker applies `changed` of the answer. */
+  knowsChanges: v.exactOptional(v.literal(true)),
   wantsEnds: v.exactOptional(v.literal(true)),
   /** The asker takes over no locks. Large plans are left out, as each would be sent again for every slot. */
   isForItems: v.exactOptional(v.literal(true)),
@@ -158,7 +162,11 @@ export const replicaPullOk = v.object({
   newer: groups(slotsOfView),
   /** Slots that have data here, with its epoch and replicas. */
   holders: groups(v.object({ slots: slotRuns, epoch: count, replicas })),
+  /** `holders` names only frozen slots, as wanted. Earlier releases ignore that wish. */
+  isFrozen: v.exactOptional(v.literal(true)),
   same: slotRuns,
+  /** The items that slots of `same` have got since they had the asker's digest. */
+  changed: v.exactOptional(items),
   /** As many as fit; the receiver asks again for the rest. */
   different: groups(
     v.object({

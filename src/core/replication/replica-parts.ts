@@ -65,6 +65,8 @@ export type ReplicaParts = {
   ): void;
   /** Copies the slot's newer items from another owner. */
   copy(source: PeerId, slot: number, out: ReplicaOut, onEnd: () => void): void;
+  /** This peer has asked the owner to accept views that give it further cells of these slots. */
+  copyFrozen(owner: PeerId, slots: readonly number[], out: ReplicaOut): void;
   /** Forgets keys of a slot. */
   drop(keys: readonly string[], out: ReplicaOut): void;
   /** Drops all items of slots that other peers own. */

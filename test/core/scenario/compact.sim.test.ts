@@ -133,13 +133,13 @@ describe('compact placement', () => {
       await m.expectRest();
     }));
 
-  it('keeps the senior working when the other owners leave within five round trips', () =>
+  it('keeps the senior working when the other owners leave within little more than three round trips', () =>
     meet(
       async m => {
         await m.begin('ABCDEFG');
         for (const name of 'BCDEFG') {
           m.sim.close(m.of(name));
-          await m.sim.sleep(250);
+          await m.sim.sleep(160);
         }
         await Promise.all(KEYS.map(key => m.of('A').put(key, 'alone')));
         assert.equal(m.owners, 'A:AAAA');

@@ -8,6 +8,20 @@ const mutants = mutantsOf({
       why: 'Two that have said goodbye to each other both go on alone.',
     },
   },
+  'src/core/replication/content/content-server.ts': {
+    'early-copy-of-an-active-cell': {
+      source: `if (!known || (pull.wantsFrozen && !known.accepted)) continue;`,
+      replacement: `if (!known) continue;`,
+      why: 'The source votes for a write after its copy, and the new cell lacks that write.',
+    },
+  },
+  'src/core/replication/content/copier.ts': {
+    'early-copy-of-an-earlier-release': {
+      source: `if (copy.wantsFrozen && !answer.isFrozen) return copy.onEnd();`,
+      replacement: `void 0;`,
+      why: 'An earlier release gives the copy of an active cell.',
+    },
+  },
   'src/core/replication/views/last-words.ts': {
     'goodbye-to-a-former-run-counts': {
       source: `const isForThisRun = to === this.#ring.self.incarnation;`,

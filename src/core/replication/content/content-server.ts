@@ -39,6 +39,9 @@ const RANGE_BYTES = 96;
 type Element = Omit<ReplicaReadSetOk['elements'][number], 'value'> & Pick<HeldItem, 'value'>;
 type Portion = Omit<ReplicaPullOk['different'][number], 'items'> & { readonly items: HeldItem[] };
 
+/** The room that is left in an answer. */
+type Budget = { bytes: number; items: number };
+
 type Holder = { readonly epoch: number; readonly replicas: readonly number[] };
 
 /**
@@ -178,6 +181,7 @@ export class ContentServer {
     const newer = new ViewGroups();
     const holders = new SlotGroups<Holder>();
     const same: number[] = [];
+    const changed: HeldItem[] = [];
     const different: Portion[] = [];
     const pending: ReplicaPullOk['pending'] = [];
     const budget = { bytes: config.portionBytes, items: config.portionItemsMax };
@@ -189,7 +193,7 @@ export class ContentServer {
       for (const slot of slotsOf(runs)) {
         index += 1;
         const known = this.#toCopy(slot, view, newer, out);
-        if (!known) continue;
+        if (!known || (pull.wantsFrozen && !known.accepted)) continue;
         const own = holdersOf(known);
         if (own.length === 0) continue;
         // The asker could not take over the lock. It asks again, or copies from other cells.
@@ -216,8 +220,11 @@ export class ContentServer {
         pending.push(...locked.map(of => ({ slot, of })));
         const digest = pull.digests[index] ?? '';
         const after = index === 0 ? pull.after : null;
-        if (after === null && digest === contentDigest(this.#parts, slot)) same.push(slot);
-        else if (budget.bytes > 0 && budget.items > 0) {
+        const missing = after === null ? this.#missing(known, digest, pull, budget) : null;
+        if (missing) {
+          same.push(slot);
+          changed.push(...missing);
+        } else if (budget.bytes > 0 && budget.items > 0) {
           // If they fill the message, only versions fit in as well.
           const isWhole = digest === '' && pendingBytesLeft > 0;
           different.push(this.#portion(known, isWhole, after, budget));
@@ -226,7 +233,7 @@ export class ContentServer {
     }
     slots.flush(out);
     const ends = pull.wantsEnds && this.#parts.knownEnds();
-    this.#answerPull(from, different, {
+    this.#answerPull(from, changed, different, {
       type: 'replica.pullOk',
       newer: newer.toMessage(),
       holders: holders.map(({ epoch, replicas }, runs) => ({
@@ -234,6 +241,7 @@ export class ContentServer {
         epoch,
         replicas: [...replicas],
       })),
+      ...(pull.wantsFrozen && { isFrozen: true }),
       same: toRuns(same),
       pending,
       ...(toldTo && { toldTo }),
@@ -242,16 +250,38 @@ export class ContentServer {
     this.#parts.wake(out);
   }
 
-  #answerPull(from: From, portions: Portion[], rest: Omit<ReplicaPullOk, 'different'>): void {
+  /**
+   * The items that the asker lacks, if its digest shows that, and they fit. A busy slot changes while the request is on
+   * its way, and a list of all its versions takes several round trips.
+   */
+  #missing(known: Slot, digest: string, pull: ReplicaPull, budget: Budget): HeldItem[] | null {
+    if (digest === contentDigest(this.#parts, known.slot)) return [];
+    const [ofItems = '', floors] = digest.split(/ (.*)/);
+    if (!pull.knowsChanges || floors !== `${known.collected} ${known.raised}`) return null;
+    const missing = this.#parts.items.changedSince(known.slot, ofItems);
+    const bytes = missing?.reduce((sum, item) => sum + itemBytes(item), 0) ?? 0;
+    if (!missing || bytes > budget.bytes || missing.length > budget.items) return null;
+    budget.bytes -= bytes;
+    budget.items -= missing.length;
+    return missing;
+  }
+
+  #answerPull(
+    from: From,
+    changed: readonly HeldItem[],
+    portions: readonly Portion[],
+    rest: Omit<ReplicaPullOk, 'changed' | 'different'>,
+  ): void {
     const { values, router } = this.#parts;
-    const held = portions.flatMap(({ items }) => items);
+    const held = [...changed, ...portions.flatMap(({ items }) => items)];
     values.load(held, filled => {
-      let at = 0;
+      let at = changed.length;
+      const some = at > 0 && { changed: filled.slice(0, at) };
       const different = portions.map(one => ({
         ...one,
         items: filled.slice(at, (at += one.items.length)),
       }));
-      answer(router, from, { ...rest, different });
+      answer(router, from, { ...rest, ...some, different });
     });
   }
 
@@ -297,7 +327,7 @@ export class ContentServer {
     { slot, collected, raised }: Slot,
     isWhole: boolean,
     after: string | null,
-    budget: { bytes: number; items: number },
+    budget: Budget,
   ): Portion {
     const own = [...this.#parts.items.in(slot)].sort((a, b) => (a.key < b.key ? -1 : 1));
     const rest = after === null ? own : own.filter(({ key }) => key > after);

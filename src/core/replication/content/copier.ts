@@ -24,6 +24,8 @@ export type OnCopied = (
 type CopyOptions = {
   readonly requestTimeoutMs?: number;
   readonly wantsEnds?: true;
+  /** Leaves out slots that the source may still change in their present epoch. */
+  readonly wantsFrozen?: true;
   /** The caller makes no use of the pending transactions. */
   readonly isForItems?: true;
 };
@@ -48,14 +50,17 @@ type Copy = {
   /** Timeout of each request. */
   readonly requestTimeoutMs: number;
   readonly wantsEnds: boolean;
+  readonly wantsFrozen: boolean;
   readonly isForItems: boolean;
   ends?: readonly SettledOf[] | undefined;
   readonly onEnd: () => void;
 };
 
 /**
- * Copies newer items of some slots from another peer: equal slots cost a digest, others a list of versions, and then
- * the missing items. Used by new owners to learn, by active owners to repair each other, and by future owners to copy
+ * Copies newer items of some slots from another peer: equal slots cost a digest, and slots that are a few changes
+ * behind cost these changes. Others cost a list of versions, and then the missing items.
+ *
+ * Used by new owners to learn, by active owners to repair each other, and by future owners to copy
  * ahead.
  */
 export class Copier {
@@ -78,6 +83,7 @@ export class Copier {
     {
       requestTimeoutMs = this.#parts.config.requestTimeoutMs,
       wantsEnds,
+      wantsFrozen,
       isForItems,
     }: CopyOptions = {},
   ): void {
@@ -96,6 +102,7 @@ export class Copier {
       listed: new Map(),
       requestTimeoutMs,
       wantsEnds: wantsEnds ?? false,
+      wantsFrozen: wantsFrozen ?? false,
       isForItems: isForItems ?? false,
       onEnd: () => {
         this.#running.delete(copy);
@@ -139,13 +146,16 @@ export class Copier {
       after,
       knowsLargePlans: true,
       knowsBatches: true,
+      knowsChanges: true,
       ...(copy.isForItems && { isForItems: true as const }),
       ...(copy.wantsEnds && { wantsEnds: true as const }),
+      ...(copy.wantsFrozen && { wantsFrozen: true as const }),
       ...(toldTo && { toldTo }),
     } as const;
     this.#ask(copy, first, message, answer => {
-      if (answer?.type === 'replica.pullOk') this.#onPulled(copy, { asked, after }, answer, out);
-      else copy.onEnd();
+      if (answer?.type !== 'replica.pullOk') return copy.onEnd();
+      if (copy.wantsFrozen && !answer.isFrozen) return copy.onEnd();
+      this.#onPulled(copy, { asked, after }, answer, out);
     });
   }
 
@@ -189,6 +199,9 @@ export class Copier {
     }
     // Slots of which the source has nothing are given up.
     for (const slot of asked) if (!held.has(slot)) copy.left.delete(slot);
+    const isLacking = (item: Item): boolean =>
+      copy.left.has(placement.slotOf(item.key)) && this.#isWanted(item);
+    if (answer.changed) this.#parts.apply(answer.changed.filter(isLacking), 'relaxed', out);
     for (const slot of slotsOf(answer.same)) this.#finish(copy, slot, held);
     if (leftCount > 0 && copy.left.size === leftCount && answer.different.length === 0) {
       out.count('replica.strangeAnswer'); // Another request would get the same answer.
@@ -220,7 +233,7 @@ export class Copier {
     different: ReplicaPullOk['different'],
     out: ReplicaOut,
   ): void {
-    const { items, placement } = this.#parts;
+    const { placement } = this.#parts;
     const missing: string[] = [];
     const complete: { part: ReplicaPullOk['different'][number]; listed: Listed }[] = [];
     let next: { readonly slot: number; readonly after: string } | null = null;
@@ -233,9 +246,7 @@ export class Copier {
         copy.left.delete(slot);
         continue;
       }
-      const isWanted = (item: Pick<Item, 'key' | 'version'>) =>
-        compareVersions(items.version(item.key), item.version) < 0 &&
-        !isForgotten(this.#parts, item);
+      const isWanted = (item: Pick<Item, 'key' | 'version'>): boolean => this.#isWanted(item);
       this.#parts.apply(part.items.filter(isWanted), 'relaxed', out);
       missing.push(...part.versions.filter(isWanted).map(({ key }) => key));
       if ((copy.listed.get(slot)?.collected ?? part.collected) !== part.collected) {
@@ -270,6 +281,11 @@ export class Copier {
       }
       this.#pull(copy, next && copy.left.has(next.slot) ? next.after : null, out);
     });
+  }
+
+  #isWanted(item: Pick<Item, 'key' | 'version'>): boolean {
+    const isNewer = compareVersions(this.#parts.items.version(item.key), item.version) < 0;
+    return isNewer && !isForgotten(this.#parts, item);
   }
 
   /**

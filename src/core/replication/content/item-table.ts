@@ -16,6 +16,9 @@ import { compareVersions, type Version } from './version.ts';
 /** The approximate size of an item without its key and value. */
 const ITEM_OVERHEAD_BYTES = 64;
 
+/** The number of changes that are remembered: enough for those of a round trip. */
+const RECENT_COUNT_MAX = 256;
+
 /** The items that a store had when it was opened. */
 export type StoredItemRecords = {
   readonly items: readonly HeldItem[];
@@ -30,6 +33,15 @@ type Entry = { readonly item: HeldItem; readonly sinceMs: number };
 /** The items of one slot. `high` and `low` are the XOR of their hashes. */
 type Bucket = { readonly entries: Map<string, Entry>; high: number; low: number };
 
+/** A changed key, and what its slot's digest consisted of before. */
+type Recent = {
+  readonly slot: number;
+  readonly key: string;
+  readonly size: number;
+  readonly high: number;
+  readonly low: number;
+};
+
 /**
  * The items that a peer holds, each stored once however many cells of its slot the peer owns. Never replaces an item by
  * an older one, and keeps a digest of each slot.
@@ -43,6 +55,8 @@ export class ItemTable {
   readonly #unread = new Map<number, UnreadItem[]>();
   readonly #partitions = new Map<string, PartitionIndex>();
   readonly #requestCounts = new Map<number, number>();
+  /** The latest changes, oldest first; none from before the last removal. */
+  #recent: Recent[] = [];
   #size = 0;
   #bytes = 0;
   #diskBytes = 0;
@@ -115,9 +129,23 @@ export class ItemTable {
   put(item: HeldItem, nowMs = 0): boolean {
     const slot = this.placement.slotOf(item.key);
     this.#read(slot);
-    const isNewer = this.#store(slot, item, nowMs);
-    if (isNewer) this.#sequence += 1;
-    return isNewer;
+    const { entries, high = 0, low = 0 } = this.#buckets.get(slot) ?? {};
+    const change = { slot, key: item.key, size: entries?.size ?? 0, high, low };
+    if (!this.#store(slot, item, nowMs)) return false;
+    this.#sequence += 1;
+    if (this.#recent.push(change) === 2 * RECENT_COUNT_MAX) {
+      this.#recent = this.#recent.slice(RECENT_COUNT_MAX);
+    }
+    return true;
+  }
+
+  /** The items that have changed since the slot had this digest; null unless that was a short while ago. */
+  changedSince(slot: number, digest: string): HeldItem[] | null {
+    const changes = this.#recent.filter(change => change.slot === slot);
+    const first = changes.findLastIndex(one => digestOf(one.size, one) === digest);
+    if (first < 0) return null;
+    const keys = new Set(changes.slice(first).map(({ key }) => key));
+    return [...keys].flatMap(key => this.get(key) ?? []);
   }
 
   #store(slot: number, item: HeldItem, nowMs: number): boolean {
@@ -142,6 +170,7 @@ export class ItemTable {
     bucket.entries.delete(key);
     if (bucket.entries.size === 0) this.#buckets.delete(slot);
     this.#sequence += 1;
+    this.#recent.length = 0;
     return true;
   }
 
@@ -235,9 +264,7 @@ export class ItemTable {
   /** Equal for slots that hold the same versions of the same keys; empty when there are none. */
   digest(slot: number): string {
     const bucket = this.#bucket(slot);
-    if (!bucket) return '';
-    const { entries, high, low } = bucket;
-    return `${entries.size}.${(high >>> 0).toString(36)}.${(low >>> 0).toString(36)}`;
+    return bucket ? digestOf(bucket.entries.size, bucket) : '';
   }
 
   #bucketOf(key: string): Bucket | undefined {
@@ -276,6 +303,10 @@ export class ItemTable {
     bucket.high ^= hash(text, 0x811c9dc5);
     bucket.low ^= hash(text, 0x01000193);
   }
+}
+
+function digestOf(size: number, { high, low }: Pick<Bucket, 'high' | 'low'>): string {
+  return `${size}.${(high >>> 0).toString(36)}.${(low >>> 0).toString(36)}`;
 }
 
 /** The approximate size of an item in messages and on disk. */

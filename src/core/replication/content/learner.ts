@@ -32,6 +32,9 @@ type Brought = {
   readonly pending: ReadonlyMap<number, readonly Pending[]>;
 };
 
+/** What a source had of a slot when it had stopped to answer in the epoch before this one. */
+type Early = { readonly epoch: number; readonly source: PeerId; readonly brought: Brought };
+
 type Ports = Pick<KeeperPorts, 'learnEnds' | 'noteEnds'> & {
   /** The request timeout, by the time that the phases of view changes have lately taken. */
   patienceMs(): number;
@@ -56,6 +59,8 @@ export class Learner {
   readonly #finder: ViewFinder;
   readonly #ports: Ports;
   readonly #lessons = new Map<number, Lesson>();
+  /** By slot, the copies that were made before its view was chosen. */
+  readonly #early = new Map<number, Early[]>();
   #roundMs = 0;
   /** The number of failures in a row of each source. */
   readonly #failureCounts = new Map<PeerId, number>();
@@ -81,17 +86,18 @@ export class Learner {
       const isOver = known?.view.epoch !== lesson.epoch || learningReplicas(known).length === 0;
       if (isOver) this.#lessons.delete(slot);
     }
+    this.#useEarly();
     if (isNewRound) this.#lookAround(out);
     const toAsk = new Map<PeerId, number[]>();
     const complete: number[] = [];
     for (const known of [...slots.open()]) {
       if (learningReplicas(known).length === 0) continue;
       const lesson = this.#lessonOf(known);
-      if (lesson.source !== null) continue;
       if (lesson.have.size >= this.#parts.placement.recoveryQuorum) {
         complete.push(known.slot);
         continue;
       }
+      if (lesson.source !== null) continue;
       let source = this.#nextSource(known, lesson);
       if (source === null && isNewRound) {
         // All sources have been asked. Cleared only now, so that a lost source is not asked again before the others.
@@ -122,6 +128,42 @@ export class Learner {
       };
       this.#parts.standby?.()?.seed(asked, out);
       this.#copier.copy(source, asked, out, onEnd, { requestTimeoutMs, wantsEnds: true });
+    }
+  }
+
+  /**
+   * Copies slots from an owner that has just been asked to accept their next view. Once it has, it answers no more in
+   * the present epoch, so its data is as good as after the change. The owner may then leave a round trip earlier.
+   */
+  copyFrozen(source: PeerId, asked: readonly number[], out: ReplicaOut): void {
+    const epochs = new Map(asked.map(slot => [slot, this.#parts.slots.view(slot)?.epoch ?? 0]));
+    const onEnd: OnCopied = (copied, pending, ends) => {
+      if (!ends) return;
+      this.#ports.noteEnds(ends);
+      const brought = { copied, pending };
+      for (const slot of copied.keys()) {
+        const others = this.#early.get(slot)?.filter(one => one.source !== source) ?? [];
+        this.#early.set(slot, [...others, { epoch: (epochs.get(slot) ?? 0) + 1, source, brought }]);
+      }
+      this.#parts.wake(out);
+    };
+    const requestTimeoutMs = this.#ports.patienceMs();
+    this.#copier.copy(source, asked, out, onEnd, {
+      requestTimeoutMs,
+      wantsEnds: true,
+      wantsFrozen: true,
+    });
+  }
+
+  #useEarly(): void {
+    for (const [slot, copies] of this.#early) {
+      const known = this.#parts.slots.get(slot);
+      if (!known || copies.some(({ epoch }) => epoch > known.view.epoch)) continue;
+      this.#early.delete(slot);
+      if (learningReplicas(known).length === 0) continue;
+      for (const { epoch, brought } of copies) {
+        if (epoch === known.view.epoch) this.#note(known, this.#lessonOf(known), brought);
+      }
     }
   }
 
@@ -196,11 +238,11 @@ export class Learner {
   #onCopied(
     source: PeerId,
     lessons: ReadonlyMap<number, Lesson | undefined>,
-    { copied, pending }: Brought,
+    brought: Brought,
     out: ReplicaOut,
   ): void {
     const { slots } = this.#parts;
-    if (copied.size > 0) this.#failureCounts.delete(source);
+    if (brought.copied.size > 0) this.#failureCounts.delete(source);
     else this.#failureCounts.set(source, (this.#failureCounts.get(source) ?? 0) + 1);
     for (const [slot, lesson] of lessons) {
       // The copy started in an epoch that is over: the source may have voted after it, before leaving that epoch.
@@ -209,19 +251,24 @@ export class Learner {
       const known = slots.get(slot);
       if (known?.view.epoch !== lesson.epoch) continue;
       const before = lesson.have.size;
-      // Writes that a cell has confirmed in this epoch may be missing at all cells of the one before; and copies of an
-      // older epoch may lack later writes.
-      const isRelearning = [...known.cells.values()].includes('relearning');
-      const least = isRelearning ? lesson.epoch : lesson.epoch - 1;
-      const had = (copied.get(slot) ?? [])
-        .filter(({ epoch }) => epoch >= least && epoch <= lesson.epoch)
-        .flatMap(({ replicas }) => replicas);
-      for (const replica of had) lesson.have.add(replica);
-      lesson.told.push({ replicas: had, pending: pending.get(slot) ?? [] });
+      this.#note(known, lesson, brought);
       if (lesson.have.size === before) lesson.failed.add(source);
     }
     this.advance(out);
     this.#parts.wake(out);
+  }
+
+  #note(known: Slot, lesson: Lesson, { copied, pending }: Brought): void {
+    const { slot } = known;
+    // Writes that a cell has confirmed in this epoch may be missing at all cells of the one before; and copies of an
+    // older epoch may lack later writes.
+    const isRelearning = [...known.cells.values()].includes('relearning');
+    const least = isRelearning ? lesson.epoch : lesson.epoch - 1;
+    const had = (copied.get(slot) ?? [])
+      .filter(({ epoch }) => epoch >= least && epoch <= lesson.epoch)
+      .flatMap(({ replicas }) => replicas);
+    for (const replica of had) lesson.have.add(replica);
+    lesson.told.push({ replicas: had, pending: pending.get(slot) ?? [] });
   }
 
   #activate(complete: readonly number[], out: ReplicaOut): void {

@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import { isSameList, type PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
 import { isEligible, type Traits } from '../../ring/traits.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
@@ -8,6 +8,12 @@ import { ownersOf, type View } from './view.ts';
 
 /** `ended`: by a goodbye or by `leave()`. `silent`: it is suspected, and may be back at any moment. */
 type Departure = { readonly how: 'ended' | 'silent'; readonly sinceMs: number };
+
+type Turn = {
+  readonly view: View;
+  readonly remaining: readonly number[];
+  readonly turn: number | null;
+};
 
 /**
  * What the owners do in compact placement when browsers leave. People leave together, faster than their cells can be
@@ -27,6 +33,8 @@ export class Departures {
   /** Departures up to this time have been dealt with. */
   #overMs = -Infinity;
   #isFirst = false;
+  /** Holds until the next `advance`; equal slots ask one after the other. */
+  #lastTurn: Turn | null = null;
 
   constructor(parts: ReplicaParts, roster: Roster, census: Census) {
     this.#parts = parts;
@@ -41,6 +49,7 @@ export class Departures {
 
   /** Decides whether this peer keeps half of the cells. Returns the time until that ends by itself, if it does. */
   advance(nowMs: number): number | null {
+    this.#lastTurn = null;
     const isCompact = this.#roster.placement === 'compact';
     const owners = isCompact ? this.#coOwners() : new Set<PeerId>();
     this.#departed = this.#findDeparted(owners, nowMs);
@@ -83,6 +92,14 @@ export class Departures {
    * goodbyes may be reloads that are worth waiting for, because no other browser could take their place.
    */
   turnAmong(view: View, remaining: readonly number[], nowMs: number): number | null {
+    const last = this.#lastTurn;
+    if (last?.view === view && isSameList(last.remaining, remaining)) return last.turn;
+    const turn = this.#turnAmong(view, remaining, nowMs);
+    this.#lastTurn = { view, remaining, turn };
+    return turn;
+  }
+
+  #turnAmong(view: View, remaining: readonly number[], nowMs: number): number | null {
     if (this.#roster.placement !== 'compact') return null;
     const stays = (replica: number): boolean => remaining.includes(replica);
     const haveLeft = view.owners.every((one, replica) => stays(replica) || this.#departed.has(one));

@@ -374,7 +374,25 @@ export class ViewChanger {
         if (answer?.type === 'view.acceptOk') this.#onAccepted(owner, ballot, answer, out);
         this.#countMute(owner, changes, ({ accepts }) => accepts, out);
       });
+      const hurried = changes.filter(change => this.#isHurried(change, owner));
+      const hurriedSlots = hurried.map(({ slot }) => slot);
+      if (hurried.length > 0) this.#parts.copyFrozen(owner, hurriedSlots, out);
     }
+  }
+
+  /**
+   * Whether this peer has too few cells to outlast the others, and takes the cell of an owner that has said goodbye.
+   * People leave together, so this owner may be next.
+   */
+  #isHurried({ slot, base, proposal }: Change, owner: PeerId): boolean {
+    const { slots, ring, lastWords, placement } = this.#parts;
+    const self = ring.self.peer;
+    const cellCount = slots.get(slot)?.cells.size ?? 0;
+    if (cellCount === 0 || cellCount >= placement.recoveryQuorum) return false;
+    if (owner === self || lastWords.hasSaidGoodbye(owner)) return false;
+    return base.owners.some(
+      (former, replica) => proposal?.owners[replica] === self && lastWords.hasSaidGoodbye(former),
+    );
   }
 
   #onAccepted(owner: PeerId, ballot: Ballot, answer: ViewAcceptOk, out: ReplicaOut): void {

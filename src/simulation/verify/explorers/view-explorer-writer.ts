@@ -94,6 +94,7 @@ export class ExploredWriter implements ExploredNode {
       doubt: () => undefined,
       knownEnds: () => null,
       copy: () => undefined,
+      copyFrozen: () => undefined,
     };
     this.#out = newOut(() => this.#nowMs, {
       setTimer: () => undefined,

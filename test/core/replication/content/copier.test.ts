@@ -60,6 +60,28 @@ describe('Copier', () => {
     expect(world.storedItem('X', K1)).to.deep.equal(itemOf(K1, 5));
   });
 
+  it('gets only the latest changes of a slot that is a little behind, in one round trip', () => {
+    const behind = asking();
+    const { payload, answer } = behind.take('B', 'replica.pull');
+    const source = new HandmadeReplicas().add('B', {
+      slots: [slotRecord(0, VIEW, { cells: { 1: 'holding', 2: 'holding' } })],
+      items: [itemOf(K0, 2)],
+    });
+    const { items } = source.keeper('B');
+    for (const item of [itemOf(K1, 3), itemOf(K2, 3), itemOf(K1, 4)]) items.put(item);
+    const said = source.ask('B', payload) as ReplicaPullOk;
+    expect(said).to.deep.include({ changed: [itemOf(K1, 4), itemOf(K2, 3)], different: [] });
+    answer(said);
+    expect(behind.questions).to.deep.equal([]);
+    expect(behind.keeper('X').items.digest(0)).to.equal(items.digest(0));
+
+    // An earlier release would take the slot for equal, and a list of changes cannot tell of a removal.
+    const { knowsChanges: _, ...ofEarlier } = payload;
+    expect(source.ask('B', ofEarlier)).to.deep.include({ same: [] });
+    items.remove(K0);
+    expect(source.ask('B', payload)).to.deep.include({ same: [] });
+  });
+
   it('goes on behind the last key of a portion, until there is no next', () => {
     const world = asking();
     world.take('B', 'replica.pull').answer(pulled({ items: [itemOf(K1, 3)], next: K1 }));

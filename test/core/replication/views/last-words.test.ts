@@ -165,6 +165,68 @@ describe('LastWords', () => {
     expect(next).to.be.above(70);
   });
 
+  describe('while A takes the cell of B, which has left', () => {
+    const slots: [number, number][] = [[0, 3]];
+    const nothingElse = { refused: [], newer: [] };
+
+    /** D has promised, and C is silent. */
+    function begun() {
+      const world = worldOf('ABCD', 'BCD');
+      const leaves = (name: Name, promised: LastWordsMessage['promised'] = null): void => {
+        const epochs = [{ slots, epoch: 3 }];
+        world.gone.add(name);
+        world.meet('A', name, 1);
+        world.hear('A', name, wordsOf(world, ['A', 'A'], { promised, epochs }));
+      };
+      leaves('B');
+      world.place('A', [0, 7]);
+      const { payload, answer } = world.waitFor('D', 'view.prepare');
+      const groups = [{ slots, replicas: [3], accepted: null }];
+      answer({ type: 'view.prepareOk', groups, ...nothingElse });
+      world.run(10);
+      return { world, leaves, ballot: payload.ballot };
+    }
+
+    /** C leaves after a promise to A. D accepts, and answers the request for its data. */
+    function chosen(mark: { isFrozen?: true }): HandmadeReplicas {
+      const { world, leaves, ballot } = begun();
+      leaves('C', ballot);
+      const accept = world.take('D', 'view.accept');
+      expect(accept.payload.ballot).to.deep.equal(ballot);
+      accept.answer({ type: 'view.acceptOk', groups: [{ slots, replicas: [3] }], ...nothingElse });
+      const holders = [{ slots, epoch: 3, replicas: [3] }];
+      const rest = { newer: [], different: [], pending: [], ends: [], ...mark };
+      const pull = world.take('D', 'replica.pull');
+      pull.answer({ type: 'replica.pullOk', holders, same: slots, ...rest });
+      world.run(10);
+      expect(world.epoch('A', 0)).to.equal(4);
+      return world;
+    }
+
+    it('ends the attempt with the votes that it has when C leaves, and needs no third round trip', () => {
+      expect(chosen({ isFrozen: true }).cells('A', 0)).to.equal('aa--');
+    });
+
+    it('does not count an early copy from a release that may still have voted', () => {
+      expect(chosen({}).cells('A', 0)).to.equal('al--');
+    });
+
+    it('gives an early copy only of a frozen slot', () => {
+      const view = viewOf(3, 'A B C D');
+      const accepted = { ballot: ballotOf(1, 'A'), proposal: viewOf(4, 'A A C D') };
+      const cells = { 3: 'holding' } as const;
+      const world = new HandmadeReplicas({ degree: 4 }).add('D', {
+        slots: [slotRecord(0, view, { cells }), slotRecord(1, view, { cells, accepted })],
+      });
+      const groups = [{ slots: [[0, 1]] as [number, number][], view }];
+      const pull = { groups, digests: ['', ''], after: null, wantsFrozen: true } as const;
+      expect(world.ask('D', { type: 'replica.pull', ...pull })).to.deep.include({
+        holders: [{ slots: [[1, 1]], epoch: 3, replicas: [3] }],
+        isFrozen: true,
+      });
+    });
+  });
+
   it('lets nobody propose who owns nothing of the slot', () => {
     const world = worldOf('BBAA'); // B is the senior.
     const view = viewOf(3, 'B B A A');
