@@ -12,9 +12,9 @@ const acceptors = mutantsOf({
       why: 'After a crash the cell promises less: two proposals are chosen for one epoch.',
     },
     'acceptance-not-kept': {
-      source: `        known.accepted = { ballot, proposal };
+      source: `        known.accepted = accepted;
         slots.touch(slot);`,
-      replacement: `        known.accepted = { ballot, proposal };`,
+      replacement: `        known.accepted = accepted;`,
       why: 'After a crash nobody knows what may have been chosen, and the cell answers as before.',
     },
     'promises-lower-ballots': {
@@ -93,8 +93,8 @@ const acceptors = mutantsOf({
   },
   'src/core/replication/views/view-changer.ts': {
     'damage-forgotten-with-anybodys-view': {
-      source: `if (!begun && slots.noteLast(slot, change.base)) {`,
-      replacement: `if (slots.noteLast(slot, change.base)) {`,
+      source: `if (!begun && slots.noteLast(change.slot, change.base)) {`,
+      replacement: `if (slots.noteLast(change.slot, change.base)) {`,
       why: 'What was accepted may have been chosen before the damage, and promised in since.',
     },
   },
@@ -170,8 +170,8 @@ const proposers = mutantsOf({
       why: 'Only the highest may have been chosen.',
     },
     'promises-of-a-minority': {
-      source: `if (!this.#isEnough(change, change.promises)) continue;`,
-      replacement: `if (change.promises.size < this.#parts.placement.majority - 1) continue;`,
+      source: `if (change.proposal || !this.#isEnough(change, change.promises)) continue;`,
+      replacement: `if (change.proposal || change.promises.size < this.#parts.placement.majority - 1) continue;`,
       why: 'A proposer that has not met who accepted something else.',
     },
     'acceptances-of-a-minority': {
