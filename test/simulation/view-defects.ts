@@ -81,6 +81,16 @@ export const PULLED_WHILE_ACTIVE: ViewDefect = {
   deliver: (request, at) => (request.type === 'replica.pull' ? inEpochOf(at, request) : request),
 };
 
+/** A cell gives the early copy although it has not accepted the next view. */
+export const EARLY_WHILE_ACTIVE: ViewDefect = {
+  deliver: request => {
+    if (request.type !== 'replica.pull') return request;
+    const { wantsFrozen: _, ...plain } = request;
+    return plain;
+  },
+  answer: answer => (answer.type === 'replica.pullOk' ? { ...answer, isFrozen: true } : answer),
+};
+
 /** One source is taken for all of them. */
 export const ONE_SOURCE: ViewDefect = {
   answer: answer =>

@@ -11,6 +11,8 @@ const { VIEWS } = defects;
 
 /** A write, and cells that learn. */
 const DATA = { scenario: 'one', hasWriter: true, hasLearners: true } as const;
+/** The same, where an owner copies the slot before its next view is chosen. */
+const HEIR = { ...DATA, scenario: 'heir', goodbyeCount: 1 } as const;
 const PEOPLE = { scenario: 'pair', degree: 4, goodbyeCount: 2 } as const;
 
 /**
@@ -57,6 +59,13 @@ describe('the explorer of view changes', function () {
     expect(report.found).to.deep.equal([]);
     expect(report.isExhaustive).to.equal(true);
     expect(report.statesByEpoch.length, 'epochs that came to serve').to.be.at.least(3);
+  });
+
+  it('finds nothing wrong in a write while an owner takes the cell of one that has left', () => {
+    const report = exploreViews({ ...VIEWS, ...HEIR });
+    expect(report.found).to.deep.equal([]);
+    expect(report.isExhaustive).to.equal(true);
+    expect(report.statesByEpoch.length, 'epochs that came to serve').to.equal(2);
   });
 
   it('repeats itself', () => {
@@ -112,6 +121,12 @@ describe('the explorer of view changes', function () {
       'a pull answered by a cell that has not left the epoch',
       defects.PULLED_WHILE_ACTIVE,
       { ...DATA, unchecked: ['promise'] },
+      /^data: cells 0,1 of epoch 2 can be read without the acknowledged write$/,
+    ],
+    [
+      'an early copy from a cell that is not frozen',
+      defects.EARLY_WHILE_ACTIVE,
+      HEIR,
       /^data: cells 0,1 of epoch 2 can be read without the acknowledged write$/,
     ],
     [

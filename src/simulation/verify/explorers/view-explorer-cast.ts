@@ -66,6 +66,7 @@ const OWNERS_CLAIMS: Readonly<
   Partial<Record<ViewScenario, readonly (number | 'last' | undefined)[]>>
 > = {
   owner: [undefined, 0],
+  heir: [undefined, 0],
   pair: ['last', 0],
   guest: ['last'],
   trio: ['last', undefined, 0],
@@ -79,6 +80,7 @@ const CANDIDATES_CLAIMS: Readonly<Record<ViewScenario, readonly number[]>> = {
   different: [0, 1],
   newcomer: [0, 1],
   owner: [0],
+  heir: [],
   one: [0],
   pair: [],
   guest: [0],

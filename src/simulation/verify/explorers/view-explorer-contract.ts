@@ -19,11 +19,12 @@ import type { Ballot, View } from '../../../core/replication/views/view.ts';
  * - `trio`: one peer owns half of the cells, two the others; the first and the last claim one of each other's;
  * - `junior`: two peers own half of the cells each, and the junior claims one of the senior's;
  * - `juniors`: the senior owns half of the cells, two the others; the last claims one of the senior's, and only
- *   the senior opens links. In both, only the senior says goodbye, and the claim comes after that.
+ *   the senior opens links. In both, only the senior says goodbye, and the claim comes after that;
+ * - `heir`: the first owner says goodbye, and the second one claims its cell.
  */
 export const VIEW_SCENARIOS = [
   ...(['same', 'different', 'newcomer', 'owner', 'one'] as const),
-  ...(['pair', 'guest', 'trio', 'junior', 'juniors'] as const),
+  ...(['pair', 'guest', 'trio', 'junior', 'juniors', 'heir'] as const),
 ] as const;
 
 export type ViewScenario = (typeof VIEW_SCENARIOS)[number];

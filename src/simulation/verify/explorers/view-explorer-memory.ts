@@ -34,6 +34,8 @@ export class ReplicaMemory {
   #counter = 0;
   /** The data that sources sent in this epoch, in order; `null` for those that sent none. */
   #lessons: [number, string | null][] = [];
+  /** The data that sources sent since frozen cells were asked for a copy, which counts in this epoch. */
+  #early: { readonly epoch: number; readonly answers: string[] } | null = null;
   /** The reports of the new owners in this epoch about their data. */
   readonly #holders = new Set<string>();
   /** Whether the new owners are asked again only after the next leap. */
@@ -54,6 +56,10 @@ export class ReplicaMemory {
 
   onAsked(payload: ReplicaRequest, slot: SlotView | null, words: LastWordsRecord | null): void {
     if (payload.type === 'view.ask') this.#hasAsked = true;
+    if (payload.type === 'replica.pull' && payload.wantsFrozen) {
+      const epoch = (payload.groups[0]?.view.epoch ?? 0) + 1;
+      this.#early = { epoch, answers: this.#early?.answers ?? [] };
+    }
     if (payload.type === 'view.prepare') {
       const { ballot } = payload;
       if (this.attempt === attemptName(payload)) return;
@@ -86,6 +92,7 @@ export class ReplicaMemory {
     const text = answer && JSON.stringify(answer);
     if (asked.type === 'replica.pull' || asked.type === 'replica.fetch') {
       this.#lessons.push([from, text]);
+      this.#early?.answers.push(`${from} ${text}`);
     }
     if (answer?.type === 'view.askOk') this.#holders.add(`${from} ${text}`);
     if (answer?.type !== 'view.prepareOk' && answer?.type !== 'view.acceptOk') return;
@@ -116,6 +123,8 @@ export class ReplicaMemory {
   afterStep(was: View | null, slot: SlotView | null, delivered: ReplicaRequest | null): void {
     if (!slot) return;
     const { view } = slot;
+    const isLearning = [...slot.cells.values()].includes('learning');
+    if (this.#early && view.epoch >= this.#early.epoch && !isLearning) this.#early = null;
     const told =
       delivered?.type === 'view.chosen'
         ? (delivered.groups.find(group => isSameEpoch(group.view, view))?.before ?? null)
@@ -139,6 +148,15 @@ export class ReplicaMemory {
     const lessons = isLearning ? this.#lessons : [];
     const holders = isRetaining ? [...this.#holders].sort() : [];
     const claim = mayClaim ? this.#claim : null;
-    return [this.#before, attempt, this.#counter, lessons, holders, this.#hasAsked, claim];
+    return [
+      this.#before,
+      attempt,
+      this.#counter,
+      lessons,
+      this.#early,
+      holders,
+      this.#hasAsked,
+      claim,
+    ];
   }
 }

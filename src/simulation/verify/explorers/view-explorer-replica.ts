@@ -48,7 +48,7 @@ const NO_TRANSACTIONS: KeeperPorts = {
     throw new Error('nobody writes here');
   },
   learnEnds: (_source, _near, _timeoutMs, onDone) => onDone(true),
-  knownEnds: () => null,
+  knownEnds: () => [],
   noteEnds: () => {},
   isNeeded: () => false,
   isConnected: () => true,
@@ -172,6 +172,7 @@ export class ExploredReplica implements ExploredNode {
       run.kept.map(({ name }) => name),
       this.#coming(),
       run.isGone,
+      run.keeper.isChanging,
       run.memory.key(slot, this.#isRetaining(run, slot), this.#claimCount > 0),
     ]);
   }

@@ -88,9 +88,20 @@ export class ViewWorld {
     let first = [...this.#cast.map(({ index }) => index), budget, 0, this.#log.empty];
     const hasOpening = this.#options.scenario === 'juniors' && goodbyeCount > 0;
     if (hasOpening) first = this.#afterOpening(first);
-    if (!this.#options.hasWriter) return first;
-    // The writer's state does not change before the first answer, so it can begin at once.
-    return this.after(first, plainMove(this.#cast.length - 1, encodeInput('write'))).next;
+    if (this.#options.hasWriter) {
+      // The writer's state does not change before the first answer, so it can begin at once.
+      first = this.after(first, plainMove(this.#cast.length - 1, encodeInput('write'))).next;
+    }
+    return this.#options.scenario === 'heir' ? this.#afterDeparture(first) : first;
+  }
+
+  /** The start of `heir`: the first owner answers the writer, and says goodbye to the second one for good. */
+  #afterDeparture(first: number[]): number[] {
+    const toFirst = first.slice(this.#messagesAt).filter(id => this.#messages.get(id).to === 0);
+    const inputs = toFirst.map(id => encodeInput('deliver', id));
+    if (this.#options.goodbyeCount > 0)
+      inputs.push(encodeInput('meet', 1 + 16), encodeInput('goodbye'));
+    return inputs.reduce((state, input) => this.after(state, plainMove(0, input)).next, first);
   }
 
   /** All possible next moves. */
@@ -117,7 +128,7 @@ export class ViewWorld {
     for (const { index } of this.#cast) {
       const { may, waiting, durable, isGone } = this.#local(state, index).state;
       if (isGone) {
-        moves.push(plainMove(index, encodeInput('return')));
+        if (this.#options.scenario !== 'heir') moves.push(plainMove(index, encodeInput('return')));
         continue;
       }
       if (may.kept) add(index, encodeInput('kept'));
@@ -128,7 +139,7 @@ export class ViewWorld {
       if (may.goodbye && mayLeave && (index === 0 || !isOfHalf)) add(index, encodeInput('goodbye'));
       const { goodbyeCount, suspicionCount = 0 } = this.#options;
       const mayMeet = goodbyeCount + suspicionCount > 0 && (index === 0 || scenario !== 'juniors');
-      if (mayMeet) this.#addMeetings(add, state, index);
+      if (mayMeet && scenario !== 'heir') this.#addMeetings(add, state, index);
       if (this.#left(state, 'suspect') > 0) this.#addSuspicions(add, state, index);
       if (may.claim && !(isOfHalf && mayLeave)) add(index, encodeInput('claim'));
       if (may.retry) add(index, encodeInput('retry'));
