@@ -42,6 +42,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     access: async () => (await import('./access.ts')).measure(),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
+    member: async () => (await import('./member/size.ts')).measure(countOf('KEYS') ?? undefined),
+    soak: async () => (await import('./member/soak.ts')).measure(countOf('MINUTES') ?? undefined),
     standby: async () => (await import('./standby.ts')).measure(),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>

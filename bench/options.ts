@@ -21,6 +21,8 @@ const WITH_WORDS = new Set([
   'snapshots',
   'turnover',
   'orders',
+  'member',
+  'soak',
 ]);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
@@ -77,6 +79,8 @@ Only by name
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
   orders [SEEDS]      eight simulated clerks in an order system after TPC-C (default 3 seeds)
+  member [KEYS]       memory of the built tabring-member: empty, filled, and during a backup (default 100,000)
+  soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
   standby             what standby copies add to a put among twelve simulated browsers
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed

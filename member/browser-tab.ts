@@ -1,10 +1,13 @@
-import { settlesWithin } from './bounded.ts';
-import { BROWSER_SESSION, type DevTools } from './devtools.ts';
+import { pause, settlesWithin } from './bounded.ts';
+import { BROWSER_SESSION, NoAnswer, type DevTools } from './devtools.ts';
 import { REPORT_NAME, type Report } from './page/report.ts';
-import type { Pages } from './site.ts';
+import { ORIGIN, type Pages } from './site.ts';
 
 /** How long a tab may take to say goodbye. */
 const CLOSE_TIMEOUT_MS = 5_000;
+
+/** Pause between two checks that a tab still answers. */
+const PING_MS = 2_000;
 
 type RemoteError = {
   readonly text: string;
@@ -63,18 +66,31 @@ export class BrowserTab {
   }
 
   /** Sends a command of the DevTools protocol to this tab. */
-  send<Result = unknown>(method: string, params?: object): Promise<Result> {
-    return this.#devTools.send<Result>(this.#session, method, params);
+  send<Result = unknown>(method: string, params?: object, timeoutMs?: number): Promise<Result> {
+    return this.#devTools.send<Result>(this.#session, method, params, timeoutMs);
   }
 
   /** Evaluates an expression in the page, and awaits its result. */
-  async evaluate(expression: string): Promise<unknown> {
+  async evaluate(expression: string, timeoutMs?: number): Promise<unknown> {
     const { result, exceptionDetails } = await this.send<{
       result: { value?: unknown };
       exceptionDetails?: RemoteError;
-    }>('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true });
+    }>('Runtime.evaluate', { expression, awaitPromise: true, returnByValue: true }, timeoutMs);
     if (exceptionDetails) throw new Error(textOf(exceptionDetails));
     return result.value;
+  }
+
+  /** Rejects with `NoAnswer` when the page or the browser's network process hangs. Resolves when the signal fires. */
+  async watch(signal: AbortSignal, timeoutMs?: number): Promise<void> {
+    while (!signal.aborted) {
+      await Promise.all([
+        this.evaluate('0', timeoutMs),
+        this.send('Network.getCookies', { urls: [`${ORIGIN}/`] }, timeoutMs),
+      ]).catch((error: unknown) => {
+        if (error instanceof NoAnswer) throw error; // Otherwise the page is loading, or `onEnd` reports its end.
+      });
+      await pause(PING_MS, signal);
+    }
   }
 
   /** Closes the tab as a user does, so that its peers say goodbye. Never rejects. */

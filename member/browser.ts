@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { settlesWithin } from './bounded.ts';
 import { BROWSER_SESSION, DevTools } from './devtools.ts';
+import { showAlive } from './profile-lock.ts';
 
 const FLAGS = [
   '--headless',
@@ -61,7 +62,6 @@ const SECRETS = new Set([
   'TURN_CREDENTIAL',
 ]);
 
-const START_TIMEOUT_MS = 60_000;
 const CLOSE_TIMEOUT_MS = 5_000;
 
 /** Chromium's exit code when another process has the profile. */
@@ -107,21 +107,22 @@ export class Browser {
         resolve(null);
       });
     });
+    void this.ended.then(() => this.#kill()); // A helper process that hangs outlives the browser.
     this.devTools = new DevTools(child.stdio[4] as Readable, child.stdio[3] as Writable);
   }
 
   /** Rejects with an `Error` that says why the browser does not start. */
   static async launch(options: BrowserOptions): Promise<Browser> {
     const browser = new Browser(options);
-    const answer = browser.#send('Browser.getVersion');
-    const isAnswered = answer.then(
+    const isAnswered = await browser.#send('Browser.getVersion').then(
       () => true,
       () => false, // Explained below, by the browser's output.
     );
-    if (!(await settlesWithin(START_TIMEOUT_MS, answer)) || !(await isAnswered)) {
+    if (!isAnswered) {
       await browser.close();
       throw browser.#explain(await browser.ended, options);
     }
+    void browser.ended.then(showAlive(options.data));
     const { origin } = options;
     const grant = (name: string): Promise<unknown> =>
       browser.#send('Browser.setPermission', { origin, permission: { name }, setting: 'granted' });
@@ -132,8 +133,19 @@ export class Browser {
   /** Ends the browser in order, so that it writes its files; kills it if that takes too long. */
   async close(): Promise<void> {
     this.#send('Browser.close').catch(() => {}); // It may exit before it answers.
-    if (!(await settlesWithin(CLOSE_TIMEOUT_MS, this.ended))) this.#child.kill('SIGKILL');
+    if (!(await settlesWithin(CLOSE_TIMEOUT_MS, this.ended))) this.#kill();
     await this.ended;
+  }
+
+  /** Kills the browser's whole process group. */
+  #kill(): void {
+    const { pid } = this.#child;
+    if (pid === undefined || process.platform === 'win32') return void this.#child.kill('SIGKILL');
+    try {
+      process.kill(-pid, 'SIGKILL');
+    } catch {
+      // All its processes have ended.
+    }
   }
 
   #send(method: string, params?: object): Promise<unknown> {
@@ -144,7 +156,7 @@ export class Browser {
     const output = this.#output.trim();
     if (/on another computer/.test(output)) {
       return new Error(
-        `${data} is locked by a member on another host or container. If that member has stopped, delete SingletonLock in the folder.`,
+        `${data} is in use by another member, on another host or in another container.`,
       );
     }
     if (code === PROFILE_IN_USE || /ProcessSingleton|existing browser session/i.test(output)) {

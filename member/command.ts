@@ -27,6 +27,8 @@ export async function runCommand(installation: Installation): Promise<void> {
   const args = words.slice(Number(isNamed));
   if (args.includes('--help') || args.includes('-h')) return console.log(command.usage);
   const signal = stopSignal();
+  // The log may be on the disk that is full.
+  if (!isNamed) process.stdout.on('error', () => {});
   try {
     await command.run(args, { installation, signal });
   } catch (error) {

@@ -15,7 +15,18 @@ type Pending = {
   readonly session: string;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
+  readonly timeoutMs: number;
+  waitedMs: number;
 };
+
+/** How long a command may take. It includes the longest task of a busy page on a slow machine. */
+export const CALL_TIMEOUT_MS = 60_000;
+
+/** Timeouts count ticks, so that a machine that was suspended does not take its browser for hung. */
+const TICK_MS = 500;
+
+/** A command was not answered in time. */
+export class NoAnswer extends Error {}
 
 /** The browser's own session; each tab has another one. */
 export const BROWSER_SESSION = '';
@@ -29,6 +40,7 @@ export class DevTools {
   readonly #output: Writable;
   readonly #pending = new Map<number, Pending>();
   readonly #events = new Map<string, EventEmitter>();
+  readonly #ticker = setInterval(() => this.#tick(), TICK_MS).unref();
   #lastId = 0;
   #isClosed = false;
 
@@ -45,14 +57,19 @@ export class DevTools {
     for (const stream of [input, output]) stream.on('error', () => this.#close());
   }
 
-  /** Sends a command. Rejects if it is refused, or if its session or the browser ends first. */
-  send<Result = unknown>(session: string, method: string, params: object = {}): Promise<Result> {
+  /** Sends a command. Rejects if it is refused, if its session or the browser ends first, or with `NoAnswer`. */
+  send<Result = unknown>(
+    session: string,
+    method: string,
+    params: object = {},
+    timeoutMs = CALL_TIMEOUT_MS,
+  ): Promise<Result> {
     if (this.#isClosed) return Promise.reject(new Error(`${method}: the browser has ended`));
     const id = ++this.#lastId;
     const target = session === BROWSER_SESSION ? {} : { sessionId: session };
     this.#output.write(`${JSON.stringify({ id, method, params, ...target })}\0`);
     return new Promise<unknown>((resolve, reject) => {
-      this.#pending.set(id, { method, session, resolve, reject });
+      this.#pending.set(id, { method, session, resolve, reject, timeoutMs, waitedMs: 0 });
     }) as Promise<Result>;
   }
 
@@ -73,6 +90,15 @@ export class DevTools {
     } else if (method !== undefined) this.#events.get(sessionId)?.emit(method, params);
   }
 
+  #tick(): void {
+    for (const [id, pending] of this.#pending) {
+      pending.waitedMs += TICK_MS;
+      if (pending.waitedMs <= pending.timeoutMs) continue;
+      this.#pending.delete(id);
+      pending.reject(new NoAnswer(`no answer within ${pending.timeoutMs / 1_000} s`));
+    }
+  }
+
   #detach(session: string): void {
     this.#rejectPending('the tab has ended', pending => pending.session === session);
     this.#events.get(session)?.emit('detached');
@@ -81,6 +107,7 @@ export class DevTools {
 
   #close(): void {
     this.#isClosed = true;
+    clearInterval(this.#ticker);
     this.#rejectPending('the browser has ended', () => true);
   }
 

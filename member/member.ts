@@ -1,21 +1,23 @@
 import { setMaxListeners } from 'node:events';
 import { peerName } from '../src/elements/shared/names.ts';
-import { pause, settlesWithin } from './bounded.ts';
+import { BackOff } from './back-off.ts';
+import { pause } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
 import type { ClientServer } from './clients/server.ts';
 import type { DataFolder } from './data-folder.ts';
+import { NoAnswer } from './devtools.ts';
 import { messageOf } from './exit.ts';
 import type { Health } from './page/health.ts';
 import { CONTROL_NAME, type Control, type Report } from './page/report.ts';
+import { clearStaleLock } from './profile-lock.ts';
 import type { Site } from './site.ts';
+import type { Problem } from './status/status.ts';
 import { printable } from './terminal.ts';
+import { toolOf, type CallTool } from './tool-tab.ts';
 
-/** Pause before a tab, or the browser, is started again; it doubles while they keep ending. */
-const RESTART_MS = 1_000;
-const RESTART_MS_MAX = 60_000;
-/** After this long without trouble the pause is the shortest again. */
-const WELL_MS = 120_000;
+/** Each new attempt of a module reopens its tab, so keys wait for a moment. */
+const MODULE_RETRY_MS_MAX = 300_000;
 
 /** How long a page may take to call `Tabring.join`. */
 const BEGIN_TIMEOUT_MS = 60_000;
@@ -37,15 +39,19 @@ export interface MemberOptions {
   readonly leaveMs: number;
   /** Passes WebSocket clients to the tabs. */
   readonly clients?: ClientServer | null;
+  /** How long a tab may be silent before it counts as hung; for tests. */
+  readonly hangMs?: number;
   /** Takes a line for the log. */
   readonly report: (line: string) => void;
 }
 
-/** Headless tabs that keep replicas of a network. A tab that crashes or ends is opened again, and so is the browser. */
+/** Headless tabs that keep replicas of a network. A tab or browser that crashes, ends or hangs is started again. */
 export class Member {
   readonly #options: MemberOptions;
   /** By the number of the tab. */
-  readonly #tabs = new Map<number, BrowserTab>();
+  readonly #tabs = new Map<number, { readonly tab: BrowserTab; readonly over: AbortSignal }>();
+  /** Why the module has failed, by the number of its tab. */
+  readonly #failures = new Map<number, string>();
   readonly #stopping = new AbortController();
   #browser: Browser | null = null;
   #supervising: Promise<void> = Promise.resolve();
@@ -63,7 +69,22 @@ export class Member {
 
   /** The open tabs, for tests. */
   get tabs(): readonly BrowserTab[] {
-    return [...this.#tabs.values()];
+    return [...this.#tabs.values()].map(({ tab }) => tab);
+  }
+
+  /** Calls the built-in page of an open tab; null if none is open. */
+  get tool(): CallTool | null {
+    const [first] = this.#tabs.values();
+    return first ? toolOf(first.tab, first.over) : null;
+  }
+
+  problems(): Problem[] {
+    const problems = [...new Set(this.#failures.values())].map((text): Problem => ({
+      code: 'module',
+      text: `the module has failed: ${text}`,
+    }));
+    if (this.#options.clients?.hasGateway !== false) return problems;
+    return [...problems, { code: 'gateway', text: 'no gateway serves the clients' }];
   }
 
   /** The state of the network; null if no tab is on the ring and answers. */
@@ -115,7 +136,8 @@ export class Member {
   }
 
   async #launch(): Promise<Browser> {
-    const { executable, folder, browserFlags: flags, site } = this.#options;
+    const { executable, folder, browserFlags: flags, site, report } = this.#options;
+    await clearStaleLock(folder.path, report);
     this.#browser = await Browser.launch({
       executable,
       data: folder.path,
@@ -154,54 +176,77 @@ export class Member {
 
   /** Keeps one tab open until the signal fires. */
   async #keepOpen(number: number, browser: Browser, signal: AbortSignal): Promise<void> {
-    const backOff = new BackOff();
+    const [backOff, retries] = [new BackOff(), new BackOff(MODULE_RETRY_MS_MAX)];
     while (!signal.aborted) {
+      const over = new AbortController();
+      signal.addEventListener('abort', () => over.abort(), { signal: over.signal });
       let tab: BrowserTab | undefined;
-      let why: string;
+      let end: unknown;
       try {
         tab = await BrowserTab.open(browser.devTools);
         if (signal.aborted) return;
-        this.#tabs.set(number, tab);
-        why = await this.#run(number, tab, signal);
+        this.#tabs.set(number, { tab, over: over.signal });
+        end = await this.#run(number, tab, retries, over.signal);
       } catch (error) {
-        why = messageOf(error);
+        end = error;
       }
-      if (this.#tabs.get(number) === tab) this.#tabs.delete(number);
+      over.abort(new Error('the tab has ended'));
+      if (this.#tabs.get(number)?.tab === tab) this.#tabs.delete(number);
       if (signal.aborted) return;
-      const waitMs = backOff.next();
-      this.#say(number, `${why}; reopening it in ${waitMs / 1_000} s`);
+      if (end instanceof NoAnswer) {
+        // The cause may be in any of the browser's processes.
+        this.#say(number, `hangs: ${end.message}; ending the browser`);
+        return browser.close();
+      }
+      const waitMs = end === null ? 0 : backOff.next();
+      if (waitMs > 0) this.#say(number, `${messageOf(end)}; reopening it in ${waitMs / 1_000} s`);
       await tab?.close();
       await pause(waitMs, signal);
     }
   }
 
-  /** Loads the page; resolves to the reason when the tab must be replaced, or when the signal fires. */
-  async #run(number: number, tab: BrowserTab, signal: AbortSignal): Promise<string> {
-    const { site, folder, clients } = this.#options;
-    const over = new AbortController();
+  /**
+   * Loads the page. Resolves to the reason when the tab must be replaced, or to null if it is replaced at once or
+   * `over` has fired. Rejects with `NoAnswer` if it hangs.
+   */
+  #run(
+    number: number,
+    tab: BrowserTab,
+    retries: BackOff,
+    over: AbortSignal,
+  ): Promise<string | null> {
+    const { site, folder, clients, hangMs } = this.#options;
     const deliver = (batch: string): Promise<unknown> =>
       tab.evaluate(`window.${CONTROL_NAME}.takeClients("${batch}")`);
-    const bridge = clients?.attach(deliver, over.signal);
-    let timer: NodeJS.Timeout | undefined;
-    try {
-      return await new Promise<string>((onEnd, reject) => {
-        signal.addEventListener('abort', () => onEnd('is no longer needed'), {
-          signal: over.signal,
-        });
-        timer = setTimeout(onEnd, BEGIN_TIMEOUT_MS, NOT_BEGUN);
-        const onReport = (report: Report): void => {
-          if (report.type === 'status') folder.onJoined();
-          if (report.type === 'began') clearTimeout(timer);
-          else if (report.type === 'clients') bridge?.take(report.batch);
-          else if (report.type === 'ended') onEnd(`has ended: ${report.text}`);
-          else if (!over.signal.aborted) this.#say(number, describe(report, folder));
-        };
-        tab.load(site, folder.mayFound, { onReport, onEnd }).catch(reject);
+    const bridge = clients?.attach(deliver, over);
+    return new Promise((onEnd, reject) => {
+      let timer = setTimeout(onEnd, BEGIN_TIMEOUT_MS, NOT_BEGUN);
+      over.addEventListener('abort', () => {
+        clearTimeout(timer);
+        onEnd(null);
       });
-    } finally {
-      clearTimeout(timer);
-      over.abort();
-    }
+      const onStartFailed = (text: string): void => {
+        const waitMs = retries.next();
+        this.#failures.set(number, text.split('\n', 1).join());
+        this.#say(number, `the module has failed; next attempt in ${waitMs / 1_000} s: ${text}`);
+        clearTimeout(timer);
+        timer = setTimeout(onEnd, waitMs, null);
+      };
+      const onReport = (report: Report): void => {
+        if (report.type === 'status') folder.onJoined();
+        if (over.aborted) return;
+        if (report.type === 'began') clearTimeout(timer);
+        else if (report.type === 'clients') bridge?.take(report.batch);
+        else if (report.type === 'ended') onEnd(`has ended: ${report.text}`);
+        else if (report.type === 'started') this.#failures.delete(number);
+        else if (report.type === 'startFailed') onStartFailed(report.text);
+        else this.#say(number, describe(report, folder));
+      };
+      tab
+        .load(site, folder.mayFound, { onReport, onEnd })
+        .then(() => tab.watch(over, hangMs))
+        .catch(reject);
+    });
   }
 
   /** The text may come from other peers: it must not control the terminal, or pass for another line. */
@@ -222,7 +267,7 @@ const STATUS_TEXTS: Readonly<Record<string, string>> = {
 };
 
 function describe(
-  report: Exclude<Report, { type: 'began' | 'ended' | 'clients' }>,
+  report: Exclude<Report, { type: 'began' | 'ended' | 'clients' | 'started' | 'startFailed' }>,
   folder: DataFolder,
 ): string {
   if (report.type === 'empty') {
@@ -236,24 +281,12 @@ function describe(
 }
 
 /** Calls a method of a tab's `Control`. Null if the tab is loading, fails or hangs. */
-async function ask(tab: BrowserTab, call: string, workMs: number): Promise<unknown> {
-  const answer = tab.evaluate(`window.${CONTROL_NAME}.${call}`).catch(() => null);
-  return (await settlesWithin(workMs + ANSWER_TIMEOUT_MS, answer)) ? answer : null;
+function ask(tab: BrowserTab, call: string, workMs: number): Promise<unknown> {
+  return tab
+    .evaluate(`window.${CONTROL_NAME}.${call}`, workMs + ANSWER_TIMEOUT_MS)
+    .catch(() => null);
 }
 
 function askAll(tabs: readonly BrowserTab[], call: string, workMs: number): Promise<boolean[]> {
   return Promise.all(tabs.map(async tab => (await ask(tab, call, workMs)) === true));
-}
-
-/** Pauses that double while something keeps ending soon after its start. */
-class BackOff {
-  #waitMs = RESTART_MS / 2;
-  #startedAtMs = performance.now();
-
-  next(): number {
-    const wasWell = performance.now() - this.#startedAtMs > WELL_MS;
-    this.#waitMs = wasWell ? RESTART_MS : Math.min(2 * this.#waitMs, RESTART_MS_MAX);
-    this.#startedAtMs = performance.now() + this.#waitMs;
-    return this.#waitMs;
-  }
 }

@@ -2,9 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Deferred, unlessAborted } from '../src/runtime/wait.ts';
+import { settlesWithin } from './bounded.ts';
 import { BrowserTab } from './browser-tab.ts';
 import { Browser } from './browser.ts';
-import { CommandError, onDisk, type Failure } from './exit.ts';
+import { CommandError, messageOf, onDisk, type Failure } from './exit.ts';
 import type { Report } from './page/report.ts';
 import {
   SNAPSHOT_PATH,
@@ -19,6 +20,11 @@ const PAGE = `<!doctype html>
 <title>tabring member</title>
 <link rel="icon" href="data:," />
 <script type="module" src="${OWN_PATH}member/tool.js"></script>`;
+
+const LOAD_TIMEOUT_MS = 60_000;
+/** A backup may wait for a large file from a slow keeper. A restore is one call, however large the snapshot is. */
+const CALL_TIMEOUT_MS = 600_000;
+const RESTORE_TIMEOUT_MS = 24 * 3_600_000;
 
 /** The kind of failure for each of the library's error codes. */
 const FAILURES: Readonly<Record<string, Failure>> = {
@@ -72,6 +78,18 @@ export type CallTool = <Method extends keyof Tool>(
   ...args: Parameters<Tool[Method]>
 ) => Promise<Awaited<ReturnType<Tool[Method]>>>;
 
+/** Calls the methods of the tab's page. Each call rejects with the signal's reason when it fires. */
+export function toolOf(tab: BrowserTab, signal: AbortSignal): CallTool {
+  return async (method, ...args) => {
+    const call = `${TOOL_NAME}(${JSON.stringify(method)}, ${JSON.stringify(args)})`;
+    const timeoutMs = method === 'restore' ? RESTORE_TIMEOUT_MS : CALL_TIMEOUT_MS;
+    const asking = tab.evaluate(call, timeoutMs);
+    const answer = (await unlessAborted(asking, signal, reason => reason)) as ToolAnswer;
+    if ('value' in answer) return answer.value as never;
+    throw new ToolError(answer);
+  };
+}
+
 /** Runs work with a guest of the network, in a browser whose profile is removed afterwards. */
 export async function withGuest<T>(
   connection: Connection,
@@ -103,13 +121,13 @@ export async function withTool<T>(
 ): Promise<T> {
   const browser = await Browser.launch({ executable, flags, ...place });
   let tab: BrowserTab | undefined;
+  // A crashed tab answers no call.
+  const ended = new AbortController();
+  const endWithCommand = (): void => ended.abort(signal.reason);
+  signal.addEventListener('abort', endWithCommand, { signal: ended.signal });
   try {
+    signal.throwIfAborted();
     const opened = (tab = await BrowserTab.open(browser.devTools));
-    // A crashed tab answers no call.
-    const ended = new AbortController();
-    const over = AbortSignal.any([signal, ended.signal]);
-    const inTime = <Result>(promise: Promise<Result>): Promise<Result> =>
-      unlessAborted(promise, over, reason => reason);
     const onEnd = (why: string): void => ended.abort(new Error(`The browser's tab ${why}.`));
     void browser.ended.then(() => onEnd('has ended with the browser'));
     const loaded = new Deferred<void>();
@@ -118,14 +136,14 @@ export async function withTool<T>(
       if (report.type === 'problem') loaded.fail(new Error(`The page failed: ${report.text}`));
     };
     await opened.load(pagesOf(place, pageFolder), false, { onReport, onEnd });
-    await inTime(loaded.reached);
-    return await work(async (method, ...args) => {
-      const call = `${TOOL_NAME}(${JSON.stringify(method)}, ${JSON.stringify(args)})`;
-      const answer = (await inTime(opened.evaluate(call))) as ToolAnswer;
-      if ('value' in answer) return answer.value as never;
-      throw new ToolError(answer);
-    });
+    opened.watch(ended.signal).catch((error: unknown) => onEnd(`hangs: ${messageOf(error)}`));
+    const call = toolOf(opened, ended.signal);
+    const begun = unlessAborted(loaded.reached, ended.signal, reason => reason);
+    if (!(await settlesWithin(LOAD_TIMEOUT_MS, begun))) onEnd('has not loaded its page');
+    await begun;
+    return await work(call);
   } finally {
+    ended.abort();
     await tab?.close();
     await browser.close();
   }

@@ -79,6 +79,10 @@ export class ClientServer {
     return (this.#http.address() as AddressInfo).port;
   }
 
+  get hasGateway(): boolean {
+    return [...this.#bridges].some(bridge => bridge.hasGateway);
+  }
+
   /** Adds a tab, until the signal fires. `deliver` passes a batch to it. */
   attach(deliver: (batch: string) => Promise<unknown>, signal: AbortSignal): TabBridge {
     const bridge = new TabBridge(deliver);

@@ -34,6 +34,10 @@ export class TabBridge {
     this.#deliver = deliver;
   }
 
+  get hasGateway(): boolean {
+    return this.#hasGateway;
+  }
+
   get isAccepting(): boolean {
     return this.#hasGateway && this.#batches.length < BATCH_COUNT_MAX;
   }

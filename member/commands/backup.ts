@@ -15,6 +15,7 @@ import { encrypterOf } from '../snapshots/age.ts';
 import { checkComplete, describeSnapshot } from '../snapshots/snapshot-file.ts';
 import { takeBackup } from '../snapshots/take-backup.ts';
 import { printable, sizeText, withProgress } from '../terminal.ts';
+import { withGuest } from '../tool-tab.ts';
 import { browserOf, type Subcommand } from './subcommand.ts';
 
 const OPTIONS = { ...NETWORK_OPTIONS, out: TEXT, files: FLAG, recipient: TEXTS } as const;
@@ -44,7 +45,7 @@ busy; ${EXIT.disk} the file cannot be written; ${EXIT.failed} another failure.`,
       show('joining');
       return takeBackup({
         ...request,
-        browser,
+        withPage: work => withGuest(request.connection, browser, work),
         onProgress: ({ phase, share, bytes }) =>
           show(`${phase}: ${Math.floor(100 * (share ?? 0))} %, ${sizeText(bytes)}`),
         warn: line => console.error(printable(line)),

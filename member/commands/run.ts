@@ -11,13 +11,17 @@ import { DEFAULT_SIGNALING, parsing, secretOfEnvironment } from '../arguments.ts
 import { ClientServer } from '../clients/server.ts';
 import { DataFolder } from '../data-folder.ts';
 import { messageOf } from '../exit.ts';
+import { limitsFor, memoryBytesOfMachine } from '../limits.ts';
+import { log } from '../log.ts';
 import { Member } from '../member.ts';
 import { parseOptions, USAGE, type CommandOptions } from '../options.ts';
-import type { Connection } from '../page/tool-contract.ts';
 import { Site } from '../site.ts';
-import { keepSchedule } from '../snapshots/schedule.ts';
+import { ScheduledBackups, type SchedulePorts } from '../snapshots/schedule.ts';
 import { Monitor } from '../status/monitor.ts';
 import { serveStatus, type StatusServer } from '../status/server.ts';
+import type { Problem } from '../status/status.ts';
+import { counted } from '../terminal.ts';
+import { withGuest } from '../tool-tab.ts';
 import type { Context, Subcommand } from './subcommand.ts';
 
 /** The command without a subcommand: runs the always-on peer until a signal stops it. */
@@ -47,21 +51,25 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
       operatorToken: signalingToken,
       marksFile: folder.marksFile,
     }));
-  const monitor = new Monitor(network, console.log);
+  const monitor = new Monitor(network, log);
   let statusServer: StatusServer | null = null;
   let clients: ClientServer | null = null;
   try {
     statusServer =
       options.serveStatus && (await serveStatus(options.serveStatus, () => monitor.status));
-    if (statusServer) console.log(`tabring status server: ${statusServer.url}`);
+    if (statusServer) log(`tabring status server: ${statusServer.url}`);
     clients = options.serveClients && (await ClientServer.start(options.serveClients));
-    if (clients) console.log(`tabring clients: ${clients.url} (port ${clients.port})`);
+    if (clients) log(`tabring clients: ${clients.url} (port ${clients.port})`);
     const signaling = options.signaling ?? server?.url;
     const shown = signaling ?? `${application ? "the application's, or " : ''}${DEFAULT_SIGNALING}`;
-    console.log(`tabring member of the network "${network}"`);
-    console.log(`  tabs: ${tabCount}; signaling server: ${shown}\n  data: ${data}`);
+    log(`tabring member of the network "${network}"`);
+    log(`  tabs: ${tabCount}; signaling server: ${shown}`);
+    log(`  data: ${data}`);
+    const limits = limitsFor(memoryBytesOfMachine());
+    const mebibytes = limits.memoryBytesMax / 2 ** 20;
+    log(`  limits: ${counted(limits.valueCountMax, 'value')}, ${mebibytes} MiB of small values`);
     const [executable, pageFolder] = await Promise.all([
-      installation.findChromium(console.log),
+      installation.findChromium(log),
       installation.pageFolder(),
     ]);
     const settings = { network, signaling, defaultSignaling: DEFAULT_SIGNALING, secret, degree };
@@ -69,6 +77,7 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
       ...settings,
       signalingToken,
       space,
+      limits,
       clientsUrl: clients?.url,
     });
     const member = await Member.start({
@@ -77,28 +86,42 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
       site,
       clients,
       executable,
-      report: console.log,
+      report: log,
     });
-    console.log('  press Ctrl+C to stop');
-    const connection = async (): Promise<Connection | null> => {
-      const own = monitor.status.state === 'unreachable' ? null : await member.connection();
-      return own && { network, signaling: own.signaling, secret: secret ?? own.secret };
-    };
+    log('  press Ctrl+C to stop');
     const browser = { executable, pageFolder, flags: options.browserFlags, signal };
+    const page: SchedulePorts['page'] = async () => {
+      if (monitor.status.state === 'unreachable') return null;
+      const { tool } = member;
+      if (backsUpItself(options)) return tool && (work => work(tool));
+      const own = await member.connection();
+      const connection = own && { network, signaling: own.signaling, secret: secret ?? own.secret };
+      return connection && (work => withGuest(connection, browser, work));
+    };
+    const backups = options.schedule && new ScheduledBackups(options.schedule);
+    const problems = (): Problem[] => [...member.problems(), ...(backups?.problems() ?? [])];
     const work = [
-      monitor.run(() => member.health(), signal),
-      options.schedule &&
-        keepSchedule(options.schedule, { network, connection, browser, report: console.log }),
+      monitor.run(() => member.health(), problems, signal),
+      backups?.run({ network, page, signal, report: log }),
     ];
     if (!signal.aborted) await once(signal, 'abort');
-    console.log('shutting down');
+    log('shutting down');
     await Promise.all([member.stop(), ...work]);
   } finally {
     await clients?.close();
     await statusServer?.close();
     await server?.close();
   }
-  console.log('ended');
+  log('ended');
+}
+
+/**
+ * Whether the peer's own tab can take the backups, which saves the memory of a second browser. An application's page
+ * has its own copy of the library, and a module without `--space` may have opened the files with options of its own.
+ */
+function backsUpItself({ application, schedule, space }: CommandOptions): boolean {
+  if (application !== null && application.type !== 'module') return false;
+  return schedule?.hasFiles !== true || space !== undefined;
 }
 
 /** The operator's token; otherwise a random one for the command's own signaling server. */
@@ -110,8 +133,11 @@ function tokenOf(options: CommandOptions): string | undefined {
 
 async function serve(options: SignalingOptions): Promise<SignalingServer> {
   try {
-    const server = await startSignaling({ ...options, onError: console.error });
-    console.log(`tabring signaling server: ${server.url}`);
+    const server = await startSignaling({
+      ...options,
+      onError: error => log(`signaling server: ${messageOf(error)}`),
+    });
+    log(`tabring signaling server: ${server.url}`);
     return server;
   } catch (cause) {
     throw new Error(`--serve-signaling: the server failed to start: ${messageOf(cause)}`, {

@@ -24,6 +24,10 @@ export type Health = {
   /** The lowest number of reachable browsers with a copy of any key; null if the page's release cannot tell. */
   readonly diskCount: number | null;
   readonly alwaysOn: readonly string[];
+  /** Whether this peer's store refuses writes. */
+  readonly isStoreFull?: boolean;
+  /** The share of its nearest limit that this peer uses. */
+  readonly load?: number;
   /** Null if there has been no backup; absent if that cannot be read. */
   readonly lastBackupMs?: number | null;
 };
@@ -42,6 +46,8 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     missing: missing?.peers ?? [],
     diskCount: inspection?.diskCount ?? null,
     alwaysOn: inspection?.alwaysOn ?? [],
+    isStoreFull: ring.snapshot().store.isFull,
+    load: inspection?.load ?? 0,
     ...(notes && { lastBackupMs: notes.lastBackupMs }),
   };
 }

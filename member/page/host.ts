@@ -3,6 +3,7 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { MEMBER_CLIENTS } from '../../src/services/access/channels/member-acceptor.ts';
 import { TabClients } from './clients.ts';
 import { healthOf } from './health.ts';
+import { inspect as textOf } from './inspect.ts';
 import {
   CONTINUE_HANDLER,
   CONTINUE_TIMEOUT_MS,
@@ -72,6 +73,10 @@ const host: MemberHost = async (options, join) => {
     signaling: signaling ?? options.signaling ?? defaultSignaling,
     secret: secret ?? options.secret,
     replicationDegree: degree ?? options.replicationDegree,
+    config: {
+      ...options.config,
+      replicas: { ...tabringSettings.limits, ...options.config?.replicas },
+    },
     // A page with an earlier release warns of options that it does not know.
     ...(signalingToken !== undefined && { signalingToken }),
   };
@@ -181,6 +186,12 @@ const control: Control = {
     return !signal.aborted;
   },
 };
+
+// The browser would tell the command only the class of an object.
+for (const level of ['debug', 'log', 'info', 'warn', 'error'] as const) {
+  const write = console[level];
+  console[level] = (...values: unknown[]) => write(...values.map(textOf));
+}
 
 Reflect.set(window, MEMBER_HOST, host);
 Reflect.set(window, MEMBER_CLIENTS, clients?.acceptor);

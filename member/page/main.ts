@@ -1,6 +1,8 @@
 import type { Files, FilesOptions } from '../../src/services/files/index.ts';
 import { Tabring, type JoinOptions } from '../../src/index.ts';
+import { inspect } from './inspect.ts';
 import { CONTROL_NAME, type Control } from './report.ts';
+import { backupTool, serveTool } from './serve-tool.ts';
 
 /** The exports of a module given with `--module`. */
 type ApplicationModule = {
@@ -8,6 +10,9 @@ type ApplicationModule = {
   readonly filesOptions?: FilesOptions;
   readonly default?: (ring: Tabring, files: Files | undefined) => unknown;
 };
+
+/** A default export that has not failed within this time counts as started: it may never return. */
+const START_MS = 10_000;
 
 const control = Reflect.get(window, CONTROL_NAME) as Control;
 
@@ -29,19 +34,30 @@ async function run(): Promise<void> {
   }
   const ring = await Tabring.join({ ...options, network });
   const files = space === undefined ? undefined : keepFiles(ring, { ...filesOptions, space });
-  // A failure of the files or of the application's code is logged, and does not take the replicas away.
-  Promise.resolve(files)
-    .then(opened => start?.(ring, opened))
-    .catch(reportError);
+  serveTool(
+    backupTool(
+      () => ring,
+      () => files,
+    ),
+  );
+  const timer = setTimeout(() => control.report({ type: 'started' }), START_MS);
+  try {
+    const opened = await files;
+    await start?.(ring, opened);
+    control.report({ type: 'started' });
+  } catch (error) {
+    // The tab keeps serving its replicas until the command opens it again.
+    control.report({ type: 'startFailed', text: inspect(error) });
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 async function keepFiles(ring: Tabring, options: FilesOptions): Promise<Files> {
   const { openFiles } = await import('../../src/services/files/index.ts');
   const files = await openFiles(ring, options);
-  const text =
-    files.space > 0
-      ? `keeps up to ${files.space / 1e9} GB of files on disk ${files.diskId}`
-      : 'keeps no files: this browser cannot store them on disk';
+  if (files.space === 0) throw new Error('--space: this browser cannot store files on disk');
+  const text = `keeps up to ${files.space / 1e9} GB of files on disk ${files.diskId}`;
   control.report({ type: 'note', text });
   return files;
 }

@@ -13,10 +13,16 @@ export type Report =
   | { readonly type: 'failed'; readonly text: string }
   /** No member is online, and the tab has no data and may not found the network; the page tries again. */
   | { readonly type: 'empty' }
+  /** The built-in page has opened the files and run the module, or has failed to. */
+  | { readonly type: 'started' }
+  | { readonly type: 'startFailed'; readonly text: string }
   /** A batch of records for `--serve-clients`, in Base64. */
   | { readonly type: 'clients'; readonly batch: string }
   /** The peer has ended for good: the page must be opened again. */
   | { readonly type: 'ended'; readonly text: string };
+
+/** The number of values that a tab takes, and the size of those in memory. */
+export type Limits = { readonly valueCountMax: number; readonly memoryBytesMax: number };
 
 /** What the command tells a tab. It is passed in a script: in a URL the secret would reach logs and histories. */
 export type Settings = {
@@ -31,6 +37,7 @@ export type Settings = {
   /** False if the data folder has belonged to a network. */
   readonly mayFound: boolean;
   readonly degree: number | undefined;
+  readonly limits?: Limits | undefined;
   /** Bytes offered for files; without it the peer keeps none. */
   readonly space?: number | undefined;
   /** The URL that WebSocket clients dial; without it the peer serves none. */

@@ -21,17 +21,23 @@ export type BackupPart =
   | { readonly base64: string; readonly progress: SnapshotProgress | null }
   | { readonly summary: SnapshotSummary };
 
-/** What the page of the subcommands offers. Arguments and results are JSON. */
-export interface Tool {
+/** What the built-in page of the peer offers. Arguments and results are JSON. */
+export interface BackupTool {
+  beginBackup(hasFiles: boolean): Promise<void>;
+  /** The next bytes of the backup, and at last its summary. */
+  readBackup(): Promise<BackupPart>;
+  /** Frees what the owners keep for a backup, also for one that is not complete. */
+  endBackup(): Promise<void>;
+  noteBackup(atMs: number): Promise<void>;
+}
+
+/** What the page of the subcommands offers. */
+export interface Tool extends BackupTool {
   /** Joins as a guest. */
   join(connection: Connection): Promise<void>;
   health(): Promise<Health>;
   /** Asks an always-on peer to continue this lineage for good. Resolves when it has begun. */
   askToContinue(peer: string, lineage: string): Promise<void>;
-  beginBackup(hasFiles: boolean): Promise<void>;
-  /** The next bytes of the backup, and at last its summary. */
-  readBackup(): Promise<BackupPart>;
-  noteBackup(atMs: number): Promise<void>;
   /** Fills this browser's storage from the snapshot at `SNAPSHOT_PATH`. Resolves to the id of the new lineage. */
   restore(request: RestoreRequest): Promise<string>;
 }

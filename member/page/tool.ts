@@ -1,18 +1,11 @@
-import { toBase64 } from '../../src/kit/bytes.ts';
 import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
 import { Tabring, type PeerId } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
-import {
-  backUp,
-  restore,
-  restoreFiles,
-  SnapshotError,
-  type SnapshotProgress,
-  type SnapshotStream,
-} from '../../src/snapshots/index.ts';
-import { healthOf, noteBackup } from './health.ts';
+import { restore, restoreFiles, SnapshotError } from '../../src/snapshots/index.ts';
+import { healthOf } from './health.ts';
 import { CONTINUE_HANDLER, REPORT_NAME, type Report } from './report.ts';
-import { SNAPSHOT_PATH, TOOL_NAME, type Tool, type ToolAnswer } from './tool-contract.ts';
+import { backupTool, required, serveTool } from './serve-tool.ts';
+import { SNAPSHOT_PATH, type Tool } from './tool-contract.ts';
 
 /* The page of the subcommands. It does nothing until the command calls one of its methods. */
 
@@ -22,24 +15,17 @@ const NEWS_MS = 5_000;
 /** The disk of a restore has this much more space than its files need. */
 const SPARE_BYTES = 1e9;
 
-type Backup = {
-  readonly stream: SnapshotStream;
-  readonly reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>;
-};
-
 let joined: Joined | null = null;
 let joinedMs = 0;
-let backup: Backup | null = null;
-let progress: SnapshotProgress | null = null;
 
 const host: MemberHost = async (options, join) => (joined = await join(options)).ring;
 
-function required<T>(value: T | null): T {
-  if (value === null) throw new Error('the methods of the page were called out of order');
-  return value;
-}
-
 const tool: Tool = {
+  ...backupTool(
+    () => required(joined).ring,
+    () => openFiles(required(joined).ring, { space: 0 }),
+  ),
+
   async join({ secret: given, ...connection }) {
     const secret = typeof given === 'object' ? Uint8Array.from(given) : given;
     await Tabring.join({ ...connection, secret, role: 'guest', label: 'tabring-member' });
@@ -57,21 +43,6 @@ const tool: Tool = {
   async askToContinue(peer, lineage) {
     await required(joined).ring.request(peer as PeerId, lineage, { handler: CONTINUE_HANDLER });
   },
-
-  async beginBackup(hasFiles) {
-    const { ring } = required(joined);
-    const files = hasFiles ? await openFiles(ring, { space: 0 }) : undefined;
-    const stream = backUp(ring, { files, onProgress: latest => (progress = latest) });
-    backup = { stream, reader: stream.getReader() };
-  },
-
-  async readBackup() {
-    const { stream, reader } = required(backup);
-    const { done, value } = await reader.read();
-    return done ? { summary: await stream.summary } : { base64: toBase64(value), progress };
-  },
-
-  noteBackup: atMs => noteBackup(required(joined).ring, atMs),
 
   async restore(request) {
     const { lineage, snapshot } = await restore(snapshotBytes, request).catch((error: unknown) => {
@@ -100,19 +71,8 @@ async function* snapshotBytes(): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function call(method: keyof Tool, args: unknown[]): Promise<ToolAnswer> {
-  try {
-    // oxlint-disable-next-line typescript/unbound-method -- It is applied to its object.
-    return { value: (await Reflect.apply(tool[method], tool, args)) ?? null };
-  } catch (error) {
-    const code: unknown = Reflect.get(Object(error), 'code');
-    const message = error instanceof Error ? error.message : String(error);
-    return { code: typeof code === 'string' ? code : null, message };
-  }
-}
-
 Reflect.set(window, MEMBER_HOST, host);
-Reflect.set(window, TOOL_NAME, call);
+serveTool(tool);
 (Reflect.get(window, REPORT_NAME) as (json: string) => void)(
   JSON.stringify({ type: 'began' } satisfies Report),
 );

@@ -6,12 +6,11 @@ import type { SnapshotSummary } from '../../src/snapshots/index.ts';
 import { fileNameOf, FLAG, integer, TEXT, TEXTS } from '../arguments.ts';
 import { pause } from '../bounded.ts';
 import { messageOf } from '../exit.ts';
-import type { Connection } from '../page/tool-contract.ts';
+import type { Problem } from '../status/status.ts';
 import { counted, printable, timeText } from '../terminal.ts';
-import type { ToolBrowser } from '../tool-tab.ts';
 import { encrypterOf } from './age.ts';
 import { describeSnapshot } from './snapshot-file.ts';
-import { PARTIAL, takeBackup } from './take-backup.ts';
+import { PARTIAL, takeBackup, type BackupRequest } from './take-backup.ts';
 
 const UNITS_MS: Readonly<Record<string, number>> = {
   s: 1_000,
@@ -25,6 +24,10 @@ const EVERY_MS_MAX = 366 * 86_400_000;
 /** A failed backup is repeated after this time, or after its interval if that is shorter. */
 const RETRY_MS = 300_000;
 const LOOK_MS = 1_000;
+
+/** A backup is overdue when it is late by its interval, but within these bounds. */
+const LATE_MS_MIN = 60_000;
+const LATE_MS_MAX = 3_600_000;
 
 /** What follows the network's name in the name of a scheduled backup: its time, and a hash of its lineage. */
 const NAME_END = /^-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8})\.tabring(\.age)?$/;
@@ -56,9 +59,9 @@ export type Schedule = {
 export type SchedulePorts = {
   readonly network: string;
   /** Null while the peer is not on the ring. */
-  readonly connection: () => Promise<Connection | null>;
-  /** Its signal ends the schedule. */
-  readonly browser: ToolBrowser;
+  readonly page: () => Promise<BackupRequest['withPage'] | null>;
+  /** Ends the schedule. */
+  readonly signal: AbortSignal;
   readonly report: (line: string) => void;
 };
 
@@ -87,22 +90,39 @@ export function scheduleOf(values: Values): Schedule | null {
   };
 }
 
-/** Takes backups until the signal fires. The newest file tells when the next is due, so restarts do not shift them. */
-export async function keepSchedule(schedule: Schedule, ports: SchedulePorts): Promise<void> {
-  const { signal } = ports.browser;
-  let dueMs = 0;
-  while (!signal.aborted) {
-    const connection = Date.now() >= dueMs ? await ports.connection() : null;
-    try {
-      if (connection) dueMs = await backUpIfDue(schedule, ports, connection);
-    } catch (error) {
-      if (signal.aborted) return;
-      dueMs = Date.now() + Math.min(schedule.everyMs, RETRY_MS);
-      ports.report(
-        `backup: failed, next attempt at ${timeText(dueMs)}: ${printable(messageOf(error))}`,
-      );
+/** Takes backups on a schedule. The newest file tells when the next is due, so restarts do not shift them. */
+export class ScheduledBackups {
+  readonly #schedule: Schedule;
+  #dueMs = Date.now();
+  #failure: string | null = null;
+
+  constructor(schedule: Schedule) {
+    this.#schedule = schedule;
+  }
+
+  problems(nowMs = Date.now()): Problem[] {
+    const lateMs = Math.min(Math.max(this.#schedule.everyMs, LATE_MS_MIN), LATE_MS_MAX);
+    if (this.#failure === null && nowMs <= this.#dueMs + lateMs) return [];
+    const why = this.#failure === null ? '' : `, because the last attempt failed: ${this.#failure}`;
+    return [{ code: 'backup', text: `the backup of ${timeText(this.#dueMs)} is overdue${why}` }];
+  }
+
+  /** Resolves when the signal has fired. */
+  async run(ports: SchedulePorts): Promise<void> {
+    const { signal, report } = ports;
+    for (let nextMs = 0; !signal.aborted; await pause(LOOK_MS, signal)) {
+      const withPage = Date.now() >= nextMs ? await ports.page() : null;
+      if (!withPage) continue;
+      try {
+        nextMs = this.#dueMs = await backUpIfDue(this.#schedule, ports, withPage);
+        this.#failure = null;
+      } catch (error) {
+        if (signal.aborted) return;
+        nextMs = Date.now() + Math.min(this.#schedule.everyMs, RETRY_MS);
+        this.#failure = printable(messageOf(error));
+        report(`backup: failed, next attempt at ${timeText(nextMs)}: ${this.#failure}`);
+      }
     }
-    await pause(LOOK_MS, signal);
   }
 }
 
@@ -110,10 +130,10 @@ export async function keepSchedule(schedule: Schedule, ports: SchedulePorts): Pr
 async function backUpIfDue(
   schedule: Schedule,
   ports: SchedulePorts,
-  connection: Connection,
+  withPage: BackupRequest['withPage'],
 ): Promise<number> {
   const { folder, everyMs, keepCount, encrypter } = schedule;
-  const { network, browser } = ports;
+  const { network } = ports;
   const report = (line: string): void => ports.report(`backup: ${line}`);
   const [prefix, startMs] = [fileNameOf(network), Date.now()];
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -132,8 +152,7 @@ async function backUpIfDue(
     `${prefix}-${timeText(startMs).replaceAll(':', '')}-${hashOf(lineage)}.tabring${encrypter ? '.age' : ''}`;
   const { path, summary } = await takeBackup({
     ...schedule,
-    connection,
-    browser,
+    withPage,
     path: join(folder, temporary),
     finalPath: found => join(folder, nameOf(found)),
     warn: line => report(printable(line)),

@@ -4,15 +4,14 @@ import type { Encrypter } from 'age-encryption';
 import { assert } from '../../src/core/kernel/machine.ts';
 import type { SnapshotProgress, SnapshotSummary } from '../../src/snapshots/index.ts';
 import { messageOf, onDisk } from '../exit.ts';
-import type { Connection } from '../page/tool-contract.ts';
-import { withGuest, type CallTool, type ToolBrowser } from '../tool-tab.ts';
+import type { CallTool } from '../tool-tab.ts';
 
 /** The end of a file's name while it is written. */
 export const PARTIAL = /\.[0-9a-f]{8}\.partial$/;
 
 export type BackupRequest = {
-  readonly connection: Connection;
-  readonly browser: ToolBrowser;
+  /** Runs work with a page that is on the ring. */
+  readonly withPage: <T>(work: (call: CallTool) => Promise<T>) => Promise<T>;
   readonly hasFiles: boolean;
   readonly encrypter: Encrypter | null;
   /** The temporary file is named after this path, and lies beside it. */
@@ -26,20 +25,22 @@ export type BackupRequest = {
 
 export type Backup = { readonly path: string; readonly summary: SnapshotSummary };
 
-/** Joins as a guest, and writes a snapshot. The file gets its name only when it is complete and on disk. */
+/** Writes a snapshot. The file gets its name only when it is complete and on disk. */
 export async function takeBackup(request: BackupRequest): Promise<Backup> {
-  const { connection, browser, hasFiles, encrypter, warn } = request;
+  const { withPage, hasFiles, encrypter, warn } = request;
   const partial = `${request.path}.${randomBytes(4).toString('hex')}.partial`;
   const writing = <T>(work: () => Promise<T>): Promise<T> =>
     onDisk('Cannot write the snapshot', work);
   // Before the network is disturbed, and for its owner only: it has all data of the network.
   const file = await writing(() => open(partial, 'wx', 0o600));
   try {
-    return await withGuest(connection, browser, async call => {
+    return await withPage(async call => {
       await call('beginBackup', hasFiles);
       const { bytes, summary: summaryOf } = bytesOf(call, request.onProgress);
       const stored = encrypter ? await encrypter.encrypt(bytes) : bytes;
-      await writing(() => writeFile(file, stored));
+      // The reason why the backup has failed is thrown; this would only repeat it.
+      const end = (): Promise<void> => call('endBackup').catch(() => {});
+      await writing(() => writeFile(file, stored)).finally(end);
       const summary = summaryOf();
       const path = request.finalPath?.(summary) ?? request.path;
       await writing(async () => {

@@ -1,4 +1,4 @@
-import type { Status } from './status.ts';
+import { PROBLEM_CODES, type Status } from './status.ts';
 
 type Sample = { readonly value: number | boolean | null; readonly labels?: Record<string, string> };
 
@@ -25,6 +25,17 @@ export function metricsOf(status: Status): string {
     }),
     ...gauge('paused', 'Whether objects, queues and backups are paused.', {
       value: state === 'paused',
+    }),
+    ...gauge(
+      'problem',
+      'Whether the peer has a problem of this kind.',
+      ...PROBLEM_CODES.map(code => ({
+        value: status.problems.some(problem => problem.code === code),
+        labels: { code },
+      })),
+    ),
+    ...gauge('load_ratio', 'The share of its nearest limit that this peer uses.', {
+      value: status.load,
     }),
     ...gauge('disks', 'The lowest number of disks that hold a key.', { value: disks }),
     ...gauge('missing_peers', 'The number of peers that keys wait for.', { value: missing.length }),

@@ -1,6 +1,6 @@
 import { pause } from '../bounded.ts';
 import type { Health } from '../page/health.ts';
-import { describeStatus, statusOf, type Status } from './status.ts';
+import { describeStatus, statusOf, type Problem, type Status } from './status.ts';
 
 const LOOK_MS = 3_000;
 
@@ -21,16 +21,20 @@ export class Monitor {
   }
 
   /** Looks every few seconds until the signal fires. `look` resolves to null while no tab is on the ring. */
-  async run(look: () => Promise<Health | null>, signal: AbortSignal): Promise<void> {
+  async run(
+    look: () => Promise<Health | null>,
+    problems: () => readonly Problem[],
+    signal: AbortSignal,
+  ): Promise<void> {
     while (!signal.aborted) {
       const health = await look();
-      if (!signal.aborted) this.update(health);
+      if (!signal.aborted) this.update(health, problems());
       await pause(LOOK_MS, signal);
     }
   }
 
-  update(health: Health | null): void {
-    const [before, found] = [this.#status, statusOf(this.#network, health)];
+  update(health: Health | null, problems: readonly Problem[] = []): void {
+    const [before, found] = [this.#status, statusOf(this.#network, health, problems)];
     // The time of the last backup matters most while it cannot be read.
     const lastBackup = found.lastBackup === 'unknown' ? before.lastBackup : found.lastBackup;
     this.#status = { ...found, lastBackup };
@@ -38,5 +42,7 @@ export class Monitor {
     for (const line of describeStatus(this.#status)) {
       if (!known.includes(line)) this.#report(`status: ${line}`);
     }
+    const isSolved = before.problems.length > 0 && found.problems.length === 0;
+    if (isSolved && health) this.#report('status: problems: none');
   }
 }

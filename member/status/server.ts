@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { Address } from '../arguments.ts';
 import { messageOf } from '../exit.ts';
 import { METRICS_TYPE, metricsOf } from './metrics.ts';
-import type { Status } from './status.ts';
+import { isHealthy, type Status } from './status.ts';
 
 export interface StatusServer {
   /** The URL of the health route. */
@@ -28,7 +28,7 @@ export async function serveStatus(
     } else {
       answer(
         response,
-        status.isAvailable ? 200 : 503,
+        isHealthy(status) ? 200 : 503,
         'application/json',
         `${JSON.stringify(status)}\n`,
       );

@@ -2,6 +2,14 @@ import { peerName } from '../../src/elements/shared/names.ts';
 import type { Health } from '../page/health.ts';
 import { counted, printable, timeText } from '../terminal.ts';
 
+/** From this share of a limit on, the status has a warning. */
+const LOAD_WARNED = 0.8;
+
+export const PROBLEM_CODES = ['module', 'gateway', 'backup', 'store-full'] as const;
+
+/** A configured service that does not work, or data that is at risk. */
+export type Problem = { readonly code: (typeof PROBLEM_CODES)[number]; readonly text: string };
+
 /** What `status --json` and the health route report. Monitors depend on these fields, so they are only added to. */
 export type Status = {
   readonly network: string;
@@ -21,10 +29,18 @@ export type Status = {
   readonly disks: number | null;
   /** A time, `'never'`, or `'unknown'` while it cannot be read. */
   readonly lastBackup: string;
+  /** The health route fails while there is one. */
+  readonly problems: readonly Problem[];
+  /** The share of its nearest limit that the peer uses; null if unknown. */
+  readonly load: number | null;
 };
 
 /** `health` is null if no peer could be reached. */
-export function statusOf(network: string, health: Health | null): Status {
+export function statusOf(
+  network: string,
+  health: Health | null,
+  ofCommand: readonly Problem[] = [],
+): Status {
   const isAvailable = health !== null && health.blockedShare === 0 && !health.hasUnknownKeys;
   const whileAvailable = health?.isPaused ? 'paused' : 'available';
   const lastBackupMs = health?.lastBackupMs;
@@ -41,14 +57,26 @@ export function statusOf(network: string, health: Health | null): Status {
     })),
     disks: health?.diskCount ?? null,
     lastBackup: lastBackupMs === null ? 'never' : timeText(lastBackupMs ?? NaN),
+    problems: [...(health ? problemsOf(health) : []), ...ofCommand],
+    load: health?.load ?? null,
   };
+}
+
+export function isHealthy({ isAvailable, problems }: Status): boolean {
+  return isAvailable && problems.length === 0;
+}
+
+function problemsOf({ isStoreFull }: Health): Problem[] {
+  const text = 'the disk or the quota is full: reads go on, but writes fail';
+  return isStoreFull ? [{ code: 'store-full', text }] : [];
 }
 
 /** One line for each fact, safe for a terminal. */
 export function describeStatus(status: Status): string[] {
   const { state, missing, disks, lastBackup, lineage } = status;
+  const problems = status.problems.map(({ text }) => printable(`problem: ${text}`));
   if (state === 'unreachable') {
-    return ['keys: unknown; this peer is not on the ring, or does not answer'];
+    return ['keys: unknown; this peer is not on the ring, or does not answer', ...problems];
   }
   const peers = missing.map(({ id, label, since }) => `${label ?? peerName(id)} since ${since}`);
   return [
@@ -57,7 +85,16 @@ export function describeStatus(status: Status): string[] {
     `disks: ${disks === null ? 'unknown' : describeDisks(disks)}`,
     `last backup: ${lastBackup}`,
     `lineage: ${lineage}`,
+    ...describeLoad(status.load ?? 0),
+    ...problems,
   ].map(printable);
+}
+
+/** In steps of 5 %, so that the log gets few lines. */
+function describeLoad(load: number): string[] {
+  if (load < LOAD_WARNED) return [];
+  const percent = 5 * Math.floor(20 * load);
+  return [`warning: the data is at ${percent} % of this peer's limits; at 100 % it cannot grow`];
 }
 
 function describeKeys({ state, blockedShare }: Status): string {

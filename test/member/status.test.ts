@@ -76,8 +76,28 @@ describe('the status of tabring-member', () => {
     assert.equal(monitor.status.lastBackup, '1970-01-02T00:00:00Z');
   });
 
+  it('logs a problem and its end, and warns near the limits', () => {
+    const lines: string[] = [];
+    const monitor = new Monitor('shop', line => lines.push(line));
+    monitor.update({ ...WELL, load: 0.79 });
+    lines.length = 0;
+    for (const load of [0.81, 0.84]) {
+      monitor.update({ ...WELL, load }, [{ code: 'gateway', text: 'no gateway' }]);
+    }
+    assert.match(metricsOf(monitor.status), /problem\{network="shop",code="gateway"\} 1/);
+    monitor.update(WELL);
+    assert.deepEqual(
+      lines.map(line => line.split(' of ')[0]),
+      [
+        'status: warning: the data is at 80 %',
+        'status: problem: no gateway',
+        'status: problems: none',
+      ],
+    );
+  });
+
   it('serves a health route that fails while keys are blocked, and nothing else but metrics', async () => {
-    let health = WELL;
+    let health: Health = WELL;
     const server = await serveStatus({ host: '127.0.0.1', port: 0 }, () =>
       statusOf('shop', health),
     );
@@ -85,6 +105,8 @@ describe('the status of tabring-member', () => {
       (await fetch(new URL(path, server.url), { method })).status;
     try {
       assert.equal(await code('/health'), 200);
+      health = { ...WELL, isStoreFull: true };
+      assert.equal(await code('/health'), 503);
       health = BLOCKED;
       assert.deepEqual(
         await Promise.all([

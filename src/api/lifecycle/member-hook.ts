@@ -15,6 +15,8 @@ export type Inspection = {
   readonly diskCount: number;
   /** The always-on peers that this peer knows, including itself. */
   readonly alwaysOn: readonly string[];
+  /** The share of its nearest storage limit that this peer uses. Absent in earlier releases. */
+  readonly load?: number;
 };
 
 export interface JoinedRing<Ring> {

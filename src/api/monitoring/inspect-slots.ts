@@ -5,6 +5,7 @@ import { all } from '../../core/replication/lineage/roll-call.ts';
 import type { ReplicaOut } from '../../core/replication/replica-contract.ts';
 import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';
 import { viewKey } from '../../core/replication/replica-parts.ts';
+import { loadOf } from '../../core/replication/views/load.ts';
 import type { Roster } from '../../core/ring/roster.ts';
 import type { Inspection } from '../lifecycle/member-hook.ts';
 import type { Supervisor } from '../lifecycle/supervisor.ts';
@@ -65,7 +66,12 @@ function inspect(
         ({ traits }) => traits.role === 'always-on',
       );
       const alwaysOn = cards.map(({ ref }) => ref.peer);
-      onResult({ blockedShare: blockedCount / every.length, diskCount, alwaysOn });
+      onResult({
+        blockedShare: blockedCount / every.length,
+        diskCount,
+        alwaysOn,
+        load: loadOf(parts).own,
+      });
     });
   });
 }

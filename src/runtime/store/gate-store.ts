@@ -5,6 +5,8 @@ import { isOnDemand, supersededError, type PeerStore, type StoreImage } from './
 
 type OnWritten = (error: TabringError | null) => void;
 
+const READ_AGAIN_MS = 2_000;
+
 /** Adapts a page's store to the core's write gate, which uses callbacks instead of promises. */
 export class PageGateStore implements GateStore {
   readonly makeRoom?: GateStore['writeAgain'];
@@ -35,7 +37,11 @@ export class PageGateStore implements GateStore {
   read(key: string, onRead: (record: unknown) => void): void {
     const store = this.#store;
     assert(isOnDemand(store), 'only a store that leaves values on disk is read');
-    store.readItem(key).then(onRead, () => onRead(undefined));
+    store.readItem(key).then(onRead, (error: unknown) => {
+      // A restart would lose the values in memory, too: the store cannot be opened until the disk has room.
+      if (asStoreError(error).code !== 'store-full' || !store.onLost) onRead(undefined);
+      else setTimeout(() => this.read(key, onRead), READ_AGAIN_MS);
+    });
   }
 
   suspect(): void {

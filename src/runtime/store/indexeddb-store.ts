@@ -19,7 +19,10 @@ import {
   DATABASE_TABLES,
   FLUSH_KEY,
   incarnationOf,
-  isDatabaseThere,
+  diskFullError,
+  isOfClosedDatabase,
+  isStoreFull,
+  stateOfDatabase,
   nameOf,
   openPeerDatabase,
   SELF_KEY,
@@ -66,6 +69,8 @@ const FOLD_AFTER_MS = 10_000;
  * 3. After a failed write nothing is written (see `WriteQueue`) until `open` takes over the store again, which a new
  *    run of the peer may do on the same object.
  * 4. Items and transactions are added only while the store has its reserve, except by `makeRoom`.
+ * 5. Chromium closes the database when the disk is full, and cannot open it then. That is no loss: the store refuses
+ *    writes, and its peer goes on with what it has in memory.
  */
 export class IndexedDbStore implements PortableStore, OnDemandStore {
   readonly kind = 'indexeddb';
@@ -88,6 +93,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   #ownedAtMs = 0;
   /** There are writes that a loss of power may undo. */
   #isFlushDue = false;
+  /** The disk was found full, and the store has not been opened since. */
+  #isDiskFull = false;
   #wasConnected = false;
   /** Just created, for a first run that has not begun: there is nothing to take over or to read. */
   #isNew = false;
@@ -175,6 +182,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       if (!isRecent(ownedAtMs) && !(await this.#isOwner())) throw supersededError();
       if (this.#isClosed) throw closedError();
       suspects.delete(this.#name);
+      this.#isDiskFull = false;
       this.#journal = journal;
       this.#foldSoon();
       this.#writes = new WriteQueue((changes, durability) =>
@@ -184,7 +192,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     } catch (error) {
       // The reserve is gone, so nothing else can make room for a deletion.
       if (nameOf(error) === 'QuotaExceededError') this.#reclaimer.start();
-      throw storeError(error, 'the store cannot be read');
+      throw this.#noted(storeError(error, 'the store cannot be read'));
     }
   }
 
@@ -194,7 +202,11 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   async readItem(key: string): Promise<Value | undefined> {
-    const [[, sealed] = []] = await readNow(this.#connected(), 'items', [key]);
+    const [[, sealed] = []] = await readNow(
+      this.#database ?? (await this.#reconnected()),
+      'items',
+      [key],
+    );
     return unseal('items', key, sealed)?.value;
   }
 
@@ -210,7 +222,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       await this.#fold();
       if (changes.some(({ table }) => table === 'items')) this.#reclaimer.start();
     } catch (error) {
-      throw storeError(error, 'the store cannot be written');
+      throw this.#noted(storeError(error, 'the store cannot be written'));
     } finally {
       this.#isTight = false;
     }
@@ -222,7 +234,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   async #isOwner(): Promise<boolean> {
-    const database = this.#connected();
+    const database = this.#database ?? (await this.#reconnected());
     try {
       return (await readIncarnation(database, this.peer)) === this.#incarnation;
     } catch (error) {
@@ -299,8 +311,15 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   #connected(): PeerDatabase {
-    if (this.#isClosed || this.#database === null) throw closedError();
+    if (this.#isClosed) throw closedError();
+    if (this.#database === null) throw this.#isDiskFull ? diskFullError() : closedError();
     return this.#database;
+  }
+
+  /** Rejects with `store-full` while the disk has no room to open the database. */
+  async #reconnected(): Promise<PeerDatabase> {
+    if (this.#isDiskFull && !(await this.connect({ mayCreate: false }))) throw lostError();
+    return this.#connected();
   }
 
   #foldSoon(): void {
@@ -329,7 +348,7 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       // The peer restarts, and its `open` reports the block if it is damaged.
       const error = await this.#failure('a block is damaged', 'the store cannot be read');
       writes.fail(error);
-      if (this.#journal === journal) this.onLost?.(error);
+      if (this.#journal === journal && !isStoreFull(error)) this.onLost?.(error);
     }
     if (this.#folding === journal) this.#folding = null;
   }
@@ -383,7 +402,15 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   async #failure(cause: unknown, what: string): Promise<TabringError> {
     const error = storeError(cause, what);
     const isUnknown = error !== cause && error.code === 'store-failed';
-    return isUnknown && !(await isDatabaseThere(this.#name)) ? lostError() : error;
+    const state = isUnknown ? await stateOfDatabase(this.#name) : null;
+    this.#isDiskFull ||= state === 'full';
+    return state === 'gone' ? lostError() : this.#noted(error);
+  }
+
+  /** Notes a full disk. From then on, it also explains the requests that fail because the database is closed. */
+  #noted(error: TabringError): TabringError {
+    this.#isDiskFull ||= isStoreFull(error) && nameOf(error.cause) !== 'QuotaExceededError';
+    return this.#isDiskFull && isOfClosedDatabase(error.cause) ? diskFullError(error.cause) : error;
   }
 
   async #onLost(
@@ -393,8 +420,12 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     if (database === null || this.#database !== database) return;
     this.#database = null; // The next `open` reconnects.
     const writes = this.#writes;
-    const isGone = why === 'deleted' || (why === 'closed' && !(await isDatabaseThere(this.#name)));
+    const state = why === 'closed' ? await stateOfDatabase(this.#name) : null;
     if (this.#isClosed || this.#writes !== writes) return; // The loss no longer matters.
+    const isGone = why === 'deleted' || state === 'gone';
+    if (state === 'full' || (state === 'there' && this.#isDiskFull)) {
+      return writes?.fail(this.#noted(diskFullError()));
+    }
     const text = 'the browser has closed the store, or a later version of tabring needs it';
     const error = isGone ? lostError() : new TabringError('store-failed', text);
     writes?.fail(error);

@@ -17,6 +17,12 @@ const DATABASE_VERSION = 5;
 /** The first version whose pages share a ring with this one. */
 const SHARED_VERSION = 4;
 
+/**
+ * How Chromium reports a write for which the disk had no room, if the quota has admitted it. A failed flush does not
+ * count, because its write may be stored.
+ */
+const DISK_FULL = /FILE_ERROR_NO_SPACE(?!.*Sync)|Failed to write blobs \(IOError\)/;
+
 /** The tables of versions 1 and 2. */
 const OLD_TABLES = ['self', 'meta', 'items', 'cells'] as const;
 
@@ -162,9 +168,9 @@ function sealOldRecords(transaction: Upgrade): void {
   }
 }
 
-/** Whether the database exists. Does not create one; a database that cannot be opened counts as existing. */
-export async function isDatabaseThere(name: string): Promise<boolean> {
-  const look = async (): Promise<boolean> => {
+/** Does not create the database. One that cannot be opened is `there`, or `full` if the disk has no room to open it. */
+export async function stateOfDatabase(name: string): Promise<'there' | 'gone' | 'full'> {
+  const look = async (): Promise<'there' | 'gone'> => {
     const database = await openPeerDatabase({
       name,
       mayCreate: false,
@@ -172,14 +178,28 @@ export async function isDatabaseThere(name: string): Promise<boolean> {
       onLost: () => {},
     });
     database?.close();
-    return database !== null;
+    return database ? 'there' : 'gone';
   };
   try {
     // A browser that is clearing its data aborts the first request, and answers the second.
     return await look().catch(look);
-  } catch {
-    return true;
+  } catch (error) {
+    return isStoreFull(error) ? 'full' : 'there';
   }
+}
+
+export function isStoreFull(error: unknown): boolean {
+  return error instanceof TabringError && error.code === 'store-full';
+}
+
+/** Whether a request has failed without an effect, because the browser has closed its database or is closing it. */
+export function isOfClosedDatabase(error: unknown): boolean {
+  const isClosing = /Not connected|Connection is closing(?!.*Sync)/.test(String(error));
+  return isClosing || nameOf(error) === 'InvalidStateError';
+}
+
+export function diskFullError(cause?: unknown): TabringError {
+  return new TabringError('store-full', 'the store cannot be written: the disk is full', { cause });
 }
 
 /** The incarnation, which changes whenever a page opens the store; null if the record is damaged. */
@@ -205,6 +225,7 @@ export function storeError(error: unknown, what: string): TabringError {
       cause: error,
     });
   }
+  if (DISK_FULL.test(String(error))) return diskFullError(error);
   if (nameOf(error) === 'VersionError') {
     const text =
       `${what}: a later version of tabring has written it. ` +

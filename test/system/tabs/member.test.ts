@@ -28,6 +28,7 @@ declare global {
 
 const START_MS = 90_000;
 const END_MS = 45_000;
+const TIMED = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ (.*)/;
 const SECRET = 'for members';
 const TOKEN = 'a token of the operator';
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
@@ -70,7 +71,9 @@ async function withMember(
   });
   const closed = once(child, 'close') as Promise<[number | null]>;
   const lines: string[] = [];
-  createInterface({ input: child.stdout }).on('line', line => lines.push(line));
+  createInterface({ input: child.stdout }).on('line', line => {
+    lines.push(TIMED.exec(line)?.[1] ?? `without a time: ${line}`);
+  });
   try {
     await test({ lines, said: (pattern, count) => untilSaid(lines, pattern, count) });
     process.kill(-child.pid!, signal);
