@@ -43,6 +43,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
     member: async () => (await import('./member/size.ts')).measure(countOf('KEYS') ?? undefined),
+    damages: async () =>
+      (await import('./member/damages.ts')).measure(options.seed, countOf('SEEDS') ?? 100),
     soak: async () => (await import('./member/soak.ts')).measure(countOf('MINUTES') ?? undefined),
     standby: async () => (await import('./standby.ts')).measure(),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),

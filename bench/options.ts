@@ -23,6 +23,7 @@ const WITH_WORDS = new Set([
   'orders',
   'member',
   'soak',
+  'damages',
 ]);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
@@ -81,6 +82,7 @@ Only by name
   orders [SEEDS]      eight simulated clerks in an order system after TPC-C (default 3 seeds)
   member [KEYS]       memory of the built tabring-member: empty, filled, and during a backup (default 100,000)
   soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
+  damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
   standby             what standby copies add to a put among twelve simulated browsers
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed

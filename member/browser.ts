@@ -3,6 +3,7 @@ import type { Readable, Writable } from 'node:stream';
 import { settlesWithin } from './bounded.ts';
 import { BROWSER_SESSION, DevTools } from './devtools.ts';
 import { showAlive } from './profile-lock.ts';
+import { hasSqlite } from './store/layout.ts';
 
 const FLAGS = [
   '--headless',
@@ -28,20 +29,24 @@ const FLAGS = [
   '--disable-extensions',
   '--disable-quic',
   '--disable-sync',
-  `--disable-features=${[
-    'WebRtcHideLocalIpsWithMdns', // A server's address is no secret, and its network may lack mDNS.
-    'HttpsUpgrades',
-    'HttpsFirstBalancedModeAutoEnable',
-    'MediaRouter',
-    'OptimizationHints',
-    'NetworkTimeServiceQuerying',
-    'AimEnabled',
-    'PreconnectToSearch',
-    'Translate',
-    'WebUIOmniboxPopup',
-    'WebUIOmniboxAimPopup',
-  ].join(',')}`,
 ];
+
+const DISABLED_FEATURES = [
+  'WebRtcHideLocalIpsWithMdns', // A server's address is no secret, and its network may lack mDNS.
+  'HttpsUpgrades',
+  'HttpsFirstBalancedModeAutoEnable',
+  'MediaRouter',
+  'OptimizationHints',
+  'NetworkTimeServiceQuerying',
+  'AimEnabled',
+  'PreconnectToSearch',
+  'Translate',
+  'WebUIOmniboxPopup',
+  'WebUIOmniboxAimPopup',
+];
+
+/** IndexedDB stays in LevelDB, whose files `StoreGuard` can verify, unless a profile has left it already. */
+const SQLITE_FEATURES = ['IdbSqliteBackingStore', 'IdbSqliteOnDiskRollout'];
 
 /**
  * A page needs permission to reach a signaling server on this machine or its local network; the name depends on the
@@ -90,7 +95,9 @@ export class Browser {
   private constructor({ executable, data, flags }: BrowserOptions) {
     const sandbox = process.getuid?.() === 0 ? ['--no-sandbox'] : []; // It refuses to start as root.
     const variables = Object.entries(process.env).filter(([name]) => !SECRETS.has(name));
-    const child = spawn(executable, [...FLAGS, ...sandbox, `--user-data-dir=${data}`, ...flags], {
+    const disabled = [...DISABLED_FEATURES, ...(hasSqlite(data) ? [] : SQLITE_FEATURES)];
+    const own = [`--disable-features=${disabled.join()}`, `--user-data-dir=${data}`];
+    const child = spawn(executable, [...FLAGS, ...sandbox, ...own, ...flags], {
       env: Object.fromEntries(variables),
       stdio: ['ignore', 'ignore', 'pipe', 'pipe', 'pipe'],
       // Ctrl+C signals the whole process group, but the browser must run until its tabs have left.
@@ -128,6 +135,11 @@ export class Browser {
       browser.#send('Browser.setPermission', { origin, permission: { name }, setting: 'granted' });
     await Promise.allSettled(PERMISSIONS.map(grant)); // Each version refuses the names that it lacks.
     return browser;
+  }
+
+  async majorVersion(): Promise<number> {
+    const { product } = (await this.#send('Browser.getVersion')) as { product: string };
+    return Number(/\/(\d+)/.exec(product)?.[1] ?? 0);
   }
 
   /** Ends the browser in order, so that it writes its files; kills it if that takes too long. */

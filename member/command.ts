@@ -1,6 +1,7 @@
 import { backup } from './commands/backup.ts';
 import { continueForGood } from './commands/continue.ts';
 import { dump } from './commands/dump.ts';
+import { repair } from './commands/repair.ts';
 import { restore } from './commands/restore.ts';
 import { runPeer } from './commands/run.ts';
 import { status } from './commands/status.ts';
@@ -11,7 +12,7 @@ import { whenParentEnds } from './parent.ts';
 import { printable } from './terminal.ts';
 
 const SUBCOMMANDS = new Map<string, Subcommand>(
-  Object.entries({ status, continue: continueForGood, backup, verify, dump, restore }),
+  Object.entries({ status, continue: continueForGood, backup, verify, dump, restore, repair }),
 );
 
 /** The subcommand of this name; for any other first word, the always-on peer. */

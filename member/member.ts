@@ -13,11 +13,15 @@ import { CONTROL_NAME, type Control, type Report } from './page/report.ts';
 import { clearStaleLock } from './profile-lock.ts';
 import type { Site } from './site.ts';
 import type { Problem } from './status/status.ts';
+import { Refusal, StoreGuard } from './store/guard.ts';
 import { printable } from './terminal.ts';
 import { toolOf, type CallTool } from './tool-tab.ts';
 
 /** Each new attempt of a module reopens its tab, so keys wait for a moment. */
 const MODULE_RETRY_MS_MAX = 300_000;
+
+/** Pause between two looks of the `StoreGuard`. */
+const GUARD_MS = 2_000;
 
 /** How long a page may take to call `Tabring.join`. */
 const BEGIN_TIMEOUT_MS = 60_000;
@@ -53,18 +57,25 @@ export class Member {
   /** Why the module has failed, by the number of its tab. */
   readonly #failures = new Map<number, string>();
   readonly #stopping = new AbortController();
+  readonly #guard: StoreGuard;
   #browser: Browser | null = null;
   #supervising: Promise<void> = Promise.resolve();
 
   private constructor(options: MemberOptions) {
     this.#options = options;
+    this.#guard = new StoreGuard(options.folder.path, options.report);
   }
 
-  /** Resolves when the browser runs; its tabs open and join by themselves. */
+  /** Resolves when the browser runs; its tabs open and join by themselves. May reject with `Refusal`. */
   static async start(options: MemberOptions): Promise<Member> {
     const member = new Member(options);
     member.#supervising = member.#supervise(await member.#launch());
     return member;
+  }
+
+  /** Resolves after `stop`. Rejects with `Refusal` when the folder is found damaged; the browser has ended then. */
+  get ended(): Promise<void> {
+    return this.#supervising;
   }
 
   /** The open tabs, for tests. */
@@ -107,12 +118,14 @@ export class Member {
 
   /** Ends the browser. With `leaveMs` above 0, first hands the replicas to other members, if any are present. */
   async stop(): Promise<void> {
-    const { tabs } = this;
+    // Between two browsers, another command may have taken the folder.
+    const [{ tabs }, isOwner] = [this, this.#browser !== null];
     this.#stopping.abort();
     await this.#handOver(tabs);
     await Promise.all(tabs.map(tab => tab.close()));
     await this.#browser?.close();
     await this.#supervising;
+    if (isOwner) await this.#guard.close();
   }
 
   get #isStopping(): boolean {
@@ -138,13 +151,19 @@ export class Member {
   async #launch(): Promise<Browser> {
     const { executable, folder, browserFlags: flags, site, report } = this.#options;
     await clearStaleLock(folder.path, report);
-    this.#browser = await Browser.launch({
+    const browser = await Browser.launch({
       executable,
       data: folder.path,
       flags,
       origin: site.origin,
     });
-    return this.#browser;
+    try {
+      await this.#guard.admit(await browser.majorVersion());
+    } catch (error) {
+      await browser.close();
+      throw error;
+    }
+    return (this.#browser = browser);
   }
 
   async #supervise(first: Browser): Promise<void> {
@@ -159,8 +178,14 @@ export class Member {
         for (let number = 1; number <= tabCount; number++) {
           void this.#keepOpen(number, browser, signal);
         }
-        await browser.ended;
-        gone.abort();
+        void browser.ended.then(() => gone.abort());
+        try {
+          for (; !gone.signal.aborted; await pause(GUARD_MS, gone.signal)) await this.#guard.look();
+        } finally {
+          gone.abort();
+          this.#browser = null;
+          await browser.close();
+        }
         if (this.#isStopping) return;
       }
       const waitMs = backOff.next();
@@ -168,6 +193,7 @@ export class Member {
       await pause(waitMs, this.#stopping.signal);
       if (this.#isStopping) return;
       browser = await this.#launch().catch((error: unknown) => {
+        if (error instanceof Refusal) throw error;
         report(messageOf(error));
         return null;
       });

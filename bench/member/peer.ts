@@ -18,28 +18,45 @@ export class BenchPeer {
   readonly folder = mkdtempSync(join(tmpdir(), 'tabring-bench-'));
   log = '';
   #child: ChildProcess | null = null;
+  #closed: Promise<unknown> = Promise.resolve();
 
   start(module: string, args: readonly string[] = []): void {
     writeFileSync(join(this.folder, 'peer.js'), module);
     const words = `--network ${NETWORK} --serve-signaling 0 --data data --module peer.js`.split(
       ' ',
     );
+    this.#spawn([...words, ...args]);
+  }
+
+  /** Runs a subcommand on the folder. Resolves to its exit code. */
+  async run(...args: string[]): Promise<number | null> {
+    const words = [...args, '--network', NETWORK, '--data', 'data'];
+    const [code] = (await once(this.#spawn(words), 'close')) as [number | null];
+    return code;
+  }
+
+  #spawn(words: readonly string[]): ChildProcess {
     const flags = [ONLY_THIS_MACHINE, '--enable-precise-memory-info'].map(
       flag => `--browser-flag=${flag}`,
     );
     const bin = join(ROOT, 'dist/tabring-member.js');
     this.log = '';
-    this.#child = spawn(process.execPath, [bin, ...words, ...flags, ...args], {
+    this.#child = spawn(process.execPath, [bin, ...words, ...flags], {
       cwd: this.folder,
       env: { ...process.env, npm_command: 'bench' }, // It then ends with this process.
-      stdio: ['ignore', 'pipe', 'inherit'],
+      stdio: ['ignore', 'pipe', 'pipe'],
     });
-    this.#child.stdout?.on('data', text => (this.log += String(text)));
+    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+      stream?.on('data', text => (this.log += String(text)));
+    }
+    this.#closed = once(this.#child, 'close');
+    return this.#child;
   }
 
-  async said(pattern: RegExp): Promise<RegExpExecArray> {
+  async said(pattern: RegExp, patienceMs = PATIENCE_MS): Promise<RegExpExecArray> {
     const isDone = (log: string): boolean => pattern.test(log) || this.#child?.exitCode !== null;
-    const found = pattern.exec(await untilTrue(() => this.log, isDone, PATIENCE_MS));
+    if (!pattern.test(await untilTrue(() => this.log, isDone, patienceMs))) await this.stop();
+    const found = pattern.exec(this.log);
     if (found) return found;
     throw new Error(`the peer has not logged ${pattern}; did you run npm run build?\n${this.log}`);
   }
@@ -59,8 +76,17 @@ export class BenchPeer {
   }
 
   async stop(): Promise<void> {
-    const child = this.#child;
-    if (child?.kill()) await once(child, 'close');
+    this.#child?.kill();
+    await this.#closed;
+  }
+
+  /** Ends all its processes at one instant. */
+  async powerOff(): Promise<void> {
+    const pids = treeOf(String(this.#child?.pid)).map(Number);
+    for (const signal of ['SIGSTOP', 'SIGKILL'] as const) {
+      for (const pid of pids) unlessEnded(() => process.kill(pid, signal));
+    }
+    await this.#closed;
   }
 
   async remove(): Promise<void> {

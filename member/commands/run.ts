@@ -34,7 +34,10 @@ export const runPeer: Subcommand = {
     ),
 };
 
-async function run(options: CommandOptions, { installation, signal }: Context): Promise<void> {
+async function run(options: CommandOptions, context: Context): Promise<void> {
+  const { installation } = context;
+  const failed = new AbortController();
+  const signal = AbortSignal.any([context.signal, failed.signal]);
   const { network, tabCount, data, degree, space, application } = options;
   const secret = secretOfEnvironment();
   const signalingToken = tokenOf(options);
@@ -104,6 +107,7 @@ async function run(options: CommandOptions, { installation, signal }: Context): 
       monitor.run(() => member.health(), problems, signal),
       backups?.run({ network, page, signal, report: log }),
     ];
+    member.ended.catch(() => failed.abort()); // `stop` rejects with the reason.
     if (!signal.aborted) await once(signal, 'abort');
     log('shutting down');
     await Promise.all([member.stop(), ...work]);

@@ -26,6 +26,8 @@ export type Health = {
   readonly alwaysOn: readonly string[];
   /** Whether this peer's store refuses writes. */
   readonly isStoreFull?: boolean;
+  /** The number of damaged records that this peer has found at its start. */
+  readonly damagedCount?: number;
   /** The share of its nearest limit that this peer uses. */
   readonly load?: number;
   /** Null if there has been no backup; absent if that cannot be read. */
@@ -38,6 +40,7 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
   const hasUnknownKeys = missing?.reason === 'no-copy';
   const blockedShare = inspection?.blockedShare ?? (missing && !hasUnknownKeys ? 1 : 0);
   const notes = blockedShare === 0 ? await readNotes(ring) : null;
+  const { store, counters } = ring.snapshot();
   return {
     lineage: lineage.id,
     blockedShare,
@@ -46,7 +49,8 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     missing: missing?.peers ?? [],
     diskCount: inspection?.diskCount ?? null,
     alwaysOn: inspection?.alwaysOn ?? [],
-    isStoreFull: ring.snapshot().store.isFull,
+    isStoreFull: store.isFull,
+    damagedCount: counters['store.damaged'] ?? 0,
     load: inspection?.load ?? 0,
     ...(notes && { lastBackupMs: notes.lastBackupMs }),
   };

@@ -5,7 +5,7 @@ import { counted, printable, timeText } from '../terminal.ts';
 /** From this share of a limit on, the status has a warning. */
 const LOAD_WARNED = 0.8;
 
-export const PROBLEM_CODES = ['module', 'gateway', 'backup', 'store-full'] as const;
+export const PROBLEM_CODES = ['module', 'gateway', 'backup', 'store-full', 'damaged'] as const;
 
 /** A configured service that does not work, or data that is at risk. */
 export type Problem = { readonly code: (typeof PROBLEM_CODES)[number]; readonly text: string };
@@ -66,9 +66,17 @@ export function isHealthy({ isAvailable, problems }: Status): boolean {
   return isAvailable && problems.length === 0;
 }
 
-function problemsOf({ isStoreFull }: Health): Problem[] {
-  const text = 'the disk or the quota is full: reads go on, but writes fail';
-  return isStoreFull ? [{ code: 'store-full', text }] : [];
+function problemsOf({ isStoreFull, damagedCount = 0, blockedShare }: Health): Problem[] {
+  const problems: Problem[] = [];
+  if (isStoreFull) {
+    const text = 'the disk or the quota is full: reads go on, but writes fail';
+    problems.push({ code: 'store-full', text });
+  }
+  if (damagedCount > 0 && blockedShare > 0) {
+    const text = `the data folder is damaged in ${counted(damagedCount, 'record')}, and too few other copies are online: run \`tabring-member continue\` or \`tabring-member restore\``;
+    problems.push({ code: 'damaged', text });
+  }
+  return problems;
 }
 
 /** One line for each fact, safe for a terminal. */
