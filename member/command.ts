@@ -2,6 +2,7 @@ import { backup } from './commands/backup.ts';
 import { continueForGood } from './commands/continue.ts';
 import { dump } from './commands/dump.ts';
 import { repair } from './commands/repair.ts';
+import { resolve } from './commands/resolve.ts';
 import { restore } from './commands/restore.ts';
 import { runPeer } from './commands/run.ts';
 import { status } from './commands/status.ts';
@@ -12,7 +13,16 @@ import { whenParentEnds } from './parent.ts';
 import { printable } from './terminal.ts';
 
 const SUBCOMMANDS = new Map<string, Subcommand>(
-  Object.entries({ status, continue: continueForGood, backup, verify, dump, restore, repair }),
+  Object.entries({
+    status,
+    continue: continueForGood,
+    backup,
+    verify,
+    dump,
+    restore,
+    repair,
+    resolve,
+  }),
 );
 
 /** The subcommand of this name; for any other first word, the always-on peer. */

@@ -21,7 +21,7 @@ const TAB_COUNT_MAX = 64;
 const LEAVE_MS_MAX = 3_600_000;
 
 export const USAGE = `tabring-member --network NAME [--signaling URL] [OPTION …]
-tabring-member status | continue | backup | verify | dump | restore | repair …   (each has --help)
+tabring-member status | continue | backup | verify | dump | restore | repair | resolve …   (each has --help)
 In a clone of the repository: npm run member -- --network NAME …
 
 Runs an always-on peer: headless tabs that keep a network's data available.

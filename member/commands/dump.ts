@@ -16,6 +16,7 @@ export const dump: Subcommand = {
   usage: `tabring-member dump FILE [--out FOLDER] [--identity FILE]
 
 Writes the keys, collections, partitions and sets of a snapshot as JSON Lines. Needs no network and no browser.
+FILE may also be the export of a peer or of a retired store.
   --out FOLDER          a new folder for keys.jsonl, collections/NAME.jsonl, partitions.jsonl and sets.jsonl
                         (default: all entries on the standard output, each with its type)
 ${IDENTITY_USAGE}`,
@@ -25,7 +26,7 @@ ${IDENTITY_USAGE}`,
     const { values, positionals } = parsing(() =>
       parseArgs({ args, options, allowPositionals: true }),
     );
-    const file = await SnapshotFile.open(
+    const file = await SnapshotFile.openForDump(
       parsing(() => fileArgument(positionals)),
       values.identity,
     );

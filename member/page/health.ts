@@ -1,4 +1,4 @@
-import type { Joined } from '../../src/api/lifecycle/member-host.ts';
+import { ROLLBACKS, type Joined } from '../../src/api/lifecycle/member-host.ts';
 import type { Tabring } from '../../src/index.ts';
 
 /** The partition in which the commands note their last backup, so that every peer can tell its time. */
@@ -6,6 +6,17 @@ const BACKUPS = 'tabring/backups';
 const LATEST = 'latest';
 
 const TIMEOUT_MS = 15_000;
+
+/** So many reports are read at once. */
+const ROLLBACK_COUNT_MAX = 32;
+
+/** A browser's report that an always-on peer has lost writes. `isKept`: it has set its own copy aside. */
+export type Rollback = {
+  readonly peer: string;
+  readonly label: string | null;
+  readonly atMs: number;
+  readonly isKept: boolean;
+};
 
 /** The state of a network, as one of its peers sees it. */
 export type Health = {
@@ -30,6 +41,8 @@ export type Health = {
   readonly damagedCount?: number;
   /** The share of its nearest limit that this peer uses. */
   readonly load?: number;
+  /** Absent if they cannot be read. */
+  readonly rollbacks?: readonly Rollback[];
   /** Null if there has been no backup; absent if that cannot be read. */
   readonly lastBackupMs?: number | null;
 };
@@ -52,7 +65,7 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     isStoreFull: store.isFull,
     damagedCount: counters['store.damaged'] ?? 0,
     load: inspection?.load ?? 0,
-    ...(notes && { lastBackupMs: notes.lastBackupMs }),
+    ...(notes && { lastBackupMs: notes.lastBackupMs, rollbacks: notes.rollbacks }),
   };
 }
 
@@ -60,19 +73,32 @@ export function noteBackup(ring: Tabring, atMs: number): Promise<void> {
   return ring.partition(BACKUPS).put(LATEST, { atMs });
 }
 
+/** Any member can write the row. */
+function rollbackOf(peer: string, row: unknown): Rollback {
+  const { label, atMs, isKept } = Object(row) as Record<string, unknown>;
+  return {
+    peer,
+    label: typeof label === 'string' ? label.slice(0, 64) : null,
+    atMs: typeof atMs === 'number' ? atMs : 0,
+    isKept: isKept === true,
+  };
+}
+
 /** Null if a continuation has no copy of them, or their keys have just lost their majority. */
 async function readNotes(
   ring: Tabring,
-): Promise<{ lastBackupMs: number | null; isAwaiting: boolean } | null> {
+): Promise<{ lastBackupMs: number | null; isAwaiting: boolean; rollbacks: Rollback[] } | null> {
   try {
-    const [backup, awaited] = await Promise.all([
+    const [backup, awaited, reports] = await Promise.all([
       ring.partition(BACKUPS).get(LATEST),
       ring.partition('tabring/reunions').get('awaited'),
+      ring.partition(ROLLBACKS).range({ limit: ROLLBACK_COUNT_MAX }),
     ]);
     const atMs: unknown = Reflect.get(Object(backup), 'atMs');
     return {
       lastBackupMs: typeof atMs === 'number' ? atMs : null,
       isAwaiting: awaited !== undefined,
+      rollbacks: reports.entries.map(([peer, row]) => rollbackOf(peer, row)),
     };
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'no-majority') return null;

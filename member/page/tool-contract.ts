@@ -38,6 +38,8 @@ export interface Tool extends BackupTool {
   health(): Promise<Health>;
   /** Asks an always-on peer to continue this lineage for good. Resolves when it has begun. */
   askToContinue(peer: string, lineage: string): Promise<void>;
+  /** Removes the reports of a rollback that these peers have made. */
+  resolve(peers: readonly string[]): Promise<void>;
   /** Fills this browser's storage from the snapshot at `SNAPSHOT_PATH`. Resolves to the id of the new lineage. */
   restore(request: RestoreRequest): Promise<string>;
 }

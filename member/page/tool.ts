@@ -1,4 +1,9 @@
-import { MEMBER_HOST, type Joined, type MemberHost } from '../../src/api/lifecycle/member-host.ts';
+import {
+  MEMBER_HOST,
+  ROLLBACKS,
+  type Joined,
+  type MemberHost,
+} from '../../src/api/lifecycle/member-host.ts';
 import { Tabring, type PeerId } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { restore, restoreFiles, SnapshotError } from '../../src/snapshots/index.ts';
@@ -42,6 +47,11 @@ const tool: Tool = {
 
   async askToContinue(peer, lineage) {
     await required(joined).ring.request(peer as PeerId, lineage, { handler: CONTINUE_HANDLER });
+  },
+
+  async resolve(peers) {
+    const reports = required(joined).ring.partition(ROLLBACKS);
+    await Promise.all(peers.map(peer => reports.delete(peer)));
   },
 
   async restore(request) {

@@ -1,8 +1,11 @@
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
+import { CodedError } from '../../src/core/kernel/errors.ts';
+import { MAGIC as STORE_MAGIC } from '../../src/runtime/store/store-file.ts';
 import { SnapshotError } from '../../src/snapshots/errors.ts';
 import type { SnapshotSummary } from '../../src/snapshots/index.ts';
+import { snapshotOfStore } from '../../src/snapshots/store-snapshot.ts';
 import { verifySnapshot } from '../../src/snapshots/verify.ts';
 import { TEXTS } from '../arguments.ts';
 import { CommandError, onDisk } from '../exit.ts';
@@ -37,6 +40,22 @@ export class SnapshotFile {
     const web = () =>
       Readable.toWeb(plain(), { strategy: { highWaterMark: 1 } }) as ReadableStream<Uint8Array>;
     return new SnapshotFile(path, size, () => decrypted(web(), decrypter));
+  }
+
+  /** Like `open`, but also takes a file of `ring.export`, which is converted in memory. */
+  static async openForDump(path: string, identities?: readonly string[]): Promise<SnapshotFile> {
+    const reading = <T>(work: () => Promise<T>): Promise<T> => onDisk('Cannot read the file', work);
+    const { size, start } = await reading(() => startOf(path));
+    if (!start.startsWith(Buffer.from(STORE_MAGIC).toString('latin1')))
+      return SnapshotFile.open(path, identities);
+    const bytes = await reading(() => readFile(path));
+    try {
+      const blocks = snapshotOfStore(bytes);
+      return new SnapshotFile(path, size, () => Readable.from(blocks));
+    } catch (cause) {
+      if (!(cause instanceof CodedError)) throw cause;
+      throw new CommandError('badFile', `${path} is refused: ${cause.message}`, { cause });
+    }
   }
 
   private constructor(path: string, size: number, bytes: () => AsyncIterable<Uint8Array>) {

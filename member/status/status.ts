@@ -1,11 +1,18 @@
 import { peerName } from '../../src/elements/shared/names.ts';
-import type { Health } from '../page/health.ts';
+import type { Health, Rollback } from '../page/health.ts';
 import { counted, printable, timeText } from '../terminal.ts';
 
 /** From this share of a limit on, the status has a warning. */
 const LOAD_WARNED = 0.8;
 
-export const PROBLEM_CODES = ['module', 'gateway', 'backup', 'store-full', 'damaged'] as const;
+export const PROBLEM_CODES = [
+  'module',
+  'gateway',
+  'backup',
+  'store-full',
+  'damaged',
+  'rolled-back',
+] as const;
 
 /** A configured service that does not work, or data that is at risk. */
 export type Problem = { readonly code: (typeof PROBLEM_CODES)[number]; readonly text: string };
@@ -66,8 +73,16 @@ export function isHealthy({ isAvailable, problems }: Status): boolean {
   return isAvailable && problems.length === 0;
 }
 
-function problemsOf({ isStoreFull, damagedCount = 0, blockedShare }: Health): Problem[] {
-  const problems: Problem[] = [];
+function problemsOf({
+  isStoreFull,
+  damagedCount = 0,
+  blockedShare,
+  rollbacks = [],
+}: Health): Problem[] {
+  const problems = rollbacks.map((one): Problem => ({
+    code: 'rolled-back',
+    text: `${describeRollback(one)}; see "A rollback" in the runbook`,
+  }));
   if (isStoreFull) {
     const text = 'the disk or the quota is full: reads go on, but writes fail';
     problems.push({ code: 'store-full', text });
@@ -77,6 +92,11 @@ function problemsOf({ isStoreFull, damagedCount = 0, blockedShare }: Health): Pr
     problems.push({ code: 'damaged', text });
   }
   return problems;
+}
+
+export function describeRollback({ peer, label, atMs, isKept }: Rollback): string {
+  const kept = isKept ? `, and keeps its copy as the retired store ${peer}` : '';
+  return `an always-on peer has gone back to an earlier state, and has lost writes: ${label ?? peerName(peer)} noticed it at ${timeText(atMs)}${kept}`;
 }
 
 /** One line for each fact, safe for a terminal. */

@@ -32,6 +32,7 @@ import { reportPeer } from './monitoring/report-peer.ts';
 import { takeSnapshot } from './monitoring/take-snapshot.ts';
 import { hasOtherMembers, memberHost } from './lifecycle/member-hook.ts';
 import { mergeWith } from './lifecycle/merge.ts';
+import { reportRollbacks } from './lifecycle/rollback-reports.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
 import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
 import { withBudget } from './messages/limits.ts';
@@ -159,6 +160,7 @@ export class Tabring extends RingMessaging {
     if (mark) parts.lineage.set(mark);
     await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
     tellMemoryOnly(ring);
+    if (platform === PAGE_PLATFORM) reportRollbacks(ring, parts.tab.network, checked.label);
     return ring;
   }
 

@@ -9,6 +9,7 @@ import { PeerDriver, type DriverOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';
 import { LocalLinks } from './link/local-links.ts';
 import type { PagePeers } from './page-peers.ts';
+import { noteRollback } from './store/rollback-notes.ts';
 import { retire } from './store/set-aside.ts';
 
 export type HostedPeerOptions = Omit<DriverOptions, 'negotiate' | 'life' | 'onStoreLost'> & {
@@ -213,6 +214,10 @@ export class HostedPeer {
     if (event.type === 'ring.joinFailed') this.#onJoined?.(false);
     if (event.type === 'replica.drained') this.#onDrained?.(event.isComplete);
     this.#options.onEvent(event);
+    if (event.type === 'lineage.rolledBack') {
+      const note = { peer: this.id, alwaysOn: event.peer, isKept: event.isSetAside };
+      noteRollback(this.#options.network, { ...note, atMs: Date.now() });
+    }
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {
       if (event.isSetAside) retire(this.#options.network, this.id);

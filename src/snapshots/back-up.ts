@@ -11,7 +11,7 @@ import { BlockWriter } from './block-writer.ts';
 import { CutReader } from './cut-reader.ts';
 import { takeCut } from './cut.ts';
 import { checks } from './errors.ts';
-import { BLOCK_BYTES, networkIdOf, type Block, type StoredItem } from './format.ts';
+import { inBlocks, networkIdOf, type Block } from './format.ts';
 import { Owners } from './owners.ts';
 import { blocksOfFiles, PinnedFiles } from './pinned-files.ts';
 import { Tally } from './tally.ts';
@@ -153,17 +153,4 @@ async function* stepsOf(
     if (block.kind === 'missing') doneBytes = endBytes;
     yield { phase: 'files', share: doneBytes / totalBytes, block };
   }
-}
-
-/** The pages of several sources together may exceed the size of a block. */
-function* inBlocks(items: readonly StoredItem[]): Iterable<StoredItem[]> {
-  let [block, bytes]: [StoredItem[], number] = [[], 0];
-  for (const item of items) {
-    block.push(item);
-    bytes += item[0].length + item[1].length;
-    if (bytes < BLOCK_BYTES) continue;
-    yield block;
-    [block, bytes] = [[], 0];
-  }
-  if (block.length > 0) yield block;
 }

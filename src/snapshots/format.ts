@@ -67,3 +67,16 @@ export type FileHead = Bodies['file'];
 export function networkIdOf(network: string): string {
   return toHex(sha256(utf8ToBytes(`tabring snapshot: ${network}`))).slice(0, 32);
 }
+
+/** Splits items into blocks of about `BLOCK_BYTES`. */
+export function* inBlocks(items: readonly StoredItem[]): Iterable<StoredItem[]> {
+  let [block, bytes]: [StoredItem[], number] = [[], 0];
+  for (const item of items) {
+    block.push(item);
+    bytes += item[0].length + item[1].length;
+    if (bytes < BLOCK_BYTES) continue;
+    yield block;
+    [block, bytes] = [[], 0];
+  }
+  if (block.length > 0) yield block;
+}

@@ -12,7 +12,7 @@ import { storeNameOf } from '../runtime/store/store-name.ts';
 import { exportStore } from '../runtime/store/transfer.ts';
 import { partsOf } from './back-up.ts';
 
-/** The store of a peer whose network a restore has replaced. It may have writes that were made after the backup. */
+/** The store of a peer whose network a restore has replaced, or a rollback has set back. It may have later writes. */
 export interface RetiredStore {
   readonly peer: PeerId;
   /** The file that `ring.export` would have made before the restore. Rejects with TabringError `store-failed`. */
@@ -22,7 +22,7 @@ export interface RetiredStore {
 }
 
 /**
- * The stores that this browser has set aside because the ring's network was restored. They stay until they are
+ * The stores that this browser has set aside because the ring's network was restored or rolled back. They stay until they are
  * discarded, or `Tabring.forget` is called. Empty for a tab that keeps nothing in IndexedDB.
  */
 export async function retiredStores(ring: Tabring): Promise<RetiredStore[]> {

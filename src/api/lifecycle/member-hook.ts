@@ -7,6 +7,9 @@ import type { CallOptions, JoinOptions } from '../options.ts';
  */
 export const MEMBER_HOST = Symbol.for('tabring/member');
 
+/** The partition in which members report that an always-on peer has lost writes, by the ids of their peers. */
+export const ROLLBACKS = 'tabring/rollbacks';
+
 /** The state of all slots of a network, for its operator. */
 export type Inspection = {
   /** The share of the slots that have no majority. */

@@ -52,6 +52,8 @@ export class CodedError<Code extends string = string> extends Error {
  * - `store-lost`: thrown when the peer's store is gone: the site's data was cleared, or the database deleted,
  *   or evicted by the browser. Data without another replica is lost, and the peer with it; this tab continues
  *   as a new peer.
+ * - `rolled-back`: reported as a `problem` when an always-on peer has gone back to an earlier state, and has lost
+ *   confirmed writes. No call rejects with it.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.
  * - `left`: thrown when the peer has left the ring, or was told to while the call was under way, also by
  *   `Tabring.forget` in any tab of this browser.
@@ -77,6 +79,7 @@ export type TabringErrorCode =
   | 'store-full'
   | 'store-failed'
   | 'store-lost'
+  | 'rolled-back'
   | 'superseded'
   | 'left';
 

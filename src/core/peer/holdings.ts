@@ -12,6 +12,7 @@ import { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
 import { REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
+import type { View } from '../replication/views/view.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { Ring } from '../ring/ring.ts';
 import type { ModuleRouter } from '../routing/router.ts';
@@ -67,6 +68,18 @@ export class Holdings {
       this.#records.replicas;
     const lists = [items, unread, slots, damagedKeys, damagedSlots];
     return lists.some(({ length }) => length > 0) || isAllDamaged;
+  }
+
+  get #hasData(): boolean {
+    const { copy } = this.#records.replicas.standby;
+    return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
+  }
+
+  /** The views that this peer knows; null if it has neither replicas nor a standby copy. */
+  viewsOfData(): View[] | null {
+    if (!this.#hasData) return null;
+    const slots = this.keeper?.parts.slots.all() ?? this.#records.replicas.slots;
+    return [...slots].flatMap(({ view }) => view ?? []);
   }
 
   /** Called when the peer has its place. `isNew`: it never had one before. */
@@ -128,8 +141,7 @@ export class Holdings {
   wipe(mayLoseData: boolean): boolean {
     this.isWiped = true;
     const { copy } = this.#records.replicas.standby;
-    const hasData = copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
-    if (mayLoseData && hasData && this.#environment.canSetAside) return false;
+    if (mayLoseData && this.#hasData && this.#environment.canSetAside) return false;
     const { items, unread, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
     const changes = deletionOf(

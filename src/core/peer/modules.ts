@@ -4,6 +4,7 @@ import { PeerDirectory } from '../messaging/directory.ts';
 import { Messaging } from '../messaging/messaging.ts';
 import type { DirectoryRouted, MessagingRouted } from '../messaging/messaging-message.ts';
 import { Survey } from '../messaging/survey.ts';
+import { HISTORIES_KEY } from '../replication/lineage/histories.ts';
 import { Lineages } from '../replication/lineage/lineages.ts';
 import { SETTLED_MS } from '../replication/lineage/two-founders.ts';
 import type { ReplicaKeeper } from '../replication/replica-keeper.ts';
@@ -250,6 +251,12 @@ export class PeerModules {
       greet: peer => this.ring.greet(peer, out),
       join: () => this.ring.join({ position: this.formerPlace?.position ?? null }, out),
       foundAgain: terms => this.ring.found(terms, out),
+      wallMs: () => environment.wallMs?.() ?? out.now,
+      storedHistories: environment.records.find(
+        ({ table, key }) => table === 'meta' && key === HISTORIES_KEY,
+      )?.value,
+      viewsOfData: () => this.holdings.viewsOfData(),
+      canSetAside: environment.canSetAside === true,
       wipe: mayLoseData => this.holdings.wipe(mayLoseData),
     });
   }

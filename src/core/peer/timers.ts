@@ -40,7 +40,7 @@ export function onTimer(modules: PeerModules, name: string): void {
     case 'transaction':
       return modules.transactions?.onTimer();
     case 'lineage':
-      return modules.lineages.onTimer(out);
+      return modules.lineages.onTimer(name, out);
     case 'mail':
     case 'broadcast':
     case 'groups':

@@ -78,6 +78,11 @@ const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
     title: 'This tab’s data was cleared',
     advice: 'The user or the browser deleted the site’s data. The tab continues as a new peer.',
   },
+  'rolled-back': {
+    title: 'The server has lost recent changes',
+    advice:
+      'It was put back to an earlier state. Tell its operator, and keep the data of this site.',
+  },
   superseded: {
     title: 'Another tab took over',
     advice: 'Another tab of this browser now runs this tab’s peer.',

@@ -11,7 +11,14 @@ import type { DamagedRecord, StoreContent } from './peer-store.ts';
 export const STORE_FILE_TYPE = 'application/x-tabring';
 
 /** Like PNG's signature: programs do not mistake the file for text, and a conversion of line ends is detected. */
-const MAGIC = Uint8Array.of(0x89, ...new TextEncoder().encode('tabring'), 0x0d, 0x0a, 0x1a, 0x0a);
+export const MAGIC = Uint8Array.of(
+  0x89,
+  ...new TextEncoder().encode('tabring'),
+  0x0d,
+  0x0a,
+  0x1a,
+  0x0a,
+);
 
 /** The byte after the magic; raised when the format changes. */
 const FILE_VERSION = 1;

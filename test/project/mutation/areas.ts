@@ -1,4 +1,5 @@
 import { accessArea } from './access.ts';
+import { alwaysOnArea } from './always-on.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
@@ -47,6 +48,7 @@ export const AREAS: readonly Area[] = [
   readsArea,
   turnsArea,
   observersArea,
+  alwaysOnArea,
   storeArea,
   transactionsArea,
   commitOrdersArea,

@@ -4,7 +4,7 @@ import type { RingTerms } from '../../ring/ring-message.ts';
 import type { RingState } from '../../ring/ring-state.ts';
 import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaKeeper } from '../replica-keeper.ts';
-import type { Lineage } from '../views/view.ts';
+import type { Lineage, View } from '../views/view.ts';
 import type { LineageMet } from './lineage-message.ts';
 
 export type LineageEvent =
@@ -29,6 +29,8 @@ export type LineageEvent =
    * continue, too. Repeated until it does.
    */
   | { readonly type: 'lineage.replaced' }
+  /** An always-on peer has lost writes that this peer may have. With `isSetAside`, `lineage.over` follows. */
+  | { readonly type: 'lineage.rolledBack'; readonly peer: PeerId; readonly isSetAside: boolean }
   /** Requests a first contact with any peer. */
   | { readonly type: 'ring.probe'; readonly peers: readonly PeerId[] };
 
@@ -54,6 +56,13 @@ export interface LineageParts {
   join(): void;
   /** Founds a ring of one peer for the network of the store. */
   foundAgain(terms: RingTerms): void;
+  wallMs(): number;
+  /** The record of `Histories` in the store. */
+  readonly storedHistories: unknown;
+  /** The views that this peer knows; null if it has no data. */
+  viewsOfData(): readonly View[] | null;
+  /** Whether `wipe` can keep the store. */
+  readonly canSetAside: boolean;
   /** Deletes all that the store holds. With `mayLoseData` it keeps the store instead, if it can, and returns false. */
   wipe(mayLoseData: boolean): boolean;
 }

@@ -187,7 +187,28 @@ export const lineageReport = v.object({
   isOver: v.boolean(),
 });
 
+export const HISTORY_COUNT_MAX = 128;
+export const RUN_COUNT_MAX = 32;
+
+/** How far an always-on peer has come; see `Histories`. A run is named by its start, on that peer's clock. */
+const history = v.object({
+  peer: peerId,
+  lineage,
+  /** `earlier` has all runs from this time on that have changed items. */
+  sinceMs: quantity,
+  /** Each with its count, oldest first. */
+  earlier: v.pipe(v.array(v.strictTuple([quantity, count])), v.maxLength(RUN_COUNT_MAX)),
+  runMs: quantity,
+  count,
+});
+
+export const histories = v.pipe(v.array(history), v.maxLength(HISTORY_COUNT_MAX));
+
+/** What the sender knows of always-on peers; not answered. */
+export const lineageHistory = v.object({ type: v.literal('lineage.history'), histories });
+
 const lineageSchemas = [
+  lineageHistory,
   lineageMet,
   lineageAway,
   lineageKin,
@@ -201,6 +222,8 @@ export const lineageRequests = [lineageMark, lineageSurvey, lineageBlocked, line
 
 export const lineageAnswers = [lineageMarkOk, lineageSurveyOk] as const;
 
+export type History = v.InferOutput<typeof history>;
+export type LineageHistory = v.InferOutput<typeof lineageHistory>;
 export type Heir = v.InferOutput<typeof heir>;
 export type LineageMet = v.InferOutput<typeof lineageMet>;
 export type LineageAway = v.InferOutput<typeof lineageAway>;
@@ -221,4 +244,7 @@ export type LineageSurvey = v.InferOutput<typeof lineageSurvey>;
 export type LineageMessage = MessageOf<typeof lineageSchemas>;
 
 /** The routed messages of this file belong to `REPLICA_MESSAGES`. */
-export const LINEAGE_MESSAGES: MessageFamily<LineageMessage> = { linked: lineageSchemas };
+export const LINEAGE_MESSAGES: MessageFamily<LineageMessage> = {
+  linked: lineageSchemas,
+  unanswered: ['lineage.history'],
+};

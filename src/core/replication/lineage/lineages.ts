@@ -5,6 +5,7 @@ import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
+import { Histories, mayStepAside } from './histories.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type {
@@ -99,6 +100,7 @@ export class Lineages {
   readonly #post = new SettlePost();
   readonly #kin: KinFinder;
   readonly #mark: AlwaysOnMark;
+  readonly #histories: Histories;
   /** The network into which ours merges, and a peer of it. */
   #heir: Heir | null = null;
   /** The peer of another network to which a link is being made. */
@@ -120,6 +122,7 @@ export class Lineages {
     this.#parts = parts;
     this.#kin = new KinFinder(parts);
     this.#mark = new AlwaysOnMark(parts);
+    this.#histories = new Histories(parts);
   }
 
   /** The network into which ours merges; null if there is none. */
@@ -164,16 +167,19 @@ export class Lineages {
 
   onJoined(out: Out): void {
     this.#refused = null;
+    this.#histories.start(out);
     for (const peer of this.#foreign.keys()) if (this.#isUsable(peer)) this.#parts.greet(peer);
     this.#wake(out);
   }
 
   /** This peer's role may have changed. */
   onRosterChanged(out: Out): void {
+    this.#histories.start(out);
     if (this.#mark.isDue) this.#wake(out);
   }
 
   onLinkUp(peer: PeerId, out: Out): void {
+    this.#histories.onLinkUp(peer, out);
     // The restart may have cut off the first notice. Its addressee would then admit this peer to the ended network.
     if (this.#parts.endNotice && !this.own) out.send(peer, this.#parts.endNotice);
     if (peer === this.#refused?.kin && this.#parts.ring.standing === 'idle') {
@@ -195,6 +201,8 @@ export class Lineages {
 
   onMessage(from: PeerId, message: LineageMessage, out: Out): void {
     switch (message.type) {
+      case 'lineage.history':
+        return this.#onRollback(this.#histories.onMessage(from, message, out), out);
       case 'lineage.met':
         return this.#onMet(message, out);
       case 'lineage.away':
@@ -212,7 +220,8 @@ export class Lineages {
     }
   }
 
-  onTimer(out: Out): void {
+  onTimer(name: string, out: Out): void {
+    if (name === 'lineage.history') return this.#histories.onTimer(out);
     this.#isTicking = false;
     if (this.#isOver) return;
     this.#post.expire(out.now);
@@ -230,6 +239,20 @@ export class Lineages {
     if (!this.#heir) return;
     this.#giveWay(own, this.#heir, out);
     this.#wake(out);
+  }
+
+  /** The always-on peer's majority would overwrite this peer's data, so the peer leaves its store as it is. */
+  #onRollback(peer: PeerId | null, out: Out): void {
+    const { ring, roster, canSetAside } = this.#parts;
+    const terms = ring.terms ?? ring.former;
+    const views = peer && this.#parts.viewsOfData();
+    if (!peer || !views || !terms) return;
+    const isSetAside =
+      canSetAside &&
+      roster.own.traits.role !== 'always-on' &&
+      mayStepAside(views, { self: ring.self.peer, alwaysOn: peer });
+    out.emit({ type: 'lineage.rolledBack', peer, isSetAside });
+    if (isSetAside) this.#restart(lineageOf(terms), out, { mayLoseData: true });
   }
 
   #wake(out: Out): void {
@@ -663,16 +686,22 @@ export class Lineages {
     const contact = this.#heir?.contact ?? null;
     const end = isRetired === undefined ? {} : { isRetired };
     if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), end, out);
-    this.#restart(lineage, out, end);
+    this.#restart(lineage, out, { end });
   }
 
   /** Empties the store, so that the peer starts again as a new one. */
-  #restart(lineage: Lineage, out: Out, end?: End): void {
+  #restart(
+    lineage: Lineage,
+    out: Out,
+    { end, mayLoseData = false }: { end?: End; mayLoseData?: boolean } = {},
+  ): void {
     const { isRetired } = end ?? { isRetired: false };
     this.#isOver = true;
     this.#post.clear();
     // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
-    const isWiped = this.#parts.wipe(isRetired ?? !this.#parts.keeper()?.isClosing);
+    const isWiped = this.#parts.wipe(
+      mayLoseData || (isRetired ?? !this.#parts.keeper()?.isClosing),
+    );
     const terms = this.#parts.ring.terms ?? this.#parts.ring.former;
     const of = terms && lineageOf(terms);
     const heir = { lineage, contact: null };
