@@ -10,8 +10,12 @@ const START_MS = 90_000;
 /** Every thirtieth value is large enough for a file of its own. */
 const VALUE = `i => Uint8Array.from({ length: i % 30 === 15 ? 70_000 : 1_500 }, (_, at) => Math.imul(at + i, at * 7919 + 1) >>> 11)`;
 
+/** The command has noted all writes but the last. Without the pause, a cut-off log could not be told from an older one. */
 const fillerOf = (from: number, to: number): string => `export default async ring => {
-  for (let i = ${from}; i < ${to}; i++) await ring.put('key ' + i, (${VALUE})(i));
+  for (let i = ${from}; i < ${to}; i++) {
+    if (i === ${KEY_COUNT - 1}) await new Promise(resolve => setTimeout(resolve, 6_000));
+    await ring.put('key ' + i, (${VALUE})(i));
+  }
   console.log('filled');
 };`;
 
@@ -138,8 +142,9 @@ export async function measure(firstSeed: number, count: number): Promise<string>
 function harmed(bytes: Buffer, harm: Harm, random: Random): Buffer {
   if (harm === 'emptied file') return Buffer.alloc(0);
   // Short tails are as likely as long ones.
-  if (harm === 'zeroed tail')
+  if (harm === 'zeroed tail') {
     return bytes.fill(0, bytes.length - Math.ceil(bytes.length ** random.next()));
+  }
   const at = Math.floor(bytes.length * random.next());
   return bytes.fill(bytes.readUInt8(at) ^ (1 << Math.floor(8 * random.next())), at, at + 1);
 }

@@ -46,8 +46,9 @@ export class SnapshotFile {
   static async openForDump(path: string, identities?: readonly string[]): Promise<SnapshotFile> {
     const reading = <T>(work: () => Promise<T>): Promise<T> => onDisk('Cannot read the file', work);
     const { size, start } = await reading(() => startOf(path));
-    if (!start.startsWith(Buffer.from(STORE_MAGIC).toString('latin1')))
+    if (!start.startsWith(Buffer.from(STORE_MAGIC).toString('latin1'))) {
       return SnapshotFile.open(path, identities);
+    }
     const bytes = await reading(() => readFile(path));
     try {
       const blocks = snapshotOfStore(bytes);

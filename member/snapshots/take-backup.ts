@@ -38,9 +38,11 @@ export async function takeBackup(request: BackupRequest): Promise<Backup> {
       await call('beginBackup', hasFiles);
       const { bytes, summary: summaryOf } = bytesOf(call, request.onProgress);
       const stored = encrypter ? await encrypter.encrypt(bytes) : bytes;
-      // The reason why the backup has failed is thrown; this would only repeat it.
-      const end = (): Promise<void> => call('endBackup').catch(() => {});
-      await writing(() => writeFile(file, stored)).finally(end);
+      try {
+        await writing(() => writeFile(file, stored));
+      } finally {
+        await call('endBackup').catch(() => {}); // It would only repeat why the backup has failed.
+      }
       const summary = summaryOf();
       const path = request.finalPath?.(summary) ?? request.path;
       await writing(async () => {

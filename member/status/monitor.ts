@@ -43,6 +43,6 @@ export class Monitor {
       if (!known.includes(line)) this.#report(`status: ${line}`);
     }
     const isSolved = before.problems.length > 0 && found.problems.length === 0;
-    if (isSolved && health) this.#report('status: problems: none');
+    if (isSolved && found.isAvailable) this.#report('status: problems: none');
   }
 }

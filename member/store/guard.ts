@@ -63,8 +63,9 @@ Install version ${needed} or later, or name one in CHROME_PATH. Otherwise ${OTHE
         this.#report(`store: dropped a torn last write of ${lostBytes} bytes from ${file}`);
       }
     }
-    if (hasSqlite(this.#data))
+    if (hasSqlite(this.#data)) {
       this.#report('store: this Chromium uses SQLite, which is not checked');
+    }
     this.#seen = reached;
     await this.#note({ browser, reached });
     await this.look();

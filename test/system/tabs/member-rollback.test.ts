@@ -32,11 +32,13 @@ describe('an always-on peer that is put back to an earlier image', () => {
         cpSync(operator.path('data'), operator.path('image'), { recursive: true });
         await (await start('data')).stop(); // The members then know a later run than the image's next.
         let peer = await start('data');
-        let [ann, bob] = [await visit('Ann'), await visit('Bob')];
+        let ann = await visit('Ann');
+        const bob = await visit('Bob');
         await ann.waitFor(() => rollback.ring.snapshot().replicas.activeCells > 0, patience);
         await ann.evaluate(() => rollback.ring.put('order', 'a pot of tea'));
-        for (const tab of [ann, bob])
+        for (const tab of [ann, bob]) {
           await tab.waitFor(() => rollback.hasStored('a pot of tea'), patience);
+        }
         await peer.stop();
         await ann.close();
 
