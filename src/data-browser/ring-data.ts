@@ -4,7 +4,7 @@ import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, RingController, theme } from '../elements/index.ts';
 import type { Tabring } from '../index.ts';
 import { messageOf } from '../kit/errors.ts';
-import { openedNames } from '../services/collections/support/opened-names.ts';
+import { openedNames } from '../services/collections/support/opened-collections.ts';
 import type { StoredRow } from '../services/collections/model/values/stored-row.ts';
 import { describeIndexes, renderRows } from './render-rows.ts';
 import { styles } from './ring-data.styles.ts';

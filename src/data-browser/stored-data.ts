@@ -13,7 +13,7 @@ import {
   type IndexRecord,
   type SchemaRecord,
 } from '../services/collections/ring/layout.ts';
-import { openedNames } from '../services/collections/support/opened-names.ts';
+import { openedNames } from '../services/collections/support/opened-collections.ts';
 import { WHOLE } from '../services/collections/ring/runs/sorted-map.ts';
 import { behind } from '../services/collections/model/sort-key.ts';
 import { visible } from '../services/collections/model/schema/row-validator.ts';

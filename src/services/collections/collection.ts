@@ -14,7 +14,7 @@ import {
 } from './collection-options.ts';
 import { isInDraft } from './local/offline/drafting.ts';
 import { OfflineLink } from './local/offline/on-demand.ts';
-import { PendingWrites } from './local/pending-writes.ts';
+import { pendingOf } from './local/pending-writes.ts';
 import { remoteOf } from './local/remote.ts';
 import { useRing } from './local/use-ring.ts';
 import { checks, CollectionError, invalid } from './model/errors.ts';
@@ -43,7 +43,6 @@ import {
 } from './support/backend.ts';
 import { readConstraints, withConstraints } from './support/declarations.ts';
 import { environmentOf, reportLasting } from './support/environment.ts';
-import { openedNames } from './support/opened-names.ts';
 import { readWhere } from './support/query-steps.ts';
 import type { Conditions, ReadOptions, WhereOptions } from './support/query-types.ts';
 import type { RowCopy } from './support/row-copy.ts';
@@ -133,12 +132,10 @@ export class Collection<Row, Input = Row> extends Resource {
     this.#rows = {
       context,
       use: this.#offline?.use ?? use,
-      pending: new PendingWrites(context),
       deleteRows: (query, call) => this.#bulk(rows => rows.deleteRows(query, call), call),
     };
     contexts.set(this, context);
     register(context);
-    openedNames(ring).add(name);
   }
 
   /** Returns the row with this key, or undefined. */
@@ -375,7 +372,7 @@ export class Collection<Row, Input = Row> extends Resource {
     const step = stepFor(this.#context, call);
     step.catch(() => {}); // The write reports it.
     const written = this.#rows.use(rows => rows.write(call, step, options));
-    this.#rows.pending.add(call, step, written);
+    pendingOf(this.#context).add(this.#context, call, step, written);
     return (await written) as Result;
   }
 

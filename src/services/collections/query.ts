@@ -1,6 +1,7 @@
 import { Handle } from '../../kit/closing.ts';
 import { observeQuery, type ObservedRows, type QueryObserver } from './local/observe-query.ts';
 import { checks } from './model/errors.ts';
+import { PendingView } from './local/pending-writes.ts';
 import type { IndexField } from './model/folded.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
 import { isSameValue } from './model/values/same-value.ts';
@@ -109,7 +110,7 @@ export class Query<Row> extends Handle {
 
   /** With `optimistic`, it draws the writes that are under way on the rows. */
   async #find(window: RowWindow, options: ReadOptions): Promise<RowPage> {
-    const { context, pending, use } = this.#ports;
+    const { context, use } = this.#ports;
     const call = { ...options, ...readOptions(options) };
     const read = async (): Promise<RowPage> =>
       unlessOutdated(
@@ -118,7 +119,7 @@ export class Query<Row> extends Handle {
         await use((rows, isInside) => rows.read(this.#options, window, forReader(call, isInside))),
       );
     if (!options.optimistic) return read();
-    const view = pending.open(rowOrderOf(context, this.#options), window);
+    const view = new PendingView(context, rowOrderOf(context, this.#options), window);
     try {
       return view.draw(await read());
     } finally {

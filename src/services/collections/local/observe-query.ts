@@ -8,23 +8,22 @@ import { unlessOutdated } from '../support/latest-version.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
 import { untilLeft } from '../support/store.ts';
-import type { PendingWrites } from './pending-writes.ts';
+import { PendingView } from './pending-writes.ts';
 
 const NONE: ReadonlySet<RowId> = new Set();
 
-/** The rows of a collection, and this tab's writes of them that are under way. */
+/** A collection and its rows. */
 export interface ObservedRows {
   readonly context: RowContext;
   /** An offline collection also tells whether the caller is part of a transaction's function. */
   readonly use: <T>(work: (rows: Rows, isInside?: boolean) => T | Promise<T>) => Promise<T>;
-  readonly pending: PendingWrites;
 }
 
 export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
 
 /** Implements `Query.observe`: feeds the observer, with pending writes if it asks. */
 export function observeQuery(
-  { context, use, pending: writes }: ObservedRows,
+  { context, use }: ObservedRows,
   query: QueryOptions,
   observer: QueryObserver,
   { optimistic = false, watchHasMore = false, signal, onError, ...options }: ObserveRowsOptions,
@@ -46,7 +45,7 @@ export function observeQuery(
     tell(() => observer(rows, { hasMore: end !== null, pending, isLocal }));
   };
   const reread = (): void => feed?.refresh();
-  const view = optimistic ? writes.open(order, { size }, { redraw, reread }) : null;
+  const view = optimistic ? new PendingView(context, order, { size }, { redraw, reread }) : null;
   const show = (page: RowPage): void => {
     try {
       read = unlessOutdated(context, query, page);

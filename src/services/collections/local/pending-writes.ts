@@ -1,77 +1,73 @@
 import { inMicrotask } from '../../../kit/microtask.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
-import type { RowOrder, RowWindow } from '../model/queries/row-order.ts';
+import type { RowOrder, RowPage, RowWindow } from '../model/queries/row-order.ts';
 import { visible } from '../model/schema/row-validator.ts';
 import { changedFields, type Fields } from '../model/schema/update-fields.ts';
 import type { RowCall, RowContext, RowStep } from '../support/backend.ts';
 import { hasFunction } from '../support/row-steps.ts';
 import { perStore } from '../support/store.ts';
-import { PendingView, type PendingViewPorts, type PendingWrite } from './pending-view.ts';
+import { Turns } from '../support/turns.ts';
 
 /** With more pending writes, views are redrawn once for all writes of a task. */
 const SYNCHRONOUS_COUNT_MAX = 100;
 
-interface Shared {
-  readonly writes: Set<PendingWrite>;
-  readonly views: Set<PendingView>;
-  /** Resolves when the functions of all updates so far have their previews. */
-  previews: Promise<void>;
-  isRedrawDue: boolean;
+/** One of this tab's writes, as views show it before its commit. */
+interface PendingWrite {
+  /** Missing until a new row is validated. */
+  id?: RowId;
+  /** The row as another view showed it before the write, for views that the write moves it into. */
+  base?: StoredRow | undefined;
+  /** Idempotent, because a reading may include the commit before the writer hears of it. */
+  apply: (row: StoredRow | undefined) => StoredRow | undefined;
 }
 
+interface ViewPorts {
+  /** The writes have changed. */
+  redraw?(): void;
+  /** A write was committed: a reading that begins now includes it. */
+  reread?(): void;
+}
+
+const shared = /* @__PURE__ */ perStore<PendingWrites>();
+
 /** A page may open one collection several times. */
-const sharedOf = /* @__PURE__ */ perStore<Shared>();
+export function pendingOf({ store, name }: RowContext): PendingWrites {
+  return shared(store, name, () => new PendingWrites());
+}
 
 /** This tab's writes of a collection that are under way, and the views that show them. */
-export class PendingWrites {
-  readonly #context: RowContext;
-  readonly #shared: Shared;
-
-  constructor(context: RowContext) {
-    this.#context = context;
-    this.#shared = sharedOf(context.store, context.name, () => ({
-      writes: new Set(),
-      views: new Set(),
-      previews: Promise.resolve(),
-      isRedrawDue: false,
-    }));
-  }
-
-  open(order: RowOrder, window: RowWindow, ports: Partial<PendingViewPorts> = {}): PendingView {
-    const { writes, views } = this.#shared;
-    const view: PendingView = new PendingView({ order, window }, writes, {
-      redraw: () => {},
-      reread: () => {},
-      ...ports,
-      close: () => void views.delete(view),
-    });
-    views.add(view);
-    return view;
-  }
+class PendingWrites {
+  readonly writes = new Set<PendingWrite>();
+  readonly views = new Set<PendingView>();
+  /** The function of an update gets the row with the previews of the earlier ones. */
+  readonly #previews = new Turns();
+  #isRedrawDue = false;
 
   /** Shows a write until `written` rejects, or until it resolves and the view has been read again. */
-  add(call: RowCall, step: Promise<RowStep>, written: Promise<unknown>): void {
-    const { writes, views } = this.#shared;
-    const write: PendingWrite = { id: undefined, base: undefined, apply: row => row };
-    writes.add(write);
-    for (const view of views) view.add(write);
+  add(context: RowContext, call: RowCall, step: Promise<RowStep>, written: Promise<unknown>): void {
+    const write: PendingWrite = { apply: row => row };
+    for (const { writes } of [this, ...this.views]) writes.add(write);
     void written.then(
       () => {
-        writes.delete(write);
-        for (const view of views) view.onCommit(write);
+        this.writes.delete(write);
+        for (const view of this.views) view.onCommit(write);
       },
       () => {
-        writes.delete(write);
-        for (const view of views) view.remove(write);
+        for (const { writes } of [this, ...this.views]) writes.delete(write);
         this.#redrawSoon();
       },
     );
     // A write without a preview shows when it is committed. If it is invalid, the call itself reports that.
-    this.#preview(write, call, step).catch(() => {});
+    this.#preview(context, write, call, step).catch(() => {});
   }
 
   /** Has no `await` before a patch or a deletion is drawn. */
-  async #preview(write: PendingWrite, call: RowCall, step: Promise<RowStep>): Promise<void> {
+  async #preview(
+    { validator }: RowContext,
+    write: PendingWrite,
+    call: RowCall,
+    step: Promise<RowStep>,
+  ): Promise<void> {
     if (call.type === 'insert' || call.type === 'put') {
       const { id, row = {} } = await step;
       const shown = visible(row);
@@ -80,67 +76,124 @@ export class PendingWrites {
       return this.#redrawSoon();
     }
     write.base = this.#shown(call.id);
-    if (call.type === 'delete') write.apply = () => undefined;
-    else if (!hasFunction(call)) write.apply = this.#patch(call.update as Fields);
-    else return this.#previewFunction(write, step);
+    if (hasFunction(call)) {
+      // It runs once, on the row as it is shown, and its result is kept as a patch.
+      return this.#previews.take(async () => {
+        const { change } = await step;
+        const before = this.#shown(call.id);
+        if (!before) return;
+        const after = visible((await change((await validator.accept(before)).row)) ?? {});
+        const fields = changedFields(before, after).map(field => [field, after[field]] as const);
+        write.id = call.id;
+        write.apply = patched(() => Object.fromEntries(fields));
+        this.#redraw();
+      });
+    }
     write.id = call.id;
-    if (this.#shared.writes.size > SYNCHRONOUS_COUNT_MAX) this.#redrawSoon();
+    if (call.type === 'delete') write.apply = () => undefined;
+    else write.apply = patched(row => validator.preview(row, call.update as Fields));
+    if (this.writes.size > SYNCHRONOUS_COUNT_MAX) this.#redrawSoon();
     else this.#redraw();
   }
 
-  #patch(changes: Fields): PendingWrite['apply'] {
-    let fields: Fields | undefined;
-    return row => {
-      if (!row) return row;
-      try {
-        fields ??= this.#context.validator.preview(row, changes);
-      } catch {
-        fields = {}; // The validator throws in the update too, which reports it.
-      }
-      return withFields(row, fields);
-    };
-  }
-
-  /** Runs the function once, on the row as it is shown, and keeps the result as a patch. */
-  #previewFunction(write: PendingWrite, step: Promise<RowStep>): Promise<void> {
-    const preview = this.#shared.previews.then(async () => {
-      const prepared = await step;
-      const before = this.#shown(prepared.id);
-      if (!before) return;
-      const { row: stored } = await this.#context.validator.accept(before);
-      const after = visible((await prepared.change(stored)) ?? {});
-      const fields = changedFields(before, after).map(field => [field, after[field]] as const);
-      write.id = prepared.id;
-      write.apply = row => row && withFields(row, Object.fromEntries(fields));
-      this.#redraw();
-    });
-    this.#shared.previews = preview.catch(() => {});
-    return preview;
-  }
-
   #shown(id: RowId): StoredRow | undefined {
-    for (const view of this.#shared.views) {
-      const row = view.shown(id);
-      if (row) return row;
-    }
-    return undefined;
+    return [...this.views].find(({ shown }) => shown.has(id))?.shown.get(id);
   }
 
   #redraw(): void {
-    for (const view of [...this.#shared.views]) view.ports.redraw();
+    for (const view of [...this.views]) view.ports.redraw?.();
   }
 
   #redrawSoon(): void {
-    if (this.#shared.isRedrawDue) return;
-    this.#shared.isRedrawDue = true;
+    if (this.#isRedrawDue) return;
+    this.#isRedrawDue = true;
     inMicrotask(() => {
-      this.#shared.isRedrawDue = false;
+      this.#isRedrawDue = false;
       this.#redraw();
     });
   }
 }
 
-function withFields(row: StoredRow, fields: Fields): StoredRow {
-  const entries = Object.entries({ ...row, ...fields });
-  return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as StoredRow;
+/** `fieldsFor` is called once, with the first row. */
+function patched(fieldsFor: (row: StoredRow) => Fields): PendingWrite['apply'] {
+  let fields: Fields | undefined;
+  return row => {
+    if (!row) return row;
+    try {
+      fields ??= fieldsFor(row);
+    } catch {
+      fields = {}; // The validator throws in the update too, which reports it.
+    }
+    const entries = Object.entries({ ...row, ...fields });
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as StoredRow;
+  };
+}
+
+/** Draws pending writes on the rows of one query. A write stays until a reading has begun after its commit. */
+export class PendingView {
+  readonly ports: ViewPorts;
+  readonly writes: Set<PendingWrite>;
+  readonly close: () => void;
+  /** The rows of the last drawing. */
+  shown = new Map<RowId, StoredRow>();
+  readonly #order: RowOrder;
+  readonly #window: RowWindow;
+  readonly #committed = new Set<PendingWrite>();
+  /** The rows that the writes have changed in the last drawing; null before the first. */
+  #affected: ReadonlySet<RowId> | null = null;
+
+  constructor(context: RowContext, order: RowOrder, window: RowWindow, ports: ViewPorts = {}) {
+    const { writes, views } = pendingOf(context);
+    this.ports = ports;
+    this.writes = new Set(writes);
+    this.close = () => void views.delete(this);
+    this.#order = order;
+    this.#window = window;
+    views.add(this);
+  }
+
+  onCommit(write: PendingWrite): void {
+    const isShown = write.id !== undefined && this.#affected?.has(write.id) !== false;
+    if (!isShown) return void this.writes.delete(write);
+    this.#committed.add(write);
+    this.ports.reread?.();
+  }
+
+  /** Called before a reading. The result is called when that reading is about to be drawn. */
+  beginReading(): () => void {
+    const included = [...this.#committed];
+    return () => {
+      for (const write of included)
+        for (const set of [this.#committed, this.writes]) set.delete(write);
+    };
+  }
+
+  /** The page with the pending writes on top. */
+  draw(page: RowPage): RowPage {
+    const order = this.#order;
+    const read = new Map(page.rows.map(row => [order.idOf(row), row]));
+    const changed = new Map<RowId, StoredRow | undefined>();
+    const affected = new Set<RowId>();
+    for (const { id, base, apply } of this.writes) {
+      if (id === undefined) continue;
+      const row = apply(changed.has(id) ? changed.get(id) : (read.get(id) ?? base));
+      changed.set(id, row);
+      if (read.has(id) || (row && order.placeOf(row) !== null)) affected.add(id);
+    }
+    this.#affected = affected;
+    this.shown = read;
+    if (affected.size === 0) return page;
+    for (const id of affected) {
+      const row = changed.get(id);
+      const place = row ? order.placeOf(row) : null;
+      // Rows that were not read may come before a row that lies behind the page.
+      const isInside = place !== null && (page.end === null || order.compare(place, page.end) <= 0);
+      if (row && isInside) read.set(id, row);
+      else read.delete(id);
+    }
+    const { rows, end } = order.page(read.values(), this.#window);
+    const ids = rows.map(row => order.idOf(row));
+    const pending = new Set(ids.filter(id => affected.has(id) || page.pending?.has(id)));
+    return { ...page, rows, end: end ?? page.end, pending };
+  }
 }

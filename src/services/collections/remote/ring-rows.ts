@@ -2,7 +2,6 @@ import { isRecord } from '../../../kit/checks.ts';
 import { stepOf } from '../local/offline/catalog.ts';
 import { notUpgraded, renamed } from '../local/offline/older-edits.ts';
 import type { Intent } from '../local/offline/records.ts';
-import { PendingWrites } from '../local/pending-writes.ts';
 import { invalid, outdatedPage } from '../model/errors.ts';
 import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
 import { ignoredBy } from '../model/schema/ignored-fields.ts';
@@ -22,8 +21,7 @@ export function ringQuery(context: OperationContext, query: QueryOptions): Query
   const deleteRows = (): never => {
     throw invalid('this query only reads');
   };
-  const pending = new PendingWrites(context);
-  return new Query({ context, pending, use: context.use, deleteRows }, query);
+  return new Query({ context, use: context.use, deleteRows }, query);
 }
 
 /** A write as a client sends it. */

@@ -17,6 +17,12 @@ interface Opened {
 }
 
 const byName = /* @__PURE__ */ perStore<Opened>();
+const namesOf = /* @__PURE__ */ perStore<EventTarget & { readonly names: Set<string> }>();
+
+/** The names of the collections that this page has opened. It fires `change` when one is added. */
+export function openedNames(store: PartitionStore): ReturnType<typeof namesOf> {
+  return namesOf(store, '', () => Object.assign(new EventTarget(), { names: new Set<string>() }));
+}
 
 function openedOf(store: PartitionStore, name: string): Opened {
   return byName(store, name, () => ({ children: new Map() }));
@@ -30,6 +36,8 @@ export function register(context: RowContext): void {
     const child = { context, field, isCascade: onDelete === 'cascade' };
     openedOf(store, collection).children.set(JSON.stringify([name, field]), child);
   }
+  openedNames(store).names.add(name);
+  openedNames(store).dispatchEvent(new Event('change'));
 }
 
 /** The collection of this name that the page has opened last. */

@@ -35,8 +35,8 @@ export class Mirror {
   /** The pending actions on disk, in order. */
   actions: readonly SavedAction[] = [];
   rejected: readonly Rejection[] = [];
-  /** This tab's actions that are shown, but were not read from disk yet; with their places once they are saved. */
-  readonly fresh = new Map<Action, Place | null>();
+  /** This tab's actions that are shown, but were not read from disk yet; true once they are saved. */
+  readonly fresh = new Map<Action, boolean>();
   readonly #ports: MirrorPorts;
   readonly #overlay: Overlay;
   readonly #diskTurns = new Turns();
@@ -90,7 +90,7 @@ export class Mirror {
         ...(seen.length > 0 && { seen }),
         ...baseOf(called, run.written),
       };
-      this.fresh.set(action, null);
+      this.fresh.set(action, false);
       this.#overlay.show(action, run);
       return { run, action };
     });
@@ -108,12 +108,7 @@ export class Mirror {
       try {
         if (!this.meta) await this.#read();
         const meta = await this.#ports.disk.append(actions);
-        for (const [at, action] of actions.entries()) {
-          this.fresh.set(action, {
-            browser: meta.browser,
-            position: meta.last - actions.length + at + 1,
-          });
-        }
+        for (const action of actions) this.fresh.set(action, true);
         return meta;
       } catch (error) {
         await this.#viewTurns.take(() => {
@@ -208,7 +203,7 @@ export class Mirror {
     this.meta = meta;
     if (rejected !== this.rejected) this.#rejectedIds = null;
     this.rejected = rejected;
-    for (const [action, place] of this.fresh) if (place) this.fresh.delete(action);
+    for (const [action, isSaved] of this.fresh) if (isSaved) this.fresh.delete(action);
     for (const table of tables) {
       const own = news.get(table.name);
       if (own) await table.load(own);
