@@ -4,10 +4,45 @@ import { mutantsOf, type Area } from './mutant.ts';
 export const offlineArea: Area = {
   name: 'offline',
   tests: [
+    'test/services/collections/row-cache.test.ts',
+    'test/services/collections/offline/own-writes.test.ts',
     'test/services/collections/offline/storm.test.ts',
     'test/services/collections/offline/dependencies.test.ts',
   ],
   mutants: mutantsOf({
+    'src/services/collections/ring/row-cache.ts': {
+      'cache-follows-late-report': {
+        source: `(!ahead || isSameValue(row, ahead.row))`,
+        replacement: `true`,
+        why: 'An observation that lags behind a read takes a row back in time.',
+      },
+      'cache-ignores-gap': {
+        source: `if (!changes.every(isPlain)) part.isStale = true;`,
+        replacement: ``,
+        why: 'A change that an observation has missed never reaches the copy.',
+      },
+    },
+    'src/services/collections/local/offline/disk.ts': {
+      'cancelled-action-commits': {
+        source: `if (!isRejection && actions.some(`,
+        replacement: `if (false && actions.some(`,
+        why: 'An action that was cancelled during its transaction commits.',
+      },
+    },
+    'src/services/collections/local/offline/overlay.ts': {
+      'child-of-stranger': {
+        source: `this.#pendingParentsOf(change));`,
+        replacement: `[]);`,
+        why: 'A row refers to the row that has taken the key of its rejected parent.',
+      },
+    },
+    'src/services/collections/local/offline/offline-collection.ts': {
+      'own-write-unseen': {
+        source: `if (!keys.some(key => table.isPending(key))) return true;`,
+        replacement: `return true;`,
+        why: 'A read misses a write that this tab has awaited.',
+      },
+    },
     'src/services/collections/local/offline/dependencies.ts': {
       'edit-of-another-row': {
         source: `if (before && known && isAnotherRow(before, known, own))`,
