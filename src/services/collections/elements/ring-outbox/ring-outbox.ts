@@ -3,6 +3,7 @@ import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
 import type { Tabring } from '../../../../index.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 import {
   outbox,
   type Outbox,
@@ -76,7 +77,9 @@ export class RingOutbox extends LitElement {
     const own = this.#outbox;
     if (!own) return nothing;
     const state = { ...own.state, isBlocked: this.#blocker?.isLasting ?? false };
-    const error = this.#failure ?? state.error;
+    // A blocked outbox has a notice of its own, which waits for another tab to send the action.
+    const isBlocker = own.state.isBlocked && codeOf(state.error) === 'outdated';
+    const error = this.#failure ?? (isBlocker ? null : state.error);
     const look = state.rejected.length > 0 ? 'rejected' : state.status;
     return html`<p class="line">
         <span class="status ${look}" part="status" role="status" tabindex="-1"
