@@ -83,6 +83,21 @@ describe('an edit in the outbox', () => {
       expect(await collection(host, 'items').get(1)).to.equal(undefined);
     }));
 
+  it('gives the outbox an error while it keeps timing out, and lets the copy follow the ring', () =>
+    Household.withHost(async (household, host) => {
+      const [, ring] = await household.open('ann');
+      const [mine, theirs] = [await open(ring), await open(host)];
+      const { committed } = actions(ring, 'shop', { hang: () => new Promise(() => {}) }).hang();
+      await theirs.items.insert({ id: 1 });
+      await household.until(() => outbox(ring).state.error !== null);
+      const { status, error, pending } = outbox(ring).state;
+      expect([status, (error as { code: string }).code]).to.deep.equal(['online', 'timeout']);
+      expect(await mine.items.get(1, { optimistic: true })).to.deep.equal({ id: 1 });
+      await outbox(ring).cancel(pending[0]!.id);
+      expect(await codeOf(committed)).to.equal('cancelled');
+      await household.until(() => outbox(ring).state.error === null);
+    }));
+
   it('may commit if cancel comes after its commit was sent', () =>
     Household.withHost(async household => {
       const [browser, ring] = await household.open('ann');

@@ -63,7 +63,7 @@ export interface OutboxState {
   readonly lastContactMs: number | null;
   /** False if the outbox is in memory, and is lost when this tab closes. */
   readonly isDurable: boolean;
-  /** Why the outbox cannot work, such as a full disk; null otherwise. A missing majority is no error. */
+  /** Why the outbox cannot work, such as a full disk or an action that keeps timing out; null otherwise. A missing majority is no error. */
   readonly error: unknown;
 }
 

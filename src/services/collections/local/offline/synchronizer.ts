@@ -39,6 +39,7 @@ export class Synchronizer {
   #isDue = false;
   #isRunning = false;
   #isSuspended = false;
+  #hasSendFailed = false;
   #round: AbortController | undefined;
   #pause: AbortController | undefined;
   /** A lineage that the user has chosen although it lacks this browser's history. */
@@ -58,9 +59,8 @@ export class Synchronizer {
   /** The error of the last round, unless it only says that there is no majority, or that the lock was taken away. */
   get problem(): unknown {
     const { error } = this;
-    return isDiskError(error) || !(isTransient(error) || error instanceof DOMException)
-      ? error
-      : null;
+    const isPassing = isTransient(error) || error instanceof DOMException;
+    return this.status === 'online' || isDiskError(error) || !isPassing ? error : null;
   }
 
   wake(): void {
@@ -146,7 +146,16 @@ export class Synchronizer {
       problem = error;
       return [];
     };
-    const sent = await this.sender.send(mirror.actions, round).catch(unlessDiskFails);
+    // A batch that fails again although the ring has just answered is stuck. Then too the rows are still read.
+    const isRetry = this.#hasSendFailed;
+    if (isRetry) await this.sender.receipts(meta, signal);
+    this.#hasSendFailed = false;
+    const sent = await this.sender.send(mirror.actions, round).catch((error: unknown) => {
+      this.#hasSendFailed = true;
+      if (!isRetry || signal.aborted) return unlessDiskFails(error);
+      problem = error;
+      return [];
+    });
     const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
       // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
       if (codeOf(error) === 'denied' && tables.some(({ ring }) => !ring.isRead)) return null;
@@ -157,6 +166,7 @@ export class Synchronizer {
     // A collection that was opened meanwhile may lack the commits that are about to leave the outbox.
     const isLate = (table: Table): boolean => table.failure === null && !tables.includes(table);
     if ([...catalog.tables.values()].some(isLate)) return this.#exchange(signal);
+    if (decided.actions.length > 0 && !isDiskError(problem)) problem = null; // The commit has succeeded after all.
     this.contactMs = environment.wallMs();
     const outcome = { ...decided, lineage: meta.lineage, contactMs: this.contactMs };
     await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
