@@ -11,7 +11,6 @@ import {
   definitions,
   ringContextOf,
   type OperationContext,
-  type RowRule,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { hasLevel, type Level, type User } from '../protocol/levels.ts';
@@ -22,6 +21,7 @@ import {
   type CollectionRules,
   type Permission,
 } from './allow.ts';
+import type { RowRule } from './checked-work.ts';
 import { denied } from './failures.ts';
 
 /** The values that a user's rows must have; empty if the user may read all rows. */

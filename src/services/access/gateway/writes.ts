@@ -7,7 +7,6 @@ import {
 } from '../../collections/remote/client-side.ts';
 import {
   applyStep,
-  checkedWork,
   cascadeOnlyAsDeclared,
   commitBatch,
   guarded,
@@ -20,6 +19,7 @@ import {
 import { AccessError } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
+import { checkedWork } from './checked-work.ts';
 import type { User } from '../protocol/levels.ts';
 import { denied, publicFailure, UnknownField } from './failures.ts';
 import { mayPass } from './rules.ts';

@@ -44,9 +44,8 @@ export class Engine {
   readonly #synchronizer: Synchronizer;
   readonly #states = new OutboxStates();
   readonly #onError: (error: unknown) => void;
-  /** How many `Collection` objects use each table. */
-  readonly #userCounts = new Map<Table, number>();
-  readonly #pages = new Map<Table, SavedPages>();
+  /** With the number of `Collection` objects that use each table. */
+  readonly #uses = new Map<Table, { readonly pages: SavedPages; count: number }>();
   /** Why the last action could not be saved. */
   #saveError: unknown = null;
   #isStopped = false;
@@ -120,13 +119,18 @@ export class Engine {
     if (known && !isSameDeclaration(known.context, context)) known.redeclare(context);
     this.#catalog.tables.set(table.name, table);
     this.#synchronizer.sender.release();
-    this.#userCounts.set(table, (this.#userCounts.get(table) ?? 0) + 1);
-    const pages =
-      this.#pages.get(table) ??
-      new SavedPages(table, { disk: this.#disk, mirror: this.#mirror, catalog: this.#catalog });
-    this.#pages.set(table, pages);
+    const use = this.#uses.get(table) ?? {
+      pages: new SavedPages(table, {
+        disk: this.#disk,
+        mirror: this.#mirror,
+        catalog: this.#catalog,
+      }),
+      count: 0,
+    };
+    this.#uses.set(table, use);
+    use.count += 1;
     return new OfflineCollection(table, context, {
-      pages,
+      pages: use.pages,
       environment: this.#environment,
       mirror: this.#mirror,
       intake: this.#intake,
@@ -259,11 +263,10 @@ export class Engine {
   }
 
   #detach(table: Table): void {
-    const count = (this.#userCounts.get(table) ?? 0) - 1;
-    if (count > 0) return void this.#userCounts.set(table, count);
-    this.#userCounts.delete(table);
-    this.#pages.get(table)?.stop();
-    this.#pages.delete(table);
+    const use = this.#uses.get(table);
+    if (use && --use.count > 0) return;
+    use?.pages.stop();
+    this.#uses.delete(table);
     this.#catalog.tables.delete(table.name);
     table.ring.stop();
     void this.#mirror.changeCatalog();
@@ -319,7 +322,7 @@ export class Engine {
     this.#synchronizer.suspend();
     this.#intake.stop();
     this.#device.close();
-    for (const pages of this.#pages.values()) pages.stop();
+    for (const { pages } of this.#uses.values()) pages.stop();
     for (const table of this.#catalog.tables.values()) table.ring.stop();
     this.#onChange();
     await this.#synchronizer.running;

@@ -1,10 +1,10 @@
-import type { ActionWork } from '../local/offline/catalog.ts';
-import { guarded } from '../local/offline/dependencies.ts';
-import type { Action } from '../local/offline/records.ts';
-import type { StoredRow } from '../model/index-entry.ts';
-import { visible } from '../model/schema/row-validator.ts';
-import type { RowStep } from '../support/backend.ts';
-import { stepFilters } from '../support/row-steps.ts';
+import {
+  visible,
+  type RowStep,
+  type SavedAction,
+  type StoredRow,
+} from '../../collections/remote/client-side.ts';
+import { guarded, stepFilters, type ActionWork } from '../../collections/remote/gateway-side.ts';
 
 /** The rule for the write of one row. It gets rows as the application reads them. */
 export interface RowRule {
@@ -17,7 +17,7 @@ export interface RowRule {
 }
 
 /** The work of an action of an untrusted writer. The rule runs before unique checks, constraints and run splits. */
-export function checkedWork(action: Action, work: ActionWork, rule: RowRule): ActionWork {
+export function checkedWork(action: SavedAction, work: ActionWork, rule: RowRule): ActionWork {
   const checked: ActionWork = tx => {
     const inner = stepFilters.get(tx);
     stepFilters.set(tx, (context, given) => {
