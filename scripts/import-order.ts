@@ -68,8 +68,9 @@ function objection(file: string, target: string): string | null {
     return isAllowed ? null : `${from} must not import from ${to}`;
   }
   const [rank, targetRank] = [rankOf(file), rankOf(target)];
-  if (rank === targetRank)
+  if (rank === targetRank) {
     return file.startsWith(COLLECTIONS) ? objectionInCollections(file, target) : null;
+  }
   if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
   const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
   const isInner = rank < FIRST_ON_PUBLIC_API || rank >= FIRST_ON_STORED_ITEMS;
@@ -81,8 +82,9 @@ function objectionInCollections(...paths: [file: string, target: string]): strin
     const [first = '', ...rest] = path.slice(COLLECTIONS.length).split('/');
     return COLLECTIONS_ORDER.indexOf(rest.length > 0 || first === 'index.ts' ? first : '.');
   });
-  if (rank < 0 || targetRank < 0)
+  if (rank < 0 || targetRank < 0) {
     return 'add its folder to COLLECTIONS_ORDER in scripts/import-order.ts';
+  }
   return targetRank <= rank ? null : 'a folder of collections imports only from those before it';
 }
 

@@ -231,7 +231,7 @@ export class Collection<Row, Input = Row> extends Resource {
     return (await this.#ring(ring => ring.violations(callOptions(options)))) as Violation<Row>[];
   }
 
-  /** Lists the rows that have lost a unique value in a merge of two networks, and are not resolved yet. Unordered. */
+  /** Lists the unresolved rows that have lost a unique value in a merge, or break a constraint after a merge or an upgrade. Unordered. */
   async conflicts(options: StoreCallOptions = {}): Promise<readonly RowConflict<Row>[]> {
     const found = await this.#ring(ring => ring.listConflicts(callOptions(options)));
     return found as RowConflict<Row>[];
@@ -323,8 +323,8 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   /**
-   * Returns all rows, unordered, from a local copy of the collection. The first call loads the copy; later calls read
-   * only what has changed. Rejects with `incomplete` if the copy is not complete within `timeoutMs` (default 10,000).
+   * Returns all rows, unordered, from a local copy of the collection. The first call loads the copy; later calls apply
+   * what has changed. Rejects with `incomplete` if the copy is not complete within `timeoutMs` (default 10,000).
    */
   async localRows(options: StoreCallOptions = {}): Promise<readonly Row[]> {
     const { timeoutMs = LOCAL_TIMEOUT_MS, signal } = options;
@@ -341,8 +341,8 @@ export class Collection<Row, Input = Row> extends Resource {
    * call opens the collection again; until one loads the copy, `observeSearch` does not call back.
    */
   close(): Closing {
-    const closed = [this.#context.use(rows => rows.close()), this.#offline?.close()];
-    return closing(this.#context.environment, Promise.all(closed));
+    const closed = this.#context.use(rows => rows.close());
+    return closing(this.#context.environment, Promise.all([closed, this.#offline?.close()]));
   }
 
   /** Loads MiniSearch with the first search. */

@@ -163,8 +163,9 @@ export class PendingView {
   beginReading(): () => void {
     const included = [...this.#committed];
     return () => {
-      for (const write of included)
+      for (const write of included) {
         for (const set of [this.#committed, this.writes]) set.delete(write);
+      }
     };
   }
 

@@ -135,7 +135,8 @@ export class RowCache extends RowCopy implements RowSource {
     for (let at = 0; at < due.length; at += RUNS_AT_ONCE) {
       // All must have ended when the refresh fails, or they would change rows during the next one.
       const updates = due.slice(at, at + RUNS_AT_ONCE).map(part => this.#update(part));
-      await Promise.all(updates).finally(() => Promise.allSettled(updates));
+      await Promise.allSettled(updates);
+      await Promise.all(updates);
     }
   }
 
