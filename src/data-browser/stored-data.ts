@@ -67,7 +67,7 @@ export async function readPage(ring: Tabring, name: string, after?: string): Pro
   return {
     name,
     key,
-    indexes: indexes.filter(({ wants }) => !wants),
+    indexes: indexes.filter(({ wants, span }) => !wants && !span),
     rows: entries.slice(0, PAGE_ROWS).map(([, row]) => visible(row as StoredRow)),
     next: entries.length > PAGE_ROWS ? entries[PAGE_ROWS - 1]?.[0] : undefined,
   };

@@ -91,7 +91,7 @@ export const constraintsArea: Area = {
     },
     [`${RING}/constraints/constraint-upkeep.ts`]: {
       'orphans-unreported': {
-        source: `await this.#auditReference(one);`,
+        source: `await this.#auditReference(one).catch(unlessInvalidRow);`,
         replacement: `void one;`,
         why: 'A merge or an upgrade leaves a row without its parent, and nothing reports it.',
       },

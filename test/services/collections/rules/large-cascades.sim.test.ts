@@ -8,7 +8,7 @@ describe('a cascade', () => {
   it('deletes 1,000 rows, and none if they are too many', () =>
     withRings({ count: 1, settleMs: 0, hasCodec: false }, async ([ring]) => {
       const lists = collection(ring, 'lists');
-      const cards = collection(ring, 'cards');
+      const cards = collection(ring, 'cards', { indexes: { list: ['list'], a: ['a'], b: ['b'] } });
       const sizes = { large: 1_000, huge: 4_100 };
       await lists.insertAll(Object.keys(sizes).map(id => ({ id })));
       for (const [list, length] of Object.entries(sizes)) {

@@ -80,7 +80,7 @@ export class ConstraintUpkeep {
       const affected = indexes.find(index => isRule(index) && context.backlogOf(index));
       if (affected) await context.catchUp(affected, BACKGROUND).catch(unlessInvalidRow);
       for (const index of indexes.filter(isSpanIndex)) await sortListed(context.layout, index);
-      for (const one of this.#declared) await this.#auditReference(one);
+      for (const one of this.#declared) await this.#auditReference(one).catch(unlessInvalidRow);
     });
   }
 

@@ -16,12 +16,13 @@ import type { OperationContext } from '../operation-context.ts';
 import { entryKey, entryValue } from '../../model/entries.ts';
 import { recordDuplicate } from '../merges/row-conflicts.ts';
 import { blaming, putEntry, refusedBy } from '../writes/entry-writer.ts';
-import { prepareEntries, writeRow } from '../writes/row-writer.ts';
+import { prepareEntries, writeRow, type EntryPlace } from '../writes/row-writer.ts';
 import { BOUNDS } from '../runs/run-upkeep.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { behind, decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import { BACKGROUND, type StorePage, type StoreTransaction } from '../../support/store.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
+import { groupsOf } from '../../model/values/groups.ts';
 
 /** Sort key of how far the work has come. */
 const PROGRESS = 'build';
@@ -32,6 +33,8 @@ const BYTES_PER_STEP = 2 ** 19;
 
 /** Steps in a row that the ring was too busy for. */
 const FAILURES_MAX = 5;
+
+type Planned = EntryPlace & { readonly id: RowId; readonly row: StoredRow };
 
 type Progress = { readonly schema: number; readonly from: string };
 
@@ -112,6 +115,7 @@ async function buildSome(
     isOld(row as StoredRow) || !isSameValue(withFolded(schema.indexes, row as StoredRow), row);
   const taken = affordable(page.entries, isDue, { indexCount: schema.indexes.length, entriesMax });
   const rest = taken.filter(entry => !isDue(entry));
+  await makeRoomForUpgrades(context, indexes, taken.filter(isDue));
   for (const [key, row] of taken.filter(isDue)) {
     try {
       await migrateRow(context, tx, key);
@@ -156,6 +160,41 @@ function affordable(
   return end < 0 || !rows.some(isDue) ? rows : rows.slice(0, end);
 }
 
+/** The entries of rewritten rows would otherwise all go into the first run of a new index, until it is full. */
+async function makeRoomForUpgrades(
+  { layout, validator }: OperationContext,
+  indexes: readonly IndexRecord[],
+  rows: StorePage['entries'],
+): Promise<void> {
+  const real = indexes.filter(({ wants }) => !wants);
+  if (real.length === 0) return;
+  const plan = async ([key, stored]: StorePage['entries'][number]): Promise<Planned[]> => {
+    const row = withFolded(real, await validator.current(stored as StoredRow));
+    return real.flatMap(index => plannedEntry(index, decodeKey(key)[0] as RowId, row));
+  };
+  const results = await Promise.allSettled(rows.map(plan)); // The rewrite meets the same errors.
+  await makeRoom(
+    layout,
+    results.flatMap(one => (one.status === 'fulfilled' ? one.value : [])),
+  );
+}
+
+function plannedEntry(index: IndexRecord, id: RowId, row: StoredRow): Planned[] {
+  const key = entryKey(index, { id, row }, false);
+  return key === undefined ? [] : [{ index, id, row, key, isRead: index.isUnique }];
+}
+
+async function makeRoom(layout: Layout, entries: readonly Planned[]): Promise<void> {
+  const room = Array.from(
+    groupsOf(entries, ({ index }) => index),
+    ([index, own]) => {
+      const writes = own.map(one => ({ key: one.key, byteCount: sizeOf(entryValue(index, one)) }));
+      return layout.entries(index).makeRoom(writes);
+    },
+  );
+  await Promise.all(room);
+}
+
 async function putEntries(
   layout: Layout,
   tx: StoreTransaction,
@@ -164,19 +203,10 @@ async function putEntries(
 ): Promise<void> {
   const planned = rows.flatMap(([rowKey, value]) => {
     const [[id], row] = [decodeKey(rowKey) as [RowId], value as StoredRow];
-    const plan = (index: IndexRecord) => {
-      const key = entryKey(index, { id, row }, false);
-      return key === undefined ? [] : [{ index, id, row, key, isRead: index.isUnique }];
-    };
-    return indexes.map(index => blaming(index, () => plan(index)));
+    return indexes.map(index => blaming(index, () => plannedEntry(index, id, row)));
   });
   const entries = (await Promise.all(planned)).flat();
-  const room = indexes.map(index => {
-    const own = entries.filter(entry => entry.index === index);
-    const writes = own.map(one => ({ key: one.key, byteCount: sizeOf(entryValue(index, one)) }));
-    return layout.entries(index).makeRoom(writes);
-  });
-  await Promise.all(room);
+  await makeRoom(layout, entries);
   // Read at once, so that they are then written without waiting for each other's reads.
   await prepareEntries(layout, tx, entries);
   for (const { index, id, row, key } of entries) {

@@ -70,7 +70,10 @@ export async function drainBacklog(
     const settling = entries.map(([key]) =>
       asService(layout.store).transaction(tx => settle(tx, key), options),
     );
-    refusals.push(...(await Promise.all(settling)).flat());
+    const errors = (await Promise.all(settling)).flat();
+    refusals.push(...errors);
+    const hasSpans = (await layout.schema(1)).indexes.some(({ span }) => span);
+    if (hasSpans && errors.length < entries.length) context.auditSoon(); // An upgraded interval may overlap.
     const last = entries[ROWS_AT_ONCE - 1];
     if (!last) return refusals;
     from = behind(last[0]);
