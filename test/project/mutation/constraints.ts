@@ -8,6 +8,7 @@ export const constraintsArea: Area = {
   tests: [
     'test/services/collections/rules/intervals.test.ts',
     'test/services/collections/rules/cascades.test.ts',
+    'test/services/collections/rules/imports.test.ts',
     'test/services/collections/rules/previous-release.test.ts',
     'test/services/access/constraints.test.ts',
     'test/services/collections/rules/merged-rules.sim.test.ts',

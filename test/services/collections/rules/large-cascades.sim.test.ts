@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { collection } from '../../../../src/services/collections/index.ts';
 import { withRings } from '../../../support/world.ts';
-import { messageOf } from '../tasks.ts';
+import { codeOf, messageOf } from '../tasks.ts';
 import { keysOf } from './bookings.ts';
 
 describe('a cascade', () => {
@@ -17,9 +17,12 @@ describe('a cascade', () => {
       await collection(ring, 'cards', {
         references: { list: { to: lists, onDelete: 'cascade' } },
       }).ready();
-      expect(await ring.transaction(tx => messageOf(lists.in(tx).delete('huge')))).to.match(
-        /"huge" of lists cascades to more rows than one transaction can delete/,
-      );
+      let message = '';
+      const catching = ring.transaction(async tx => {
+        message = await messageOf(lists.in(tx).delete('huge'));
+      });
+      expect(await codeOf(catching)).to.equal('invalid-argument');
+      expect(message).to.match(/"huge" of lists cascades to more rows than one transaction can/);
       await lists.delete('large');
       expect([await keysOf(lists), await cards.where({}).count()]).to.eql(['huge', 4_100]);
     }));
