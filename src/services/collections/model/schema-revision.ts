@@ -45,10 +45,11 @@ export function revised(
   const kept = before.indexes.map(index => {
     if (index.wants) return isFolding ? { ...index, isReady: false } : index;
     const own = wanted.flatMap(one => (isSameIndex(one, index) ? (one.constraints ?? []) : []));
-    return own.reduce<IndexRecord>(
-      (last, one) => ({ ...last, constraints: withConstraint(last, one, wishes.mayReplace) }),
-      index,
-    );
+    let next = index;
+    for (const one of own) {
+      next = { ...index, constraints: withConstraint(next, one, wishes.mayReplace) };
+    }
+    return next;
   });
   const latest = withLatest(before.latest, wishes.latest);
   const plain = { ...before, indexes: [...kept, ...declared], ...(latest && { latest }) };

@@ -196,8 +196,9 @@ export class Layout {
       const before = asSchema(await tx.partition(this.name).get(SCHEMA));
       if ((before.key ?? key) !== key) throw this.#otherKey(before.key, key);
       const after = revised(before, wishes, () => newId(this.environment));
-      if (before.number === 0)
+      if (before.number === 0) {
         return this.#found(tx, { ...after, rows: newRows(this.environment) });
+      }
       if (after === before) return before.key ? undefined : this.#write(tx, { ...before, key });
       for (const index of after.indexes) {
         if (!before.indexes.some(({ id }) => id === index.id)) this.entries(index).create(tx);

@@ -1,10 +1,9 @@
+import type { Value } from '../../../index.ts';
 import type { DeclaredOn } from '../model/schema-record.ts';
-import type { RowContext } from '../support/backend.ts';
+import type { Backend, RowContext } from '../support/backend.ts';
 import type { StoreCallOptions, StoreReadOptions, StoreTransaction } from '../support/store.ts';
 import type { IndexDeclaration, Layout } from './layout.ts';
 import type { OnRun, SortedMap } from './runs/sorted-map.ts';
-import type { Backend } from '../support/backend.ts';
-import type { Value } from '../../../index.ts';
 
 /** The tab's lineage, and the last lineage that was merged into it. */
 export type History = readonly [lineage: string | null, merged: Value];

@@ -80,8 +80,8 @@ function readReference(
   field: string,
   given: unknown,
 ): Declared {
-  const terms = isRecord(given) && 'to' in given ? given : { to: given };
-  const { to, onDelete = 'restrict', ...others } = terms as Record<string, unknown>;
+  const terms: Record<string, unknown> = isRecord(given) && 'to' in given ? given : { to: given };
+  const { to, onDelete = 'restrict', ...others } = terms;
   const [subject, [unknown]] = [`references.${field}`, Object.keys(others)];
   const parent = to === 'self' ? null : contexts.get(to as object);
   if (parent !== null && parent?.store !== store) {

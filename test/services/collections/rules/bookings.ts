@@ -148,7 +148,7 @@ export function slot(id: string, from: Bound, to: Bound | null, room = 'hall') {
 }
 
 type Listed = {
-  where(all: Record<never, never>): {
+  where(all: Record<string, never>): {
     all(options: ReadOptions): Promise<{ readonly id?: unknown }[]>;
   };
 };

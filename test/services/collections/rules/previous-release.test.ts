@@ -7,7 +7,7 @@ import { Random } from '../../../../src/simulation/world/random.ts';
 import { inVirtualTime } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { codeOf } from '../tasks.ts';
-import { BOOKING, breachesOf, BY_ROOM, keysOf, LARGE, OK, slot, SLOT } from './bookings.ts';
+import { type BOOKING, breachesOf, BY_ROOM, keysOf, LARGE, OK, slot, SLOT } from './bookings.ts';
 
 const script = gunzipSync(
   readFileSync(new URL('../../../system/releases/10975ca3.js.gz', import.meta.url)),
@@ -95,7 +95,7 @@ describe('constraints beside a page of 10975ca3', () => {
           );
         const outcomes = new Set<unknown>();
         for (let count = 0; count < 250; count++) {
-          const [page, id] = [random.pick(pages), random.pick([...'abcdefgh'])];
+          const [page, id] = [random.pick(pages), random.pick('a b c d e f g h'.split(' '))];
           const from = Math.floor(random.next() * 12);
           const to = random.pick([from + 1, from + 1, from + 2, from + 5, null]);
           const row = slot(id, from, to, random.pick(['hall', 'hall', 'attic']));
@@ -109,7 +109,7 @@ describe('constraints beside a page of 10975ca3', () => {
           const code = await codeOf(page.slots.put(row));
           if (page === newer) assert.equal(code, expected, `write ${count}`);
           if (code === OK) rows.set(id, row);
-          outcomes.add(`${page === newer} ${code} ${expected}`);
+          outcomes.add(`${page === newer} ${String(code)} ${expected}`);
           if (random.next() > 0.3) continue;
           const named = new Set((await newer.slots.conflicts()).map(one => one.id));
           for (const one of rows.values()) {

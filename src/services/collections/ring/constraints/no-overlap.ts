@@ -46,9 +46,11 @@ export async function checkNoOverlap(
   const [map, list] = [layout.entries(index), { ...listedRange(interval.group), limit: Infinity }];
   const name = `${index.id} ${interval.group}`;
   // The real read meets the same errors.
-  const ahead = Promise.allSettled([lists.has(name) || map.readIn(tx, list)]);
+  const ahead = lists.has(name) ? null : map.readIn(tx, list);
   const last = { ...sortedRange(interval), reverse: true, limit: 1 };
-  const { schema } = await openSource(context, tx, index, last).finally(() => ahead);
+  const opening = openSource(context, tx, index, last);
+  await Promise.allSettled([opening, ahead]);
+  const { schema } = await opening;
   // A row stays in the backlog if its upgrade takes a unique value. Its interval counts all the same.
   const declared = context.backlogOf(index);
   const backlog = declared && findIndex(schema, declared);

@@ -63,8 +63,9 @@ export async function insertInBatches(
   const { layout, validator } = context;
   const batches = new Batches(written => options.onProgress?.(written));
   // Outside the transactions, whose time this would use up.
-  if (!isEnforced(await layout.schema(1)))
+  if (!isEnforced(await layout.schema(1))) {
     await unlessAborted(context.untilBuilt(), options.signal);
+  }
   let schema = await layout.schema(1);
   let count = 0;
   try {
@@ -93,8 +94,9 @@ export async function insertInBatches(
 async function begin(batches: Batches, rows: readonly PlannedRow[], job: Job): Promise<void> {
   const { layout, schema, options } = job;
   await makeRoomForAll(layout, rows);
-  if (options.isAtomic && rows.length > 0)
+  if (options.isAtomic && rows.length > 0) {
     return batches.add(keysOf(rows), () => commit(job, rows));
+  }
   // A replaced row may give up a unique value that a later row takes.
   const keepsOrder =
     isConstrained(job) || (options.replace && schema.indexes.some(({ isUnique }) => isUnique));
