@@ -1,6 +1,7 @@
 // `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
 import { integer, named, parseArguments, runCommand, UsageError } from '../scripts/arguments.ts';
 import type { SimulationOptions } from '../src/simulation/index.ts';
+import type { Program } from './services/collections/model/program.ts';
 import type { Placed } from './support/placement.ts';
 import type { StormReport } from './support/storm.ts';
 
@@ -18,6 +19,9 @@ and --count the number of seeds (1). The layers and their options:
   queries           queries in transactions against a model, and constraints
     --control NAME  validate too little, so that seeds fail: outside, returned-rows or no-bounds
     --placement P   auto or spread; every second seed then has a tab of release 0.4.0
+  model             generated programs on collections in all modes, against a reference model
+    --program JSON  run this program instead, as printed after a difference
+    --no-shrink     report a difference without looking for a smaller program
   offline           people edit offline collections, crash, and return in any order
   access            clients write and read, and are removed, while gateways crash and are cut off
     --control NAME  trust an observed permission for writes or reads, so that seeds fail
@@ -53,12 +57,14 @@ const FLAGS = {
   verbose: flag,
   explore: flag,
   older: flag,
+  'no-shrink': flag,
 };
 const OPTIONS = {
   ...COMMON,
   ...FLAGS,
   control: text,
   placement: text,
+  program: text,
   rows: text,
   thousands: text,
   without: text,
@@ -109,6 +115,14 @@ const LAYERS: Readonly<Record<string, Layer>> = {
         control === undefined ? control : named('--control', controls, control),
         placementOf(values),
       );
+    },
+  },
+  model: {
+    options: ['program', 'no-shrink'],
+    async run(seed, { program, 'no-shrink': isKept }) {
+      const { runModel } = await import('./services/collections/model/run.ts');
+      const given = program === undefined ? seed : (JSON.parse(program) as Program);
+      return runModel(given, { shrinks: !isKept && program === undefined });
     },
   },
   offline: {
@@ -191,7 +205,9 @@ async function runSeeds(name: string, layer: Layer, values: Values): Promise<voi
     const outcome = violations.slice(0, 3).join('; ') || 'no violation';
     console.log(`seed ${seed}: ${outcome}${traceHash ? ` (trace ${traceHash})` : ''}`);
     if (violations.length === 0) continue;
-    console.log(['again: npm run sim --', name, '--seed', seed, ...flags].join(' '));
+    if (values.program === undefined) {
+      console.log(['again: npm run sim --', name, '--seed', seed, ...flags].join(' '));
+    }
     failedSeeds.push(seed);
     process.exitCode = 1;
   }

@@ -1,0 +1,252 @@
+import fc, { type Arbitrary } from 'fast-check';
+import { A_DATE, INFINITY, MODES, QUERY_FIELDS, UNDEFINED } from './program.ts';
+import type { Program, Query, Row, Schema, Step, Style } from './program.ts';
+
+/*
+ * Values come from small sets, so that calls meet each other. Each program uses only some kinds of steps: a program
+ * with all of them would seldom repeat one.
+ */
+
+type Shape = Readonly<Record<string, Arbitrary<unknown>>>;
+
+const { constant, constantFrom: pick } = fc;
+const yes = constant(true);
+
+/** The value in this percentage of cases; `record` leaves it out otherwise. */
+function maybe<T>(percent: number, value: Arbitrary<T>): Arbitrary<T | undefined> {
+  return weighted<T | undefined>([percent, value], [100 - percent, constant(undefined)]);
+}
+
+function weighted<T>(...choices: readonly (readonly [number, Arbitrary<T>])[]): Arbitrary<T> {
+  return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
+}
+
+function record<T = object>(shape: Shape): Arbitrary<T> {
+  return fc.record(shape).map(value => JSON.parse(JSON.stringify(value)) as T);
+}
+
+const typed = (type: string, shape: Shape = {}) => record({ type: constant(type), ...shape });
+const several = <T>(value: Arbitrary<T>, minLength: number, maxLength: number) =>
+  fc.array(value, { minLength, maxLength, size: 'max' });
+
+const rule = (shape: Shape) => maybe(50, record({ isLate: maybe(25, yes), ...shape }));
+const schemas = record<Schema>({
+  isZod: maybe(50, yes),
+  hasDefault: maybe(50, yes),
+  hasTransform: maybe(50, yes),
+  unique: rule({ isFolded: maybe(30, yes) }),
+  noOverlap: rule({ openEnd: maybe(30, yes) }),
+  list: rule({ cascades: maybe(40, yes) }),
+  parent: maybe(60, rule({ cascades: maybe(40, yes) })),
+  indexes: fc.subarray([...QUERY_FIELDS], { maxLength: 2 }),
+  newIndex: maybe(30, pick(...QUERY_FIELDS)),
+  renamed: maybe(60, pick('code', 'room', 'to', 'list', 'price', 'note')),
+  hasColor: maybe(30, yes),
+  hasNewActions: maybe(30, yes),
+});
+
+/** What all calls of a program have in common. */
+type Flavour = { readonly isIso: boolean; readonly style?: Style };
+const flavours = record<Flavour>({ isIso: fc.boolean(), style: maybe(40, pick('changed', 'reactive')) });
+
+const itemIds = pick('a', 'b', 'c', 'd');
+const listIds = pick(1, 2);
+const ids = weighted<string | number>([4, itemIds], [1, listIds]);
+const codes = pick('x', 'X', 'xy', 'y');
+const rooms = pick('hall', 'hall', 'hall', 'attic');
+const notes = pick('roof', 'new roof', 'cellar');
+
+/** The hour, as a number or in one of three spellings of an ISO time. */
+function timeOf(hour: number, spelling: number | null): string | number {
+  if (spelling === null) return hour;
+  const endings = [`${hour}:00:00Z`, `${hour}:00:00.000Z`, `${hour + 2}:00:00+02:00`];
+  return `2027-03-01T${endings[spelling]}`;
+}
+
+function valuesOf(schema: Schema, isIso: boolean) {
+  const spellings = isIso ? pick(0, 1, 2) : constant(null);
+  const hours = fc.integer({ min: 10, max: 15 });
+  const times = fc.tuple(hours, spellings).map(([hour, spelling]) => timeOf(hour, spelling));
+  const lengths = pick(1, 1, 1, 1, 2, 2, 2, 4, 4, 0, null, isIso || schema.noOverlap?.isLate ? 1 : INFINITY);
+  const intervals = fc.tuple(hours, lengths, spellings, spellings).map(([hour, length, a, b]) => ({
+    from: timeOf(hour, a),
+    to: typeof length === 'number' ? timeOf(hour + length, b) : length,
+  }));
+  const fields = (percent: number, blank: readonly unknown[]): Arbitrary<Row> => {
+    const field = (value: Arbitrary<unknown>, share = 1, none = blank) =>
+      maybe(
+        Math.round(percent * share),
+        none.length > 0 ? weighted([5, value], [1, pick(...none)]) : value,
+      );
+    const own = record<Row>({
+      id: itemIds,
+      code: field(weighted<unknown>([25, codes], [1, constant(7)]), 1, [null, ...blank]),
+      room: field(rooms, 1.5),
+      list: field(listIds, 1, [null, ...blank]),
+      parent: field(itemIds, schema.parent ? 0.7 : 0.1, [null, ...blank]),
+      price: field(pick(1, 2, 5)),
+      note: field(notes),
+      meta: field(record({ tags: several(notes, 0, 2), rank: maybe(30, constant(2)) }), 0.6),
+      extra: maybe(2, constant(A_DATE)),
+      color: field(constant('red'), schema.hasColor ? 1 : 0),
+    });
+    return fc.tuple(own, maybe(1.5 * percent, intervals)).map(([row, span]) => ({ ...row, ...span }));
+  };
+  const query = (by: string, values: Arbitrary<unknown>, shape: Shape = {}, prefix?: string) => {
+    const bounds = record({ from: maybe(60, values), to: maybe(40, values) });
+    const range = prefix ? weighted<object>([3, bounds], [1, constant({ prefix })]) : bounds;
+    const is = by === 'id' ? values : weighted([4, values], [1, constant(null)]);
+    const base = { by: constant(by), reverse: maybe(25, yes), ...shape };
+    return fc.oneof(...[{}, { is }, { range }].map(more => record<Query>({ ...base, ...more })));
+  };
+  const queries = fc.oneof(
+    query('id', itemIds),
+    query('code', codes, {}, 'x'),
+    query('list', listIds),
+    query('price', pick(2, 5, 200, 500), { room: maybe(85, rooms) }),
+    query('from', times, { room: rooms }),
+  );
+  return { items: fields(50, []), patches: fields(24, [UNDEFINED]), queries };
+}
+
+function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
+  const lists = record<Row>({ id: listIds, note: maybe(50, notes) });
+  const rows = weighted([4, items], [1, lists]);
+  const rowWrites = weighted(
+    [4, typed('insert', { row: rows })],
+    [3, typed('put', { row: rows })],
+    [6, typed('update', { row: weighted([9, patches], [1, lists]) })],
+    [3, typed('delete', { id: ids })],
+    [1, typed('increment', { id: itemIds })],
+  );
+  const operations = weighted(
+    [15, rowWrites],
+    [3, typed('increment', { id: itemIds })],
+    [3, typed('tally', { id: itemIds, query: queries })],
+    [1, typed('throw')],
+  );
+  const group = (shape: Shape = {}) =>
+    record({
+      type: pick('transaction', 'action'),
+      operations: several(operations, 1, 3),
+      deferred: maybe(25, yes),
+      ...shape,
+    });
+  // Two rows trade their values, which only a deferred check allows.
+  const swaps = fc.tuple(items, items).map(([one, two]) => {
+    const puts = (first: string, second: string) => [
+      { type: 'put', row: { ...one, id: first } },
+      { type: 'put', row: { ...two, id: second } },
+    ];
+    const base = { type: 'transaction', deferred: true, isUndoable: true };
+    return [puts('a', 'b'), puts('b', 'a')].map(own => ({ ...base, operations: own }));
+  });
+  const optimistic = maybe(25, yes);
+  const wholeReads = fc.oneof(typed('sql'), typed('export'));
+  const gets = typed('get', { id: ids, optimistic });
+  const reads = weighted(
+    [3, gets],
+    [6, record({ type: pick('all', 'all', 'count', 'pages'), query: queries, optimistic })],
+    [2, record({ type: pick('localRows', 'sql', 'search') })],
+  );
+  const writes = weighted([3, rowWrites], [1, group()]);
+  const others = weighted([4, writes], [1, gets], [2, wholeReads]);
+  return { rows, rowWrites, group, swaps, reads, writes, others };
+}
+
+/** For each kind, short sequences of steps of one tab. */
+function kindsOf(values: ReturnType<typeof valuesOf>) {
+  const { items, queries } = values;
+  const { rows, rowWrites, group, swaps, reads, writes, others } = callsOf(values);
+  const one = (...steps: Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
+  const row = (...parts: Arbitrary<object | undefined>[]) =>
+    fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined) as object[]);
+  const [replace, at] = [maybe(50, yes), maybe(50, pick(1, 2))];
+  const elsewhere = (step: Arbitrary<object>) => step.map(own => ({ ...own, tab: 0 }));
+  const cancel = typed('cancel', { at });
+  const wait = typed('wait', { ms: pick(100, 2_500, 8_000) });
+  const disconnect = typed('disconnect', { isNoticed: maybe(30, yes) });
+  const reconnect = typed('reconnect');
+  const away = several(weighted([8, writes], [2, reads], [1, cancel], [1, wait]), 1, 5);
+  const view = record({ query: queries, size: maybe(40, constant(2)), optimistic: maybe(50, yes) });
+  const calls = {
+    groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
+    undo: row(
+      group({ isUndoable: yes }),
+      maybe(30, elsewhere(writes)),
+      several(record({ type: pick('undo', 'undo', 'redo') }), 1, 3),
+    ),
+    bulk: one(
+      record({ type: pick('insertAll', 'import'), rows: several(items, 1, 3), replace }),
+      typed('deleteAll', { query: maybe(50, queries) }),
+    ),
+    files: row(
+      typed('export', { isCsv: maybe(50, yes) }),
+      maybe(50, fc.oneof(writes, typed('upgrade'))),
+      typed('restore', { replace }),
+    ),
+    bursts: one(typed('burst', { writes: several(rowWrites, 2, 5) })),
+    races: one(typed('race', { write: writes, other: others })),
+    views: one(typed('observe', { view }), typed('rest')),
+  };
+  const events = {
+    absences: row(
+      disconnect,
+      away,
+      several(elsewhere(writes), 0, 3),
+      maybe(30, fc.oneof(typed('reload'), typed('upgrade'), elsewhere(typed('upgrade')))),
+      maybe(80, row(reconnect, maybe(40, row(elsewhere(writes), typed('retry', { at }))))),
+    ),
+    cancellations: row(disconnect, writes, maybe(70, wait), cancel, maybe(50, wait), reconnect),
+    interruptions: one(
+      typed('reload'),
+      typed('interrupt', {
+        write: writes,
+        by: pick('crash', 'cut', 'cancel'),
+        ms: fc.integer({ min: 0, max: 120 }),
+      }),
+    ),
+    upgrades: row(typed('upgrade'), maybe(50, typed('ready'))),
+    merges: one(typed('merge', { rows: several(rows, 1, 4) })),
+  };
+  return { start: several(typed('put', { row: rows }), 2, 6), basic: one(rowWrites, reads), calls, events };
+}
+
+function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {
+  const { start, basic, calls, events } = kindsOf(valuesOf(schema, isIso));
+  const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: tabCount })]);
+  const styles = maybe(50, constant(style));
+  const inOneTab = (sequence: Arbitrary<object[]>) =>
+    fc.tuple(sequence, tabs, styles).map(([steps, tab, style]) => {
+      return steps.map(step => ({ tab, ...(style && { style }), ...step }) as Step);
+    });
+  const some = (kinds: Readonly<Record<string, Arbitrary<object[]>>>, maxLength: number) =>
+    fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
+  return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
+    const sequences = weighted(
+      [14, basic],
+      ...own.map(kind => [3, kind] as const),
+      ...rare.map(kind => [kind === events.merges ? 1 : 2, kind] as const),
+    );
+    const lists = constant([1, 2].map(id => ({ type: 'put', row: { id } })));
+    return fc
+      .tuple(maybe(70, inOneTab(lists)), inOneTab(start), several(inOneTab(sequences), 6, 24))
+      .map(([first = [], second, rest]) => [...first, ...second, ...rest.flat()]);
+  });
+}
+
+const programs = fc
+  .tuple(schemas, flavours, several(pick(...MODES), 1, 3), maybe(3, yes))
+  .chain(([schema, flavour, modes, hasBallast]) =>
+    stepsOf(schema, flavour, modes.length).map(steps => ({
+      schema,
+      modes,
+      ...(hasBallast && { hasBallast }),
+      steps,
+    })),
+  );
+
+export function generate(seed: number): Program {
+  const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
+  return { seed, ...program! };
+}

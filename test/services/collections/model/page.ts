@@ -1,0 +1,326 @@
+import * as v from 'valibot';
+import * as z from 'zod';
+import type { Tabring, Transaction } from '../../../../src/index.ts';
+import { allow, Refusal, type Rule } from '../../../../src/services/access/gateway/index.ts';
+import * as library from '../../../../src/services/collections/index.ts';
+import type { ActionCall, Collection } from '../../../../src/services/collections/index.ts';
+import { compare, isItem } from './model.ts';
+import { A_DATE, INFINITY, UNDEFINED } from './program.ts';
+import type { Bulk, Group, Id, Mode, Query, Read, Release, Row } from './program.ts';
+import type { RowWrite, Rules, Schema, Style, View } from './program.ts';
+
+const { actions, collection, exportFile, importFile, outbox, sql, UndoManager } = library;
+
+type Fields = Record<string, unknown>;
+type Table = Collection<Fields>;
+type Writable = Pick<Table, 'insert' | 'put' | 'update' | 'delete'>;
+
+export type Store = library.PartitionStore;
+export type File = { readonly blob: Blob | string; readonly version?: number };
+
+export interface PageOptions {
+  readonly schema: Schema;
+  readonly mode: Mode;
+  readonly release: Release;
+  onError(error: unknown): void;
+}
+
+export function rulesOf(schema: Schema, release: Release): Rules {
+  const names = ['unique', 'noOverlap', 'list', 'parent'] as const;
+  const declared = names.filter(name => schema[name] && (release === 1 || !schema[name].isLate));
+  return Object.fromEntries(declared.map(name => [name, schema[name]]));
+}
+
+function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
+  const toCents = (euros: number): number => 100 * euros;
+  if (isZod) {
+    const price = hasTransform ? z.number().transform(toCents) : z.number();
+    const key = z.union([z.string(), z.number()]);
+    return {
+      object: (fields: Fields) => z.object(fields as z.ZodRawShape),
+      key,
+      text: z.string().nullish(),
+      value: z.union([key, z.literal(Infinity)]).nullish(),
+      price: hasDefault ? price.prefault(5) : price.optional(),
+      meta: z.object({ tags: z.array(z.string()).optional(), rank: z.number().default(1) }).optional(),
+      extra: z.unknown().optional(),
+      color: z.string().default('grey'),
+    };
+  }
+  const price = hasTransform ? v.pipe(v.number(), v.transform(toCents)) : v.number();
+  const key = v.union([v.string(), v.number()]);
+  return {
+    object: (fields: Fields) => v.object(fields as v.ObjectEntries),
+    key,
+    text: v.nullish(v.string()),
+    value: v.nullish(key),
+    price: hasDefault ? v.optional(price, 5) : v.optional(price),
+    meta: v.optional(v.object({ tags: v.optional(v.array(v.string())), rank: v.optional(v.number(), 1) })),
+    extra: v.optional(v.unknown()),
+    color: v.optional(v.string(), 'grey'),
+  };
+}
+
+/** Wraps a value as Vue does. Vue leaves an object alone if it is marked, cannot be extended, or has a tag of its own. */
+function reactive<T>(value: T): T {
+  const isPlain = /Object|Array/.test(Object.prototype.toString.call(value));
+  if (!isPlain || !Object.isExtensible(value) || (value as Fields)['__v_skip']) return value;
+  return new Proxy(value as object, { get: (own, key) => reactive(Reflect.get(own, key)) }) as T;
+}
+
+function overwrite(value: unknown): void {
+  if (typeof value !== 'object' || value === null) return;
+  for (const [key, part] of Object.entries(value)) {
+    overwrite(part);
+    (value as Fields)[key] = 'overwritten';
+  }
+}
+
+/** Calls `call` with a copy of the argument, in the given style. */
+function styled<Argument, Result>(
+  style: Style | undefined,
+  argument: Argument,
+  call: (argument: Argument) => Result,
+): Result {
+  const own = structuredClone(argument);
+  const result = call(style === 'reactive' ? reactive(own) : own);
+  if (style === 'changed') overwrite(own);
+  return result;
+}
+
+const byId = <Found extends Fields>(rows: readonly Found[]): Found[] =>
+  rows.toSorted((a, b) => compare(a['id'], b['id']));
+
+/**
+ * The application in one tab. It makes the calls of a program with the names that its release has for the fields, and
+ * returns rows with the names of release 0.
+ */
+export class Page {
+  readonly store: Store;
+  readonly release: Release;
+  readonly lists: Table;
+  readonly items: Table;
+  readonly undo: library.UndoManager | null;
+  readonly #schema: Schema;
+  readonly #indexed: readonly string[];
+  /** The newest version comes last. */
+  readonly #actions: ((group: Group) => ActionCall)[];
+
+  constructor(store: Store, { schema, mode, release, onError }: PageOptions) {
+    this.store = store;
+    this.release = release;
+    this.#schema = schema;
+    const { unique, noOverlap, list } = rulesOf(schema, release);
+    const declared = [...(schema.indexes ?? []), ...((release && schema.newIndex && [schema.newIndex]) || [])];
+    this.#indexed = ['id', ...declared, unique && 'code', noOverlap && 'from', list && 'list'].filter(
+      field => field !== undefined,
+    );
+    const { object, key, text } = validatorsOf(schema);
+    const common = { offline: mode.startsWith('offline'), onError };
+    const open = (name: string, options: object) =>
+      collection(store, name, { ...common, ...options }) as Table;
+    this.lists = open('lists', { row: object({ id: key, note: text }) });
+    this.items = open('items', {
+      ...this.#rowOptions(),
+      ...this.#ruleOptions(),
+      indexes: Object.fromEntries(declared.map(by => [by, this.#indexFields(by)])),
+      search: [this.#name('note')],
+    });
+    // A gateway runs the actions of former releases, so a client need not define them.
+    const isClient = mode.endsWith('client');
+    const versions = release && schema.hasNewActions ? (isClient ? [1] : [0, 1]) : [0];
+    const run = (tx: Transaction, group: Group) => this.#run(tx, group);
+    this.#actions = versions.map(version => actions(store, 'all', { run }, { version }).run);
+    this.undo = isClient ? null : new UndoManager(store);
+    outbox(store, { onError });
+  }
+
+  get permissions(): Rule[] {
+    const all = { read: 'reader', insert: 'writer', update: 'writer', delete: 'writer' } as const;
+    const calls = this.#actions.map(run => allow(run, { call: 'writer', accepts: v.any() }));
+    return [allow(this.lists, all), allow(this.items, all), ...calls];
+  }
+
+  hasIndexFor({ by }: Query): boolean {
+    return this.#indexed.includes(by);
+  }
+
+  async write(write: RowWrite, style?: Style): Promise<unknown> {
+    const result = await this.#write(id => this.#table(id, style), write, style);
+    return typeof result === 'boolean' ? result : this.shown(result as Fields);
+  }
+
+  action(group: Group, style?: Style): ActionCall {
+    return styled(style, group, own => this.#actions.at(-1)!(own));
+  }
+
+  transaction(group: Group, style?: Style): Promise<void> {
+    const runner = group.isUndoable ? this.undo : this.store;
+    return (runner as Tabring).transaction(tx => this.#run(tx, group, style));
+  }
+
+  async read(read: Exclude<Read, { type: 'export' }>, style?: Style): Promise<unknown> {
+    const items = this.#table('', style);
+    const options = read.optimistic ? { optimistic: true } : {};
+    const shown = (rows: readonly Fields[]) => rows.map(row => this.shown(row));
+    switch (read.type) {
+      case 'get': {
+        const row = await this.#table(read.id, style).get(read.id, options);
+        return row && this.shown(row);
+      }
+      case 'localRows':
+        return shown(byId(await items.localRows()));
+      case 'search':
+        return shown(byId((await items.search('roof')).hits.map(({ row }) => row)));
+      case 'sql':
+        return this.#name('price') === 'price'
+          ? sql`SELECT id, price FROM ${items} WHERE price > 0 ORDER BY id`
+          : sql`SELECT id, price2 AS price FROM ${items} WHERE price2 > 0 ORDER BY id`;
+    }
+    const { query: given } = read as { readonly query: Query };
+    const plain = this.#query(items, given);
+    const query = style === 'reactive' ? reactive(plain) : plain;
+    if (read.type === 'count') return query.count(options);
+    if (read.type === 'all') return shown(await query.all(options));
+    const rows: Fields[] = [];
+    for (let after: string | null | undefined; after !== null; ) {
+      const size = rows.length < 6 ? 2 : 200;
+      const page = await query.page({ ...options, size, ...(after !== undefined && { after }) });
+      rows.push(...page.rows);
+      after = page.end;
+    }
+    return shown(rows);
+  }
+
+  export(isCsv = false): Promise<Blob> {
+    return exportFile(this.items, { format: isCsv ? 'csv' : 'jsonl' });
+  }
+
+  import({ blob, version }: File, replace = false): Promise<number> {
+    return importFile(this.items, blob, { replace, ...(version !== undefined && { version }) });
+  }
+
+  bulk(call: Bulk, style?: Style): Promise<number> {
+    const items = this.#table('', style);
+    if (call.type === 'deleteAll') {
+      return call.query ? this.#query(items, call.query).delete() : items.clear();
+    }
+    const [rows, replace] = [call.rows.map(row => this.#input(row)), call.replace ?? false];
+    if (call.type === 'insertAll') return styled(style, rows, own => items.insertAll(own, { replace }));
+    return this.import({ blob: rows.map(row => JSON.stringify(row)).join('\n') }, replace);
+  }
+
+  /** `show` gets the rows, or the error. */
+  observe({ query, ...options }: View, show: (state: Row[] | Error) => void): void {
+    const onError = (error: unknown): void => show(error as Error);
+    const onRows = (rows: readonly Fields[]): void => show(rows.map(row => this.shown(row)));
+    this.#query(this.items, query).observe(onRows, { size: 50, ...options, onError });
+  }
+
+  /** The row as the model has it. Release 0 may get a row in either form, and release 1 must get its own. */
+  shown(row: Fields): Row {
+    if (!isItem(row['id'] as Id)) return { ...row } as Row;
+    const { renamed, hasColor } = this.#schema;
+    const isNew = this.release === 1;
+    const fields = Object.entries({ ...(isNew && hasColor && { color: 'missing' }), ...row })
+      .filter(([field, value]) => field !== 'color' || (isNew && value !== 'grey'))
+      .map(([field, value]) => {
+        if (field === `${renamed}2`) return [renamed, value];
+        return [field === renamed && isNew ? `former ${field}` : field, value];
+      });
+    return Object.fromEntries(fields) as Row;
+  }
+
+  #name(field: string): string {
+    return this.release === 1 && field === this.#schema.renamed ? `${field}2` : field;
+  }
+
+  #indexFields(by: string): string[] {
+    if (by === 'code' && this.#schema.unique?.isFolded) return [`folded(${this.#name(by)})`];
+    return (['price', 'from'].includes(by) ? ['room', by] : [by]).map(field => this.#name(field));
+  }
+
+  #rowOptions(): object {
+    const { renamed, hasColor } = this.#schema;
+    const { object, key, text, value, price, meta, extra, color } = validatorsOf(this.#schema);
+    const fields = {
+      ...{ id: key, code: text, room: text, note: text, price, meta, extra },
+      ...{ from: value, to: value, list: value, parent: value, count: value },
+      ...(this.release === 1 && hasColor && { color }),
+    };
+    const named = Object.entries(fields).map(([field, own]) => [this.#name(field), own]);
+    const row = object(Object.fromEntries(named) as Fields);
+    if (this.release === 0 || !renamed) return { row };
+    const upgrade = ({ [renamed]: own, ...rest }: Fields) => ({ ...rest, [`${renamed}2`]: own });
+    return { row, version: 1, upgrade };
+  }
+
+  #ruleOptions(): object {
+    const { unique, noOverlap, list, parent } = rulesOf(this.#schema, this.release);
+    const reference = (to: unknown, cascades = false) => (cascades ? { to, onDelete: 'cascade' } : to);
+    const slot = { equal: [this.#name('room')], from: 'from', to: this.#name('to') };
+    return {
+      ...(unique && { unique: { code: this.#indexFields('code') } }),
+      ...(noOverlap && { noOverlap: { slot: { ...slot, ...(noOverlap.openEnd && { openEnd: true }) } } }),
+      references: {
+        ...(list && { [this.#name('list')]: reference(this.lists, list.cascades) }),
+        ...(parent && { parent: reference('self', parent.cascades) }),
+      },
+    };
+  }
+
+  #table(id: Id, style?: Style): Table {
+    const table = isItem(id) ? this.items : this.lists;
+    return style === 'reactive' ? reactive(table) : table;
+  }
+
+  #input(row: Row): Fields {
+    const special = new Map<unknown, unknown>([
+      [INFINITY, Infinity],
+      [A_DATE, new Date(0)],
+      [UNDEFINED, undefined],
+    ]);
+    const fields = Object.entries(row).map(([field, value]) => [
+      isItem(row.id) ? this.#name(field) : field,
+      special.has(value) ? special.get(value) : value,
+    ]);
+    return Object.fromEntries(fields) as Fields;
+  }
+
+  #write(tableOf: (id: Id) => Writable, write: RowWrite, style?: Style): Promise<unknown> {
+    if (!('row' in write)) {
+      const { id } = write;
+      if (write.type === 'delete') return tableOf(id).delete(id);
+      return tableOf(id).update(id, row => ({ ...row, count: Number(row['count'] ?? 0) + 1 }));
+    }
+    const { type, row } = write;
+    const table = tableOf(row.id);
+    if (type !== 'update') return styled(style, this.#input(row), own => table[type](own));
+    const { id: _id, ...patch } = this.#input(row);
+    return styled(style, patch, own => table.update(row.id, own));
+  }
+
+  async #run(tx: Transaction, { operations, deferred }: Group, style?: Style): Promise<void> {
+    const tableOf = (id: Id) => this.#table(id).in(tx, ...(deferred ? [{ deferred }] : []));
+    for (const operation of operations) {
+      if (operation.type === 'throw') throw new Refusal('the program says so');
+      if (operation.type === 'tally') {
+        const found = await this.#query(tableOf('') as never, operation.query).page({ size: 8 });
+        const extra = found.rows.map(row => row['id']).join();
+        await tableOf(operation.id).update(operation.id, { extra });
+      } else await this.#write(tableOf, operation, style);
+    }
+  }
+
+  #query(items: Pick<Table, 'where'>, query: Query): library.Query<Fields> {
+    const { room = null, is, range, reverse = false } = query;
+    const [field, group] = this.#indexFields(query.by).reverse() as [string, string?];
+    const bounds = range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;
+    const conditions = {
+      ...(group && { [group]: room }),
+      ...(is === undefined ? range && { [field]: bounds } : { [field]: is }),
+    };
+    const scan = !this.hasIndexFor(query);
+    return items.where(conditions as never, { scan }).orderBy(field, { reverse });
+  }
+}

@@ -1,0 +1,309 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { RejectedAction } from '../../../../src/services/collections/index.ts';
+import { allRowsOf, endOf, isSameFor, show, type End, type Judge } from './judge.ts';
+import { commit, editOf, localTerms, needs, upgraded, withPending, type Edit } from './model-edits.ts';
+import { isItem, outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
+import type { Group, Release, Row, Style, View, Write } from './program.ts';
+import { Difference, type Tab, type Tabs } from './tabs.ts';
+
+/** News of a commit reach a connected tab within this time, even if they leave its rows looking the same. */
+const NEWS_MS = 300;
+
+/** An edit with its id in the real outbox. */
+type Saved = { readonly id: string; readonly edit: Edit; readonly isCancelled?: 'surely' | 'perhaps' };
+
+/** A step of undo or redo. */
+export type UndoStep = { readonly changes: readonly Change[] };
+
+/** One tab together with the model of what it keeps: its copy, its outbox, its views and its history. */
+export class User {
+  readonly tab: Tab;
+  done: UndoStep[] = [];
+  undone: UndoStep[] = [];
+  readonly #tabs: Tabs;
+  readonly #judge: Judge;
+  readonly #host: User;
+  readonly #views = new Map<View, readonly Row[] | Error | null>();
+  /** The committed rows when the tab was disconnected. */
+  #copy: Rows = new Map();
+  #pending: Saved[] = [];
+  #rejected: Saved[] = [];
+  #editCount = 0;
+
+  constructor(tab: Tab, tabs: Tabs, judge: Judge, host?: User) {
+    this.tab = tab;
+    this.#tabs = tabs;
+    this.#judge = judge;
+    this.#host = host ?? this;
+  }
+
+  get release(): Release {
+    return this.tab.page.release;
+  }
+
+  /** The release of the code that commits this tab's writes. */
+  get committer(): Release {
+    return this.tab.device ? this.#host.release : this.release;
+  }
+
+  /** The rows that the tab shows at rest. */
+  rows({ optimistic = true } = {}): Rows {
+    if (!this.tab.isCut) return this.#judge.rows;
+    const shown = this.#pending.filter(({ isCancelled }) => optimistic && !isCancelled);
+    const gone = [...this.#rejected, ...this.#pending.filter(({ isCancelled }) => isCancelled)];
+    const edits = shown.map(({ edit }) => edit);
+    return withPending(this.#copy, edits, this.#terms, new Set(gone.map(({ edit }) => edit.name)));
+  }
+
+  get #terms() {
+    return this.#judge.deployment.termsOf(this.release);
+  }
+
+  /** Whether the call resolves when the write is saved, and not when it is committed. */
+  queues(write: Write): boolean {
+    return this.tab.isOffline && write.type !== 'increment' && write.type !== 'transaction';
+  }
+
+  editOf(write: Write): Edit {
+    const name = `edit ${++this.#editCount} of tab ${this.#tabs.all.indexOf(this.tab)}`;
+    const saw = this.queues(write) ? this.rows() : null;
+    return editOf({ name, write, release: this.release }, saw, this.#terms);
+  }
+
+  /** What the local rows make of an edit. */
+  localOutcomes({ saw, write, name }: Edit): Outcome[] {
+    return outcomesOf(saw, write, localTerms(this.#terms), name);
+  }
+
+  /** The permitted outcomes of an edit's commit. The page may have been replaced since it was made. */
+  outcomes(rows: Rows, edit: Edit, rejected: ReadonlySet<string> = new Set()): Outcome[] {
+    const { deployment } = this.#judge;
+    const forms = edit.release < this.committer ? [edit, upgraded(edit, this.#terms)] : [edit];
+    // The row write of an old page must not reset the new field. An action is the code of the page that runs it.
+    const isRowWrite = !('operations' in edit.write);
+    return [...new Set([this.committer, edit.release])]
+      .flatMap(release => deployment.variantsOf(release))
+      .map(terms => (isRowWrite && edit.release === 0 ? { ...terms, hasColor: false } : terms))
+      .flatMap(terms => forms.flatMap(form => commit(rows, form, terms, rejected)));
+  }
+
+  /** Makes the call. */
+  start(write: Write, style?: Style): Promise<End> {
+    const { page, isOffline } = this.tab;
+    return endOf(async () => {
+      if (!('operations' in write)) return page.write(write, style);
+      if (write.type === 'transaction') return page.transaction(write, style);
+      const call = page.action(write, style);
+      await (write.isUndoable ? page.undo!.action(call) : call.saved);
+      if (!isOffline) await call.committed;
+    });
+  }
+
+  /** Waits for a call. If the outbox keeps its write for a newer page, loads that page, and the result is lost. */
+  async finish(call: Promise<End>): Promise<End> {
+    const end = await this.#unlessKept(call);
+    if (end) return end;
+    return this.sent();
+  }
+
+  /** Waits until the outbox is empty. Returns the rejection that the model has not heard of, if there is one. */
+  async sent(): Promise<End> {
+    const [first, second] = await this.#drain();
+    if (second) throw new Difference('the outbox has an unexpected rejection', show(second));
+    if (!first) return {};
+    await this.tab.outbox.dismiss(first.id);
+    return { code: first.error.code ?? first.error.name, message: first.error.message };
+  }
+
+  /** Removes a rejection that a call has already reported. */
+  async dismiss({ code }: End): Promise<void> {
+    const [first] = this.#newRejections();
+    if (first && first.error.code === code) await this.tab.outbox.dismiss(first.id);
+  }
+
+  /** Waits until the tab's writes are committed, as the model has assumed. */
+  async settle(): Promise<void> {
+    if (this.tab.isCut) return;
+    const { code, message } = await this.sent();
+    if (code) throw new Difference(`a write was rejected later with ${code}`, message);
+  }
+
+  /** Waits until the tab's local copies have the committed rows. */
+  async catchUp(): Promise<void> {
+    if (this.tab.isCut || !this.#judge.behind.delete(this.tab)) return;
+    await this.#tabs.sim.sleep(NEWS_MS);
+    const { page } = this.tab;
+    const expected = allRowsOf(this.#judge.rows);
+    let got: unknown;
+    const isCurrent = async (): Promise<boolean> => {
+      const lists = (await page.lists.localRows()).toSorted((a, b) => Number(a['id']) - Number(b['id']));
+      got = [...lists, ...((await page.read({ type: 'localRows' })) as Row[])];
+      return isSameFor(this.tab, expected, got);
+    };
+    if (await this.#tabs.eventually(isCurrent)) return;
+    const details = `${this.tab.mode}: ${show(got)}, expected ${show(expected)}`;
+    throw new Difference('a local copy stays wrong', details);
+  }
+
+  async reload(release: Release, options?: { readonly crashes: boolean }): Promise<void> {
+    if (this.tab.device && this.#host.release < release) await this.#host.reload(release);
+    this.#judge.deployment.hasBegun ||= release === 1;
+    this.#judge.deployment.note(this.#judge.rows);
+    await this.#tabs.reload(this.tab, release, options);
+    [this.done, this.undone] = [[], []];
+    this.#judge.behind.add(this.tab);
+    for (const view of this.#views.keys()) this.observe(view);
+  }
+
+  observe(view: View): void {
+    const { page } = this.tab;
+    this.#views.set(view, null);
+    page.observe(view, state => page === this.tab.page && this.#views.set(view, state));
+  }
+
+  async checkViews(): Promise<void> {
+    const { tab } = this;
+    for (const view of tab.isCut && !tab.isOffline ? [] : this.#views.keys()) {
+      const { query, size = 50, optimistic = false } = view;
+      const rows = this.rows({ optimistic });
+      const expected = select(rows, query, this.#judge.deployment.termsOf(1)).slice(0, size);
+      const excuses = this.#judge.deployment.excuses({ type: 'all', query }, this.release, rows);
+      const isRight = (): boolean => {
+        const state = this.#views.get(view) as Row[] | (Error & { code: string });
+        if (!(state instanceof Error)) return isSameFor(tab, expected, state);
+        return state.code !== 'index-building' && excuses.includes(state.code);
+      };
+      this.#judge.count('view');
+      if (await this.#tabs.eventually(isRight)) continue;
+      const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected)}`;
+      throw new Difference('a view stays wrong', details);
+    }
+  }
+
+  disconnect(): void {
+    this.#copy = this.#judge.rows;
+    this.#tabs.cut(this.tab);
+  }
+
+  /** Puts a write into the outbox, and leaves its outcome to `send`. Returns false if it is refused at once. */
+  async save(write: Write, style?: Style): Promise<boolean> {
+    const { tab } = this;
+    const edit = this.editOf(write);
+    const local = this.localOutcomes(edit);
+    const excuses = this.#judge.deployment.excuses(write, this.release, edit.saw);
+    const refusals = excuses.map(code => ({ rows: edit.saw, code }));
+    const known = new Set(this.#pending.map(({ id }) => id));
+    let stop!: () => void;
+    const listed = new Promise<string>(resolve => {
+      stop = tab.outbox.observe(({ pending }) => {
+        for (const { id } of pending) if (!known.has(id)) resolve(id);
+      });
+    });
+    const called = this.start(write, style);
+    const saving = tab.isOffline ? called : Promise.race([called, listed.then(() => null)]);
+    const end = await this.#tabs.inTime(saving, () => 'saving a write');
+    const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
+    if (end) this.#judge.check(`offline ${write.type}`, tab, permitted, end);
+    if (!end?.code) this.#pending.push({ id: await this.#tabs.inTime(listed, () => 'listing a write'), edit });
+    if (!end?.code && (write as Group).isUndoable && !local[0]!.code) this.record(local[0]!.changes!);
+    stop();
+    return !end?.code;
+  }
+
+  /** Cancels a pending edit, counted from the last. */
+  async cancel(at: number): Promise<void> {
+    const open = this.#pending.filter(({ isCancelled }) => !isCancelled);
+    const saved = open.at(-1 - (at % open.length));
+    if (!saved) return;
+    const isSure = ((await this.tab.outbox.cancel(saved.id)) as unknown) !== false;
+    this.#judge.count(isSure ? 'cancel' : 'late cancel');
+    const isCancelled = isSure ? 'surely' : 'perhaps';
+    this.#pending = this.#pending.map(one => (one === saved ? { ...one, isCancelled } : one));
+  }
+
+  /** Queues a rejected edit again. The edits that need it must follow it, and others that the outbox ties to it may. */
+  async retry(at: number): Promise<void> {
+    const { outbox } = this.tab;
+    const first = this.#rejected[at % this.#rejected.length];
+    if (!first) return;
+    await outbox.retry(first.id);
+    const { pending, rejected } = outbox.state;
+    const queued = this.#rejected.filter(({ id }) => !rejected.some(one => one.id === id));
+    this.#rejected = this.#rejected.filter(one => !queued.includes(one));
+    const isLeftOut = ({ edit, isCancelled }: Saved): boolean =>
+      !isCancelled && edit.isPlain && queued.some(one => needs(edit).includes(one.edit.name));
+    const ids = pending.slice(this.#pending.length).map(({ id }) => id);
+    if (queued[0] !== first || ids.length !== queued.length || this.#rejected.some(isLeftOut)) {
+      throw new Difference('retry has queued the wrong edits', show({ pending, rejected }));
+    }
+    this.#judge.count('retry');
+    this.#pending.push(...queued.map(({ edit }, index) => ({ id: ids[index]!, edit })));
+    if (!this.tab.isCut) await this.send();
+  }
+
+  /** Waits until the pending edits are decided, and commits them to the model in their order. */
+  async send(): Promise<void> {
+    const rejections = await this.#drain();
+    let states: Outcome[] = [{ rows: this.#judge.rows }];
+    for (const saved of this.#pending.splice(0)) {
+      const { id, edit, isCancelled } = saved;
+      const at = rejections.findIndex(one => one.id === id);
+      const error = at < 0 ? undefined : rejections.splice(at, 1)[0]!.error;
+      const rejected = new Set(this.#rejected.map(one => one.edit.name));
+      const permitted = states.flatMap(({ rows }) => [
+        ...(isCancelled ? [{ rows, code: 'cancelled' }] : []),
+        ...(isCancelled === 'surely' ? [] : this.outcomes(rows, edit, rejected)),
+      ]);
+      const end = error ? { code: error.code ?? error.name, message: error.message } : {};
+      const what = `${isCancelled ? 'cancelled' : 'sent'} ${edit.write.type}`;
+      const found = this.#judge.check(what, this.tab, permitted, end);
+      states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
+      for (const { rows } of states) this.#judge.deployment.note(rows);
+      if (error) this.#rejected.push(saved);
+    }
+    if (rejections.length > 0) throw new Difference('the outbox has an unexpected rejection', show(rejections));
+    await this.#judge.adopt(states, null);
+    await this.#judge.audit();
+  }
+
+  /** Notes what a committed write means for later ones. */
+  onCommit(write: Write, { changes = [] }: Outcome): void {
+    const isStored = this.committer === 1 && changes.some(({ id }) => isItem(id));
+    this.#judge.deployment.isStored ||= isStored;
+    if ((write as Group).isUndoable) this.record(changes);
+  }
+
+  record(all: readonly Change[]): void {
+    const changes = all.filter(({ before, after }) => !isDeepStrictEqual(before?.row, after?.row));
+    if (changes.length === 0) return;
+    this.done.push({ changes });
+    this.undone = [];
+  }
+
+  async #drain(): Promise<RejectedAction[]> {
+    const flush = () => this.#unlessKept(this.tab.outbox.flush().then(() => ({})));
+    if (!(await flush())) await flush();
+    return this.#newRejections();
+  }
+
+  #newRejections(): RejectedAction[] {
+    const { rejected } = this.tab.outbox.state;
+    return rejected.filter(({ id }) => !this.#rejected.some(one => one.id === id));
+  }
+
+  async #unlessKept(call: Promise<End>): Promise<End | null> {
+    const { outbox } = this.tab;
+    let stop!: () => void;
+    const kept = new Promise<null>(resolve => {
+      stop = outbox.observe(({ pending, error }) => {
+        const isKept = pending.length > 0 && (error as End | null)?.code === 'outdated';
+        if (isKept && this.#judge.deployment.isBehind(this.release)) resolve(null);
+      });
+    });
+    const end = await this.#tabs.inTime(Promise.race([call, kept]), () => show(outbox.state)).finally(stop);
+    if (end) return end;
+    this.#judge.count('kept for a new page');
+    await this.reload(1);
+    return null;
+  }
+}
