@@ -248,5 +248,5 @@ const programs = fc
 
 export function generate(seed: number): Program {
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
-  return { seed, ...program! };
+  return { seed, ...(seed % 4 === 0 && { hasReplicas: true }), ...program! };
 }

@@ -148,6 +148,8 @@ export interface Program {
   readonly modes: readonly Mode[];
   /** Whether so many further items lie between the others that these are in several runs. */
   readonly hasBallast?: boolean;
+  /** Whether the other peers hold copies too. That is slower, so most programs have one replica. */
+  readonly hasReplicas?: boolean;
   readonly steps: readonly Step[];
 }
 

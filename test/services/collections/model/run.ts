@@ -6,7 +6,7 @@ import type { Program } from './program.ts';
 import { shrink } from './shrink.ts';
 import { Difference } from './tabs.ts';
 
-const SHRINK_RUNS_MAX = 150;
+const SHRINK_MS_MAX = 8_000;
 
 export interface Result extends Omit<StormReport, 'violations'> {
   readonly difference: Difference | null;
@@ -52,6 +52,6 @@ export async function runModel(given: number | Program, { shrinks = true } = {})
     return difference?.kind === first.kind;
   };
   const begun = { ...program, steps: program.steps.slice(0, stepCount) };
-  const smallest = JSON.stringify(await shrink(begun, fails, SHRINK_RUNS_MAX));
+  const smallest = JSON.stringify(await shrink(begun, fails, SHRINK_MS_MAX));
   return { ...report, violations: [`${last.message}\nshrunk: npm run sim -- model --program '${smallest}'`] };
 }

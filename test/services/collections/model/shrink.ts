@@ -15,17 +15,19 @@ function* simpler(value: unknown): Generator<unknown> {
 }
 
 /**
- * The smallest program found within `runsMax` runs that still fails. The shrinker of fast-check starts again after each
+ * The smallest program found that still fails, within `processorMsMax`. The shrinker of fast-check starts again after each
  * success, and cannot shrink a schema without drawing new steps, so it needs far more runs.
  */
 export async function shrink(
   program: Program,
   fails: (program: Program) => Promise<boolean>,
-  runsMax: number,
+  processorMsMax: number,
 ): Promise<Program> {
-  let [best, runCount] = [program, 0];
+  let best = program;
+  const start = process.cpuUsage();
+  const hasTime = (): boolean => process.cpuUsage(start).user < 1_000 * processorMsMax;
   const adopt = async (candidate: Program): Promise<boolean> => {
-    const isAdopted = runCount++ < runsMax && (await fails(candidate));
+    const isAdopted = hasTime() && (await fails(candidate));
     if (isAdopted) best = candidate;
     return isAdopted;
   };
@@ -34,9 +36,9 @@ export async function shrink(
       await adopt({ ...best, steps: best.steps.toSpliced(at, size) });
     }
   }
-  for (let former; former !== best && runCount < runsMax; ) {
+  for (let former; former !== best && hasTime(); ) {
     former = best;
-    for (let at = 0; runCount < runsMax; ) {
+    for (let at = 0; hasTime(); ) {
       const candidate = [...simpler(best)][at] as Program | undefined;
       if (!candidate) break;
       if (!(await adopt(candidate))) at += 1;

@@ -10,7 +10,7 @@ import type { Mode, Program, Release } from './program.ts';
 const JOIN = { network: 'model', secret: 'a made-up secret for a simulation' };
 
 /** Whatever must happen at last has this much virtual time. */
-const PATIENCE_MS = 120_000;
+const PATIENCE_MS = 60_000;
 
 /** The library has done something that the model does not permit. Shrinking keeps the `kind`. */
 export class Difference extends Error {
@@ -59,9 +59,9 @@ export class Tabs {
   #address = '';
 
   constructor(program: Program) {
-    const { seed, modes } = program;
+    const { seed, modes, hasReplicas } = program;
     this.#program = program;
-    this.sim = new Simulation({ seed, slotCount: 1, hasCodec: false, hasManyFounders: true });
+    this.sim = new Simulation({ seed, slotCount: 1, degree: hasReplicas ? 4 : 1, hasCodec: false, hasManyFounders: true });
     this.all = (['peer', ...modes] as const).map(mode => new Tab(mode, this.sim));
     this.host = this.all[0]!;
   }
@@ -124,8 +124,9 @@ export class Tabs {
   async merge(work: (page: Page) => Promise<void>): Promise<boolean> {
     const { sim, host } = this;
     const stranger = new Tab('peer', sim);
+    const joining = sim.join({ ...JOIN, role: 'member' });
     this.#partition({ isClosed: true });
-    await this.#load(stranger, await sim.join({ ...JOIN, role: 'member' }), host.page.release);
+    await this.#load(stranger, await joining, host.page.release);
     await work(stranger.page);
     const [first, second] = [host.ring.lineage.id, stranger.ring.lineage.id];
     this.#partition();
@@ -151,7 +152,7 @@ export class Tabs {
     });
   }
 
-  /** With `isClosed`, a new tab reaches none of the others. */
+  /** With `isClosed`, a tab that is not the program's reaches none of them. */
   #partition({ isClosed = false } = {}): void {
     const peers = this.all.filter(({ device }) => !device);
     const groups = peers.filter(({ isCut }) => isCut).map(({ ring }) => [ring.id]);
