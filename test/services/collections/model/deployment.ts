@@ -32,7 +32,8 @@ export class Deployment {
     for (const name of ['unique', 'noOverlap', 'list', 'parent'] as const) {
       const rule = this.#schema[name];
       if (!rule?.isLate || !this.hasBegun) continue;
-      const isSure = (release === 1 || this.isStored) && !(name === 'unique' && this.isUniqueInDoubt);
+      const isSure =
+        (release === 1 || this.isStored) && !(name === 'unique' && this.isUniqueInDoubt);
       const forms = [
         rule,
         ...(release === 0 && rule.cascades ? [{ ...rule, cascades: false }] : []),

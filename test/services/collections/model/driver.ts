@@ -51,7 +51,9 @@ export class Driver {
     const rows = Array.from({ length: BALLAST_COUNT }, (_, at) => ({ id: `b${at}` }));
     await this.tabs.host.page.bulk({ type: 'insertAll', rows });
     const terms = this.judge.deployment.termsOf(0);
-    this.judge.rows = new Map(rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]));
+    this.judge.rows = new Map(
+      rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]),
+    );
   }
 
   /** Brings all tabs to rest, and compares the rows, all indexes, the reports and the views. */
@@ -127,7 +129,8 @@ export class Driver {
       if (tab.isCut || tab === this.tabs.host) return;
       user.disconnect();
       const isNoticed = () => tab.outbox.state.status === 'offline';
-      if (step.isNoticed && tab.isOffline) await this.tabs.until('the outbox is offline', isNoticed);
+      if (step.isNoticed && tab.isOffline)
+        await this.tabs.until('the outbox is offline', isNoticed);
     } else if (step.type === 'reconnect') {
       if (!tab.isCut) return;
       await this.tabs.mend(tab);
@@ -139,14 +142,17 @@ export class Driver {
   /** A page passes only the fields that it declares. */
   #withKnownFields<T>(value: T, { release }: User): T {
     const { hasColor } = this.judge.deployment.termsOf(release);
-    const text = JSON.stringify(value, (key, part: unknown) => (key !== 'color' || hasColor ? part : undefined));
+    const text = JSON.stringify(value, (key, part: unknown) =>
+      key !== 'color' || hasColor ? part : undefined,
+    );
     return JSON.parse(text) as T;
   }
 
   /** The form in which this tab can make the write. */
   #fitted(write: Write, { tab }: User): Write {
     const needsAction = tab.isCut && (tab.mode === 'peer' || write.type === 'increment');
-    if (!('operations' in write)) return needsAction ? { type: 'action', operations: [write] } : write;
+    if (!('operations' in write))
+      return needsAction ? { type: 'action', operations: [write] } : write;
     if (tab.device || tab.isCut) return { ...write, type: 'action', isUndoable: false };
     return write.isUndoable && !tab.isOffline ? { ...write, type: 'transaction' } : write;
   }
@@ -168,25 +174,33 @@ export class Driver {
       // An outbox keeps what only a newer page can send.
       const excuses = isLate ? [] : this.judge.deployment.excuses(write, release, rows);
       const early = isLate || 'operations' in write ? [] : local.flatMap(({ code }) => code ?? []);
-      return [...user.outcomes(rows, edit), ...[...excuses, ...early].map(code => ({ rows, code }))];
+      return [
+        ...user.outcomes(rows, edit),
+        ...[...excuses, ...early].map(code => ({ rows, code })),
+      ];
     };
     const end = async (mustWait: boolean): Promise<End> => {
       const own = await user.finish(called);
       // A call that waits for its commit rejects, and the outbox lists it too.
-      if (own.code && !isQueued && (user.tab.device || write.type === 'action')) await user.dismiss(own);
+      if (own.code && !isQueued && (user.tab.device || write.type === 'action'))
+        await user.dismiss(own);
       if (!isQueued || own.code) return own;
       const isCurrent = !this.judge.deployment.hasBegun && !mustWait;
-      if (!('operations' in write) && isCurrent) this.judge.check(`local ${write.type}`, user.tab, local, own);
+      if (!('operations' in write) && isCurrent)
+        this.judge.check(`local ${write.type}`, user.tab, local, own);
       if (!mustWait && isFinal()) return own;
       isLate = true;
       const late = await user.sent();
-      if (late.code && (write as { isUndoable?: boolean }).isUndoable && !local[0]!.code) user.record(local[0]!.changes!);
+      if (late.code && (write as { isUndoable?: boolean }).isUndoable && !local[0]!.code)
+        user.record(local[0]!.changes!);
       return late.code ? late : {};
     };
     /** Whether the commit is sure to do what the local rows show. */
     const isFinal = (): boolean =>
       !this.judge.deployment.isBehind(release) &&
-      user.outcomes(edit.saw, edit).every(({ code, changes }) => !code && changes?.length === local[0]?.changes?.length);
+      user
+        .outcomes(edit.saw, edit)
+        .every(({ code, changes }) => !code && changes?.length === local[0]?.changes?.length);
     return { called, permitted, end, isFinal };
   }
 
@@ -227,7 +241,8 @@ export class Driver {
       if (user.queues(write) && !call.isFinal()) break;
     }
     this.judge.rows = initial;
-    for (const { write, call } of calls) await this.#decide(write, call.permitted, await call.end(false));
+    for (const { write, call } of calls)
+      await this.#decide(write, call.permitted, await call.end(false));
     this.judge.count('burst');
   }
 
@@ -235,7 +250,8 @@ export class Driver {
   async #race({ write, other, style }: StepOf<'race'>): Promise<void> {
     const first = this.#user;
     const second = this.#users[(this.#users.indexOf(first) + 1) % this.#users.length]!;
-    const isApart = first.tab.isCut || second.tab.isCut || (isRead(other) && !this.#canRead(second, other));
+    const isApart =
+      first.tab.isCut || second.tab.isCut || (isRead(other) && !this.#canRead(second, other));
     // An old page may have to be replaced, and its gateway with it.
     if (isApart || [first, second].some(({ release }) => this.judge.deployment.isBehind(release))) {
       return this.#write(write, style);
@@ -245,7 +261,9 @@ export class Driver {
     const begin = (user: User, given: Write | Read) => {
       const call = this.#withKnownFields(given, user);
       if (isRead(call)) {
-        const ended = this.tabs.sim.sleep(this.tabs.sim.random.below(100)).then(() => this.#startRead(user, call));
+        const ended = this.tabs.sim
+          .sleep(this.tabs.sim.random.below(100))
+          .then(() => this.#startRead(user, call));
         return { user, permitted: (rows: Rows) => this.#readOutcomes(user, call, rows), ended };
       }
       const { permitted, end } = this.#call(user, this.#fitted(call, user), style);
@@ -255,7 +273,9 @@ export class Driver {
     const ends = await Promise.all(calls.map(({ ended }) => ended));
     const after = (rows: Rows, at: number): Outcome[] =>
       this.judge.matching(calls[at]!.user.tab, calls[at]!.permitted(rows), ends[at]!);
-    const found = [0, 1].flatMap(at => after(this.judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)));
+    const found = [0, 1].flatMap(at =>
+      after(this.judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)),
+    );
     if (found.length === 0) throw new Difference('no order explains a race', show(ends));
     await this.judge.adopt(found, null);
     this.judge.count('race');
@@ -312,7 +332,11 @@ export class Driver {
   }
 
   /** A call of a peer that needs the ring. */
-  async #direct(call: Call, start: () => Promise<unknown>, outcomesOf: (terms: Terms) => Outcome[]) {
+  async #direct(
+    call: Call,
+    start: () => Promise<unknown>,
+    outcomesOf: (terms: Terms) => Outcome[],
+  ) {
     const [user, { tab }] = [this.#user, this.#user];
     const { deployment, rows } = this.judge;
     const { release } = user;
@@ -320,7 +344,10 @@ export class Driver {
     if (call.type === 'undo' && !end.code) end = await user.sent();
     const permitted = tab.device
       ? [{ rows, code: 'unsupported' }]
-      : [...deployment.variantsOf(release).flatMap(outcomesOf), ...this.#excused(call, { release } as User)];
+      : [
+          ...deployment.variantsOf(release).flatMap(outcomesOf),
+          ...this.#excused(call, { release } as User),
+        ];
     return this.judge.adopt(this.judge.check(call.type, tab, permitted, end), tab);
   }
 
@@ -339,7 +366,11 @@ export class Driver {
       const { query = { by: 'id' } } = given;
       // Among many rows a refusal leaves an unknown part deleted.
       if (this.judge.hasManyRows || (tab.device && !tab.page.hasIndexFor(query))) return;
-      await this.#direct(given, () => tab.page.bulk(given, style), terms => deleteAll(rows, query, terms));
+      await this.#direct(
+        given,
+        () => tab.page.bulk(given, style),
+        terms => deleteAll(rows, query, terms),
+      );
       return;
     }
     if (given.rows.length === 0) return;
@@ -351,7 +382,10 @@ export class Driver {
       return;
     }
     const isJson = ([, value]: [string, unknown]) => value !== A_DATE && value !== INFINITY;
-    const call = { ...given, rows: given.rows.map(row => Object.fromEntries(Object.entries(row).filter(isJson)) as Row) };
+    const call = {
+      ...given,
+      rows: given.rows.map(row => Object.fromEntries(Object.entries(row).filter(isJson)) as Row),
+    };
     const outcomes = (terms: Terms) => importRows(rows, { ...call, origin }, terms);
     if (!tab.device) await this.#direct(call, () => this.#import(tab.page.bulk(call)), outcomes);
   }
@@ -362,11 +396,19 @@ export class Driver {
     if (!replace) await this.#bulk({ type: 'deleteAll' });
     const isOlder = file.release < release && this.#program.schema.renamed;
     const start = () =>
-      this.#import(tab.page.import({ blob: file.blob, ...(isOlder && { version: 0 }) }, replace), Number(file.isCsv));
-    const own = this.#withKnownFields(file.rows.map(({ color }) => ({ color })), { release: file.release } as User);
+      this.#import(
+        tab.page.import({ blob: file.blob, ...(isOlder && { version: 0 }) }, replace),
+        Number(file.isCsv),
+      );
+    const own = this.#withKnownFields(
+      file.rows.map(({ color }) => ({ color })),
+      { release: file.release } as User,
+    );
     const rows = file.rows.map(({ color: _color, ...row }, at) => ({ ...row, ...own[at] }) as Row);
     const batch = { rows, replace, isStored: true, origin: `call ${++this.#callCount}` };
-    await this.#direct({ type: 'import', rows }, start, terms => importRows(this.judge.rows, batch, terms));
+    await this.#direct({ type: 'import', rows }, start, terms =>
+      importRows(this.judge.rows, batch, terms),
+    );
     this.judge.count('restore');
   }
 
@@ -384,7 +426,9 @@ export class Driver {
       return;
     }
     const changes = type === 'undo' ? inverse(step.changes) : step.changes;
-    const { code } = await this.#direct({ type: 'undo' }, start, terms => replay(rows, changes, terms));
+    const { code } = await this.#direct({ type: 'undo' }, start, terms =>
+      replay(rows, changes, terms),
+    );
     if (isMoved) to.push(step);
     if (isMoved || !['outdated', 'index-building'].includes(code ?? '')) from.pop();
   }

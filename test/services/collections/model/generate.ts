@@ -47,7 +47,10 @@ const schemas = record<Schema>({
 
 /** What all calls of a program have in common. */
 type Flavour = { readonly isIso: boolean; readonly style?: Style };
-const flavours = record<Flavour>({ isIso: fc.boolean(), style: maybe(40, pick('changed', 'reactive')) });
+const flavours = record<Flavour>({
+  isIso: fc.boolean(),
+  style: maybe(40, pick('changed', 'reactive')),
+});
 
 const itemIds = pick('a', 'b', 'c', 'd');
 const listIds = pick(1, 2);
@@ -67,7 +70,20 @@ function valuesOf(schema: Schema, isIso: boolean) {
   const spellings = isIso ? pick(0, 1, 2) : constant(null);
   const hours = fc.integer({ min: 10, max: 15 });
   const times = fc.tuple(hours, spellings).map(([hour, spelling]) => timeOf(hour, spelling));
-  const lengths = pick(1, 1, 1, 1, 2, 2, 2, 4, 4, 0, null, isIso || schema.noOverlap?.isLate ? 1 : INFINITY);
+  const lengths = pick(
+    1,
+    1,
+    1,
+    1,
+    2,
+    2,
+    2,
+    4,
+    4,
+    0,
+    null,
+    isIso || schema.noOverlap?.isLate ? 1 : INFINITY,
+  );
   const intervals = fc.tuple(hours, lengths, spellings, spellings).map(([hour, length, a, b]) => ({
     from: timeOf(hour, a),
     to: typeof length === 'number' ? timeOf(hour + length, b) : length,
@@ -90,7 +106,9 @@ function valuesOf(schema: Schema, isIso: boolean) {
       extra: maybe(2, constant(A_DATE)),
       color: field(constant('red'), schema.hasColor ? 1 : 0),
     });
-    return fc.tuple(own, maybe(1.5 * percent, intervals)).map(([row, span]) => ({ ...row, ...span }));
+    return fc
+      .tuple(own, maybe(1.5 * percent, intervals))
+      .map(([row, span]) => ({ ...row, ...span }));
   };
   const query = (by: string, values: Arbitrary<unknown>, shape: Shape = {}, prefix?: string) => {
     const bounds = record({ from: maybe(60, values), to: maybe(40, values) });
@@ -209,7 +227,12 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     upgrades: row(typed('upgrade'), maybe(50, typed('ready'))),
     merges: one(typed('merge', { rows: several(rows, 1, 4) })),
   };
-  return { start: several(typed('put', { row: rows }), 2, 6), basic: one(rowWrites, reads), calls, events };
+  return {
+    start: several(typed('put', { row: rows }), 2, 6),
+    basic: one(rowWrites, reads),
+    calls,
+    events,
+  };
 }
 
 function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {

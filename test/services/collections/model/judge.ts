@@ -14,7 +14,10 @@ export interface End {
 export function endOf(call: () => Promise<unknown>): Promise<End> {
   return new Promise(resolve => resolve(call())).then(
     value => ({ value }),
-    (error: Error & { code?: string }) => ({ code: error.code ?? error.name, message: error.message }),
+    (error: Error & { code?: string }) => ({
+      code: error.code ?? error.name,
+      message: error.message,
+    }),
   );
 }
 
@@ -60,20 +63,26 @@ export class Judge {
   /** The permitted outcomes that end as the call has. */
   matching(tab: Tab, permitted: readonly Outcome[], end: End): Outcome[] {
     return permitted.filter(
-      ({ code, value }) => code === end.code && (!('value' in end) || isSameFor(tab, value, end.value)),
+      ({ code, value }) =>
+        code === end.code && (!('value' in end) || isSameFor(tab, value, end.value)),
     );
   }
 
   /** The same, but throws if there is none. */
   check(what: string, tab: Tab, permitted: readonly Outcome[], end: End): Outcome[] {
     const found = this.matching(tab, permitted, end);
-    this.count(end.code === undefined ? what : `code ${end.code.replace(/^row \d+/, 'invalid-file')}`);
+    this.count(
+      end.code === undefined ? what : `code ${end.code.replace(/^row \d+/, 'invalid-file')}`,
+    );
     if (found.length > 0) return found;
     const codes = [...new Set(permitted.map(({ code }) => code ?? 'success'))].join(' or ');
     const isValue = end.code === undefined && codes.includes('success');
     const values = permitted.flatMap(({ code, value }) => (code ? [] : show(value)));
     throw isValue
-      ? new Difference(`${what} gave a wrong result`, `${tab.mode}: ${show(end.value)}, expected ${values[0]}`)
+      ? new Difference(
+          `${what} gave a wrong result`,
+          `${tab.mode}: ${show(end.value)}, expected ${values[0]}`,
+        )
       : new Difference(
           `${what} ended with ${end.code ?? 'success'}`.replace(/row \d+/, 'a line'),
           `${tab.mode}: ${end.message ?? show(end.value)}, expected ${codes}`,
@@ -84,7 +93,8 @@ export class Judge {
   async adopt(outcomes: readonly Outcome[], author: Tab | null): Promise<Outcome> {
     const first = outcomes[0]!;
     const isClear = outcomes.every(
-      ({ rows }) => rows === first.rows || isDeepStrictEqual(allRowsOf(rows), allRowsOf(first.rows)),
+      ({ rows }) =>
+        rows === first.rows || isDeepStrictEqual(allRowsOf(rows), allRowsOf(first.rows)),
     );
     const outcome = isClear ? first : await this.audit(outcomes);
     if (outcome.rows !== this.rows) {

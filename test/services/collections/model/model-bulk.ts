@@ -34,7 +34,12 @@ function inOrder(rows: Rows, batch: Batch, terms: Terms): { rows: Rows; codes: s
 }
 
 /** A refusal may leave some leading rows stored. `excuses` are further codes with which any row may be refused. */
-export function insertAll(rows: Rows, batch: Batch, terms: Terms, excuses: readonly string[]): Outcome[] {
+export function insertAll(
+  rows: Rows,
+  batch: Batch,
+  terms: Terms,
+  excuses: readonly string[],
+): Outcome[] {
   const turns = inOrder(rows, batch, terms);
   const end = turns.findIndex(({ codes }) => codes.length > 0);
   const codes = [...excuses, ...turns.flatMap(turn => turn.codes)];

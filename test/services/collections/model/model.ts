@@ -49,7 +49,9 @@ function compact(row: Row): Row {
 function stored(given: Row, terms: Terms): Row {
   refuseIf([
     ...(typeof given['code'] === 'number' ? ['invalid-row'] : []),
-    ...(given['extra'] === A_DATE || (given['to'] === INFINITY && !terms.noOverlap) ? ['invalid-argument'] : []),
+    ...(given['extra'] === A_DATE || (given['to'] === INFINITY && !terms.noOverlap)
+      ? ['invalid-argument']
+      : []),
   ]);
   const fields = Object.entries(given).map(([field, input]) => {
     const value = input === UNDEFINED ? undefined : input === INFINITY ? Number.MAX_VALUE : input;

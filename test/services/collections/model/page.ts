@@ -42,7 +42,9 @@ function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
       text: z.string().nullish(),
       value: z.union([key, z.literal(Infinity)]).nullish(),
       price: hasDefault ? price.prefault(5) : price.optional(),
-      meta: z.object({ tags: z.array(z.string()).optional(), rank: z.number().default(1) }).optional(),
+      meta: z
+        .object({ tags: z.array(z.string()).optional(), rank: z.number().default(1) })
+        .optional(),
       extra: z.unknown().optional(),
       color: z.string().default('grey'),
     };
@@ -55,7 +57,9 @@ function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
     text: v.nullish(v.string()),
     value: v.nullish(key),
     price: hasDefault ? v.optional(price, 5) : v.optional(price),
-    meta: v.optional(v.object({ tags: v.optional(v.array(v.string())), rank: v.optional(v.number(), 1) })),
+    meta: v.optional(
+      v.object({ tags: v.optional(v.array(v.string())), rank: v.optional(v.number(), 1) }),
+    ),
     extra: v.optional(v.unknown()),
     color: v.optional(v.string(), 'grey'),
   };
@@ -111,10 +115,17 @@ export class Page {
     this.release = release;
     this.#schema = schema;
     const { unique, noOverlap, list } = rulesOf(schema, release);
-    const declared = [...(schema.indexes ?? []), ...((release && schema.newIndex && [schema.newIndex]) || [])];
-    this.#indexed = ['id', ...declared, unique && 'code', noOverlap && 'from', list && 'list'].filter(
-      field => field !== undefined,
-    );
+    const declared = [
+      ...(schema.indexes ?? []),
+      ...((release && schema.newIndex && [schema.newIndex]) || []),
+    ];
+    this.#indexed = [
+      'id',
+      ...declared,
+      unique && 'code',
+      noOverlap && 'from',
+      list && 'list',
+    ].filter(field => field !== undefined);
     const { object, key, text } = validatorsOf(schema);
     const common = { offline: mode.startsWith('offline'), onError };
     const open = (name: string, options: object) =>
@@ -183,7 +194,7 @@ export class Page {
     if (read.type === 'count') return query.count(options);
     if (read.type === 'all') return shown(await query.all(options));
     const rows: Fields[] = [];
-    for (let after: string | null | undefined; after !== null; ) {
+    for (let after: string | null | undefined; after !== null;) {
       const size = rows.length < 6 ? 2 : 200;
       const page = await query.page({ ...options, size, ...(after !== undefined && { after }) });
       rows.push(...page.rows);
@@ -206,7 +217,8 @@ export class Page {
       return call.query ? this.#query(items, call.query).delete() : items.clear();
     }
     const [rows, replace] = [call.rows.map(row => this.#input(row)), call.replace ?? false];
-    if (call.type === 'insertAll') return styled(style, rows, own => items.insertAll(own, { replace }));
+    if (call.type === 'insertAll')
+      return styled(style, rows, own => items.insertAll(own, { replace }));
     return this.import({ blob: rows.map(row => JSON.stringify(row)).join('\n') }, replace);
   }
 
@@ -257,11 +269,14 @@ export class Page {
 
   #ruleOptions(): object {
     const { unique, noOverlap, list, parent } = rulesOf(this.#schema, this.release);
-    const reference = (to: unknown, cascades = false) => (cascades ? { to, onDelete: 'cascade' } : to);
+    const reference = (to: unknown, cascades = false) =>
+      cascades ? { to, onDelete: 'cascade' } : to;
     const slot = { equal: [this.#name('room')], from: 'from', to: this.#name('to') };
     return {
       ...(unique && { unique: { code: this.#indexFields('code') } }),
-      ...(noOverlap && { noOverlap: { slot: { ...slot, ...(noOverlap.openEnd && { openEnd: true }) } } }),
+      ...(noOverlap && {
+        noOverlap: { slot: { ...slot, ...(noOverlap.openEnd && { openEnd: true }) } },
+      }),
       references: {
         ...(list && { [this.#name('list')]: reference(this.lists, list.cascades) }),
         ...(parent && { parent: reference('self', parent.cascades) }),
@@ -315,7 +330,8 @@ export class Page {
   #query(items: Pick<Table, 'where'>, query: Query): library.Query<Fields> {
     const { room = null, is, range, reverse = false } = query;
     const [field, group] = this.#indexFields(query.by).reverse() as [string, string?];
-    const bounds = range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;
+    const bounds =
+      range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;
     const conditions = {
       ...(group && { [group]: room }),
       ...(is === undefined ? range && { [field]: bounds } : { [field]: is }),

@@ -155,5 +155,7 @@ export interface Program {
 
 /** The properties that shrinking must leave in place. */
 export const REQUIRED = new Set(
-  'seed schema modes steps type id row rows operations query by write writes other view ms'.split(' '),
+  'seed schema modes steps type id row rows operations query by write writes other view ms'.split(
+    ' ',
+  ),
 );

@@ -18,11 +18,16 @@ export async function checkReady(judge: Judge, tab: Tab): Promise<void> {
   const { items, release } = tab.page;
   if (deployment.isBehind(release)) return;
   const terms = deployment.termsOf(release);
-  const faults = itemsOf(rows).flatMap(row => faultsOf(rows, row, terms).map(code => ({ id: row.id, code })));
+  const faults = itemsOf(rows).flatMap(row =>
+    faultsOf(rows, row, terms).map(code => ({ id: row.id, code })),
+  );
   const codes = faults.map(({ code }) => code);
   const end = await endOf(() => items.ready());
   const refusals = [...codes, ...(deployment.isUniqueInDoubt ? ['duplicate'] : [])];
-  const permitted = [...(codes.includes('duplicate') ? [] : [{ rows }]), ...refusals.map(code => ({ rows, code }))];
+  const permitted = [
+    ...(codes.includes('duplicate') ? [] : [{ rows }]),
+    ...refusals.map(code => ({ rows, code })),
+  ];
   judge.check('ready', tab, permitted, end);
   if (release === 1) {
     deployment.isStored = true;
@@ -34,9 +39,12 @@ export async function checkReady(judge: Judge, tab: Tab): Promise<void> {
     list.some(one => one.id === id && one.code === code);
   const isRight =
     listed.every(({ id, code }) => has(faults, id, code)) &&
-    faults.every(({ id, code }) => ['duplicate', 'overlap'].includes(code) || has(listed, id, code)) &&
+    faults.every(
+      ({ id, code }) => ['duplicate', 'overlap'].includes(code) || has(listed, id, code),
+    ) &&
     overlappingPairs(rows, terms).every(pair => pair.some(id => has(listed, id, 'overlap')));
-  if (!isRight) throw new Difference('violations() is wrong', `${show(listed)}, expected ${show(faults)}`);
+  if (!isRight)
+    throw new Difference('violations() is wrong', `${show(listed)}, expected ${show(faults)}`);
   if (listed.length > 0) judge.count('violation');
 }
 
@@ -54,7 +62,11 @@ export async function checkConflicts(
   const isRight =
     [...losers.map(id => [id]), ...news].every(ids => ids.some(id => listed.includes(id))) &&
     listed.every(id => losers.includes(id) || pairs.flat().includes(id));
-  if (!isRight) throw new Difference('conflicts() is wrong', `${show(listed)}, expected ${show({ losers, news })}`);
+  if (!isRight)
+    throw new Difference(
+      'conflicts() is wrong',
+      `${show(listed)}, expected ${show({ losers, news })}`,
+    );
   if (listed.length === 0) return;
   const told = new Set<Id>();
   const stops = [lists, items].map(table => table.on('conflict', ({ id }) => void told.add(id)));

@@ -40,7 +40,10 @@ function differenceOf(error: unknown): Difference {
 }
 
 /** Runs a program, or the one of a seed. Reports a difference with the smallest program found that shows its kind. */
-export async function runModel(given: number | Program, { shrinks = true } = {}): Promise<StormReport> {
+export async function runModel(
+  given: number | Program,
+  { shrinks = true } = {},
+): Promise<StormReport> {
   const program = typeof given === 'number' ? generate(given) : given;
   const { difference: first, stepCount, ...report } = await runProgram(program);
   if (!first) return { ...report, violations: [] };
@@ -53,5 +56,8 @@ export async function runModel(given: number | Program, { shrinks = true } = {})
   };
   const begun = { ...program, steps: program.steps.slice(0, stepCount) };
   const smallest = JSON.stringify(await shrink(begun, fails, SHRINK_MS_MAX));
-  return { ...report, violations: [`${last.message}\nshrunk: npm run sim -- model --program '${smallest}'`] };
+  return {
+    ...report,
+    violations: [`${last.message}\nshrunk: npm run sim -- model --program '${smallest}'`],
+  };
 }

@@ -36,9 +36,9 @@ export async function shrink(
       await adopt({ ...best, steps: best.steps.toSpliced(at, size) });
     }
   }
-  for (let former; former !== best && hasTime(); ) {
+  for (let former; former !== best && hasTime();) {
     former = best;
-    for (let at = 0; hasTime(); ) {
+    for (let at = 0; hasTime();) {
       const candidate = [...simpler(best)][at] as Program | undefined;
       if (!candidate) break;
       if (!(await adopt(candidate))) at += 1;

@@ -61,7 +61,13 @@ export class Tabs {
   constructor(program: Program) {
     const { seed, modes, hasReplicas } = program;
     this.#program = program;
-    this.sim = new Simulation({ seed, slotCount: 1, degree: hasReplicas ? 4 : 1, hasCodec: false, hasManyFounders: true });
+    this.sim = new Simulation({
+      seed,
+      slotCount: 1,
+      degree: hasReplicas ? 4 : 1,
+      hasCodec: false,
+      hasManyFounders: true,
+    });
     this.all = (['peer', ...modes] as const).map(mode => new Tab(mode, this.sim));
     this.host = this.all[0]!;
   }
@@ -77,7 +83,7 @@ export class Tabs {
 
   /** Polls less and less often. Returns false if the time is up. */
   async eventually(isDone: () => boolean | Promise<boolean>): Promise<boolean> {
-    for (const startMs = this.sim.nowMs; !(await isDone()); ) {
+    for (const startMs = this.sim.nowMs; !(await isDone());) {
       if (this.sim.nowMs - startMs > PATIENCE_MS) return false;
       await this.sim.sleep(20 + (this.sim.nowMs - startMs) / 4);
     }
@@ -92,7 +98,10 @@ export class Tabs {
   inTime<T>(call: Promise<T>, describe: () => string): Promise<T> {
     return new Promise((resolve, reject) => {
       let isSettled = false;
-      call.then(resolve, reject).finally(() => (isSettled = true)).catch(reject);
+      call
+        .then(resolve, reject)
+        .finally(() => (isSettled = true))
+        .catch(reject);
       this.sim
         .sleep(PATIENCE_MS)
         .then(() => isSettled || reject(new Difference('a call does not end', describe())), reject);

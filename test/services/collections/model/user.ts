@@ -1,7 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RejectedAction } from '../../../../src/services/collections/index.ts';
 import { allRowsOf, endOf, isSameFor, show, type End, type Judge } from './judge.ts';
-import { commit, editOf, localTerms, needs, upgraded, withPending, type Edit } from './model-edits.ts';
+import {
+  commit,
+  editOf,
+  localTerms,
+  needs,
+  upgraded,
+  withPending,
+  type Edit,
+} from './model-edits.ts';
 import { isItem, outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
 import type { Group, Release, Row, Style, View, Write } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
@@ -10,7 +18,11 @@ import { Difference, type Tab, type Tabs } from './tabs.ts';
 const NEWS_MS = 300;
 
 /** An edit with its id in the real outbox. */
-type Saved = { readonly id: string; readonly edit: Edit; readonly isCancelled?: 'surely' | 'perhaps' };
+type Saved = {
+  readonly id: string;
+  readonly edit: Edit;
+  readonly isCancelled?: 'surely' | 'perhaps';
+};
 
 /** A step of undo or redo. */
 export type UndoStep = { readonly changes: readonly Change[] };
@@ -136,7 +148,9 @@ export class User {
     const expected = allRowsOf(this.#judge.rows);
     let got: unknown;
     const isCurrent = async (): Promise<boolean> => {
-      const lists = (await page.lists.localRows()).toSorted((a, b) => Number(a['id']) - Number(b['id']));
+      const lists = (await page.lists.localRows()).toSorted(
+        (a, b) => Number(a['id']) - Number(b['id']),
+      );
       got = [...lists, ...((await page.read({ type: 'localRows' })) as Row[])];
       return isSameFor(this.tab, expected, got);
     };
@@ -204,8 +218,10 @@ export class User {
     const end = await this.#tabs.inTime(saving, () => 'saving a write');
     const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
     if (end) this.#judge.check(`offline ${write.type}`, tab, permitted, end);
-    if (!end?.code) this.#pending.push({ id: await this.#tabs.inTime(listed, () => 'listing a write'), edit });
-    if (!end?.code && (write as Group).isUndoable && !local[0]!.code) this.record(local[0]!.changes!);
+    if (!end?.code)
+      this.#pending.push({ id: await this.#tabs.inTime(listed, () => 'listing a write'), edit });
+    if (!end?.code && (write as Group).isUndoable && !local[0]!.code)
+      this.record(local[0]!.changes!);
     stop();
     return !end?.code;
   }
@@ -261,7 +277,8 @@ export class User {
       for (const { rows } of states) this.#judge.deployment.note(rows);
       if (error) this.#rejected.push(saved);
     }
-    if (rejections.length > 0) throw new Difference('the outbox has an unexpected rejection', show(rejections));
+    if (rejections.length > 0)
+      throw new Difference('the outbox has an unexpected rejection', show(rejections));
     await this.#judge.adopt(states, null);
     await this.#judge.audit();
   }
@@ -300,7 +317,9 @@ export class User {
         if (isKept && this.#judge.deployment.isBehind(this.release)) resolve(null);
       });
     });
-    const end = await this.#tabs.inTime(Promise.race([call, kept]), () => show(outbox.state)).finally(stop);
+    const end = await this.#tabs
+      .inTime(Promise.race([call, kept]), () => show(outbox.state))
+      .finally(stop);
     if (end) return end;
     this.#judge.count('kept for a new page');
     await this.reload(1);
