@@ -204,7 +204,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       typed('restore', { replace }),
     ),
     bursts: one(typed('burst', { writes: several(rowWrites, 2, 5) })),
-    races: one(typed('race', { write: writes, other: others })),
+    races: one(typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) })),
     views: one(typed('observe', { view }), typed('rest')),
   };
   const events = {
@@ -224,7 +224,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
         ms: fc.integer({ min: 0, max: 120 }),
       }),
     ),
-    upgrades: row(typed('upgrade'), maybe(50, typed('ready'))),
+    upgrades: row(maybe(30, typed('ahead', { row: items })), typed('upgrade'), maybe(50, typed('ready'))),
     merges: one(typed('merge', { rows: several(rows, 1, 4) })),
   };
   return {

@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { Deployment } from './deployment.ts';
-import { itemsOf, select, type Outcome, type Rows } from './model.ts';
+import { select, type Outcome, type Rows } from './model.ts';
 import type { Program, Row } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
@@ -50,6 +50,7 @@ export class Judge {
   readonly behind = new Set<Tab>();
   rows: Rows = new Map();
   readonly #tabs: Tabs;
+  #nameCount = 0;
 
   constructor({ schema }: Program, tabs: Tabs) {
     this.deployment = new Deployment(schema);
@@ -121,7 +122,8 @@ export class Judge {
     throw new Difference('the ring has wrong rows', details);
   }
 
-  get hasManyRows(): boolean {
-    return itemsOf(this.rows).length > 100;
+  /** A name for a call that creates rows. */
+  newName(): string {
+    return `call ${++this.#nameCount}`;
   }
 }

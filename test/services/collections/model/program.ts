@@ -115,8 +115,8 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
   | { readonly type: 'undo' | 'redo' | 'ready' | 'rest' | 'reconnect' }
   /** Calls that do not await each other. */
   | { readonly type: 'burst'; readonly writes: readonly RowWrite[] }
-  /** The next tab makes the call `other` at the same time. */
-  | { readonly type: 'race'; readonly write: Write; readonly other: Write | Read }
+  /** The next tab makes the call `other` at the same time, or a read `ms` later. */
+  | { readonly type: 'race'; readonly write: Write; readonly other: Write | Read; readonly ms?: number }
   | { readonly type: 'observe'; readonly view: View }
   | { readonly type: 'wait'; readonly ms: number }
   | { readonly type: 'disconnect'; readonly isNoticed?: boolean }
@@ -130,9 +130,17 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
     }
   /** `upgrade` loads release 1. */
   | { readonly type: 'reload' | 'upgrade' }
+  /** A client loads release 1 before its gateway does, and puts this row. */
+  | { readonly type: 'ahead'; readonly row: Row }
   /** A second network with these rows merges with the first. */
   | { readonly type: 'merge'; readonly rows: readonly Row[] }
 );
+
+export type StepOf<Type> = Step & { readonly type: Type };
+
+export function isRead(call: { readonly type: string }): call is Read {
+  return /^(get|all|count|pages|localRows|sql|search|export)$/.test(call.type);
+}
 
 export interface View {
   readonly query: Query;

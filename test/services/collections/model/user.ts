@@ -10,8 +10,8 @@ import {
   withPending,
   type Edit,
 } from './model-edits.ts';
-import { isItem, outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
-import type { Group, Release, Row, Style, View, Write } from './program.ts';
+import { outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
+import type { Release, Row, Style, View, Write } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
 /** News of a commit reach a connected tab within this time, even if they leave its rows looking the same. */
@@ -25,27 +25,26 @@ type Saved = {
 };
 
 /** A step of undo or redo. */
-export type UndoStep = { readonly changes: readonly Change[] };
+type UndoStep = readonly Change[];
 
 /** One tab together with the model of what it keeps: its copy, its outbox, its views and its history. */
 export class User {
   readonly tab: Tab;
   done: UndoStep[] = [];
   undone: UndoStep[] = [];
-  readonly #tabs: Tabs;
-  readonly #judge: Judge;
+  readonly tabs: Tabs;
+  readonly judge: Judge;
   readonly #host: User;
   readonly #views = new Map<View, readonly Row[] | Error | null>();
   /** The committed rows when the tab was disconnected. */
   #copy: Rows = new Map();
   #pending: Saved[] = [];
   #rejected: Saved[] = [];
-  #editCount = 0;
 
   constructor(tab: Tab, tabs: Tabs, judge: Judge, host?: User) {
     this.tab = tab;
-    this.#tabs = tabs;
-    this.#judge = judge;
+    this.tabs = tabs;
+    this.judge = judge;
     this.#host = host ?? this;
   }
 
@@ -60,7 +59,7 @@ export class User {
 
   /** The rows that the tab shows at rest. */
   rows({ optimistic = true } = {}): Rows {
-    if (!this.tab.isCut) return this.#judge.rows;
+    if (!this.tab.isCut) return this.judge.rows;
     const shown = this.#pending.filter(({ isCancelled }) => optimistic && !isCancelled);
     const gone = [...this.#rejected, ...this.#pending.filter(({ isCancelled }) => isCancelled)];
     const edits = shown.map(({ edit }) => edit);
@@ -68,7 +67,13 @@ export class User {
   }
 
   get #terms() {
-    return this.#judge.deployment.termsOf(this.release);
+    return this.judge.deployment.termsOf(this.release);
+  }
+
+  /** A page passes only the fields that it declares. */
+  withKnownFields<const T>(value: T): T {
+    const isKnown = (key: string): boolean => key !== 'color' || this.#terms.hasColor === true;
+    return JSON.parse(JSON.stringify(value, (key, part: unknown) => (isKnown(key) ? part : undefined))) as T;
   }
 
   /** Whether the call resolves when the write is saved, and not when it is committed. */
@@ -77,7 +82,7 @@ export class User {
   }
 
   editOf(write: Write): Edit {
-    const name = `edit ${++this.#editCount} of tab ${this.#tabs.all.indexOf(this.tab)}`;
+    const name = this.judge.newName();
     const saw = this.queues(write) ? this.rows() : null;
     return editOf({ name, write, release: this.release }, saw, this.#terms);
   }
@@ -89,7 +94,7 @@ export class User {
 
   /** The permitted outcomes of an edit's commit. The page may have been replaced since it was made. */
   outcomes(rows: Rows, edit: Edit, rejected: ReadonlySet<string> = new Set()): Outcome[] {
-    const { deployment } = this.#judge;
+    const { deployment } = this.judge;
     const forms = edit.release < this.committer ? [edit, upgraded(edit, this.#terms)] : [edit];
     // The row write of an old page must not reset the new field. An action is the code of the page that runs it.
     const isRowWrite = !('operations' in edit.write);
@@ -142,10 +147,10 @@ export class User {
 
   /** Waits until the tab's local copies have the committed rows. */
   async catchUp(): Promise<void> {
-    if (this.tab.isCut || !this.#judge.behind.delete(this.tab)) return;
-    await this.#tabs.sim.sleep(NEWS_MS);
+    if (this.tab.isCut || !this.judge.behind.delete(this.tab)) return;
+    await this.tabs.sim.sleep(NEWS_MS);
     const { page } = this.tab;
-    const expected = allRowsOf(this.#judge.rows);
+    const expected = allRowsOf(this.judge.rows);
     let got: unknown;
     const isCurrent = async (): Promise<boolean> => {
       const lists = (await page.lists.localRows()).toSorted(
@@ -154,18 +159,19 @@ export class User {
       got = [...lists, ...((await page.read({ type: 'localRows' })) as Row[])];
       return isSameFor(this.tab, expected, got);
     };
-    if (await this.#tabs.eventually(isCurrent)) return;
+    if (await this.tabs.eventually(isCurrent)) return;
     const details = `${this.tab.mode}: ${show(got)}, expected ${show(expected)}`;
     throw new Difference('a local copy stays wrong', details);
   }
 
-  async reload(release: Release, options?: { readonly crashes: boolean }): Promise<void> {
-    if (this.tab.device && this.#host.release < release) await this.#host.reload(release);
-    this.#judge.deployment.hasBegun ||= release === 1;
-    this.#judge.deployment.note(this.#judge.rows);
-    await this.#tabs.reload(this.tab, release, options);
+  /** A client's gateway gets a new release first, unless `isAlone` is set. */
+  async reload(release: Release, { crashes = false, isAlone = false } = {}): Promise<void> {
+    if (this.tab.device && this.#host.release < release && !isAlone) await this.#host.reload(release);
+    this.judge.deployment.hasBegun ||= release === 1;
+    this.judge.deployment.note(this.judge.rows);
+    await this.tabs.reload(this.tab, release, { crashes });
     [this.done, this.undone] = [[], []];
-    this.#judge.behind.add(this.tab);
+    this.judge.behind.add(this.tab);
     for (const view of this.#views.keys()) this.observe(view);
   }
 
@@ -180,23 +186,23 @@ export class User {
     for (const view of tab.isCut && !tab.isOffline ? [] : this.#views.keys()) {
       const { query, size = 50, optimistic = false } = view;
       const rows = this.rows({ optimistic });
-      const expected = select(rows, query, this.#judge.deployment.termsOf(1)).slice(0, size);
-      const excuses = this.#judge.deployment.excuses({ type: 'all', query }, this.release, rows);
+      const expected = select(rows, query, this.judge.deployment.termsOf(1)).slice(0, size);
+      const excuses = this.judge.deployment.excuses({ type: 'all', query }, this.release, rows);
       const isRight = (): boolean => {
         const state = this.#views.get(view) as Row[] | (Error & { code: string });
         if (!(state instanceof Error)) return isSameFor(tab, expected, state);
         return state.code !== 'index-building' && excuses.includes(state.code);
       };
-      this.#judge.count('view');
-      if (await this.#tabs.eventually(isRight)) continue;
+      this.judge.count('view');
+      if (await this.tabs.eventually(isRight)) continue;
       const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected)}`;
       throw new Difference('a view stays wrong', details);
     }
   }
 
   disconnect(): void {
-    this.#copy = this.#judge.rows;
-    this.#tabs.cut(this.tab);
+    this.#copy = this.judge.rows;
+    this.tabs.cut(this.tab);
   }
 
   /** Puts a write into the outbox, and leaves its outcome to `send`. Returns false if it is refused at once. */
@@ -204,7 +210,7 @@ export class User {
     const { tab } = this;
     const edit = this.editOf(write);
     const local = this.localOutcomes(edit);
-    const excuses = this.#judge.deployment.excuses(write, this.release, edit.saw);
+    const excuses = this.judge.deployment.excuses(write, this.release, edit.saw);
     const refusals = excuses.map(code => ({ rows: edit.saw, code }));
     const known = new Set(this.#pending.map(({ id }) => id));
     let stop!: () => void;
@@ -215,13 +221,12 @@ export class User {
     });
     const called = this.start(write, style);
     const saving = tab.isOffline ? called : Promise.race([called, listed.then(() => null)]);
-    const end = await this.#tabs.inTime(saving, () => 'saving a write');
+    const end = await this.tabs.inTime(saving, () => 'saving a write');
     const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
-    if (end) this.#judge.check(`offline ${write.type}`, tab, permitted, end);
+    if (end) this.judge.check(`offline ${write.type}`, tab, permitted, end);
     if (!end?.code)
-      this.#pending.push({ id: await this.#tabs.inTime(listed, () => 'listing a write'), edit });
-    if (!end?.code && (write as Group).isUndoable && !local[0]!.code)
-      this.record(local[0]!.changes!);
+      this.#pending.push({ id: await this.tabs.inTime(listed, () => 'listing a write'), edit });
+    if (!end?.code) this.record(write, local[0]!);
     stop();
     return !end?.code;
   }
@@ -232,7 +237,7 @@ export class User {
     const saved = open.at(-1 - (at % open.length));
     if (!saved) return;
     const isSure = ((await this.tab.outbox.cancel(saved.id)) as unknown) !== false;
-    this.#judge.count(isSure ? 'cancel' : 'late cancel');
+    this.judge.count(isSure ? 'cancel' : 'late cancel');
     const isCancelled = isSure ? 'surely' : 'perhaps';
     this.#pending = this.#pending.map(one => (one === saved ? { ...one, isCancelled } : one));
   }
@@ -252,7 +257,7 @@ export class User {
     if (queued[0] !== first || ids.length !== queued.length || this.#rejected.some(isLeftOut)) {
       throw new Difference('retry has queued the wrong edits', show({ pending, rejected }));
     }
-    this.#judge.count('retry');
+    this.judge.count('retry');
     this.#pending.push(...queued.map(({ edit }, index) => ({ id: ids[index]!, edit })));
     if (!this.tab.isCut) await this.send();
   }
@@ -260,7 +265,7 @@ export class User {
   /** Waits until the pending edits are decided, and commits them to the model in their order. */
   async send(): Promise<void> {
     const rejections = await this.#drain();
-    let states: Outcome[] = [{ rows: this.#judge.rows }];
+    let states: Outcome[] = [{ rows: this.judge.rows }];
     for (const saved of this.#pending.splice(0)) {
       const { id, edit, isCancelled } = saved;
       const at = rejections.findIndex(one => one.id === id);
@@ -272,28 +277,22 @@ export class User {
       ]);
       const end = error ? { code: error.code ?? error.name, message: error.message } : {};
       const what = `${isCancelled ? 'cancelled' : 'sent'} ${edit.write.type}`;
-      const found = this.#judge.check(what, this.tab, permitted, end);
+      const found = this.judge.check(what, this.tab, permitted, end);
       states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
-      for (const { rows } of states) this.#judge.deployment.note(rows);
+      for (const { rows } of states) this.judge.deployment.note(rows);
       if (error) this.#rejected.push(saved);
     }
     if (rejections.length > 0)
       throw new Difference('the outbox has an unexpected rejection', show(rejections));
-    await this.#judge.adopt(states, null);
-    await this.#judge.audit();
+    await this.judge.adopt(states, null);
+    await this.judge.audit();
   }
 
-  /** Notes what a committed write means for later ones. */
-  onCommit(write: Write, { changes = [] }: Outcome): void {
-    const isStored = this.committer === 1 && changes.some(({ id }) => isItem(id));
-    this.#judge.deployment.isStored ||= isStored;
-    if ((write as Group).isUndoable) this.record(changes);
-  }
-
-  record(all: readonly Change[]): void {
+  /** Adds a step to the history, if the write is one. */
+  record(write: Write, { code, changes: all = [] }: Outcome): void {
     const changes = all.filter(({ before, after }) => !isDeepStrictEqual(before?.row, after?.row));
-    if (changes.length === 0) return;
-    this.done.push({ changes });
+    if (code || changes.length === 0 || !('operations' in write && write.isUndoable)) return;
+    this.done.push(changes);
     this.undone = [];
   }
 
@@ -314,14 +313,15 @@ export class User {
     const kept = new Promise<null>(resolve => {
       stop = outbox.observe(({ pending, error }) => {
         const isKept = pending.length > 0 && (error as End | null)?.code === 'outdated';
-        if (isKept && this.#judge.deployment.isBehind(this.release)) resolve(null);
+        const hasCause = this.judge.deployment.isBehind(this.release) || this.committer < this.release;
+ if (isKept && hasCause) resolve(null);
       });
     });
-    const end = await this.#tabs
+    const end = await this.tabs
       .inTime(Promise.race([call, kept]), () => show(outbox.state))
       .finally(stop);
     if (end) return end;
-    this.#judge.count('kept for a new page');
+    this.judge.count('kept for a new page');
     await this.reload(1);
     return null;
   }

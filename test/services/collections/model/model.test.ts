@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { isLong } from '../../../support/scale.ts';
+import { runModel } from './run.ts';
+
+const PROGRAM_COUNT = isLong ? 1_000 : 100;
+
+/** What the programs must have brought about, so that their agreement means something. */
+const EXPECTED = [
+  'insert, put, update, increment, delete, transaction, action, insertAll, import, deleteAll, restore, undo',
+  'get, all, count, pages, localRows, sql, search, export, view, ready, burst, race',
+  'disconnect, reconnect, reload, upgrade, merge, conflict, violation, cancel, retry, kept for a new page',
+  'code duplicate, code overlap, code not-found, code referenced, code invalid-row, code invalid-argument',
+  'code invalid-file, code changed, code refused, code unsupported, code outdated, code cancelled',
+  'code depends-on-rejected',
+].flatMap(line => line.split(', '));
+
+describe('Collections and their model', () => {
+  it(`agree on ${PROGRAM_COUNT} generated programs`, async function () {
+    this.timeout(0); // Virtual time bounds each program.
+    const seen = new Set<string>();
+    for (let seed = 1; seed <= PROGRAM_COUNT; seed++) {
+      const { violations, counts } = await runModel(seed);
+      assert.ok(violations.length === 0, `seed ${seed}: ${violations[0]}`);
+      for (const what of Object.keys(counts)) seen.add(what);
+    }
+    assert.deepEqual(EXPECTED.filter(what => !seen.has(what)), []);
+  });
+});
