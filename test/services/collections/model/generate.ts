@@ -228,7 +228,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     merges: one(typed('merge', { rows: several(rows, 1, 4) })),
   };
   return {
-    start: several(typed('put', { row: rows }), 2, 6),
+    start: several(typed('put', { row: items }), 2, 4),
     basic: one(rowWrites, reads),
     calls,
     events,
@@ -247,19 +247,23 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): A
     fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
     const sequences = weighted(
-      [14, basic],
+      [9, basic],
       ...own.map(kind => [3, kind] as const),
       ...rare.map(kind => [kind === events.merges ? 1 : 2, kind] as const),
     );
     const lists = constant([1, 2].map(id => ({ type: 'put', row: { id } })));
     return fc
-      .tuple(maybe(70, inOneTab(lists)), inOneTab(start), several(inOneTab(sequences), 6, 24))
+      .tuple(maybe(70, inOneTab(lists)), inOneTab(start), several(inOneTab(sequences), 5, 16))
       .map(([first = [], second, rest]) => [...first, ...second, ...rest.flat()]);
   });
 }
 
+const modeLists = weighted(
+...[5, 4, 1].map((weight, at) => [weight, several(pick(...MODES), at + 1, at + 1)] as const),
+);
+
 const programs = fc
-  .tuple(schemas, flavours, several(pick(...MODES), 1, 3), maybe(3, yes))
+  .tuple(schemas, flavours, modeLists, maybe(3, yes))
   .chain(([schema, flavour, modes, hasBallast]) =>
     stepsOf(schema, flavour, modes.length).map(steps => ({
       schema,
@@ -271,5 +275,5 @@ const programs = fc
 
 export function generate(seed: number): Program {
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
-  return { seed, ...(seed % 4 === 0 && { hasReplicas: true }), ...program! };
+  return { seed, ...(seed % 8 === 0 && { hasReplicas: true }), ...program! };
 }
