@@ -16,13 +16,12 @@ export interface Edit {
   /** The keys of the rows that it has written on `saw`, and of the rows to which it has added a reference. */
   readonly written: readonly Id[];
   readonly referred: readonly Id[];
-  /** Whether its local run was complete and read nothing. Otherwise the outbox may or may not check what it saw. */
+  /** Whether its local run was complete, and had no query and no cascade. Otherwise the outbox may or may not check what it saw. */
   readonly isPlain: boolean;
 }
 
-/** Local rows know nothing of references. */
-export function localTerms({ list: _list, parent: _parent, ...terms }: Terms): Terms {
-  return terms;
+export function localTerms(terms: Terms): Terms {
+  return { ...terms, isLocal: true };
 }
 
 export function editOf(
@@ -37,7 +36,9 @@ export function editOf(
     const former = before ? parentsOf(before.row, terms) : [];
     return after ? parentsOf(after.row, terms).filter(id => !former.includes(id)) : [];
   });
-  const reads = 'operations' in write && write.operations.some(({ type }) => type === 'tally');
+  const operations = 'operations' in write ? write.operations : [write];
+  const named = operations.map(one => ('row' in one ? one.row.id : 'id' in one && one.id));
+  const reads = operations.some(({ type }) => type === 'tally') || changes.some(({ id }) => !named.includes(id));
   const written = changes.map(({ id }) => id);
   return { ...given, saw, written, referred, isPlain: code === undefined && !reads };
 }

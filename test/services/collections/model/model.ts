@@ -13,7 +13,10 @@ export type Rows = ReadonlyMap<Id, Entry>;
 export type Change = { readonly id: Id; readonly before?: Entry; readonly after?: Entry };
 
 /** What a page knows of the rows, and the rules that are in force. */
-export type Terms = Rules & Pick<Schema, 'hasDefault' | 'hasTransform' | 'hasColor'>;
+export interface Terms extends Rules, Pick<Schema, 'hasDefault' | 'hasTransform' | 'hasColor'> {
+  /** On a local copy, deletions cascade but references are not checked. */
+  readonly isLocal?: boolean;
+}
 
 /** One permitted end of a call. */
 export interface Outcome {
@@ -150,7 +153,8 @@ export class Draft {
       const hasChild = itemsOf(this.rows).some(item => parentsOf(item, this.#terms).includes(id));
       return before.has(id) && hasChild ? ['referenced'] : [];
     });
-    refuseIf(faults);
+    const isOfReference = (code: string) => ['not-found', 'referenced'].includes(code);
+    refuseIf(faults.filter(code => !(this.#terms.isLocal && isOfReference(code))));
     return result;
   }
 

@@ -125,6 +125,11 @@ export class Tabs {
     if (crashes && !tab.device) this.sim.crash(tab.ring);
     await this.#load(tab, await (tab.device?.reload() ?? this.sim.reload(tab.ring)), release);
     for (const one of tab === this.host ? this.all : [tab]) {
+      if (one !== tab && !one.isCut) {
+        // The simulated link to the former gateway would stay silent for 10 s, where a socket closes at once.
+        one.device?.offline();
+        one.device?.online();
+      }
       if (!one.isCut) await this.#untilConnected(one);
     }
   }
