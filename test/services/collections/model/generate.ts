@@ -29,7 +29,7 @@ const typed = (type: string, shape: Shape = {}) => record({ type: constant(type)
 const several = <T>(value: Arbitrary<T>, minLength: number, maxLength: number) =>
   fc.array(value, { minLength, maxLength, size: 'max' });
 
-const rule = (shape: Shape) => maybe(50, record({ isLate: maybe(25, yes), ...shape }));
+const rule = (shape: Shape) => maybe(60, record({ isLate: maybe(30, yes), ...shape }));
 const schemas = record<Schema>({
   isZod: maybe(50, yes),
   hasDefault: maybe(50, yes),
@@ -40,7 +40,7 @@ const schemas = record<Schema>({
   parent: maybe(60, rule({ cascades: maybe(40, yes) })),
   indexes: fc.subarray([...QUERY_FIELDS], { maxLength: 2 }),
   newIndex: maybe(30, pick(...QUERY_FIELDS)),
-  renamed: maybe(60, pick('code', 'room', 'to', 'list', 'price', 'note')),
+  renamed: maybe(70, pick('code', 'room', 'to', 'list', 'price', 'note')),
   hasColor: maybe(30, yes),
   hasNewActions: maybe(30, yes),
 });
@@ -181,6 +181,9 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined) as object[]);
   const [replace, at] = [maybe(50, yes), maybe(50, pick(1, 2))];
   const elsewhere = (step: Arbitrary<object>) => step.map(own => ({ ...own, tab: 0 }));
+  const children = record({ id: itemIds, list: maybe(70, listIds), parent: maybe(50, itemIds) });
+  const removal = typed('delete', { id: fc.oneof(itemIds, listIds) });
+  const insertion = typed('insert', { row: items });
   const cancel = typed('cancel', { at });
   const wait = typed('wait', { ms: pick(100, 2_500, 8_000) });
   const disconnect = typed('disconnect', { isNoticed: maybe(30, yes) });
@@ -191,8 +194,15 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
     undo: row(
       group({ isUndoable: yes }),
-      maybe(30, elsewhere(writes)),
-      several(record({ type: pick('undo', 'undo', 'redo') }), 1, 3),
+      maybe(40, elsewhere(writes)),
+ typed('undo'),
+ several(record({ type: pick('undo', 'redo', 'redo') }), 0, 2),
+    ),
+    families: row(
+      typed('put', { row: children }),
+      typed('put', { row: children }),
+      fc.oneof(removal, group({ operations: several(removal, 1, 2), isUndoable: maybe(70, yes) })),
+      maybe(50, typed('undo')),
     ),
     bulk: one(
       record({ type: pick('insertAll', 'import'), rows: several(items, 1, 3), replace }),
@@ -215,6 +225,17 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       maybe(30, fc.oneof(typed('reload'), typed('upgrade'), elsewhere(typed('upgrade')))),
       maybe(80, row(reconnect, maybe(40, row(elsewhere(writes), typed('retry', { at }))))),
     ),
+    // The key of a row that is edited offline goes to another row.
+    rivalries: row(
+      maybe(70, removal),
+      disconnect,
+      maybe(70, insertion),
+      several(fc.oneof(rowWrites, writes, typed('put', { row: children })), 1, 3),
+      maybe(50, elsewhere(removal)),
+      elsewhere(insertion),
+      reconnect,
+      maybe(60, row(elsewhere(removal), typed('retry'))),
+    ),
     cancellations: row(disconnect, writes, maybe(70, wait), cancel, maybe(50, wait), reconnect),
     interruptions: one(
       typed('reload'),
@@ -224,7 +245,14 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
         ms: fc.integer({ min: 0, max: 120 }),
       }),
     ),
-    upgrades: row(maybe(30, typed('ahead', { row: items })), typed('upgrade'), maybe(50, typed('ready'))),
+    upgrades: row(maybe(50, typed('ahead', { row: items })), typed('upgrade'), maybe(50, typed('ready'))),
+    oldPages: row(
+      maybe(40, row(disconnect, several(writes, 1, 3))),
+      elsewhere(typed('upgrade')),
+      maybe(70, elsewhere(fc.oneof(typed('ready'), rowWrites))),
+      reconnect,
+      several(fc.oneof(writes, reads), 1, 3),
+    ),
     merges: one(typed('merge', { rows: several(rows, 1, 4) })),
   };
   return {
@@ -235,31 +263,37 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   };
 }
 
+/** Makes most steps concern one item. */
+function focused(steps: object[], focus: string | undefined): object[] {
+  if (!focus) return steps;
+  return JSON.parse(JSON.stringify(steps).replaceAll(/"(id|parent)":"[abc]"/g, `"$1":"${focus}"`)) as object[];
+}
+
 function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {
   const { start, basic, calls, events } = kindsOf(valuesOf(schema, isIso));
   const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: tabCount })]);
   const styles = maybe(50, constant(style));
   const inOneTab = (sequence: Arbitrary<object[]>) =>
-    fc.tuple(sequence, tabs, styles).map(([steps, tab, style]) => {
-      return steps.map(step => ({ tab, ...(style && { style }), ...step }) as Step);
+    fc.tuple(sequence, tabs, styles, maybe(50, itemIds)).map(([steps, tab, style, focus]) => {
+      return focused(steps, focus).map(step => ({ tab, ...(style && { style }), ...step }) as Step);
     });
   const some = (kinds: Readonly<Record<string, Arbitrary<object[]>>>, maxLength: number) =>
     fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
     const sequences = weighted(
-      [9, basic],
+      [7, basic],
       ...own.map(kind => [3, kind] as const),
-      ...rare.map(kind => [kind === events.merges ? 1 : 2, kind] as const),
+      ...rare.map(kind => [kind === events.merges ? 1 : 3, kind] as const),
     );
     const lists = constant([1, 2].map(id => ({ type: 'put', row: { id } })));
     return fc
-      .tuple(maybe(70, inOneTab(lists)), inOneTab(start), several(inOneTab(sequences), 5, 16))
-      .map(([first = [], second, rest]) => [...first, ...second, ...rest.flat()]);
+      .tuple(maybe(70, inOneTab(lists)), start, several(inOneTab(sequences), 4, 12))
+      .map(([first = [], second, rest]) => [...first, ...second, ...rest.flat()] as Step[]);
   });
 }
 
 const modeLists = weighted(
-...[5, 4, 1].map((weight, at) => [weight, several(pick(...MODES), at + 1, at + 1)] as const),
+...[5, 4, 1].map((weight, at) => [weight, several(pick(...MODES, 'offline peer', 'offline client'), at + 1, at + 1)] as const),
 );
 
 const programs = fc
