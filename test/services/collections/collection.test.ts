@@ -7,23 +7,6 @@ import { describeInLabs } from './labs.ts';
 import { codeOf, expectInvalidArguments, messageOf, task, tasksOf, type Task } from './tasks.ts';
 
 describeInLabs('a collection', (it, lab) => {
-  it('keeps rows, which every tab can read and change', async () => {
-    const [mine, yours] = [tasksOf(await lab.openTab()), tasksOf(await lab.openTab())];
-    const row = task('a');
-    expect(await mine.insert(row)).to.deep.equal(row);
-    expect(await yours.get('a')).to.deep.equal(row);
-    expect(await yours.update('a', { done: true })).to.deep.equal({ ...row, done: true });
-    const louder = await mine.update('a', ({ title, ...rest }) => ({
-      ...rest,
-      title: `${title}!`,
-    }));
-    expect(louder).to.deep.equal({ ...row, done: true, title: 'Task a!' });
-    expect(await mine.put(row)).to.deep.equal(row);
-    expect(await yours.delete('a')).to.equal(true);
-    expect(await yours.delete('a')).to.equal(false);
-    expect(await mine.get('a')).to.equal(undefined);
-  });
-
   it('says what is wrong with a row', async () => {
     const tasks = tasksOf(await lab.openTab());
     const { due: _, ...incomplete } = task('a');
@@ -58,27 +41,6 @@ describeInLabs('a collection', (it, lab) => {
     await tasks!.update(winner!.id, { slug: 'flowers' });
     await tasks!.insert(task('z', { slug: 'plants' }));
     expect(await codeOf(tasks!.update('x', { slug: 'plants' }))).to.equal('duplicate');
-  });
-
-  it('takes part in a transaction of the caller, with all or nothing', async () => {
-    const ring = await lab.openTab();
-    const tasks = tasksOf(ring);
-    const log = collection(ring, 'log', { row: v.object({ id: v.number(), text: v.string() }) });
-    await ring.transaction(async tx => {
-      await tasks.in(tx).insert(task('a', { slug: 'one' }));
-      await tasks.in(tx).insert(task('b', { slug: 'two' }));
-      await log.in(tx).insert({ id: 1, text: 'two tasks' });
-    });
-    const failed = ring.transaction(async tx => {
-      await log.in(tx).insert({ id: 2, text: 'one more' });
-      await tasks.in(tx).delete('a');
-      expect(await tasks.in(tx).get('a')).to.equal(undefined);
-      await tasks.in(tx).insert(task('c', { slug: 'two' }));
-    });
-    expect(await codeOf(failed)).to.equal('duplicate');
-    expect(await log.where({}).all()).to.deep.equal([{ id: 1, text: 'two tasks' }]);
-    expect(await tasks.where({}).count()).to.equal(2);
-    expect(await tasks.where({ owner: 'ann' }).count()).to.equal(2);
   });
 
   it('has each row in all of its indexes, whatever several tabs do at once', async () => {

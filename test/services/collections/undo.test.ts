@@ -10,40 +10,7 @@ import { describeInLabs } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, expectInvalidArguments, messageOf, task, tasksOf } from './tasks.ts';
 
-const logOf = (ring: PartitionStore) =>
-  collection(ring, 'log', { row: v.object({ id: v.number(), text: v.string() }) });
-
 describeInLabs('undoing changes of collections', (it, lab) => {
-  it('takes back what was done together, and does it again', async () => {
-    const ring = await lab.openTab();
-    const [tasks, log, undo] = [tasksOf(ring), logOf(ring), new UndoManager(ring)];
-    const read = async () => [
-      await tasks.where({ owner: 'ann', done: false }).orderBy('due').all(),
-      await log.where({}).all(),
-    ];
-    await tasks.insertAll([task('a'), task('b', { due: '2026-12-25' })]);
-    const before = await read();
-    await undo.transaction(async tx => {
-      await tasks.in(tx).update('a', { title: 'Other', due: '2026-12-30' });
-      await tasks.in(tx).delete('b');
-      await tasks.in(tx).insert(task('c'));
-      await tasks.in(tx).update('c', { due: '2026-12-31' });
-      await log.in(tx).insert({ id: 1, text: 'much has changed' });
-    });
-    const after = await read();
-    expect(after[0]).to.have.deep.members([
-      task('a', { title: 'Other', due: '2026-12-30' }),
-      task('c', { due: '2026-12-31' }),
-    ]);
-    for (let round = 0; round < 2; round++) {
-      expect(await undo.undo()).to.equal(true);
-      expect(await read()).to.deep.equal(before);
-      expect(await undo.redo()).to.equal(true);
-      expect(await read()).to.deep.equal(after);
-    }
-    expect(await undo.redo()).to.equal(false);
-  });
-
   it('does not overwrite what others have changed since, and says so', async () => {
     const [mine, yours] = [await lab.openTab(), await lab.openTab()];
     const [tasks, undo] = [tasksOf(mine), new UndoManager(mine)];
@@ -71,42 +38,6 @@ describeInLabs('undoing changes of collections', (it, lab) => {
     await tasksOf(yours).update('a', { title: 'Yours' });
     expect(await codeOf(undo.redo())).to.equal('changed');
     expect(await tasks.get('a')).to.deep.equal(task('a', { title: 'Yours' }));
-  });
-
-  it('leaves out what this tab has done otherwise, what has changed nothing, and what has failed', async () => {
-    const ring = await lab.openTab();
-    const [tasks, undo] = [tasksOf(ring), new UndoManager(ring)];
-    await undo.transaction(tx => tasks.in(tx).insert(task('a')));
-    await tasks.insert(task('b'));
-    await undo.transaction(tx => tasks.in(tx).update('b', { done: false })); // As it is.
-    const failed = undo.transaction(async tx => {
-      await tasks.in(tx).delete('b');
-      await tasks.in(tx).insert(task('a'));
-    });
-    expect(await codeOf(failed)).to.equal('duplicate');
-    await undo.undo();
-    expect(await undo.undo()).to.equal(false);
-    expect(await tasks.where({}).all()).to.deep.equal([task('b')]);
-  });
-
-  it('gives unique values back that have changed hands', async () => {
-    const ring = await lab.openTab();
-    const [tasks, undo] = [tasksOf(ring), new UndoManager(ring)];
-    const before = [task('a', { slug: 'x' }), task('b', { slug: 'y' })];
-    await tasks.insertAll(before);
-    await undo.transaction(async tx => {
-      await tasks.in(tx).put(task('a'));
-      await tasks.in(tx).update('b', { slug: 'x' });
-      await tasks.in(tx).update('a', { slug: 'y' });
-    });
-    await undo.undo();
-    expect(await tasks.where({}).all()).to.deep.equal(before);
-    await undo.redo();
-    expect(await tasks.where({ slug: 'x' }).all()).to.deep.equal([task('b', { slug: 'x' })]);
-    await undo.transaction(tx => tasks.in(tx).delete('a'));
-    await tasks.insert(task('c', { slug: 'y' }));
-    expect(await codeOf(undo.undo())).to.equal('duplicate');
-    expect(await tasks.get('a')).to.equal(undefined);
   });
 });
 

@@ -6,7 +6,15 @@ import type { Call } from './deployment.ts';
 import { endOf } from './judge.ts';
 import { deleteAll, importRows, insertAll, inverse, replay } from './model-bulk.ts';
 import { select, type Outcome, type Terms } from './model.ts';
-import { A_DATE, INFINITY, type Bulk, type Release, type Row, type StepOf, type Style } from './program.ts';
+import {
+  A_DATE,
+  INFINITY,
+  type Bulk,
+  type Release,
+  type Row,
+  type StepOf,
+  type Style,
+} from './program.ts';
 import { read } from './reads.ts';
 import type { User } from './user.ts';
 
@@ -52,15 +60,35 @@ export async function bulk(user: User, call: Bulk, style?: Style): Promise<void>
     const { query = { by: 'id' } } = call;
     // Many rows take several transactions, so a refusal would leave an unknown part deleted.
     if (rows.size > 100 || (tab.device && !page.hasIndexFor(query))) return;
-    await direct(user, call, () => page.bulk(call, style), terms => deleteAll(rows, query, terms));
+    await direct(
+      user,
+      call,
+      () => page.bulk(call, style),
+      terms => deleteAll(rows, query, terms),
+    );
   } else if (call.type === 'insertAll') {
-    const [batch, excuses] = [{ ...call, origin: judge.newName() }, deployment.excuses(call, release, rows)];
-    await direct(user, call, () => page.bulk(call, style), terms => insertAll(rows, batch, terms, excuses));
+    const [batch, excuses] = [
+      { ...call, origin: judge.newName() },
+      deployment.excuses(call, release, rows),
+    ];
+    await direct(
+      user,
+      call,
+      () => page.bulk(call, style),
+      terms => insertAll(rows, batch, terms, excuses),
+    );
   } else if (!tab.device && call.rows.length > 0) {
     const isJson = ([, value]: [string, unknown]) => value !== A_DATE && value !== INFINITY;
-    const lines = call.rows.map(row => Object.fromEntries(Object.entries(row).filter(isJson)) as Row);
+    const lines = call.rows.map(
+      row => Object.fromEntries(Object.entries(row).filter(isJson)) as Row,
+    );
     const batch = { ...call, rows: lines, origin: judge.newName() };
-    await direct(user, call, () => numbered(page.bulk(batch)), terms => importRows(rows, batch, terms));
+    await direct(
+      user,
+      call,
+      () => numbered(page.bulk(batch)),
+      terms => importRows(rows, batch, terms),
+    );
   }
 }
 
@@ -73,7 +101,11 @@ export async function exportRows(user: User, step: StepOf<'export'>): Promise<Ex
   return { blob: await tab.page.export(isCsv), isCsv, release, rows };
 }
 
-export async function restore(user: User, file: Export, { replace = false }: StepOf<'restore'>): Promise<void> {
+export async function restore(
+  user: User,
+  file: Export,
+  { replace = false }: StepOf<'restore'>,
+): Promise<void> {
   const { tab, judge, release } = user;
   if (file.rows.length === 0 || file.release > release || tab.isCut || tab.device) return;
   if (!replace) await bulk(user, { type: 'deleteAll' });
@@ -102,7 +134,9 @@ export async function undo(user: User, type: 'undo' | 'redo'): Promise<void> {
     return;
   }
   const changes = type === 'undo' ? inverse(step) : step;
-  const { code = '' } = await direct(user, { type: 'undo' }, start, terms => replay(rows, changes, terms));
+  const { code = '' } = await direct(user, { type: 'undo' }, start, terms =>
+    replay(rows, changes, terms),
+  );
   if (isMoved) to.push(step);
   // A step stays if a later attempt could succeed.
   if (isMoved || !['outdated', 'index-building'].includes(code)) from.pop();

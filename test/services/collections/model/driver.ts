@@ -45,7 +45,9 @@ export class Driver {
     const rows = Array.from({ length: BALLAST_COUNT }, (_, at) => ({ id: `b${at}` }));
     await this.tabs.host.page.bulk({ type: 'insertAll', rows });
     const terms = this.judge.deployment.termsOf(0);
-    this.judge.rows = new Map(rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]));
+    this.judge.rows = new Map(
+      rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]),
+    );
   }
 
   /** Brings all tabs to rest, and compares the rows, all indexes, the reports and the views. */
@@ -59,13 +61,15 @@ export class Driver {
     }
     await this.step({ type: 'rest' });
     const { hasBegun, isUniqueInDoubt } = this.judge.deployment;
-    const excuses = [hasBegun && 'outdated', isUniqueInDoubt && 'duplicate'];
-    const error = this.tabs.errors.find(one => !excuses.includes((one as End).code ?? ''));
+    const excuses = new Set([hasBegun && 'outdated', isUniqueInDoubt && 'duplicate']);
+    const error = this.tabs.errors.find(one => !excuses.has((one as End).code ?? ''));
     if (error) throw new Difference(`onError got ${(error as End).code}`, show(error));
   }
 
   async step(given: Step): Promise<void> {
-    const user = await this.#turnTo(this.#users[(given.tab ?? -1) % this.#users.length] ?? this.#user);
+    const user = await this.#turnTo(
+      this.#users[(given.tab ?? -1) % this.#users.length] ?? this.#user,
+    );
     if (given.type === 'ahead') return this.#ahead(user, given);
     const step = user.withKnownFields(given);
     if (step.type === 'export') this.#export = await exportRows(user, step);
@@ -132,7 +136,9 @@ export class Driver {
       if (tab.isCut || user === this.#host) return;
       user.disconnect();
       const isNoticed = (): boolean => tab.outbox.state.status === 'offline';
-      if (step.isNoticed && tab.isOffline) await this.tabs.until('the outbox is offline', isNoticed);
+      if (step.isNoticed && tab.isOffline) {
+        await this.tabs.until('the outbox is offline', isNoticed);
+      }
     } else if (step.type === 'reconnect') {
       if (!tab.isCut) return;
       await this.tabs.mend(tab);
@@ -168,7 +174,8 @@ export class Driver {
       for (const row of this.#host.withKnownFields(given)) {
         const put = { type: 'put', row } as const;
         const permitted = outcomesOf(rows, put, terms, judge.newName());
-        rows = judge.check('put', tabs.host, permitted, await endOf(() => stranger.write(put)))[0]!.rows;
+        rows = judge.check('put', tabs.host, permitted, await endOf(() => stranger.write(put)))[0]!
+          .rows;
       }
     });
     const before = judge.rows;

@@ -157,7 +157,8 @@ function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
       { type: 'put', row: { ...two, id: second } },
     ];
     const base = { type: 'transaction', deferred: true, isUndoable: true };
-    return [puts('a', 'b'), puts('b', 'a')].map(own => ({ ...base, operations: own }));
+    const steps = [puts('a', 'b'), puts('b', 'a')].map(own => ({ ...base, operations: own }));
+    return [...steps, { type: 'undo' }, { type: 'redo' }];
   });
   const optimistic = maybe(25, yes);
   const wholeReads = fc.oneof(typed('sql'), typed('export'));
@@ -178,7 +179,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const { rows, rowWrites, group, swaps, reads, writes, others } = callsOf(values);
   const one = (...steps: Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
   const row = (...parts: Arbitrary<object | undefined>[]) =>
-    fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined) as object[]);
+    fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined));
   const [replace, at] = [maybe(50, yes), maybe(50, pick(1, 2))];
   const elsewhere = (step: Arbitrary<object>) => step.map(own => ({ ...own, tab: 0 }));
   const children = record({ id: itemIds, list: maybe(70, listIds), parent: maybe(50, itemIds) });
@@ -195,8 +196,8 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     undo: row(
       group({ isUndoable: yes }),
       maybe(40, elsewhere(writes)),
- typed('undo'),
- several(record({ type: pick('undo', 'redo', 'redo') }), 0, 2),
+      typed('undo'),
+      several(record({ type: pick('undo', 'redo', 'redo') }), 0, 2),
     ),
     families: row(
       typed('put', { row: children }),
@@ -214,7 +215,9 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       typed('restore', { replace }),
     ),
     bursts: one(typed('burst', { writes: several(rowWrites, 2, 5) })),
-    races: one(typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) })),
+    races: one(
+      typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) }),
+    ),
     views: one(typed('observe', { view }), typed('rest')),
   };
   const events = {
@@ -245,7 +248,11 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
         ms: fc.integer({ min: 0, max: 120 }),
       }),
     ),
-    upgrades: row(maybe(50, typed('ahead', { row: items })), typed('upgrade'), maybe(50, typed('ready'))),
+    upgrades: row(
+      maybe(50, typed('ahead', { row: items })),
+      typed('upgrade'),
+      maybe(50, typed('ready')),
+    ),
     oldPages: row(
       maybe(40, row(disconnect, several(writes, 1, 3))),
       elsewhere(typed('upgrade')),
@@ -266,7 +273,9 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
 /** Makes most steps concern one item. */
 function focused(steps: object[], focus: string | undefined): object[] {
   if (!focus) return steps;
-  return JSON.parse(JSON.stringify(steps).replaceAll(/"(id|parent)":"[abc]"/g, `"$1":"${focus}"`)) as object[];
+  return JSON.parse(
+    JSON.stringify(steps).replaceAll(/"(id|parent)":"[abc]"/g, `"$1":"${focus}"`),
+  ) as object[];
 }
 
 function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {
@@ -293,7 +302,10 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): A
 }
 
 const modeLists = weighted(
-...[5, 4, 1].map((weight, at) => [weight, several(pick(...MODES, 'offline peer', 'offline client'), at + 1, at + 1)] as const),
+  ...[5, 4, 1].map(
+    (weight, at) =>
+      [weight, several(pick(...MODES, 'offline peer', 'offline client'), at + 1, at + 1)] as const,
+  ),
 );
 
 const programs = fc

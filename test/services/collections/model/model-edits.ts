@@ -37,8 +37,9 @@ export function editOf(
     return after ? parentsOf(after.row, terms).filter(id => !former.includes(id)) : [];
   });
   const operations = 'operations' in write ? write.operations : [write];
-  const named = operations.map(one => ('row' in one ? one.row.id : 'id' in one && one.id));
-  const reads = operations.some(({ type }) => type === 'tally') || changes.some(({ id }) => !named.includes(id));
+  const named = new Set(operations.map(one => ('row' in one ? one.row.id : 'id' in one && one.id)));
+  const reads =
+    operations.some(({ type }) => type === 'tally') || changes.some(({ id }) => !named.has(id));
   const written = changes.map(({ id }) => id);
   return { ...given, saw, written, referred, isPlain: code === undefined && !reads };
 }
@@ -91,8 +92,8 @@ export function upgraded(edit: Edit, terms: Terms): Edit {
   const before = write.type === 'update' && saw.get(write.row.id)?.row;
   if (!before) return edit;
   const [outcome] = outcomesOf(saw, write, localTerms(terms), name) as [Outcome];
-  const kept = ['id', ...differingFields(before, outcome.rows.get(before.id)?.row ?? before)];
-  const fields = Object.entries(write.row).filter(([field]) => kept.includes(field));
+  const kept = new Set(differingFields(before, outcome.rows.get(before.id)?.row ?? before));
+  const fields = Object.entries(write.row).filter(([field]) => kept.has(field));
   return { ...edit, write: { ...write, row: { ...Object.fromEntries(fields), id: before.id } } };
 }
 

@@ -23,6 +23,9 @@ describe('Collections and their model', () => {
       assert.ok(violations.length === 0, `seed ${seed}: ${violations[0]}`);
       for (const what of Object.keys(counts)) seen.add(what);
     }
-    assert.deepEqual(EXPECTED.filter(what => !seen.has(what)), []);
+    assert.deepEqual(
+      EXPECTED.filter(what => !seen.has(what)),
+      [],
+    );
   });
 });

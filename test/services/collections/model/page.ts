@@ -5,9 +5,24 @@ import { allow, Refusal, type Rule } from '../../../../src/services/access/gatew
 import * as library from '../../../../src/services/collections/index.ts';
 import type { ActionCall, Collection } from '../../../../src/services/collections/index.ts';
 import { compare, isItem } from './model.ts';
-import { A_DATE, INFINITY, UNDEFINED } from './program.ts';
-import type { Bulk, Group, Id, Mode, Query, Read, Release, Row } from './program.ts';
-import type { RowWrite, Rules, Schema, Style, View } from './program.ts';
+import {
+  A_DATE,
+  INFINITY,
+  UNDEFINED,
+  type Bulk,
+  type Group,
+  type Id,
+  type Mode,
+  type Query,
+  type Read,
+  type Release,
+  type Row,
+  type RowWrite,
+  type Rules,
+  type Schema,
+  type Style,
+  type View,
+} from './program.ts';
 
 const { actions, collection, exportFile, importFile, outbox, sql, UndoManager } = library;
 
@@ -129,7 +144,7 @@ export class Page {
     const { object, key, text } = validatorsOf(schema);
     const common = { offline: mode.startsWith('offline'), onError };
     const open = (name: string, options: object) =>
-      collection(store, name, { ...common, ...options }) as Table;
+      collection<Fields>(store, name, { ...common, ...options });
     this.lists = open('lists', { row: object({ id: key, note: text }) });
     this.items = open('items', {
       ...this.#rowOptions(),
@@ -217,8 +232,9 @@ export class Page {
       return call.query ? this.#query(items, call.query).delete() : items.clear();
     }
     const [rows, replace] = [call.rows.map(row => this.#input(row)), call.replace ?? false];
-    if (call.type === 'insertAll')
+    if (call.type === 'insertAll') {
       return styled(style, rows, own => items.insertAll(own, { replace }));
+    }
     return this.import({ blob: rows.map(row => JSON.stringify(row)).join('\n') }, replace);
   }
 
@@ -320,8 +336,12 @@ export class Page {
     for (const operation of operations) {
       if (operation.type === 'throw') throw new Refusal('the program says so');
       if (operation.type === 'tally') {
-        const found = await this.#query(tableOf('') as never, operation.query).page({ size: 8 });
-        const extra = found.rows.map(row => row['id']).join();
+        const { query } = operation;
+        const rows =
+          query.by === 'id' && query.is
+            ? [(await tableOf('').get(query.is)) ?? []].flat()
+            : (await this.#query(tableOf('') as never, query).page({ size: 8 })).rows;
+        const extra = rows.map(row => row['id']).join();
         await tableOf(operation.id).update(operation.id, { extra });
       } else await this.#write(tableOf, operation, style);
     }
@@ -337,6 +357,6 @@ export class Page {
       ...(is === undefined ? range && { [field]: bounds } : { [field]: is }),
     };
     const scan = !this.hasIndexFor(query);
-    return items.where(conditions as never, { scan }).orderBy(field, { reverse });
+    return items.where(conditions, { scan }).orderBy(field, { reverse });
   }
 }

@@ -116,7 +116,12 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
   /** Calls that do not await each other. */
   | { readonly type: 'burst'; readonly writes: readonly RowWrite[] }
   /** The next tab makes the call `other` at the same time, or a read `ms` later. */
-  | { readonly type: 'race'; readonly write: Write; readonly other: Write | Read; readonly ms?: number }
+  | {
+      readonly type: 'race';
+      readonly write: Write;
+      readonly other: Write | Read;
+      readonly ms?: number;
+    }
   | { readonly type: 'observe'; readonly view: View }
   | { readonly type: 'wait'; readonly ms: number }
   | { readonly type: 'disconnect'; readonly isNoticed?: boolean }

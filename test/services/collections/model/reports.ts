@@ -43,8 +43,9 @@ export async function checkReady(judge: Judge, tab: Tab): Promise<void> {
       ({ id, code }) => ['duplicate', 'overlap'].includes(code) || has(listed, id, code),
     ) &&
     overlappingPairs(rows, terms).every(pair => pair.some(id => has(listed, id, 'overlap')));
-  if (!isRight)
+  if (!isRight) {
     throw new Difference('violations() is wrong', `${show(listed)}, expected ${show(faults)}`);
+  }
   if (listed.length > 0) judge.count('violation');
 }
 
@@ -62,11 +63,12 @@ export async function checkConflicts(
   const isRight =
     [...losers.map(id => [id]), ...news].every(ids => ids.some(id => listed.includes(id))) &&
     listed.every(id => losers.includes(id) || pairs.flat().includes(id));
-  if (!isRight)
+  if (!isRight) {
     throw new Difference(
       'conflicts() is wrong',
       `${show(listed)}, expected ${show({ losers, news })}`,
     );
+  }
   if (listed.length === 0) return;
   const told = new Set<Id>();
   const stops = [lists, items].map(table => table.on('conflict', ({ id }) => void told.add(id)));

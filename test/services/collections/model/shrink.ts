@@ -1,7 +1,7 @@
 import { REQUIRED, type Program } from './program.ts';
 
 /** All values with one element, or one optional property, less. Later elements go first, and larger parts before smaller. */
-function* simpler(value: unknown): Generator<unknown> {
+function* simpler(value: unknown): Generator {
   if (typeof value !== 'object' || value === null) return;
   const entries = Object.entries(value);
   const rebuild = (kept: [string, unknown][]): unknown =>

@@ -73,7 +73,9 @@ export class User {
   /** A page passes only the fields that it declares. */
   withKnownFields<const T>(value: T): T {
     const isKnown = (key: string): boolean => key !== 'color' || this.#terms.hasColor === true;
-    return JSON.parse(JSON.stringify(value, (key, part: unknown) => (isKnown(key) ? part : undefined))) as T;
+    return JSON.parse(
+      JSON.stringify(value, (key, part: unknown) => (isKnown(key) ? part : undefined)),
+    ) as T;
   }
 
   /** Whether the call resolves when the write is saved, and not when it is committed. */
@@ -166,7 +168,9 @@ export class User {
 
   /** A client's gateway gets a new release first, unless `isAlone` is set. */
   async reload(release: Release, { crashes = false, isAlone = false } = {}): Promise<void> {
-    if (this.tab.device && this.#host.release < release && !isAlone) await this.#host.reload(release);
+    if (this.tab.device && this.#host.release < release && !isAlone) {
+      await this.#host.reload(release);
+    }
     this.judge.deployment.hasBegun ||= release === 1;
     this.judge.deployment.note(this.judge.rows);
     await this.tabs.reload(this.tab, release, { crashes });
@@ -224,8 +228,9 @@ export class User {
     const end = await this.tabs.inTime(saving, () => 'saving a write');
     const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
     if (end) this.judge.check(`offline ${write.type}`, tab, permitted, end);
-    if (!end?.code)
+    if (!end?.code) {
       this.#pending.push({ id: await this.tabs.inTime(listed, () => 'listing a write'), edit });
+    }
     if (!end?.code) this.record(write, local[0]!);
     stop();
     return !end?.code;
@@ -282,8 +287,9 @@ export class User {
       for (const { rows } of states) this.judge.deployment.note(rows);
       if (error) this.#rejected.push(saved);
     }
-    if (rejections.length > 0)
+    if (rejections.length > 0) {
       throw new Difference('the outbox has an unexpected rejection', show(rejections));
+    }
     await this.judge.adopt(states, null);
     await this.judge.audit();
   }
@@ -313,8 +319,9 @@ export class User {
     const kept = new Promise<null>(resolve => {
       stop = outbox.observe(({ pending, error }) => {
         const isKept = pending.length > 0 && (error as End | null)?.code === 'outdated';
-        const hasCause = this.judge.deployment.isBehind(this.release) || this.committer < this.release;
- if (isKept && hasCause) resolve(null);
+        const hasCause =
+          this.judge.deployment.isBehind(this.release) || this.committer < this.release;
+        if (isKept && hasCause) resolve(null);
       });
     });
     const end = await this.tabs

@@ -5,7 +5,14 @@
 import { show, type End } from './judge.ts';
 import type { Edit } from './model-edits.ts';
 import type { Outcome, Rows } from './model.ts';
-import { isRead, type Read, type RowWrite, type StepOf, type Style, type Write } from './program.ts';
+import {
+  isRead,
+  type Read,
+  type RowWrite,
+  type StepOf,
+  type Style,
+  type Write,
+} from './program.ts';
 import { canRead, readOutcomes, startRead } from './reads.ts';
 import { Difference } from './tabs.ts';
 import type { User } from './user.ts';
@@ -103,7 +110,9 @@ export async function write(user: User, given: Write, style?: Style): Promise<vo
 export async function burst(user: User, { writes: given, style }: StepOf<'burst'>): Promise<void> {
   const { judge, tab } = user;
   // Only an outbox orders the writes of different rows.
-  const writes = given.filter(one => (tab.mode === 'peer' ? idOf(one) === idOf(given[0]!) : one.type !== 'increment'));
+  const writes = given.filter(one =>
+    tab.mode === 'peer' ? idOf(one) === idOf(given[0]!) : one.type !== 'increment',
+  );
   if (tab.isCut || judge.deployment.hasBegun) {
     for (const one of writes) await write(user, one, style);
     return;
@@ -127,7 +136,12 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
   const { other, style } = step;
   // An old page may have to be replaced during its call, and its gateway with it.
   const isFit = ({ tab, release }: User) => !tab.isCut && !judge.deployment.isBehind(release);
-  if (first === second || !isFit(first) || !isFit(second) || (isRead(other) && !canRead(second, other))) {
+  if (
+    first === second ||
+    !isFit(first) ||
+    !isFit(second) ||
+    (isRead(other) && !canRead(second, other))
+  ) {
     return write(first, step.write, style);
   }
   await first.settle();
@@ -139,13 +153,19 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
     }
     const plain = 'operations' in call ? { ...call, isUndoable: false } : call;
     const own = new WriteCall(user, fitted(user, user.withKnownFields(plain)), style);
-    return { user, ended: own.end({ isRacing: true }), permitted: (rows: Rows) => own.permitted(rows) };
+    return {
+      user,
+      ended: own.end({ isRacing: true }),
+      permitted: (rows: Rows) => own.permitted(rows),
+    };
   };
   const calls = [begin(first, step.write), begin(second, other)];
   const ends = await Promise.all(calls.map(({ ended }) => ended));
   const after = (rows: Rows, at: number): Outcome[] =>
     judge.matching(calls[at]!.user.tab, calls[at]!.permitted(rows), ends[at]!);
-  const found = [0, 1].flatMap(at => after(judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)));
+  const found = [0, 1].flatMap(at =>
+    after(judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)),
+  );
   if (found.length === 0) throw new Difference('no order explains a race', show(ends));
   await judge.adopt(found, null);
   judge.count('race');

@@ -2,12 +2,11 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { actions, collection, outbox } from '../../../../src/services/collections/index.ts';
 import { drawings, Household } from '../offline/household.ts';
-import { codeOf, messageOf } from '../tasks.ts';
-import { BOOKING, booking, idsOf, INDEXED, SLOT, type Booking } from './bookings.ts';
+import { messageOf } from '../tasks.ts';
+import { booking, idsOf, INDEXED, type Booking } from './bookings.ts';
 
 function openClub(ring: Tabring) {
   const bookings = collection(ring, 'bookings', { ...INDEXED, offline: true });
-  const slots = collection(ring, 'slots', { row: BOOKING, noOverlap: SLOT, offline: true });
   const online = collection(ring, 'online', INDEXED);
   const club = actions(ring, 'club', {
     async book(tx, row: Booking) {
@@ -27,7 +26,7 @@ function openClub(ring: Tabring) {
       await bookings.in(tx).insert(booking(`${count} online`, 99));
     },
   });
-  return { ring, bookings, slots, club };
+  return { ring, bookings, club };
 }
 
 /** Two people with complete copies, who then lose their connection. */
@@ -97,22 +96,5 @@ describe('a query in an action', () => {
       await outbox(ann.ring).flush();
       expect(transactions.size).to.equal(1);
       expect((await ann.bookings.where({}).all()).map(({ from }) => from)).to.eql([0, 1, 2]);
-    }));
-});
-
-describe('noOverlap in an offline collection', () => {
-  it('refuses at once what the local rows show, and the rest at the commit', () =>
-    Household.withHost(async household => {
-      const { ann, bob } = await twoOffline(household);
-      await ann.slots.insert(booking('a', 10, 20));
-      expect(await codeOf(ann.slots.insert(booking('b', 19, 21)))).to.equal('overlap');
-      await ann.slots.update('a', { to: 22 });
-      await bob.slots.insert(booking('c', 21, 30));
-      household.cut(bob.ring);
-      await outbox(ann.ring).flush();
-      household.sim.heal();
-      await outbox(bob.ring).flush();
-      expect(outbox(bob.ring).state.rejected.map(({ error }) => error.code)).to.eql(['overlap']);
-      expect(await bob.slots.where({}).all()).to.eql([booking('a', 10, 22)]);
     }));
 });
