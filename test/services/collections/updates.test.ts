@@ -143,6 +143,8 @@ describe('updates', () => {
     const mixed = [{ owner: 'bob' }, { done: 1 as never }, { slug: 'taken' }, { done: true }];
     const codes = await Promise.all(mixed.map(changes => codeOf(tasks.update('a', changes))));
     assert.deepEqual(codes, ['no error', 'invalid-row', 'duplicate', 'no error']);
+    const slugs = ['first', 'taken', 'free'].map(slug => codeOf(tasks.update('a', { slug })));
+    assert.deepEqual(await Promise.all(slugs), ['no error', 'duplicate', 'no error']);
     await Promise.all([tasks.insert(task('b')), tasks.clear(), tasks.insert(task('c'))]);
     assert.deepEqual(await tasks.where({}).all(), [task('c')]);
   });

@@ -1,4 +1,6 @@
+import { sourceOf } from '../../model/folded.ts';
 import { rowKey, type StoredRow } from '../../model/index-entry.ts';
+import type { SchemaRecord } from '../../model/schema-record.ts';
 import { visible } from '../../model/schema/row-validator.ts';
 import type { RowStep } from '../../support/backend.ts';
 import { changesOf } from '../../support/row-changes.ts';
@@ -9,8 +11,8 @@ import { keepRoomFor, prepareRow, type RowChange } from './row-writer.ts';
 import type { WriteMode } from '../../model/constraints/constraint.ts';
 
 /**
- * Applies steps to one row in their order, with one write. A step that throws is skipped. The result of a step is the
- * row after it, or for a deletion whether there was a row.
+ * Applies steps to one row in their order, with as few writes as its constraints allow. A step that throws is
+ * skipped. The result of a step is the row after it, or for a deletion whether there was a row.
  */
 export async function applySteps(
   context: OperationContext,
@@ -18,7 +20,7 @@ export async function applySteps(
   steps: readonly RowStep[],
   mode?: WriteMode,
 ): Promise<readonly PromiseSettledResult<unknown>[]> {
-  const { layout, validator } = context;
+  const { layout } = context;
   const [{ id, row: known }] = steps as [RowStep];
   await context.open();
   if (known) await keepRoomFor(layout, { id, row: known }, tx);
@@ -27,6 +29,39 @@ export async function applySteps(
     known ? prepareRow(layout, tx, { id, row: known }) : layout.rows.locate(tx, rowKey(id)),
   );
   context.onWrite(rowKey(id));
+  const isAlone = steps.length === 1;
+  const ruled = isAlone ? [] : constrainedFields(await layout.schema(1));
+  const results: PromiseSettledResult<unknown>[] = [];
+  while (results.length < steps.length) {
+    const rest = steps.slice(results.length);
+    results.push(...(await writeOnce(context, tx, { steps: rest, ruled, isAlone, mode })));
+  }
+  return results;
+}
+
+function constrainedFields({ indexes }: SchemaRecord): string[] {
+  return indexes.flatMap(({ fields, isUnique, constraints = [] }) => {
+    const ends = constraints.flatMap(one => (one.type === 'noOverlap' ? one.to : []));
+    return isUnique || constraints.length > 0 ? [...fields.map(sourceOf), ...ends] : [];
+  });
+}
+
+interface Steps {
+  readonly steps: readonly RowStep[];
+  readonly ruled: readonly string[];
+  /** Whether the error of a step is that of the whole call. */
+  readonly isAlone: boolean;
+  readonly mode: WriteMode | undefined;
+}
+
+/** Applies the steps up to the first that changes a `ruled` field: only the row that is written is checked. */
+async function writeOnce(
+  context: OperationContext,
+  tx: StoreTransaction,
+  { steps, ruled, isAlone, mode }: Steps,
+): Promise<readonly PromiseSettledResult<unknown>[]> {
+  const { layout, validator } = context;
+  const [{ id, row: known }] = steps as [RowStep];
   const recorded = changesOf(tx);
   let results: PromiseSettledResult<unknown>[] = [];
   let before: StoredRow | undefined;
@@ -40,8 +75,9 @@ export async function applySteps(
         const next = await step.change(row);
         results.push({ status: 'fulfilled', value: next ? visible(next) : row !== undefined });
         row = next;
+        if (ruled.some(field => before?.[field] !== next?.[field])) break;
       } catch (reason) {
-        if (steps.length === 1) throw reason;
+        if (isAlone) throw reason;
         results.push({ status: 'rejected', reason });
       }
     }
