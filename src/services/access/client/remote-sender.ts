@@ -143,18 +143,22 @@ function wireOf(action: Outgoing): WireAction {
     creation,
     seen = [],
     ignored,
+    declared,
   } = action;
-  const isListed =
-    ignored && ignored.length <= IGNORED_COUNT_MAX && ignored.every(path => path.length <= 200);
   return {
     ...{ writer, number, position, atMs, group, name, version },
     ...(creation !== undefined && { creation }),
-    ...(isListed && { ignored: [...ignored] }),
+    ...(ignored && fitsFrame(ignored) && { ignored: [...ignored] }),
+    ...(declared && fitsFrame(declared) && { declared }),
     ...(isRecord(action.input) && { stored: pack(differing(action.args as Fields, action.input)) }),
     kind: kind === 'row' ? 'row' : 'named',
     args: pack('input' in action ? action.input : action.args),
     seen: seen.map(row => ({ collection: row.collection, id: row.id, creation: row.creation })),
   };
+}
+
+function fitsFrame(names: readonly string[]): boolean {
+  return names.length <= IGNORED_COUNT_MAX && names.every(name => name.length <= 200);
 }
 
 function differing(row: Fields, input: Fields): Fields {

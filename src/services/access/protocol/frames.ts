@@ -63,6 +63,8 @@ const actionSchema = v.object({
   stored: v.exactOptional(value),
   /** The paths of `args` that the client's validator leaves out. The gateway's may leave out no others. */
   ignored: v.exactOptional(list(name, IGNORED_COUNT_MAX)),
+  /** Of a `put`: the fields that the client's page declares. It keeps the others. */
+  declared: v.exactOptional(list(name, IGNORED_COUNT_MAX)),
   /** If it needs another version of the page or the gateway, the call fails with `outdated` and decides nothing. */
   canWait: v.exactOptional(v.boolean()),
   creation: v.exactOptional(actionId),

@@ -1,6 +1,7 @@
 import { isRecord } from '../../../kit/checks.ts';
 import { stepOf } from '../local/offline/catalog.ts';
 import { notUpgraded, renamed } from '../local/offline/older-edits.ts';
+import { keepingUndeclared } from '../local/offline/partial-put.ts';
 import type { Intent } from '../local/offline/records.ts';
 import { invalid, outdatedPage } from '../model/errors.ts';
 import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
@@ -58,7 +59,7 @@ export async function untrustedStep(
     const input = version < validator.version ? await upgradedInput(context, intent, given) : given;
     const step = await (name === 'insert' ? insertStep : putStep)(context, input);
     await checkKept(input);
-    return step;
+    return keepingUndeclared(context, intent, step);
   }
   const step = await stepOf(context, { ...intent, version: validator.version });
   if (name !== 'update') return step;

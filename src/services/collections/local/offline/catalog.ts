@@ -11,6 +11,7 @@ import {
 } from '../../support/row-steps.ts';
 import type { ActionFunction, Caller } from './contract.ts';
 import { olderPatchStep, type Patch } from './older-edits.ts';
+import { keepingUndeclared } from './partial-put.ts';
 import type { Intent } from './records.ts';
 import type { Table } from './table.ts';
 
@@ -96,7 +97,8 @@ export async function stepOf(context: RowContext, intent: Intent): Promise<RowSt
     const stored = { ...(args as StoredRow), ...(version > 0 && { [VERSION]: version }) };
     const row = await context.validator.current(stored);
     const valid = { id: row[context.key] as RowId, row };
-    return name === 'insert' ? insertValidStep(context, valid) : putValidStep(context, valid);
+    if (name === 'insert') return insertValidStep(context, valid);
+    return keepingUndeclared(context, intent, putValidStep(context, valid));
   }
   const { id, changes } = args as Patch;
   if (name === 'delete') return deleteStep(context, id);

@@ -30,6 +30,8 @@ export const actionSchema = v.object({
   args: v.unknown(),
   /** For a remote store, which validates a new row again: the validator's input, if `args` differs from it. */
   input: v.exactOptional(v.unknown()),
+  /** For a `put`: the fields that its author's page declares. It keeps the others. */
+  declared: v.exactOptional(v.array(v.string())),
   /** For a patch: the stored row that its author saw, and the stored values that it has put there. */
   base: v.exactOptional(v.object({ row: rowSchema, values: v.record(v.string(), v.unknown()) })),
   atMs: v.number(),
@@ -107,7 +109,7 @@ export type Action = Omit<SavedAction, 'position'>;
 /** What an action does, without its place in the outbox. */
 export type Intent = Pick<
   Action,
-  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base'
+  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base' | 'declared'
 >;
 export type Failure = v.InferOutput<typeof failureSchema>;
 export type Rejection = v.InferOutput<typeof rejectionSchema>;

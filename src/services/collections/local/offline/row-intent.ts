@@ -5,6 +5,7 @@ import { isRecord, type Fields } from '../../model/schema/update-fields.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowCall, RowContext, RowStep } from '../../support/backend.ts';
+import { declaredBy } from './partial-put.ts';
 import type { Intent } from './records.ts';
 
 /** The action for a write of one row. A new row is saved as the validator's output, so that every run writes the same. */
@@ -21,9 +22,11 @@ export async function rowIntent(
     return { ...intent, args: { id, changes: portable(call.update) } };
   }
   const args = visible(row ?? {});
-  if (!isRemote) return { ...intent, args };
+  const declared = call.type === 'put' && (await declaredBy(context));
+  const whole = { ...intent, ...(declared && { declared }) };
+  if (!isRemote) return { ...whole, args };
   const { input, output } = await withGenerated(context, portable(call.input), args);
-  return { ...intent, args: output, ...(!isSameValue(input, output) && { input }) };
+  return { ...whole, args: output, ...(!isSameValue(input, output) && { input }) };
 }
 
 function portable(input: unknown): Fields {
