@@ -214,7 +214,14 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       maybe(50, fc.oneof(writes, typed('upgrade'))),
       typed('restore', { replace }),
     ),
-    bursts: one(typed('burst', { writes: several(rowWrites, 2, 5) })),
+    bursts: one(
+      typed('burst', {
+        writes: fc.oneof(
+          several(rowWrites, 2, 5),
+          several(typed('update', { row: values.patches }), 3, 5),
+        ),
+      }),
+    ),
     races: one(
       typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) }),
     ),

@@ -98,11 +98,12 @@ export class User {
   outcomes(rows: Rows, edit: Edit, rejected: ReadonlySet<string> = new Set()): Outcome[] {
     const { deployment } = this.judge;
     const forms = edit.release < this.committer ? [edit, upgraded(edit, this.#terms)] : [edit];
-    // The row write of an old page must not reset the new field. An action is the code of the page that runs it.
+    // The row write of an old page keeps the new field, unless it is upgraded. An action is the code of its committer.
     const isRowWrite = !('operations' in edit.write);
+    const keepsColor = isRowWrite && edit.release === 0 && !deployment.isBehind(0);
     return [...new Set([this.committer, edit.release])]
       .flatMap(release => deployment.variantsOf(release))
-      .map(terms => (isRowWrite && edit.release === 0 ? { ...terms, hasColor: false } : terms))
+      .map(terms => (keepsColor ? { ...terms, hasColor: false } : terms))
       .flatMap(terms => forms.flatMap(form => commit(rows, form, terms, rejected)));
   }
 
