@@ -4,8 +4,8 @@ import type { Limits } from './page/report.ts';
 
 /** The command and its browser without data, during a backup. */
 const BASE_BYTES = 500e6;
-/** What a value needs beyond its size, and what each byte of it needs, with the garbage of a start. */
-const VALUE_BYTES = 2_000;
+/** What a value needs beyond its size, and what each byte of it needs, with the garbage of many writes. */
+const VALUE_BYTES = 2_500;
 const BYTE_FACTOR = 3;
 /** A machine below the base size can still be used for a trial. */
 const SHARE_MIN = 0.02;
