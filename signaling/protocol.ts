@@ -18,7 +18,7 @@ export const BODY_BYTES_MAX = 4 * 1024;
 /** UTF-16 units of a network's name. */
 export const NETWORK_CHARS_MAX = 128;
 
-/** The maximum number of failed contacts in one request. */
+/** The maximum number of failed contacts, and of reached ones, in one request. */
 export const FAILED_COUNT_MAX = 8;
 
 /** What the PeerServer client takes for an id, within a bound: it also goes into a URL. */
@@ -55,7 +55,12 @@ const requestSchema = v.variant('action', [
     isAlwaysOn: v.optional(v.boolean(), false),
   }),
   v.object({ action: v.literal('renew'), ...common }),
-  v.object({ action: v.literal('register'), ...common }),
+  v.object({
+    action: v.literal('register'),
+    ...common,
+    isAlwaysOn: v.optional(v.boolean(), false),
+    reached: v.optional(v.pipe(v.array(id), v.maxLength(FAILED_COUNT_MAX)), []),
+  }),
   v.object({ action: v.literal('find'), ...common }),
   v.object({ action: v.literal('withdraw'), ...common }),
 ]);

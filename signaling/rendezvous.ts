@@ -55,6 +55,12 @@ export type Claims = {
   readonly isAlwaysOn?: boolean;
 };
 
+/** What a member says of itself. `reached`: the members to which its first contacts have opened. */
+export type MemberClaims = {
+  readonly isAlwaysOn?: boolean;
+  readonly reached?: readonly string[];
+};
+
 export type Introduction =
   | { readonly type: 'found'; readonly renewMs: number }
   | { readonly type: 'join'; readonly members: readonly string[] }
@@ -162,12 +168,19 @@ export class Rendezvous {
   }
 
   /** A page is on the ring. False: the list is full, and others are contacted instead. */
-  register(subject: Subject, now: number): boolean | Full {
+  register(subject: Subject & MemberClaims, now: number): boolean | Full {
     const network = this.#enter(subject, now);
     if (network === null) return { type: 'full' };
+    const reachedCount = network.members.get(subject.id)?.reachedCount ?? 0;
     this.#remove(network, subject.id);
     const isRoom = network.members.size < this.#config.memberCountMax;
-    if (isRoom) network.members.set(subject.id, { heardAt: now, failureCount: 0, failedAt: now });
+    for (const id of new Set(subject.reached)) {
+      const member = network.members.get(id);
+      if (member !== undefined) member.reachedCount += 1;
+    }
+    const claims = { isAlwaysOn: subject.isAlwaysOn ?? false, reachedCount };
+    const member = { heardAt: now, failureCount: 0, failedAt: now, ...claims };
+    if (isRoom) network.members.set(subject.id, member);
     return isRoom;
   }
 

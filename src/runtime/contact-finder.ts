@@ -1,5 +1,5 @@
 import { messageOf, TabringError } from '../core/kernel/errors.ts';
-import type { PeerId } from '../core/kernel/machine.ts';
+import { remember, type PeerId } from '../core/kernel/machine.ts';
 import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
 import { NoRoute } from './bootstrap/no-route.ts';
 import { pause } from './wait.ts';
@@ -8,6 +8,12 @@ import type { PeerDriver } from './driver.ts';
 
 /** Number of contacts tried at once; the first link is enough, a second one helps when the first is lost. */
 const CONTACTS_AT_ONCE = 2;
+
+/** A contact without a route fails only after seconds, so the next ones are tried after this time. */
+const NEXT_CONTACTS_MS = 1_500;
+
+/** Maximum number of contacts that an error names. */
+const UNOPENED_COUNT_MAX = 8;
 
 /** Interval at which an isolated peer looks for members. */
 const ISOLATED_ASK_MS = 1_000;
@@ -53,6 +59,8 @@ export type ContactFinderOptions = {
 /** Finds other members for a peer through the bootstrap: at its start, and when peers are missing from its ring. */
 export class ContactFinder {
   readonly #options: ContactFinderOptions;
+  /** The labels of contacts that were tried, and have no link. */
+  readonly #unopened = new Map<string, null>();
   #isProbing = false;
   #refusal: TabringError | null = null;
 
@@ -63,6 +71,11 @@ export class ContactFinder {
   /** Why the last page that answered cannot be a contact: it has another release, or there is no route to it. */
   get refusal(): TabringError | null {
     return this.#refusal;
+  }
+
+  get failedContacts(): string | null {
+    const labels = [...this.#unopened.keys()].map(label => `(${label})`);
+    return labels.length > 0 ? `no first contact opened with ${labels.join(', ')}` : null;
   }
 
   /**
@@ -76,23 +89,36 @@ export class ContactFinder {
   ): Promise<boolean> {
     const { onTrace } = this.#options;
     let isMet = false;
+    let openCount = 0;
     const connect = async (contact: Contact): Promise<PeerId> => {
+      remember(this.#unopened, contact.label, null, UNOPENED_COUNT_MAX);
       const link = await contact.connect({ signal }).catch((error: unknown) => {
         if (error instanceof NoRoute && !isMet) this.#refuse(error, signal);
         throw error;
       });
+      this.#unopened.delete(contact.label);
+      openCount += 1;
       try {
         return await (await own).addLink(link);
       } catch (error) {
         this.#refuse(error, signal);
         link.close();
+        openCount -= 1;
         throw error;
       }
     };
-    for (let i = 0; i < contacts.length; i += CONTACTS_AT_ONCE) {
+    const attempts: Promise<PeerId>[] = [];
+    while (attempts.length < contacts.length) {
       signal.throwIfAborted();
+      const next = contacts.slice(attempts.length, attempts.length + CONTACTS_AT_ONCE);
+      attempts.push(...next.map(connect));
       try {
-        const peer = await Promise.any(contacts.slice(i, i + CONTACTS_AT_ONCE).map(connect));
+        const first = Promise.any(attempts);
+        if (attempts.length < contacts.length) {
+          const isLate = !(await Promise.race([first, this.#pause(NEXT_CONTACTS_MS)]));
+          if (isLate && openCount === 0) continue;
+        }
+        const peer = await first;
         isMet = true;
         if (this.#refusal instanceof NoRoute) this.#refusal = null;
         onTrace(`met ${peer.slice(0, 6)}`);

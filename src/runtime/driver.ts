@@ -367,6 +367,7 @@ export class PeerDriver {
 
   #sendNow(to: PeerId, message: PeerMessage): void {
     if (to === this.#self) return this.step({ type: 'plainMessage', from: to, message });
+    if (this.peer.links.isRelayed(to)) return this.step({ type: 'released', to, message });
     this.#links.send(to, message);
   }
 

@@ -24,6 +24,8 @@ export interface Session {
   readonly driver: SessionDriver | null;
   /** Why the session has to wait: a page that answered cannot be joined, or the always-on peer is away. */
   readonly refusal: TabringError | null;
+  /** Says with which members the first contact failed; null or missing if there are none. */
+  readonly failedContacts?: string | null;
   readonly storage: PeerStore['kind'] | null;
   /** The adopted peers of closed tabs. */
   readonly hosted: readonly Hosted[];

@@ -141,6 +141,10 @@ export class PageSession implements Session {
     return this.#entry.obstacle ?? this.#finder.refusal;
   }
 
+  get failedContacts(): string | null {
+    return this.#finder.failedContacts;
+  }
+
   get storage(): PeerStore['kind'] | null {
     return this.#options.store.kind;
   }

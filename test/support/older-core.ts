@@ -38,6 +38,8 @@ function load(release: OlderRelease): CreateCore {
 
 /** The page above an older core is today's, and expects things that the core lacks. */
 function withTodaysCalls(peer: Peer): Peer {
+  Object.assign(peer.links, { isRelayed: () => false, unopened: [] });
+  Object.assign(peer, { relays: { linkTo: () => null, carried: { links: 0, bytes: 0 } } });
   const step = peer.step.bind(peer);
   peer.step = input => {
     if (input.type === 'storeFull') return []; // Their drivers do not report it.

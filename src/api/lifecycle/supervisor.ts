@@ -248,11 +248,17 @@ export class Supervisor {
     } catch (error) {
       this.#finish(null);
       const refusal = this.#session?.refusal;
+      const unopened = this.#session?.driver?.peer.links.unopened ?? [];
+      const reasons = [
+        refusal?.message,
+        this.#session?.failedContacts,
+        unopened.length > 0 && `no direct or relayed link opened to ${unopened.join(', ')}`,
+      ].filter(Boolean);
       await this.#session?.end(); // A page that was frozen meanwhile has begun another session.
       if (!deadline.aborted) throw error;
       throw new TabringError(
         refusal?.code === 'other-release' ? 'other-release' : 'timeout',
-        `could not join the ring within ${timeoutMs} ms${refusal ? `: ${refusal.message}` : ''}`,
+        `could not join the ring within ${timeoutMs} ms${reasons.length > 0 ? `: ${reasons.join('; ')}` : ''}`,
         { cause: error },
       );
     }

@@ -44,6 +44,7 @@ export class Meter {
       },
       traffic: trafficOf(driver?.traffic),
       links: driver ? this.#links(driver) : [],
+      relayed: peer?.relays.carried ?? { links: 0, bytes: 0 },
       senders: peer?.messaging.budgets.senders ?? [],
       slots: peer && hasSlots ? slotsOf(peer) : [],
     };
@@ -56,14 +57,16 @@ export class Meter {
   }
 
   #links(driver: SessionDriver): LinkMetrics[] {
-    const { links, detector, transactions } = driver.peer;
+    const { links, relays, detector, transactions } = driver.peer;
     return [...links.openLinks.keys()].map(peer => {
+      const relayed = relays.linkTo(peer);
       const traffic = driver.trafficOf(peer);
       return {
         peer,
+        ...(relayed && { relay: relayed.relay }),
         roundTripMs: detector.roundTripMs(peer),
-        ...trafficOf(traffic),
-        queuedBytes: traffic?.queuedBytes ?? 0,
+        ...trafficOf(relayed?.traffic ?? traffic),
+        queuedBytes: (relayed ?? traffic)?.queuedBytes ?? 0,
         malformedFrames: traffic?.malformedCount ?? 0,
         lateVotes: transactions?.manager.lateVotesOf(peer) ?? 0,
         wrongSuspicions: this.#wrongSuspicions.get(peer) ?? 0,

@@ -14,9 +14,11 @@ export interface TrafficMetrics {
 /** One open link. Its traffic counts from the moment it opened. */
 export interface LinkMetrics extends TrafficMetrics {
   readonly peer: PeerId;
+  /** The peer that relays the link; missing for a direct one. Its traffic is also part of the link to that peer. */
+  readonly relay?: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
-  /** Bytes that the link has accepted and not sent yet. Pipes have their own queues. Always 0 in the simulator. */
+  /** Bytes that the link has accepted and not sent yet. Pipes have their own queues. Simulated direct links have 0. */
   readonly queuedBytes: number;
   /** Frames that this link dropped as malformed. */
   readonly malformedFrames: number;
@@ -56,6 +58,8 @@ export interface Metrics {
   /** The traffic of all links, including those that have closed. */
   readonly traffic: TrafficMetrics;
   readonly links: readonly LinkMetrics[];
+  /** The number of links between other peers that this one relays now, and the bytes that it has relayed. */
+  readonly relayed: { readonly links: number; readonly bytes: number };
   /** The last 256 peers whose applications have sent messages to this tab. */
   readonly senders: readonly SenderMetrics[];
   /** The slots of this peer that have items or have had requests, in ring order of their first replicas. */

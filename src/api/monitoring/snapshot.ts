@@ -37,9 +37,11 @@ export interface LinkSnapshot {
   readonly state: 'opening' | 'open';
   /**
    * The transport: WebRTC (`peerjs` for a first contact through the signaling server, else `simple-peer`), the
-   * browser itself between two of its tabs (`local`), or this page (`memory`).
+   * browser itself between two of its tabs (`local`), this page (`memory`), or another peer (`relayed`).
    */
-  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated';
+  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'relayed';
+  /** The peer that relays the link; missing for a direct one. */
+  readonly relay?: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
   readonly isSuspected: boolean;
@@ -106,6 +108,8 @@ export interface RingSnapshot {
   /** Routing shortcuts: for each ideal identifier the peer responsible for it. */
   readonly fingers: readonly { readonly ideal: Id; readonly ref: PeerRef }[];
   readonly links: readonly LinkSnapshot[];
+  /** The number of links between other peers that this one relays; missing if there are none. */
+  readonly relayedLinks?: number;
   /** The pipes that have not ended. Missing for a bare simulated peer. */
   readonly pipes?: readonly PipeSnapshot[];
   /** Peers of other tabs that this one has adopted. Always empty where there are no Web Locks. */

@@ -57,6 +57,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
   const state = peer?.ring.state ?? null;
   const isPlaced = state !== null && (state.isOnRing || state.standing === 'isolated');
   const keeper = peer?.keeper ?? null;
+  const relayedLinks = peer?.relays.carried.links ?? 0;
   return {
     ...surroundings,
     ...(peer && { role: roleOf(peer.roster.own.traits), placement: peer.roster.placement }),
@@ -71,6 +72,7 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
     merging: peer?.ring.merger.merging ?? null,
     fingers: peer?.fingers.fingers ?? [],
     links: peer ? linkSnapshots(peer) : [],
+    ...(relayedLinks > 0 && { relayedLinks }),
     members: isPlaced ? surroundings.members : [],
     standby: keeper?.standby?.state ?? null,
     replicas: {
@@ -87,10 +89,12 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
 function linkSnapshots(peer: Peer): LinkSnapshot[] {
   const links: LinkSnapshot[] = [];
   for (const [other, { kind }] of peer.links.openLinks) {
+    const relay = peer.relays.linkTo(other)?.relay;
     links.push({
       peer: other,
       state: 'open',
       kind,
+      ...(relay && { relay }),
       roundTripMs: peer.detector.roundTripMs(other),
       isSuspected: peer.detector.isSuspected(other),
     });

@@ -56,11 +56,13 @@ export class Dialer {
   }
 
   onEvent(event: PeerEvent): void {
-    if (event.type === 'link.failed' && event.answeredBy !== undefined) {
+    const hasFailed = event.type === 'link.failed' || event.type === 'link.noRoute';
+    if (hasFailed && event.answeredBy !== undefined) {
       const untilMs = this.#ports.environment.now() + NO_ROUTE_MS;
       const noRoute = { incarnation: event.answeredBy, untilMs };
       remember(this.#noRoutes, event.peer, noRoute, NO_ROUTE_COUNT_MAX);
     } else if (event.type === 'link.up' || event.type === 'detector.alive') {
+      if (this.#ports.driver()?.peer.links.isRelayed(event.peer)) return; // It carries no pipes.
       this.#noRoutes.delete(event.peer);
       for (const waiter of this.#waiters) if (waiter.peer === event.peer) waiter.linked.reach();
     }

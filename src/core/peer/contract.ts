@@ -175,6 +175,7 @@ export type PeerEvent =
   | MessagingEvent
   | VersionEvent
   | { readonly type: 'fingers.changed' }
+  | { readonly type: 'relay.bulk'; readonly report: BulkReport }
   /**
    * The call waits behind others. `calls.waiting`: some calls still wait; emitted repeatedly, so that all
    * callers know it.
@@ -202,6 +203,8 @@ export type PeerInput =
       readonly from: PeerId;
       readonly messages: readonly PeerMessage[];
     }
+  /** A message of this peer has waited for the disk, and its link is relayed. */
+  | { readonly type: 'released'; readonly to: PeerId; readonly message: PeerMessage }
   | { readonly type: 'timer'; readonly name: string }
   /** The result of the effect of this name. */
   | { readonly type: 'read'; readonly of: OnDisk; readonly bytes: Uint8Array }
@@ -292,6 +295,8 @@ export type PeerConfig = {
   readonly settledMs?: number;
   /** False: the peer keeps no data and only routes, for simulations of the overlay alone. */
   readonly hasReplicas?: boolean;
+  /** False: the peer neither relays links nor has relayed ones, like earlier releases. For simulations of branches. */
+  readonly hasRelays?: boolean;
   /**
    * Resolves keys that have a value in each of two networks of the same name. Default: the other network's
    * value stays.

@@ -1,5 +1,7 @@
+import type { BulkReport } from './bulk-queue.ts';
 import type { PeerEvent } from './contract.ts';
 import type { PeerModules } from './modules.ts';
+import { movingNotices } from './moving-notices.ts';
 import type { PeerPlace } from './place.ts';
 
 /** Passes an event of one module to the modules that depend on it. */
@@ -18,11 +20,16 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
       keeper?.onLinkUp(event.peer, event.incarnation, out);
       modules.transactions?.onLinkUp(event.peer, event.incarnation);
       messaging.groupKeeper.onLinkUp(event.peer, out);
+      if (event.isReplacement) {
+        router.onLost(event.peer, out);
+        messaging.onLost(event.peer, out);
+      }
       router.onLinkUp(event.peer, out);
       return fingers.onLinkUp(event.peer, event.incarnation, out);
     case 'link.down':
       roster.onLinkChanged(event.peer);
       modules.versions.onLinksChanged(out);
+      modules.relays.onLegLost(event.peer);
       lineages.onLinkDown(event.peer);
       keeper?.onPeerLost(event.peer, event.isCertain, out);
       keeper?.absences.onLost(event.peer, out);
@@ -30,6 +37,10 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
     case 'link.failed':
       fingers.onLinkFailed(event.peer, out);
       return ring.onLinkFailed(event.peer, out);
+    case 'link.slow':
+      return modules.relays.onSlow(event);
+    case 'relay.bulk':
+      return onBulk(modules, event.report);
     case 'roster.changed':
       lineages.onRosterChanged(out);
       keeper?.standby?.wake(out);
@@ -37,6 +48,7 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
     case 'roster.heard':
       return keeper?.onPeerHeard(event.peer, out);
     case 'detector.suspect':
+      if (!event.isCertain) modules.relays.onSuspect(event.peer);
       keeper?.onPeerLost(event.peer, event.isCertain, out);
       keeper?.absences.onLost(event.peer, out);
       return lostLinks.onSuspect(event.peer, event.isCertain);
@@ -82,6 +94,11 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
     default:
       return; // For the driver only.
   }
+}
+
+/** Tells the peers that wait for large messages that these are moving. */
+export function onBulk({ ring, router, out }: PeerModules, report: BulkReport): void {
+  for (const notice of movingNotices(report, ring.state.self.peer)) router.answer(notice, out);
 }
 
 function onJoined(modules: PeerModules): void {

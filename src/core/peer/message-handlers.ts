@@ -23,6 +23,9 @@ export const HANDLERS: {
   link: {
     onMessage: ({ links, out }, from, message) => links.onMessage(from, message, out),
   },
+  relay: {
+    onMessage: ({ relays }, from, message) => relays.onMessage(from, message),
+  },
   detector: {
     onMessage: ({ detector, out }, from, message) => detector.onMessage(from, message, out),
   },

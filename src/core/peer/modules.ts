@@ -28,6 +28,7 @@ import { PeerOutbox } from './outbox.ts';
 import { PeerCalls } from './peer-calls.ts';
 import { parsePlace, PLACE_KEY, type PeerPlace } from './place.ts';
 import { expectedAnswer, holdOf, type RoutedPayload } from './protocol.ts';
+import { Relays } from './relays.ts';
 import { lookUp, moduleRouterOf, ringRouterOf } from './routers.ts';
 import { Tunable } from './tuning.ts';
 import { VersionWatch } from './version-watch.ts';
@@ -36,6 +37,7 @@ import { VersionWatch } from './version-watch.ts';
 export class PeerModules {
   readonly ring: Ring;
   readonly links: LinkTable;
+  readonly relays: Relays;
   readonly roster: Roster;
   readonly detector: FailureDetector;
   readonly router: Router<RoutedPayload>;
@@ -59,7 +61,11 @@ export class PeerModules {
   /** Whether the peer's place has been written to the store. */
   isPlaced = false;
 
-  constructor(environment: PeerEnvironment, deliver: (delivery: Delivery<RoutedPayload>) => void) {
+  constructor(
+    environment: PeerEnvironment,
+    deliver: (delivery: Delivery<RoutedPayload>) => void,
+    receive: (from: PeerId, bytes: Uint8Array) => void,
+  ) {
     const { peer, incarnation, config = {} } = environment;
     const isPlace = ({ table, key }: { table: string; key: string }): boolean =>
       table === 'meta' && key === PLACE_KEY;
@@ -159,6 +165,21 @@ export class PeerModules {
       { ring, links, detector, fingers, linkKeeper, router, messaging },
       out,
     );
+    const isEnabled = config.hasRelays !== false;
+    this.relays = new Relays(
+      {
+        ring: state,
+        links,
+        detector,
+        linkKeeper,
+        roster: this.roster,
+        version,
+        isEnabled,
+        receive,
+      },
+      out,
+    );
+    out.relays = this.relays;
     this.holdings = new Holdings(
       environment,
       {

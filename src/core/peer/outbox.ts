@@ -16,6 +16,11 @@ export class PeerOutbox implements LinkOutbox<PeerMessage, PeerEvent> {
   #nowMs: number | null;
   /** Called with each message that is sent. */
   onSend: ((to: PeerId, message: PeerMessage) => void) | null = null;
+  /** Takes the effects that concern relayed links, which the driver does not have. Each says whether it did. */
+  relays: {
+    send(to: PeerId, message: PeerMessage): boolean;
+    hangUp(peer: PeerId): boolean;
+  } | null = null;
   /** The last write, as long as no message was sent after it. */
   #openWrite: { type: 'persist'; changes: Change[]; durability: Durability } | null = null;
 
@@ -51,7 +56,9 @@ export class PeerOutbox implements LinkOutbox<PeerMessage, PeerEvent> {
 
   send(to: PeerId, message: PeerMessage, hold: Hold = 'none'): void {
     this.#openWrite = null;
-    this.#effects.push({ type: 'send', to, message, hold });
+    // A message that waits for the disk comes back from the driver as `released`.
+    const isRelayed = hold === 'none' && this.relays?.send(to, message);
+    if (!isRelayed) this.#effects.push({ type: 'send', to, message, hold });
     this.onSend?.(to, message);
   }
 
@@ -102,6 +109,6 @@ export class PeerOutbox implements LinkOutbox<PeerMessage, PeerEvent> {
   }
 
   hangUp(peer: PeerId): void {
-    this.#effects.push({ type: 'hangUp', peer });
+    if (!this.relays?.hangUp(peer)) this.#effects.push({ type: 'hangUp', peer });
   }
 }

@@ -252,7 +252,12 @@ export class PeerCalls {
       if (ref) {
         const { position, incarnation } = ref;
         links.onNewRun(peer, incarnation, [], out);
-        links.connect(peer, { path: this.#parts.pathTo(ref), position, incarnation }, out);
+        links.connect(
+          peer,
+          { path: this.#parts.pathTo(ref), position, incarnation },
+          out,
+          'direct',
+        );
       }
       done({ type: 'resolved', ref });
     };

@@ -13,15 +13,15 @@ import type { LinkKeeper } from '../routing/link-keeper.ts';
 import type { Router } from '../routing/router.ts';
 import type { Transactions } from '../transaction/transactions.ts';
 import type { PeerCommand, PeerEffect, PeerEnvironment, PeerInput } from './contract.ts';
-import { onEvent } from './event-wiring.ts';
+import { onBulk, onEvent } from './event-wiring.ts';
 import { deliver, receive } from './inbox.ts';
 import { countStrange } from './message-handlers.ts';
 import { PeerModules } from './modules.ts';
-import { movingNotices } from './moving-notices.ts';
 import type { PeerOutbox } from './outbox.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import type { PeerPlace } from './place.ts';
 import { decodeMessage, type PeerMessage, type RoutedPayload } from './protocol.ts';
+import type { Relays } from './relays.ts';
 import { onTimer } from './timers.ts';
 import type { Tuning } from './tuning.ts';
 
@@ -32,6 +32,7 @@ const FROZEN_MS = 3_000;
 export class Peer {
   readonly ring: Ring;
   readonly links: LinkTable;
+  readonly relays: Relays;
   readonly roster: Roster;
   readonly detector: FailureDetector;
   readonly router: Router<RoutedPayload>;
@@ -53,13 +54,16 @@ export class Peer {
   #hasSaidGoodbye = false;
 
   constructor(environment: PeerEnvironment) {
-    const modules: PeerModules = new PeerModules(environment, delivery =>
-      deliver(modules, delivery),
+    const modules: PeerModules = new PeerModules(
+      environment,
+      delivery => deliver(modules, delivery),
+      (from, bytes) => this.#onBytes(from, bytes),
     );
     this.#modules = modules;
     this.#out = modules.out;
     this.ring = modules.ring;
     this.links = modules.links;
+    this.relays = modules.relays;
     this.roster = modules.roster;
     this.detector = modules.detector;
     this.router = modules.router;
@@ -123,6 +127,8 @@ export class Peer {
     const out = this.#out;
     const isGoodbye = input.type === 'command' && input.command.type === 'goodbye';
     if (this.#hasSaidGoodbye || (this.#isOver && !isGoodbye)) return;
+    // The driver's link is then a leftover, perhaps of a former run.
+    if ('from' in input && this.links.isRelayed(input.from)) return out.count('message.stray');
     switch (input.type) {
       case 'message':
         return this.#onBytes(input.from, input.bytes);
@@ -132,6 +138,8 @@ export class Peer {
         return this.#onMessage(input.from, input.message);
       case 'plainMessages':
         return input.messages.forEach(message => this.#onMessage(input.from, message));
+      case 'released':
+        return out.send(input.to, input.message);
       case 'timer':
         return onTimer(this.#modules, input.name);
       case 'read':
@@ -145,17 +153,17 @@ export class Peer {
       case 'command':
         return this.#onCommand(input.command);
       case 'linkUp':
+        this.relays.onDirect(input.peer, input.incarnation);
         return this.links.onUp(input.peer, input.session, input, out);
       case 'linkDown':
+        if (this.links.isRelayed(input.peer)) return;
         return this.links.onDown(input.peer, out);
       case 'linkHeard':
         if (!this.links.isOpen(input.peer)) return;
         this.linkKeeper.onUsed(input.peer, out.now);
         return this.detector.onHeard(input.peer, out);
       case 'bulk':
-        return movingNotices(input, this.ring.state.self.peer).forEach(notice =>
-          this.router.answer(notice, out),
-        );
+        return onBulk(this.#modules, input);
       case 'evidence':
         if (this.links.incarnation(input.peer) !== input.incarnation) {
           return out.count('detector.evidenceOfOtherRun');
@@ -216,7 +224,10 @@ export class Peer {
   }
 
   #sayGoodbye(): void {
-    for (const [peer, { incarnation }] of this.links.openLinks) {
+    // Relayed links first: a relay that has heard the goodbye passes nothing on.
+    const { links, relays } = this;
+    const open = [...links.openLinks].sort(([a], [b]) => relays.depthOf(b) - relays.depthOf(a));
+    for (const [peer, { incarnation }] of open) {
       const words = this.#isOver ? null : this.keeper?.parts.lastWords.to(peer, incarnation);
       if (words) this.#out.send(peer, words);
       this.#out.send(peer, { type: 'link.goodbye' });

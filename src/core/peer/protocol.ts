@@ -16,6 +16,7 @@ import {
 import { LINEAGE_MESSAGES } from '../replication/lineage/lineage-message.ts';
 import { REPLICA_MESSAGES } from '../replication/replica-message.ts';
 import { DETECTOR_MESSAGES, LINK_MESSAGES } from '../ring/link-message.ts';
+import { RELAY_MESSAGES } from '../ring/relay-message.ts';
 import { RING_MESSAGES } from '../ring/ring-message.ts';
 import { ROSTER_MESSAGES } from '../ring/traits.ts';
 import { FINGER_MESSAGES } from '../routing/finger-message.ts';
@@ -26,6 +27,7 @@ import { TRANSACTION_MESSAGES } from '../transaction/transaction-message.ts';
 /** The message families of the modules. The compiler requires handlers for each in `message-handlers.ts`. */
 const MODULES = {
   link: LINK_MESSAGES,
+  relay: RELAY_MESSAGES,
   detector: DETECTOR_MESSAGES,
   ring: RING_MESSAGES,
   roster: ROSTER_MESSAGES,
@@ -137,6 +139,7 @@ export function expectedAnswer(message: PeerMessage): 'none' | 'periodic' | 'awa
 
 /** Whether a message is large, so that other messages need not wait behind it. */
 export function isBulk(message: PeerMessage): boolean {
+  if (message.type === 'relay.frame') return message.isBulk;
   return message.type === 'route.answer' && BULK.has(message.payload.type);
 }
 

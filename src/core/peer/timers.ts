@@ -7,6 +7,8 @@ export function onTimer(modules: PeerModules, name: string): void {
   switch (module) {
     case 'link':
       return modules.links.onTimer(out);
+    case 'relay':
+      return modules.relays.onTimer(name);
     case 'detector':
       if (name === 'detector.doubt') return modules.detector.onDoubt(out);
       modules.detector.setNear(

@@ -15,6 +15,8 @@ export const linkSignal = v.object({
   session: sessionId,
   /** The first signal of a negotiation; no other signal may begin one. */
   isOffer: v.boolean(),
+  /** On a repeated offer: the link does not open, and the sender finds no relay among its own links. */
+  wantsRelay: v.exactOptional(v.literal(true)),
   data: v.pipe(v.string(), v.maxLength(SIGNAL_CHARS_MAX)),
   /** Peers to go through next. */
   path,

@@ -1,7 +1,20 @@
 import type { Id } from '../kernel/identifier.ts';
-import type { LinkOutbox, PeerId, PeerRef, SessionId } from '../kernel/machine.ts';
+import {
+  remember,
+  type LinkOutbox,
+  type PeerId,
+  type PeerRef,
+  type SessionId,
+} from '../kernel/machine.ts';
 import { HOPS_MAX } from '../kernel/schema.ts';
 import type { LinkMessage, LinkSignal, LinkUnreachable } from './link-message.ts';
+
+/** The peer has answered, but the link does not open. `way`: null if no relay is to make a link for this one. */
+export type LinkSlow = {
+  readonly type: 'link.slow';
+  readonly peer: PeerId;
+  readonly way: { readonly path: PeerId[]; readonly position: Id | null } | null;
+};
 
 export type LinkEvent =
   /** `isFirstContact`: made without the ring, so the peer may be on no ring, or on another. */
@@ -10,6 +23,8 @@ export type LinkEvent =
       readonly peer: PeerId;
       readonly incarnation: number;
       readonly isFirstContact: boolean;
+      /** It replaces a relayed link, whose last messages may be lost. */
+      readonly isReplacement?: true;
     }
   /** `isCertain`: the peer itself said goodbye. */
   | {
@@ -20,7 +35,10 @@ export type LinkEvent =
       readonly isCertain: boolean;
     }
   /** A negotiation that this peer asked for has failed. `answeredBy`: this run of the peer took part in it. */
-  | { readonly type: 'link.failed'; readonly peer: PeerId; readonly answeredBy?: number };
+  | { readonly type: 'link.failed'; readonly peer: PeerId; readonly answeredBy?: number }
+  /** The same while a relayed link is open, which stays. */
+  | { readonly type: 'link.noRoute'; readonly peer: PeerId; readonly answeredBy: number }
+  | LinkSlow;
 
 export type LinkConfig = {
   /** Time from the answer to the open link: 20–80 ms on one machine, some seconds through TURN. */
@@ -54,8 +72,18 @@ const ANSWER_DECAY = 0.9;
 /** How often deadlines of negotiations are checked. */
 const DIAL_TICK_MS = 500;
 
-/** How a link was made, as the driver knows it. */
-export type LinkKind = 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated';
+/** A link is slow this long after the answer, or after twice the time of the answer, up to the maximum. */
+const SLOW_MS = 600;
+const SLOW_MS_MAX = 4_000;
+
+/** Maximum number of peers in `unopened`. */
+const UNOPENED_COUNT_MAX = 8;
+
+/** How a link was made: by the driver, or through another peer. */
+export type LinkKind = 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'relayed';
+
+/** `direct`: a relayed link will not do. `leg`: the link is for relaying, so no further link is made for its sake. */
+type Purpose = 'any' | 'direct' | 'leg';
 
 type OpenLink = {
   readonly incarnation: number;
@@ -83,6 +111,9 @@ type Dialing = {
   /** When this peer's offer left; null before that, and of an answering side. */
   offeredMs: number | null;
   isAnswered: boolean;
+  /** When `link.slow` is due; null before the answer, and after that event. */
+  slowMs: number | null;
+  isLeg: boolean;
   /** The signals that this side has sent, to repeat them another way. */
   readonly said: { readonly isOffer: boolean; readonly data: string }[];
   /** When it last began to send them, and how often it has repeated them. */
@@ -130,6 +161,7 @@ export class LinkTable {
   readonly #way: WayFinder;
   readonly #open = new Map<PeerId, KnownLink>();
   readonly #dialing = new Map<PeerId, Dialing>();
+  readonly #unopened = new Map<PeerId, null>();
   /** How long recent answers to offers have taken: a maximum that decays. */
   #answerMs = 0;
 
@@ -137,6 +169,10 @@ export class LinkTable {
     this.#self = self;
     this.#way = way;
     this.#config = config;
+  }
+
+  isRelayed(peer: PeerId): boolean {
+    return this.#open.get(peer)?.kind === 'relayed';
   }
 
   isOpen(peer: PeerId): boolean {
@@ -157,6 +193,11 @@ export class LinkTable {
     return this.#open;
   }
 
+  /** The last few peers with which a link was negotiated, and has not opened. */
+  get unopened(): readonly PeerId[] {
+    return [...this.#unopened.keys()];
+  }
+
   get dialingPeers(): readonly PeerId[] {
     return [...this.#dialing.keys()];
   }
@@ -165,25 +206,37 @@ export class LinkTable {
    * Makes a link to `peer`: `link.up` or `link.failed` follows, also when a negotiation is under way already;
    * no event follows when the link is open.
    */
-  connect(peer: PeerId, whereabouts: Whereabouts, out: Out): void {
-    if (peer === this.#self().peer || this.#open.has(peer)) return;
+  connect(peer: PeerId, whereabouts: Whereabouts, out: Out, purpose: Purpose = 'any'): void {
+    const isThere = this.#open.has(peer) && !(purpose === 'direct' && this.isRelayed(peer));
+    if (peer === this.#self().peer || isThere) return;
     const state = this.#dialing.get(peer);
+    if (state && purpose === 'leg') return;
     // An unanswered offer is just as good for the next run: signals reach whichever run is alive.
     const isGood = state && (isUnanswered(state) || !isOfFormerRun(state, whereabouts.incarnation));
     if (isGood) return this.#waitOn(peer, state, whereabouts, out);
     this.#cancelDialing(peer, out);
     if (!this.#hasRoom(true, out)) {
       out.count('link.refused');
-      out.emit({ type: 'link.failed', peer });
+      if (!this.#open.has(peer)) out.emit({ type: 'link.failed', peer });
       return;
     }
     const session = newSession(out);
-    const side = { isInitiator: true, isWanted: true, dropped: null };
+    const side = { isInitiator: true, isWanted: true, dropped: null, isLeg: purpose === 'leg' };
     this.#startDialing(peer, { session, ...side, ...whereabouts }, out);
     out.dial(peer, session);
   }
 
-  /** The driver opened a link to a peer that has identified itself; without a session it is a first contact. */
+  /** Asks the other side of an answered negotiation to look for a relay. */
+  askForRelay(peer: PeerId, out: Out): void {
+    const state = this.#dialing.get(peer);
+    const offer = state?.isAnswered && state.said[0];
+    if (offer) this.#say(peer, state, { ...offer, wantsRelay: true }, out);
+  }
+
+  /**
+   * A link is open to a peer that has identified itself; a direct one without a session is a first contact. A relayed
+   * link leaves the negotiation to go on: the direct link then replaces it.
+   */
   onUp(peer: PeerId, session: SessionId | null, link: OpenLink, out: Out): void {
     const known = this.#open.get(peer);
     if (known && known.incarnation > link.incarnation) {
@@ -191,11 +244,15 @@ export class LinkTable {
       return;
     }
     const state = this.#dialing.get(peer);
-    if (state && state.session !== session) this.#cancelDialing(peer, out);
-    else this.#dialing.delete(peer);
+    const isDirect = link.kind !== 'relayed';
+    if (isDirect && state?.session === session) this.#dialing.delete(peer);
+    else if (isDirect) this.#cancelDialing(peer, out);
+    const replacing = this.isRelayed(peer) && ({ isReplacement: true } as const);
     this.#open.set(peer, { ...link, session });
+    this.#unopened.delete(peer);
     const { incarnation } = link;
-    out.emit({ type: 'link.up', peer, incarnation, isFirstContact: session === null });
+    const isFirstContact = isDirect && session === null;
+    out.emit({ type: 'link.up', peer, incarnation, isFirstContact, ...replacing });
   }
 
   /** Called when the driver lost the link. */
@@ -212,6 +269,7 @@ export class LinkTable {
     if (state?.session !== session) return;
     const isWaitedFor = this.isDialing(peer);
     this.#dialing.delete(peer);
+    if (state.slowMs !== null) tellSlow(peer, state, out);
     if (isWaitedFor) this.#fail(peer, state, out);
   }
 
@@ -245,6 +303,10 @@ export class LinkTable {
 
   onTimer(out: Out): void {
     for (const [peer, state] of [...this.#dialing]) {
+      if (state.slowMs !== null && state.slowMs <= out.now) {
+        state.slowMs = null;
+        tellSlow(peer, state, out);
+      }
       const isOver = state.endMs <= out.now;
       const isLate = state.patienceMs !== null && (isOver || state.patienceMs <= out.now);
       if (isOver) this.#cancelDialing(peer, out);
@@ -286,6 +348,7 @@ export class LinkTable {
     const state = this.#dialing.get(peer);
     if (state?.session === signal.session) {
       const isAgain = signal.isOffer && !state.isInitiator && state.said.length > 0;
+      if (signal.wantsRelay) return tellSlow(peer, state, out);
       if (isAgain) return this.#repeat(peer, state, wayBack(signal), out); // The answer got lost.
       if (signal.from.incarnation < (state.incarnation ?? 0)) {
         return out.count('link.signalOfFormerRun');
@@ -296,7 +359,9 @@ export class LinkTable {
         state.isAnswered = true;
         state.endMs = out.now + this.#config.openMs;
         if (state.patienceMs !== null) state.patienceMs = state.endMs;
-        this.#answerMs = Math.max(ANSWER_DECAY * this.#answerMs, out.now - state.offeredMs);
+        const tookMs = out.now - state.offeredMs;
+        state.slowMs = out.now + Math.min(Math.max(SLOW_MS, 2 * tookMs), SLOW_MS_MAX);
+        this.#answerMs = Math.max(ANSWER_DECAY * this.#answerMs, tookMs);
       }
       return out.signal(peer, signal.session, signal.data);
     }
@@ -330,7 +395,7 @@ export class LinkTable {
     if (!state && !this.#hasRoom(false, out)) return out.count('link.refused');
     const dropped = state?.isInitiator ? state.session : null;
     this.#cancelDialing(peer, out);
-    const side = { isInitiator: false, isWanted: state?.isWanted ?? false, dropped };
+    const side = { isInitiator: false, isWanted: state?.isWanted ?? false, dropped, isLeg: false };
     this.#startDialing(peer, { session: signal.session, ...side, ...wayBack(signal) }, out);
     out.signal(peer, signal.session, signal.data);
   }
@@ -386,16 +451,19 @@ export class LinkTable {
 
   #startDialing(
     peer: PeerId,
-    dialing: Pick<Dialing, 'session' | 'isInitiator' | 'isWanted' | 'dropped'> & Whereabouts,
+    dialing: Pick<Dialing, 'session' | 'isInitiator' | 'isWanted' | 'dropped' | 'isLeg'> &
+      Whereabouts,
     out: Out,
   ): void {
     const endMs = out.now + this.#config.offerMs;
     if (this.#dialing.size === 0) out.setTimer('link.dial', DIAL_TICK_MS);
+    if (!this.#open.has(peer)) remember(this.#unopened, peer, null, UNOPENED_COUNT_MAX);
     this.#dialing.set(peer, {
       ...dialing,
       endMs,
       offeredMs: null,
       isAnswered: false,
+      slowMs: null,
       said: [],
       saidMs: out.now,
       againCount: 0,
@@ -414,6 +482,7 @@ export class LinkTable {
     const isNextRun = isOfFormerRun(state, whereabouts.incarnation);
     if (isNextRun) state.incarnation = whereabouts.incarnation;
     state.isWanted = true;
+    state.isLeg = false;
     state.patienceMs ??= isHeard ? state.endMs : out.now + answerMs;
     const pauseMs = Math.max(againMs, this.#answerMs) * 2 ** state.againCount;
     if (isHeard || (!isNextRun && out.now - state.saidMs < pauseMs)) return;
@@ -431,12 +500,12 @@ export class LinkTable {
   #say(
     peer: PeerId,
     { position, session, path }: Dialing,
-    { isOffer, data }: { readonly isOffer: boolean; readonly data: string },
+    words: Pick<LinkSignal, 'isOffer' | 'data' | 'wantsRelay'>,
     out: Out,
   ): void {
     const from = this.#self();
     const way = { position, path: [...path], trail: [] };
-    this.#forward({ type: 'link.signal', from, to: peer, session, isOffer, data, ...way }, out);
+    this.#forward({ type: 'link.signal', from, to: peer, session, ...words, ...way }, out);
   }
 
   /**
@@ -456,6 +525,7 @@ export class LinkTable {
   #fail(peer: PeerId, { isAnswered, incarnation }: Dialing, out: Out): void {
     const answer = isAnswered && incarnation !== null && { answeredBy: incarnation };
     if (!this.#open.has(peer)) out.emit({ type: 'link.failed', peer, ...answer });
+    else if (answer) out.emit({ type: 'link.noRoute', peer, ...answer });
   }
 
   #cancelDialing(peer: PeerId, out: Out): void {
@@ -464,6 +534,10 @@ export class LinkTable {
     this.#dialing.delete(peer);
     out.cancel(peer, state.session);
   }
+}
+
+function tellSlow(peer: PeerId, { isLeg, path, position }: Dialing, out: Out): void {
+  out.emit({ type: 'link.slow', peer, way: isLeg ? null : { path: [...path], position } });
 }
 
 function isUnanswered({ isInitiator, isAnswered }: Dialing): boolean {

@@ -41,7 +41,7 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
     ['Key range', describeShare(ref, peer.pred)],
     ['Stores', peer.items === null ? UNKNOWN : count(peer.items, 'item')],
     ['Version', html`<bdi class="name">${versionText(peer)}</bdi>`],
-    ['Link', linkText(peer)],
+    ['Link', linkText(peer, nameOfId)],
     ['Round trip', roundTripMs === null ? UNKNOWN : inMs(roundTripMs)],
   ];
   return html`<section class="details" part="details" aria-label="Details of a peer">
@@ -49,7 +49,7 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
       ${peer.isSelf ? html`<span class="you">you</span>` : nothing}
       <bdi>${peer.name}</bdi>
     </p>
-    ${renderRoles(peer)}
+    ${renderRoles(peer, snapshot.relayedLinks)}
     <details part="facts">
       <summary>Technical details</summary>
       ${renderFacts(facts)}
@@ -57,9 +57,10 @@ export function renderDetails(peer: PeerModel, model: RingModel): TemplateResult
   </section>`;
 }
 
-function renderRoles(peer: PeerModel): TemplateResult {
+function renderRoles(peer: PeerModel, relayedLinks = 0): TemplateResult {
+  const own = ['this tab', ...(relayedLinks > 0 ? [`relays ${count(relayedLinks, 'link')}`] : [])];
   const link = peer.link?.state === 'open' ? [`${transportOf(peer.link)} link`] : [];
-  const roles = [...(peer.isSelf ? ['this tab'] : link), ...rolesOf(peer)];
+  const roles = [...(peer.isSelf ? own : link), ...rolesOf(peer)];
   return html`<p class="roles">${(roles.length > 0 ? roles : ['another peer']).join(' · ')}</p>
     <p class="chips">${peer.replicas.map(replica => renderReplica(replica))}</p>`;
 }
@@ -75,9 +76,13 @@ function versionText({ version, release }: PeerModel): string {
   return [version, library].filter(text => text !== null).join(', ') || UNKNOWN;
 }
 
-function linkText({ isSelf, isSuspected, link }: PeerModel): string {
+function linkText(
+  { isSelf, isSuspected, link }: PeerModel,
+  nameOf: (id: PeerId) => string,
+): string {
   if (isSelf) return UNKNOWN;
   if (link === null) return 'none, routed through other peers';
   const through = link.kind === 'peerjs' ? ', set up by the signaling server' : '';
-  return `${isSuspected ? 'silent' : link.state}, ${transportOf(link)}${through}`;
+  const by = link.relay ? ` by ${nameOf(link.relay)}` : '';
+  return `${isSuspected ? 'silent' : link.state}, ${transportOf(link)}${through}${by}`;
 }

@@ -10,6 +10,7 @@ const LINK_TEXTS: Readonly<Record<Transport, string>> = {
   local: 'local link (inside this browser)',
   memory: 'link inside this page',
   simulated: 'simulated link',
+  relayed: 'relayed link (through another peer)',
 };
 
 const ARROW = 'M24 6L16 2.5V9.5Z';
@@ -42,7 +43,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     ...Object.entries(LINK_TEXTS).map(([transport, text]): LegendEntry => [
       others.some(({ link }) => link?.state === 'open' && transportOf(link) === transport),
       text,
-      line(transport === 'local' ? 'chord local' : 'chord'),
+      line(transport === 'local' || transport === 'relayed' ? `chord ${transport}` : 'chord'),
     ]),
     [others.some(peer => peer.link?.state === 'opening'), 'link opening', line('chord opening')],
     [peers.some(peer => peer.isBranch), 'on a branch', dot('branch')],

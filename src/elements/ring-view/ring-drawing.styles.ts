@@ -114,6 +114,10 @@ export const drawing = css`
     stroke-dasharray: 8 3 1 3;
   }
 
+  .chord.relayed .line {
+    stroke-dasharray: 14 5;
+  }
+
   .transport {
     fill: var(--_muted);
     font-size: 10.5px;

@@ -5,8 +5,8 @@ import { boxAround, overlaps, touches, type Box, type Disc } from './labels.ts';
 import type { PeerModel } from './model.ts';
 import type { Stage } from './stage.ts';
 
-/** What carries a link. `local`: the browser itself, between two of its tabs. */
-export type Transport = 'WebRTC' | 'local' | 'memory' | 'simulated';
+/** What carries a link. `local`: the browser itself, between two of its tabs. `relayed`: another peer. */
+export type Transport = 'WebRTC' | 'local' | 'memory' | 'simulated' | 'relayed';
 
 export function transportOf({ kind }: LinkSnapshot): Transport {
   return kind === 'peerjs' || kind === 'simple-peer' ? 'WebRTC' : kind;

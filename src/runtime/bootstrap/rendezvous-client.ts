@@ -11,7 +11,8 @@ const BODY_BYTES_MAX = 64 * 1024;
 /** Requests to the server, see `signaling/README.md`. */
 export type SignalingRequest =
   | { readonly action: 'introduce'; readonly holdsStore: boolean; readonly isAlwaysOn: boolean }
-  | { readonly action: 'renew' | 'register' | 'find' | 'withdraw' };
+  | { readonly action: 'register'; readonly isAlwaysOn: boolean; readonly reached: string[] }
+  | { readonly action: 'renew' | 'find' | 'withdraw' };
 
 export type RendezvousClientOptions = {
   readonly address: SignalingAddress;

@@ -61,7 +61,7 @@ export type ServerBootstrapOptions = {
   readonly onTrace?: (text: string) => void;
 };
 
-/** Maximum number of failed contacts kept, and reported to the server in one request. */
+/** Maximum number of failed contacts, and of reached ones, kept, and reported to the server in one request. */
 const FAILED_COUNT_MAX = 8;
 
 /** Timers overflow after 24 days. */
@@ -88,6 +88,8 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #connection: ServerConnection;
   readonly #closed = new AbortController();
   readonly #failed = new Set<string>();
+  /** The last members that this page has reached. Each registration names them, also for a restarted server. */
+  #reached: string[] = [];
   /** The ICE servers that the server provides. */
   readonly #issued: IceCache;
   /** The ICE servers that links use: the application's, or else `#issued`. */
@@ -255,7 +257,8 @@ export class ServerBootstrap implements PageBootstrap {
     const { signal } = this.#standingEnd;
     while (!signal.aborted && this.#connection.isOpen) {
       try {
-        const answer = await this.#askOnce({ action: 'register' }, signal);
+        const claims = { isAlwaysOn: this.#alwaysOn !== null, reached: this.#reached };
+        const answer = await this.#askOnce({ action: 'register', ...claims }, signal);
         const isAccepted = answer.type === 'registered' && answer.isTokenAccepted;
         if (this.#alwaysOn?.token && !isAccepted) this.#alwaysOn.onTokenRefused(tokenRefused());
         return;
@@ -296,7 +299,9 @@ export class ServerBootstrap implements PageBootstrap {
     const label = `${shortId(id)}, through the signaling server`;
     const connect = async ({ signal }: { readonly signal: AbortSignal }): Promise<Link> => {
       try {
-        return await this.#connection.connect(id, signal);
+        const link = await this.#connection.connect(id, signal);
+        this.#reached = [id, ...this.#reached].slice(0, FAILED_COUNT_MAX);
+        return link;
       } catch (error) {
         const isItsFault = error instanceof TabringError && error.code === 'unreachable';
         if (isItsFault && this.#failed.size < FAILED_COUNT_MAX) this.#failed.add(id);

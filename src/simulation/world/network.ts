@@ -23,9 +23,9 @@ export type SimulatedNetwork = {
    * reports `failed` some 15 s after the last response.
    */
   readonly linkFailureMs?: number;
-  /** Pairs that can never have a link (two symmetric NATs and no relay). Must be symmetric. */
+  /** Pairs that can never have a direct link (two symmetric NATs and no TURN server). Must be symmetric. */
   readonly canLink?: (a: PeerId, b: PeerId) => boolean;
-  /** The share of pairs, 0 to 1, that can never have a link: drawn from the seed. */
+  /** The share of pairs, 0 to 1, that can never have a direct link: drawn from the seed. */
   readonly unlinkableShare?: number;
 };
 

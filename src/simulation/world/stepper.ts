@@ -168,6 +168,9 @@ export class Stepper {
     if (to === from) {
       return this.#time.after(0, () => this.step(run, { type: 'plainMessage', from, message }));
     }
+    if (run.peer.links.isRelayed(to)) {
+      return this.#time.after(0, () => this.step(run, { type: 'released', to, message }));
+    }
     if (!run.links.has(to)) return;
     sim.messageCount += 1;
     for (const listener of sim.onSend) listener(run.host, message);

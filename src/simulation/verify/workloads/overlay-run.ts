@@ -43,6 +43,8 @@ export type OverlayRunOptions = {
   readonly workload: WorkloadName;
   readonly sessions?: Sessions;
   readonly network?: SimulatedNetwork;
+  /** Some peer can link to all others, so the ring must become perfect even where other pairs cannot link. */
+  readonly hasHub?: boolean;
   readonly degree?: number;
   /** For the register workload: the number of slots. */
   readonly slotCount?: number;
@@ -429,7 +431,7 @@ class OverlayRun {
   /** Whether branches can remain, because some pairs cannot have a link. */
   get #mayBranch(): boolean {
     const { canLink, unlinkableShare = 0 } = this.#options.network ?? {};
-    return canLink !== undefined || unlinkableShare > 0;
+    return !this.#options.hasHub && (canLink !== undefined || unlinkableShare > 0);
   }
 
   /** The faults of the overlay; where branches can remain, only wrong claims count. */
