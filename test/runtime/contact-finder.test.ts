@@ -1,7 +1,32 @@
 import { expect } from 'chai';
+import type { Contact } from '../../src/runtime/bootstrap/bootstrap.ts';
 import { ContactFinder, type ContactFinderOptions } from '../../src/runtime/contact-finder.ts';
+import type { PeerDriver } from '../../src/runtime/driver.ts';
 
 describe('ContactFinder', () => {
+  it('tries further contacts while the first ones hang, and names those', async () => {
+    const { signal } = new AbortController();
+    const hanging = (label: string) => ({
+      label,
+      page: label,
+      connect: () => new Promise(() => {}),
+    });
+    const open = { label: 'c', page: 'c', connect: async () => ({}) };
+    const after = (_delayMs: number, callback: () => void): (() => void) => {
+      queueMicrotask(callback);
+      return () => {};
+    };
+    const finder = new ContactFinder({
+      clock: { now: () => 0, after },
+      ended: signal,
+      onTrace: () => {},
+    } as unknown as ContactFinderOptions);
+    const contacts = [hanging('a'), hanging('b'), open] as unknown as Contact[];
+    const own = Promise.resolve({ addLink: async () => 'peer-c' } as unknown as PeerDriver);
+    expect(await finder.contact(contacts, own, signal)).to.equal(true);
+    expect(finder.failedContacts).to.equal('no first contact opened with (a), (b)');
+  });
+
   it("restarts a lonely peer only after its senior's half has continued", async () => {
     const ended = new AbortController();
     const keeper = { isAboutToContinue: true };

@@ -165,7 +165,7 @@ describe('faults of the simulated world', function () {
     const isPair = (a: PeerId, b: PeerId) =>
       Number(a.slice(5)) % 2 === 0 && Number(b.slice(5)) % 2 === 0;
     const network = { canLink: (a: PeerId, b: PeerId) => !isPair(a, b) };
-    const sim = overlay({ seed: 5, network });
+    const sim = overlay({ seed: 5, network, config: { hasRelays: false } });
     const watch = new RingWatch(sim);
     addPeers(sim, 12, 200);
     sim.run(40_000);

@@ -14,6 +14,7 @@ const STORMS: readonly { faults: FaultKind[]; seeds: number[] }[] = [
 ];
 
 const FIFTH_MISSING = {
+  config: { hasRelays: false },
   durationMs: 5_000,
   hasCodec: false,
   network: { latency: { type: 'uniform', minMs: 1, maxMs: 20 }, unlinkableShare: 0.2 },

@@ -12,7 +12,7 @@ const BODY_BYTES_MAX = 64 * 1024;
 export type SignalingRequest =
   | { readonly action: 'introduce'; readonly holdsStore: boolean; readonly isAlwaysOn: boolean }
   | { readonly action: 'register'; readonly isAlwaysOn: boolean; readonly reached: string[] }
-  | { readonly action: 'renew' | 'find' | 'withdraw' };
+  | { readonly action: 'renew' | 'register' | 'find' | 'withdraw' };
 
 export type RendezvousClientOptions = {
   readonly address: SignalingAddress;

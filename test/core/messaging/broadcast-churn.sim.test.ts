@@ -56,7 +56,7 @@ function closeRingOverBranch(sim: Simulation): void {
 describe('broadcast under churn (simulated)', () => {
   for (const seed of seedsTo(3)) {
     it(`does not circle in a ring that has just closed (seed ${seed})`, () => {
-      const sim = grow(6, { seed, config: { hasReplicas: false } });
+      const sim = grow(6, { seed, config: { hasReplicas: false, hasRelays: false } });
       sim.run(5_000);
       closeRingOverBranch(sim);
       const [received, tasks, { members }] = [new Received(sim), collectTasks(sim), sim];

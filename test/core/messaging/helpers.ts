@@ -121,7 +121,7 @@ export function grow(count: number, options: SimulationOptions): Simulation {
 
 /** A ring in which some pairs can never have a link, so that it has branches. */
 export function growBranched(options: SimulationOptions, unlinkableShare: number): Simulation {
-  const config = { hasReplicas: false, ...options.config };
+  const config = { hasReplicas: false, hasRelays: false, ...options.config };
   const sim = new Simulation({ ...options, network: { unlinkableShare }, config });
   addPeers(sim, 20, 300).run(60_000);
   return sim;

@@ -86,6 +86,7 @@ export class HandmadeWorld {
       hasReplicas: false,
       // Nobody looks for other rings, unless a test is about that: each pointer has one reason.
       merge: { isAutomatic: false },
+      hasRelays: false,
       ...options.config,
     };
     this.#random = new Random(options.seed ?? 1);

@@ -356,7 +356,9 @@ describe('LinkTable', () => {
     expect(table.isDialing(b)).to.equal(true);
     out.now = beganMs + openMs;
     table.onTimer(out);
-    expect(out.take().events).to.deep.equal([{ type: 'link.failed', peer: b, answeredBy: 1 }]);
+    const [slow, ...rest] = out.take().events;
+    expect(slow).to.include({ type: 'link.slow', peer: b });
+    expect(rest).to.deep.equal([{ type: 'link.failed', peer: b, answeredBy: 1 }]);
 
     makeOffer(peer, c);
     out.now += answerMs;

@@ -3,7 +3,7 @@ import { grow } from '../scenario/helpers.ts';
 
 describe('a peer that some others cannot reach', () => {
   it('stays on the successor lists of those that have a successor before it', () => {
-    const sim = grow(16, { seed: 1, config: { hasReplicas: false } });
+    const sim = grow(16, { seed: 1, config: { hasReplicas: false, hasRelays: false } });
     const host = sim.members[0]!;
     const { ring } = host.peer!;
     const far = ring.state.successors.at(-1)!;

@@ -187,7 +187,8 @@ describe('routing (simulated)', function () {
   for (const seed of SEEDS_WITH_BRANCHES) {
     it(`finds every owner though some pairs cannot be linked (seed ${seed})`, () => {
       const network = { unlinkableShare: 0.25 };
-      const sim = grown(24, { seed, network, config: { merge: { isAutomatic: false } } });
+      const config = { merge: { isAutomatic: false }, hasRelays: false };
+      const sim = grown(24, { seed, network, config });
       sim.run(30_000);
       const branchCount = mean(
         sim.members.map(({ peer }) => peer?.ring.state.branches.length ?? 0),

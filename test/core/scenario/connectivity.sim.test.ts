@@ -13,6 +13,11 @@ import type {
 const PEERS = 25;
 const LOOKUPS = 60;
 
+/** Relays would close the branches that these tests are about. */
+function withoutRelays(options: SimulationOptions): Simulation {
+  return overlay({ ...options, config: { hasRelays: false } });
+}
+
 /** Allows all links, except those between these pairs of peer numbers. */
 function allBut(...pairs: string[]): (a: PeerId, b: PeerId) => boolean {
   return (a, b) => !pairs.includes([a.slice(-1), b.slice(-1)].sort().join(''));
@@ -30,7 +35,7 @@ describe('a ring that peers only join', () => {
     for (let seed = 1; seed <= 6; seed++) {
       it(`has one owner for each identifier, with ${percent} % of pairs (seed ${seed})`, () => {
         const network = { unlinkableShare };
-        const sim = overlay({ seed, network });
+        const sim = withoutRelays({ seed, network });
         const claims = new OverlapCounter(sim);
         sim.addPeer();
         sim.run(500);
@@ -61,7 +66,7 @@ describe('a ring that peers only join', () => {
   function cornered(seed: number, maxMs: number): { sim: Simulation; claims: OverlapCounter } {
     const latency = { type: 'uniform', minMs: maxMs * 0.7, maxMs } as const;
     const network = { latency, canLink: allBut('14', '45') };
-    const sim = overlay({ seed, network });
+    const sim = withoutRelays({ seed, network });
     const claims = new OverlapCounter(sim);
     for (const place of [0.1, 0.6, 0.8, 0.2, 0.4]) {
       sim.addPeer({ position: toId(Math.floor(place * SPACE)) });
@@ -73,7 +78,7 @@ describe('a ring that peers only join', () => {
   it('has one owner for each when a peer is gone between two that cannot connect', () => {
     for (let seed = 1; seed <= 3; seed++) {
       const network = { canLink: allBut('24') };
-      const sim = overlay({ seed, network });
+      const sim = withoutRelays({ seed, network });
       for (const place of [0.1, 0.3, 0.4, 0.5, 0.7]) {
         sim.addPeer({ position: toId(Math.floor(place * SPACE)) });
         sim.run(5_000);
@@ -118,7 +123,7 @@ describe('a ring that peers only join', () => {
   ): { sim: Simulation; hosts: SimulatedPeer[] } {
     const parted: PeerId[] = [];
     const canLink = (a: PeerId, b: PeerId): boolean => !(parted.includes(a) && parted.includes(b));
-    const sim = overlay({ network: { canLink }, ...options });
+    const sim = withoutRelays({ network: { canLink }, ...options });
     for (let i = 0; i < 6; i++) {
       sim.addPeer({ position: toId(Math.floor((i * SPACE) / 6)) });
       sim.run(i === 0 ? 500 : 150);

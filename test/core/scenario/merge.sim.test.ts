@@ -283,7 +283,9 @@ describe('a peer that is suspected wrongly', () => {
 describe('links that work in one direction only', () => {
   for (const seed of seedsTo(5)) {
     it(`never make two peers claim one place, and are forgotten once they work (seed ${seed})`, () => {
-      const sim = ring(16, seed);
+      // Every second seed has no relays, so that a branch forms.
+      const sim = addPeers(overlay({ seed, config: { hasRelays: seed % 2 === 0 } }), 16, 100);
+      settle(sim);
       let most = 0;
       sim.onStep.push(() => (most = Math.max(most, overlaps(sim).length)));
       for (let i = 0; i < 4; i++) {

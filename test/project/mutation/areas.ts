@@ -20,6 +20,7 @@ import { offlineArea } from './offline.ts';
 import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
+import { relaysArea } from './relays.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
@@ -35,6 +36,7 @@ import { viewsArea } from './views.ts';
 export const AREAS: readonly Area[] = [
   ringArea,
   linksArea,
+  relaysArea,
   mergeArea,
   detectorArea,
   routingArea,

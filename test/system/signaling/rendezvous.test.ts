@@ -54,6 +54,26 @@ describe('Rendezvous', () => {
     assert.equal(introduce('a').type, 'wait');
   });
 
+  it('offers the always-on peer first, even if some could not reach it', () => {
+    const { rendezvous, register, report, find, now } = create();
+    for (const id of 'abcdefgh') register(id);
+    rendezvous.register({ network: 'net', id: 'server', isAlwaysOn: true }, now());
+    report('a', ['server']);
+    assert.deepEqual(find('n'), ['server', 'a', 'b', 'c']);
+    assert.deepEqual(find('server'), ['a', 'b', 'c', 'd']);
+  });
+
+  it('offers the member that most others have reached, after two random ones', () => {
+    const { rendezvous, register, find, now } = create();
+    for (const id of 'abcdefgh') register(id);
+    const reaches = (id: string, ...reached: string[]) =>
+      rendezvous.register({ network: 'net', id, reached }, now());
+    reaches('x', 'h', 'gone');
+    reaches('y', 'h', 'g', 'g', 'g');
+    register('h');
+    assert.deepEqual(find('n'), ['a', 'b', 'h', 'c']);
+  });
+
   it('gives newcomers the members, never themselves, and at most a few', () => {
     const { introduce, register, find } = create({ contactCountMax: 3 });
     for (const id of ['a', 'b', 'c', 'd', 'e']) assert.equal(register(id), true);

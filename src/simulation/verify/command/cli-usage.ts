@@ -75,8 +75,8 @@ Network (all workloads except store)
                     lognormal:MEDIAN,SIGMA or pareto:LEAST,SHAPE,MOST
   --per-pair        each pair of peers draws a latency once, and its messages stay near it
   --regions N,MS    N regions, with MS more latency between regions
-  --unlinkable P    the share of pairs that can never be linked, 0 to 0.5. Branches may then remain,
-                    so claims and lookups are checked, but not the perfect ring
+  --unlinkable P    the share of pairs that can never link directly, 0 to 0.5. Branches remain where no
+                    relay is found, so claims and lookups are checked, but not the perfect ring
   --link-failure S  a link that carries nothing fails after S seconds (default 15)
   --one-browser     all peers are tabs of one browser, whose locks report a closed tab
   --processors N    every N peers share a machine with two cores and one disk, and their work takes time

@@ -192,6 +192,7 @@ export class ExploredWorld implements World {
   #newPeer(id: PeerId, incarnation: number, random: Random): Peer {
     const hasDetector = this.#options.scenario !== 'join';
     const config: PeerConfig = {
+      hasRelays: false,
       hasReplicas: false,
       // Timers may fire before any message here, so a detector would suspect all peers; but the theorem is about
       // joins only.

@@ -23,6 +23,7 @@ const TRANSPORTS: Readonly<Record<LinkSnapshot['kind'], string>> = {
   local: 'local',
   memory: 'memory',
   simulated: 'simulated',
+  relayed: 'relayed',
 };
 
 const styles = css`
