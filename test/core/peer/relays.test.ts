@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
+import { BulkQueue } from '../../../src/core/peer/bulk-queue.ts';
 import type { PeerEvent } from '../../../src/core/peer/contract.ts';
 import { encodeMessage, type PeerMessage } from '../../../src/core/peer/protocol.ts';
 import { RELAY_WINDOW_BYTES } from '../../../src/core/peer/relayed-link.ts';
@@ -139,6 +140,13 @@ describe('relayed links', () => {
       await world.until(() => received.length >= values.length);
       expect(received.join() === values.join(), 'all arrive whole and in order').to.equal(true);
     });
+  });
+
+  it('keep bulk frames in order on each leg, however short they are', () => {
+    const [from, to] = ['a' as PeerId, 'b' as PeerId];
+    const part = { isBulk: true, offset: RELAY_FRAME_BYTES, bytes: Uint8Array.of(1), isLast: true };
+    const frame = { type: 'relay.frame', from, to, depth: 1, link: 1, ...part } as const;
+    expect(new BulkQueue(() => {}).classify(frame, encodeMessage(frame))).to.equal('bulk');
   });
 
   it('end when a frame is lost, and are opened again', () => {
