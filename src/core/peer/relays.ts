@@ -15,6 +15,9 @@ import { RelayedLink } from './relayed-link.ts';
 const DIRECT_MS = 15_000;
 const DIRECT_MS_MAX = 600_000;
 
+/** Maximum number of such attempts at a time. */
+const DIRECT_COUNT_MAX = 2;
+
 /** For the metrics: a link counts as carried for this long after its last frame. Its ends ping more often. */
 const CARRIED_MS = 10_000;
 const CARRIED_COUNT_MAX = 4_096;
@@ -127,14 +130,15 @@ export class Relays {
   onTimer(name: string): void {
     if (name === 'relay.search') return this.#search.onTimer();
     const out = this.#out;
-    for (const [peer, entry] of this.#entries) {
-      if (entry.link.isStalled(out.now)) this.#break(entry.link);
-      else if (this.#isOpener(peer) && entry.directMs <= out.now && !this.#isMissing(peer)) {
-        entry.pauseMs = Math.min(2 * entry.pauseMs, DIRECT_MS_MAX);
-        entry.directMs = out.now + entry.pauseMs;
-        const whereabouts = { path: [], position: null, incarnation: null };
-        this.#parts.links.connect(peer, whereabouts, out, 'direct');
-      }
+    for (const { link } of this.#entries.values()) if (link.isStalled(out.now)) this.#break(link);
+    const due = [...this.#entries]
+      .filter(([peer, { directMs }]) => this.#isOpener(peer) && directMs <= out.now)
+      .sort(([, a], [, b]) => a.directMs - b.directMs);
+    for (const [peer, entry] of due.slice(0, DIRECT_COUNT_MAX)) {
+      entry.pauseMs = Math.min(2 * entry.pauseMs, DIRECT_MS_MAX);
+      entry.directMs = out.now + entry.pauseMs;
+      const whereabouts = { path: [], position: null, incarnation: null };
+      this.#parts.links.connect(peer, whereabouts, out, 'direct');
     }
     if (this.#entries.size > 0) out.setTimer('relay.direct', DIRECT_MS);
   }

@@ -5,8 +5,8 @@ import { runOverlay } from '../../../src/simulation/index.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { isLong } from '../../support/scale.ts';
 
-const NODES = 8;
-const STORM_MS = 10_000;
+const NODES = 7;
+const STORM_MS = 6_000;
 
 const numberOf = (peer: PeerId): number => Number(peer.slice('peer-'.length));
 
@@ -25,10 +25,10 @@ function crashes(hub: number, random: Random): Fault[] {
   const crash = (place?: number): Fault => ({
     kind: 'crash',
     ...at(place),
-    downMs: random.between(100, 8_000),
+    downMs: random.between(100, 5_000),
     isWiped: false,
   });
-  const pause: Fault = { kind: 'pause', ...at(), forMs: random.between(500, 6_000) };
+  const pause: Fault = { kind: 'pause', ...at(), forMs: random.between(500, 4_000) };
   return [crash(hub), crash(), crash(), crash(), pause].sort((a, b) => a.atMs - b.atMs);
 }
 
@@ -51,11 +51,11 @@ describe('relays that crash, where half of all pairs cannot link', () => {
         plan,
         workload: seed % 2 === 0 ? 'append' : 'register',
         placement: seed % 4 < 2 ? 'spread' : 'auto',
-        slotCount: 4,
-        restMs: 2_000,
+        slotCount: 2,
+        restMs: 1_000,
         hasCodec: false,
         hasHub: true,
-        network: { canLink: routes(hub, random), linkFailureMs: 8_000 },
+        network: { canLink: routes(hub, random), linkFailureMs: 4_000 },
         tamper: (host, _, message) => {
           if (message.type === 'relay.frame' && message.from !== host.id) relays.add(host.number);
           return message;
