@@ -52,7 +52,6 @@ describe('relays that crash, where half of all pairs cannot link', () => {
         workload: seed % 2 === 0 ? 'append' : 'register',
         placement: seed % 4 < 2 ? 'spread' : 'auto',
         slotCount: 2,
-        restMs: 1_000,
         hasCodec: false,
         hasHub: true,
         network: { canLink: routes(hub, random), linkFailureMs: 4_000 },
