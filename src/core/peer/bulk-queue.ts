@@ -50,10 +50,11 @@ export class BulkQueue {
   classify(message: PeerMessage, bytes: Uint8Array | null): 'usual' | 'bulk' | 'duplicate' {
     const { type } = 'payload' in message && 'trail' in message ? message.payload : message;
     const length = bytes?.length ?? 0;
+    const isPart = type === 'relay.frame'; // A short one must not overtake the others.
     const isLarge =
       (length > LARGE_BYTES && VALUE_TYPES.test(type)) ||
       (length > LARGE_PLAN_BYTES && type.startsWith('transaction.')) ||
-      ((!bytes || length > COPY_BYTES) && isBulk(message));
+      ((!bytes || length > COPY_BYTES || isPart) && isBulk(message));
     const topic = this.#entries.length > 0 ? topicOf(message) : null;
     const isFollowing = topic !== null && this.#entries.some(entry => entry.topic === topic);
     if (!isLarge && !isFollowing) return 'usual';
