@@ -126,14 +126,14 @@ describe('relayed links', () => {
   it('keep large messages at their sender while the receiver is slow', () => {
     const world = new Homes([1]);
     return world.run([{}], async (a, b, hub) => {
-      const values = [...'abcdefghijklmno'].map(letter => `${letter}123456`.repeat(9_000));
+      const values = 'abcdefghijklmno'.split('').map(letter => `${letter}123456`.repeat(9_000));
       const received: unknown[] = [];
       b.on('message', ({ payload }) => received.push(payload));
-      const before = hub!.metrics().relayed.bytes;
+      const before = hub.metrics().relayed.bytes;
       world.sim.pause(b, 800);
       const sent = Promise.all(values.map(value => a.send(b.id, value)));
       await world.sim.sleep(700);
-      const carried = hub!.metrics().relayed.bytes - before;
+      const carried = hub.metrics().relayed.bytes - before;
       expect(carried).to.be.within(RELAY_WINDOW_BYTES, RELAY_WINDOW_BYTES + 2 * RELAY_FRAME_BYTES);
       expect(a.metrics().links.find(({ peer }) => peer === b.id)!.queuedBytes).to.be.above(600_000);
       await sent;
@@ -198,14 +198,14 @@ describe('relayed links', () => {
       await world.until(() => sim.tabOf(b).peer!.links.incarnation(a.id) === incarnation + 1);
       const events = world.eventsOf(b, next);
       const { from, to, depth, link, offset } = goodbyeOf(sim, next, b);
-      inject(sim, b, hub!, { ...goodbye, offset });
+      inject(sim, b, hub, { ...goodbye, offset });
       const open = { type: 'relay.open', from, to, depth, link: link + 1 } as const;
       const own = sim.tabOf(b).incarnation;
-      inject(sim, b, hub!, { ...open, incarnation, toIncarnation: own });
-      inject(sim, b, hub!, { ...open, incarnation: incarnation + 1, toIncarnation: own - 1 });
+      inject(sim, b, hub, { ...open, incarnation, toIncarnation: own });
+      inject(sim, b, hub, { ...open, incarnation: incarnation + 1, toIncarnation: own - 1 });
       expect(sim.tabOf(b).peer!.relays.linkTo(a.id)?.address.link).to.equal(link);
       expect(events).to.deep.equal([]);
-      inject(sim, b, hub!, goodbyeOf(sim, next, b));
+      inject(sim, b, hub, goodbyeOf(sim, next, b));
       expect(endsOf(events), 'the goodbye of the current run').to.deep.equal([true]);
     });
   });
@@ -214,9 +214,9 @@ describe('relayed links', () => {
     const world = new Homes([1]);
     return world.run([{}, {}], async (a, b, hub, third) => {
       const events = world.eventsOf(b, a);
-      inject(world.sim, hub!, third!, goodbyeOf(world.sim, a, b));
+      inject(world.sim, hub, third, goodbyeOf(world.sim, a, b));
       await world.sim.sleep(100);
-      expect([endsOf(events), hub!.snapshot().counters['relay.strange']]).to.deep.equal([[], 1]);
+      expect([endsOf(events), hub.snapshot().counters['relay.strange']]).to.deep.equal([[], 1]);
     });
   });
 
@@ -268,9 +268,9 @@ describe('relayed links', () => {
     const coreOf = olderCores('10975ca3', ({ number }) => number === 2);
     const world = new Homes([1, 2], { coreOf });
     return world.run([{}, {}], async (a, b, hub, older) => {
-      expect(relayOf(a, b)).to.equal(hub!.id);
+      expect(relayOf(a, b)).to.equal(hub.id);
       await a.put('key', 'value');
-      expect(await older!.get('key')).to.equal('value');
+      expect(await older.get('key')).to.equal('value');
     });
   });
 
