@@ -5,7 +5,7 @@ import type { PeerOutbox } from './outbox.ts';
 const ROUND_MS = 500;
 
 /** The rounds in which peers are asked. Late ones find the links that relays were asked to make. */
-const ROUNDS = [0, 1, 2, 3, 4, 6, 9, 12];
+const ROUNDS = new Set([0, 1, 2, 3, 4, 6, 9, 12]);
 const LAST_ROUND = 12;
 
 /** From this round on two relays are asked to make a link, and the other side searches too. */
@@ -61,7 +61,7 @@ export class RelaySearch {
     for (const [peer, search] of this.#searches) {
       search.round += 1;
       if (search.round > LAST_ROUND || !this.#ports.isMissing(peer)) this.stop(peer);
-      else if (ROUNDS.includes(search.round)) this.#ask(peer, search.round, search.way);
+      else if (ROUNDS.has(search.round)) this.#ask(peer, search.round, search.way);
     }
     if (this.#searches.size > 0) this.#out.setTimer('relay.search', ROUND_MS);
   }
