@@ -156,7 +156,7 @@ describe('faults of the simulated world', function () {
     const succ = follower(sim, host);
     sim.block(host.id, succ.id);
     sim.run(25_000);
-    expect(host.peer!.links.isOpen(succ.id)).to.equal(false);
+    expect(host.peer!.links.openLinks.get(succ.id)?.kind).to.equal('relayed');
     sim.unblock(host.id, succ.id);
     untilPerfect(sim);
   });
