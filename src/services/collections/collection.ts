@@ -60,6 +60,7 @@ import { limited, within } from './support/waiting.ts';
 import { register } from './support/opened-collections.ts';
 import { checkFields, latestVersion } from './support/latest-version.ts';
 
+const PEER_CALLS = 'writes of many rows, or upkeep such as ready and conflicts, which need a peer';
 const HITS_MAX = 20;
 /** How long a search waits for what it has not read yet, before it answers with what is here. */
 const SEARCH_WAIT_MS = 5_000;
@@ -126,7 +127,7 @@ export class Collection<Row, Input = Row> extends Resource {
       onChange: () => this.#searches.forEach(each => void each.refresh()),
     };
     this.#context = context;
-    this.#ring = remote ? () => Promise.reject(remote.needsRing()) : useRing(context);
+    this.#ring = remote ? () => Promise.reject(remote.needsRing(PEER_CALLS)) : useRing(context);
     const use: Use<Backend> = remote?.open(context) ?? this.#ring;
     this.#offline = options.offline ? new OfflineLink(context) : null;
     this.#rows = {

@@ -122,6 +122,13 @@ for (const mode of ['peer', 'offline peer', 'client', 'offline client']) {
         expect(await (await committed()).dues.where({}).all()).to.deep.equal([row]);
       }));
 
+    it('is not listed in the outbox if the caller has got its refusal', () =>
+      run(async ({ dues }, committed) => {
+        await dues.insert({ id: 'a' });
+        expect(await codeOf(dues.insert({ id: 'a' }))).to.equal('duplicate');
+        await committed();
+      }));
+
     it('may come from an action that opens its collection', () =>
       run(async ({ plan }, committed) => {
         await plan.reopen('a').committed;

@@ -120,7 +120,7 @@ export class RemoteCollection implements Backend {
       withTimeout(environment, { signal: either, timeoutMs }, AccessError, async signal => {
         const intent = step.then(prepared => rowIntent(this.#context, call, prepared));
         intent.catch(() => {}); // The outbox reports it in its turn.
-        const result = await this.#commit(intent);
+        const result = await this.#commit(intent, signal);
         const { id, row } = await step;
         if (row) return (await intent).args;
         // The answer was lost with a gateway, or another tab has sent the write.
@@ -134,7 +134,7 @@ export class RemoteCollection implements Backend {
     );
   }
 
-  async #commit(intent: Promise<Intent>): Promise<Value | undefined> {
+  async #commit(intent: Promise<Intent>, signal: AbortSignal): Promise<Value | undefined> {
     const [context, { results }] = [this.#context, this.#sender];
     const ticket = await withEngine(context.store, engine => engine.queue(intent));
     ticket.saved.catch(() => {}); // `committed` rejects, too.
@@ -143,6 +143,13 @@ export class RemoteCollection implements Backend {
     try {
       await ticket.committed;
       return results.get(id);
+    } catch (error) {
+      // The caller gets the refusal, as on a peer. If it cannot be dismissed, it only stays listed.
+      const dismissal = signal.aborted
+        ? []
+        : [withEngine(context.store, engine => engine.dismiss(id))];
+      await Promise.allSettled(dismissal);
+      throw error;
     } finally {
       results.delete(id);
     }

@@ -4,7 +4,7 @@ import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
-import { changesOfCall, type ActionCall } from '../local/offline/actions.ts';
+import { changesOfCall, committedChangesOf, type ActionCall } from '../local/offline/actions.ts';
 import { withEngine } from '../local/offline/on-demand.ts';
 import { checks } from '../model/errors.ts';
 import { isSameValue } from '../model/values/same-value.ts';
@@ -49,7 +49,7 @@ export interface UndoState {
 }
 
 interface Step {
-  readonly changes: readonly RowChange[];
+  changes: readonly RowChange[];
   /** Whether an action has made the changes, so that undo and redo go through the outbox, too. */
   readonly isAction: boolean;
 }
@@ -103,7 +103,15 @@ export class UndoManager extends Handle {
   async action(call: ActionCall, options: WaitOptions = {}): Promise<void> {
     const changes = changesOfCall(call);
     // The action is saved even if the caller gives up, so the step is recorded in any case.
-    const recorded = this.#inTurn(async () => this.#add(await changes, true), {});
+    const recorded = this.#inTurn(async () => {
+      const step = this.#add(await changes, true);
+      // The commit may delete other rows than the local ones, and an undo has to restore those.
+      void committedChangesOf(call).then(committed => {
+        if (step && committed?.some(({ before, after }) => before && !after)) {
+          step.changes = effective(committed);
+        }
+      });
+    }, {});
     await inTime(this.#environment, recorded, options);
   }
 
@@ -158,14 +166,14 @@ export class UndoManager extends Handle {
     }
   }
 
-  /** What was written as it had been is nothing that a user could undo. */
-  #add(changes: readonly RowChange[], isAction = false): void {
-    const step = changes.filter(({ before, after }) => !isSameValue(before, after));
-    if (step.length === 0) return;
+  #add(changes: readonly RowChange[], isAction = false): Step | null {
+    const step = { changes: effective(changes), isAction };
+    if (step.changes.length === 0) return null;
     this.#undone.length = 0;
-    this.#done.push({ changes: step, isAction });
+    this.#done.push(step);
     if (this.#done.length > this.#stepCountMax) this.#done.shift();
     this.#tell();
+    return step;
   }
 
   #move(
@@ -205,4 +213,9 @@ export class UndoManager extends Handle {
     this.#state = state;
     this.#listeners.emit();
   }
+}
+
+/** What was written as it had been is nothing that a user could undo. */
+function effective(changes: readonly RowChange[]): RowChange[] {
+  return changes.filter(({ before, after }) => !isSameValue(before, after));
 }

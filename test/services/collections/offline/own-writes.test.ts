@@ -30,6 +30,14 @@ describe('a read of an offline collection', () => {
       expect(await items.where({}).count()).to.equal(1);
     }));
 
+  it("sees this tab's transactions with optimistic, too", () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      const { items } = await open(ring);
+      await ring.transaction(tx => items.in(tx).insert({ id: 1 }));
+      expect(await items.get(1, { optimistic: true })).to.deep.equal({ id: 1 });
+    }));
+
   it('includes them when it answers from the copy, unless it is told not to', () =>
     Household.withHost(async household => {
       const [, ring] = await household.open('ann');

@@ -8,7 +8,7 @@ import { checkStore, type PartitionStore } from '../../support/store.ts';
 import type { ActionGroup } from './catalog.ts';
 import type { ActionFunction } from './contract.ts';
 import { isInDraft, isReopened } from './drafting.ts';
-import { reportOffline, withEngine } from './on-demand.ts';
+import { loadedEngine, reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */
 export interface ActionCall {
@@ -44,6 +44,7 @@ export const definitions = /* @__PURE__ */ new WeakMap<
 >();
 
 const changes = new WeakMap<ActionCall, Promise<readonly RowChange[]>>();
+const commits = new WeakMap<ActionCall, Promise<readonly RowChange[] | null>>();
 
 /**
  * Defines named actions. A call shows its effect on offline collections at once, is saved in the outbox, and runs in
@@ -83,6 +84,14 @@ export function actions<
     const recorded = ticket.then(async ({ saved }) => (await saved).changes);
     recorded.catch(() => {}); // As above.
     changes.set(result, recorded);
+    const commit = ticket.then(async ({ id, committed }) => {
+      await committed;
+      return loadedEngine(ring)?.committedChanges(await id) ?? null;
+    });
+    commits.set(
+      result,
+      commit.catch(() => null),
+    ); // As above.
     return result;
   };
   const calls = Object.keys(functions).map(action => {
@@ -99,6 +108,11 @@ export function changesOfCall(call: ActionCall): Promise<readonly RowChange[]> {
   if (!recorded) throw invalid(`expected the result of calling an action, got ${kindOf(call)}`);
   call.saved.catch(() => {}); // The caller gets the same error.
   return recorded;
+}
+
+/** What it has changed in the ring, which may be other rows. Null if that is not known, or it was rejected. */
+export async function committedChangesOf(call: ActionCall): Promise<readonly RowChange[] | null> {
+  return (await commits.get(call)) ?? null;
 }
 
 function checkActions(name: unknown, functions: unknown): void {

@@ -24,7 +24,7 @@ export interface ActionGroup {
 /** Runs an action in a transaction or a draft. */
 export type ActionWork = (tx: Transaction) => unknown;
 
-type StoredChange = Omit<RowChange, 'context'> & {
+export type StoredChange = Omit<RowChange, 'context'> & {
   readonly collection: string;
   readonly version: number;
 };

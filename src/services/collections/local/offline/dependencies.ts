@@ -18,6 +18,7 @@ import {
  *
  * 1. A row that an action creates has the same creation id in every run, so later actions can name it while it is pending.
  * 2. An action fails if it has seen, or refers to, a row that a rejected action would have created.
+ *    The same holds for a deletion if a rejected action would have moved a row out of its cascade.
  * 3. It also fails if it writes a row that lacks the creation id that it has seen. A row without any id passes.
  * 4. If an action saw no row, but finds one and changes it, the row gets the action's creation id as a further one.
  */
@@ -74,7 +75,7 @@ function dependencyError({ collection, id }: SeenRow, dependsOn?: string): Outbo
   const text =
     dependsOn === undefined
       ? `${row} was deleted, and another row has its key now`
-      : `the action ${dependsOn} was rejected, so it has not created ${row}`;
+      : `the action ${dependsOn} was rejected, so it has not created or moved ${row}`;
   return new OutboxError('depends-on-rejected', text, { dependsOn });
 }
 

@@ -53,6 +53,11 @@ export class DraftRun {
     return this.#changes.filter(change => !this.#cascaded.has(change));
   }
 
+  /** The rows that it has deleted, also by a cascade. */
+  get deleted(): readonly RowChange[] {
+    return this.#changes.filter(({ before, after }) => before && !after);
+  }
+
   /** Whether the action has changed a row of which this tab has seen a later state in the ring. */
   get isOutdated(): boolean {
     return this.#changes.some(({ context, id }) =>

@@ -169,6 +169,12 @@ export class Engine {
     return this.#intake.add(ready, { mustSucceed: false });
   }
 
+  /** What an action has changed in the ring, just after this tab has committed it. Null if an undo cannot use that. */
+  committedChanges(id: string): readonly RowChange[] | null {
+    const changes = this.#synchronizer.sender.committed.get(id);
+    return changes?.every(({ context }) => this.isOffline(context)) ? changes : null;
+  }
+
   /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
   async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
     const remote = remoteOf(this.#ring);

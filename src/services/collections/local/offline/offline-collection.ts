@@ -108,6 +108,8 @@ export class OfflineCollection implements OfflineRows {
       // Pending rows are shown also if the others cannot be read.
       if (!table.hasCopy) {
         await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
+      } else if (!isInside && environment.now() < table.directWriteMs + TIMEOUT_MS) {
+        await unlessAborted(this.#refresh(), signal); // Its observer may not have reported that write yet.
       }
     } else if (!table.hasCopy) {
       if (!isPaged && !isBehind) return read();

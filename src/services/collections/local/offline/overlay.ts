@@ -1,5 +1,5 @@
 import type { Environment } from '../../../../index.ts';
-import { rowKey } from '../../model/index-entry.ts';
+import { rowKey, type RowId } from '../../model/index-entry.ts';
 import { creationsOf } from '../../model/values/creation.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowChange } from '../../support/row-changes.ts';
@@ -8,6 +8,7 @@ import type { Catalog } from './catalog.ts';
 import { guarded, rowName } from './dependencies.ts';
 import { DraftRun, notLocal } from './draft.ts';
 import { idOf, type Action, type SeenRow } from './records.ts';
+import { referencesOf } from '../../model/constraints/constraint.ts';
 
 /** An action that takes longer on local rows waits for something else, and would hold back all views. */
 const RUN_MS_MAX = 1_000;
@@ -21,6 +22,8 @@ export class Overlay {
   #runs = new Map<string, DraftRun>();
   /** The ids of the actions that have created the pending rows, by the names of the rows. */
   readonly #creators = new Map<string, string>();
+  /** The rows that pending actions have moved out of a cascade, by the names of their former parents. */
+  readonly #moved = new Map<string, SeenRow[]>();
 
   constructor(catalog: Catalog, environment: Environment, isRejected: (id: string) => boolean) {
     this.#catalog = catalog;
@@ -59,7 +62,13 @@ export class Overlay {
       return { collection: context.name, id, creation, ...(by !== undefined && { by }) };
     });
     const others = new Map(parents.map(row => [rowName(row.collection, row.id), row]));
-    return [...written, ...[...others].flatMap(([name, row]) => (changes.has(name) ? [] : row))];
+    // If such a move is rejected, the deletion would cascade to a row that its author has taken to safety.
+    const moved = run.deleted.flatMap(change => this.#moved.get(nameOf(change)) ?? []);
+    return [
+      ...moved,
+      ...written,
+      ...[...others].flatMap(([name, row]) => (changes.has(name) ? [] : row)),
+    ];
   }
 
   show(action: Action, run: DraftRun): void {
@@ -67,6 +76,18 @@ export class Overlay {
     run.show();
     for (const change of run.failure ? [] : run.written) {
       if (!change.before && change.after) this.#creators.set(nameOf(change), idOf(action));
+      this.#noteMoves(change, idOf(action));
+    }
+  }
+
+  #noteMoves({ context, id, before, after }: RowChange, by: string): void {
+    if (!before || !after) return;
+    for (const { collection, field, onDelete } of referencesOf(context.indexes)) {
+      if (onDelete !== 'cascade' || before[field] === after[field]) continue;
+      const parent = rowName(collection, before[field] as RowId);
+      const rows = this.#moved.get(parent) ?? [];
+      rows.push({ collection: context.name, id, creation: creationsOf(before)[0] ?? '', by });
+      this.#moved.set(parent, rows);
     }
   }
 
@@ -86,6 +107,7 @@ export class Overlay {
     if (!isAppended) {
       this.#runs = new Map();
       this.#creators.clear();
+      this.#moved.clear();
       for (const table of this.#catalog.tables.values()) table.clearPending();
     }
     for (const action of actions.slice(this.#runs.size)) {

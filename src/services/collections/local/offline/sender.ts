@@ -13,6 +13,8 @@ import type { Mirror } from './mirror.ts';
 import { outgoing } from './outgoing.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from './records.ts';
+import { recordChanges, type RowChange } from '../../support/row-changes.ts';
+import { checkUndoRestores } from './undone-deletions.ts';
 
 /** A transaction that takes longer conflicts too often, so the next one runs fewer actions. */
 const SLOW_MS = 3_000;
@@ -36,6 +38,8 @@ export interface SenderPorts {
 
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
 export class Sender {
+  /** What the named actions of this peer's last batch have changed, by their ids. */
+  committed: ReadonlyMap<string, readonly RowChange[]> = new Map();
   readonly #ports: SenderPorts;
   #countMax = FIRST_COUNT;
   /** The action that this page is too old to commit. It stays in the outbox for a new page. */
@@ -135,9 +139,20 @@ export class Sender {
         checkLineage(store, batch.lineage);
         return true;
       },
-      run: async (tx, action) =>
-        await guarded(action, works.get(action) as ActionWork, mirror.isRejected)(tx),
+      run: async (tx, action) => {
+        const changes = action.kind === 'named' ? recordChanges(tx) : [];
+        await guarded(action, works.get(action) as ActionWork, mirror.isRejected)(tx);
+        const own = [...changes]; // Later actions add to the list.
+        if (own.some(({ after }) => !after)) {
+          await checkUndoRestores(
+            own,
+            mirror.actions.filter(({ position }) => position > action.position),
+          );
+        }
+        return [idOf(action), own] as const;
+      },
     });
+    this.committed = new Map(results);
     return results.length;
   }
 

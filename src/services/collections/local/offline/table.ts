@@ -33,6 +33,8 @@ export class Table {
   hasCopy = false;
   /** Why the ring refuses this collection for good, such as another key field. */
   failure: unknown = null;
+  /** When a transaction of this tab last wrote a row past the outbox. */
+  directWriteMs = -Infinity;
   /** The committed rows as the ring stores them. */
   readonly stored = new Map<string, StoredRow>();
   /** Rows from the ring that are not on disk yet. */
@@ -174,7 +176,10 @@ export class Table {
   #follow(): RingCopy {
     return new RingCopy(this.context, {
       onStale: this.#onStale,
-      onWrite: key => this.doubt(key),
+      onWrite: key => {
+        this.doubt(key);
+        if (!this.isPending(key)) this.directWriteMs = this.context.environment.now();
+      },
       onLatest: latest => latestVersion(this.context.store, this.name, latest),
     });
   }
