@@ -40,7 +40,8 @@ export class RowOperations<Row, Input> {
   /** Returns the row with this key, or undefined. */
   async get(id: RowId): Promise<Row | undefined> {
     checkId(id, this.#context.key);
-    return (await useIn(this.#context, this.#tx)(rows => rows.get(id))) as Row | undefined;
+    const row = await useIn(this.#context, this.#tx)(rows => rows.get(id));
+    return (row && this.#context.validator.guarded(row)) as Row | undefined;
   }
 
   /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */

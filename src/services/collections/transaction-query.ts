@@ -57,8 +57,9 @@ export class TransactionQuery<Row> {
     return this.#read(rows => rows.count(this.#options));
   }
 
-  #find(window: RowWindow, limit: number): Promise<RowPage> {
-    return this.#read(rows => rows.find(this.#options, window, limit));
+  async #find(window: RowWindow, limit: number): Promise<RowPage> {
+    const page = await this.#read(rows => rows.find(this.#options, window, limit));
+    return { ...page, rows: page.rows.map(row => this.#context.validator.guarded(row)) };
   }
 
   async #read<T>(read: (rows: TransactionRows) => Promise<T>): Promise<T> {

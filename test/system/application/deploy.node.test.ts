@@ -31,8 +31,9 @@ describe('an application that renames a constrained field', () => {
       const net = await lab.network();
       const office = await (await net.person({ name: 'office' })).open('/?version=0');
       const { address, secret } = await call<{ address: string; secret: string }>(office, 'serve');
-      for (const [from, id] of ['a', 'b', 'c'].entries())
+      for (const [from, id] of ['a', 'b', 'c'].entries()) {
         await call(office, 'book', id, 'hall', from);
+      }
       const old = await (await net.person({ name: 'old tab' })).open('/?version=0');
       const [ann, bob] = [await net.person({ name: 'peer' }), await net.person({ name: 'client' })];
       const peer = await ann.open('/?offline&version=0');

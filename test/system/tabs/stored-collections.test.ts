@@ -66,7 +66,7 @@ describe('collections that release 10975ca3 has stored', () => {
 
       const oldHost = await start(`${OLD}?wait`, 'member');
       await oldHost.evaluate(async () => {
-        await club.rooms.insert({ id: 'hall' } as never);
+        await club.rooms.insert({ id: 'hall' });
         for (const [hour, id] of ['a', 'b', 'c'].entries()) await club.book(id, hour, { code: id });
         await club.bookings.ready();
       });

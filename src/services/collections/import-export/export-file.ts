@@ -1,9 +1,10 @@
 import type { Value } from '../../../index.ts';
 import type { Collection } from '../collection.ts';
 import { wholeRows } from '../local/whole-rows.ts';
-import { invalid } from '../model/errors.ts';
+import { invalid, outdatedPage } from '../model/errors.ts';
 import type { StoredRow } from '../model/index-entry.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
+import { latestVersion } from '../support/latest-version.ts';
 import { callOptions } from '../support/store.ts';
 import { writeCell } from './csv.ts';
 import { findMarks } from './export-marks.ts';
@@ -32,6 +33,12 @@ export async function exportRows<Row, Input>(
   if (!context) throw invalid('the first argument of exportFile must be a collection');
   const whole = await wholeRows([context], call);
   const rows = whole?.[0] ?? ((await collection.where({}).all(call)) as readonly StoredRow[]);
+  const { version = 0 } = latestVersion(context.store, context.name) ?? {};
+  if (version > context.validator.version) {
+    throw outdatedPage(
+      `some rows of ${context.name} have version ${version}, and a file has only one`,
+    );
+  }
   if (rows.some(row => MARKS in row)) throw invalid(`the field name ${MARKS} is reserved in files`);
   const pacer = new Pacer(environmentOfCollection(collection), signal);
   const job = { schema: collection.row, key: collection.key, pacer };

@@ -9,6 +9,8 @@ export type IndexRecord = {
   readonly isReady: boolean;
   /** Makes it a backlog: a list of the rows that do not have this shape. See backlog.ts. */
   readonly wants?: RowShape;
+  /** Of a backlog: the fields that are known to have a default in the pages that want this shape. */
+  readonly defaulted?: readonly string[];
   readonly constraints?: readonly Constraint[];
   /** Makes it the span index of a `noOverlap`, which no query reads. See constraints/span-index.ts. */
   readonly span?: IntervalRule;
@@ -55,7 +57,7 @@ export type SchemaRecord = {
 /** What a page's code wants of an index. */
 export type IndexDeclaration = Pick<
   IndexRecord,
-  'fields' | 'isUnique' | 'wants' | 'constraints' | 'span'
+  'fields' | 'isUnique' | 'wants' | 'defaulted' | 'constraints' | 'span'
 >;
 
 /** A constraint as a page declares it. `name` is its key in the options. */

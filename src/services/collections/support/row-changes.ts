@@ -1,4 +1,4 @@
-import { CollectionError } from '../model/errors.ts';
+import { CollectionError, outdatedPage } from '../model/errors.ts';
 import { versionOf, type RowId, type StoredRow } from '../model/index-entry.ts';
 import { visible } from '../model/schema/row-validator.ts';
 import { changedFields } from '../model/schema/update-fields.ts';
@@ -60,13 +60,20 @@ async function changedRow(
       `the row ${JSON.stringify(id)} of ${context.name} has been changed since this step${why}`,
     );
   const found = stored && (await context.validator.current(stored));
+  // An upgrade is no other user's change: the step stays for a page that can convert it.
+  const isLater = found !== undefined && versionOf(found) > context.validator.version;
+  const outdated = (): CollectionError =>
+    outdatedPage(
+      `the row ${JSON.stringify(id)} of ${context.name} has been upgraded since this step`,
+    );
   if (!found || !before || !after) {
     if (isSameValue(found && visible(found), before && visible(before))) return after;
-    throw changed();
+    throw isLater && before && versionOf(before) < versionOf(found) ? outdated() : changed();
   }
   const fields = fieldsOf(change);
+  if (isLater && !fields.every(field => context.validator.isKept(found, field))) throw outdated();
   const isIntact = fields.every(field => isSameValue(found[field], before[field]));
-  if (!isIntact || versionOf(found) !== versionOf(before)) throw changed();
+  if (!isIntact || (!isLater && versionOf(found) !== versionOf(before))) throw changed();
   const row = Object.fromEntries([
     ...Object.entries(found).filter(([field]) => !fields.includes(field)),
     ...Object.entries(after).filter(([field]) => fields.includes(field)),

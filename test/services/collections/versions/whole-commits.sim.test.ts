@@ -51,7 +51,8 @@ for (const mode of MODES) {
           }
         })();
 
-        for (let round = 0; round < 4 || step < 8; round++) {
+        const isDue = (round: number): boolean => round < 4 || step < 8;
+        for (let round = 0; isDue(round); round++) {
           await site.sim.sleep(7 * (round % 5));
           expect(await accounts.where({}).orderBy('rank').all()).to.have.length(COUNT);
           const file = await exportFile(accounts, { format: 'jsonl' });

@@ -41,7 +41,7 @@ window.app = {
   list: room => outcome(bookings.where({ [field]: room }).all()),
   async all() {
     const rows = await sql`SELECT * FROM ${bookings}`;
-    return rows.map(row => `${row.id} ${row[field]} ${row.from}`);
+    return rows.map(row => [row.id, row[field], row.from].map(String).join(' '));
   },
   violations: async () => (await bookings.violations()).length,
   outbox() {

@@ -120,20 +120,43 @@ export class RowValidator {
     return this.#upgrade ? this.#upgrade(old as never, version) : old;
   }
 
+  /** Whether a field of this page means the same in a row of a later version. */
+  isKept(stored: StoredRow, field: string): boolean {
+    const latest = this.#latest();
+    const isListed = latest?.version === versionOf(stored) && latest.fields.includes(field);
+    return isListed || Object.hasOwn(stored, field);
+  }
+
+  /** The row for code that computes a write from it. Reading a field that a later version has replaced throws `outdated`. */
+  guarded(row: StoredRow): StoredRow {
+    const latest = this.#latest();
+    if (!latest || latest.version <= this.version) return row;
+    const copy = { ...row };
+    for (const field of this.fields) {
+      if (latest.fields.includes(field) || Object.hasOwn(copy, field)) continue;
+      Object.defineProperty(copy, field, {
+        configurable: true,
+        get: () => {
+          throw outdatedPage(`version ${latest.version} of the rows has no field ${field}`);
+        },
+        set: (value: unknown) => {
+          Object.defineProperty(copy, field, { value, enumerable: true, writable: true });
+        },
+      });
+    }
+    return copy;
+  }
+
   /** The row to store after an update. Only the fields that the update names are validated. */
   async update(stored: StoredRow, update: unknown): Promise<StoredRow> {
     const before = await this.read(stored);
     const isFunction = typeof update === 'function';
     // A copy, because the function may write to it.
     const changes = isFunction
-      ? this.#changesBy(before, copyInput(await update(structuredClone(before))))
+      ? this.#changesBy(before, copyInput(await update(this.guarded(structuredClone(before)))))
       : (update as Fields);
     const version = Math.max(versionOf(stored), this.version);
-    const latest = version > this.version ? this.#latest() : undefined;
-    const kept = latest?.version === version ? latest.fields : [];
-    const gone = Object.keys(changes).find(
-      one => !Object.hasOwn(before, one) && !kept.includes(one),
-    );
+    const gone = Object.keys(changes).find(field => !this.isKept(stored, field));
     if (version > this.version && gone !== undefined) throw this.#outdated(stored, gone);
     const parts = await this.#partsFor({ ...before, ...changes }, changes);
     const after = await applyFields({ schema: this.#schema, parts }, before, changes);

@@ -66,7 +66,7 @@ export function checkReadable(
   );
 }
 
-/** Throws `outdated` if the upgrade of the written row could break a constraint that this page cannot check. */
+/** Throws `outdated` if the upgrade of the written row, or a default of a newer page, could break a constraint that this page cannot check. */
 export function checkWritable(
   page: Declaration,
   change: {
@@ -76,18 +76,20 @@ export function checkWritable(
   },
 ): void {
   const { schema, before, after } = change;
-  const { latest } = schema;
+  if (!after || !isOld(page, schema)) return;
   const { version } = page.validator;
-  if (!after || !latest || latest.version <= Math.max(version, versionOf(after))) return;
-  const own = fieldsOf(page);
+  const latest =
+    (schema.latest?.version ?? 0) > Math.max(version, versionOf(after)) && schema.latest;
+  const [own, defaulted] = [fieldsOf(page), unknownDefaults(page, schema)];
   const written = changedFields(visible(before ?? {}), visible(after));
-  const isLost = (field: string): boolean => !latest.fields.includes(field);
+  const isLost = (field: string): boolean => !!latest && !latest.fields.includes(field);
   const hasLost = Object.keys(visible(after)).some(isLost);
+  const isUpgraded = (field: string): boolean =>
+    !!latest && !isLost(field) && (hasLost || !latest.optional.includes(field));
   const isFilled = (field: string): boolean =>
-    !isLost(field) &&
     !own.has(field) &&
     !Object.hasOwn(after, field) &&
-    (hasLost || !latest.optional.includes(field));
+    (defaulted.includes(field) || isUpgraded(field));
   for (const index of schema.indexes) {
     if (!index.isUnique && constraintCount([index]) === 0) continue;
     const fields = fieldsOfIndex(index);
@@ -95,9 +97,23 @@ export function checkWritable(
     const filled = isConcerned ? fields.find(isFilled) : undefined;
     if (filled === undefined) continue;
     throw outdatedPage(
-      `version ${latest.version} of ${page.name} has a constraint on ${filled}, which version ${version} cannot check`,
+      `${page.name} has a constraint on ${filled}, which only a newer page can fill in and check`,
     );
   }
+}
+
+/** Whether another page completes the rows of this one, by `upgrade` or with a default. Its writes need `checkWritable`. */
+export function isOld(page: Declaration, schema: SchemaRecord): boolean {
+  const isBehind = (schema.latest?.version ?? 0) > page.validator.version;
+  return isBehind || unknownDefaults(page, schema).length > 0;
+}
+
+function unknownDefaults({ validator }: Declaration, { indexes }: SchemaRecord): string[] {
+  return indexes
+    .flatMap(({ wants, defaulted = [] }) =>
+      wants && wants.version >= validator.version ? defaulted : [],
+    )
+    .filter(field => !validator.fields.includes(field) && !validator.defaulted?.includes(field));
 }
 
 /** A validator need not list its fields, so those of the indexes count too. */

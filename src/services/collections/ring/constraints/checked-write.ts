@@ -11,6 +11,7 @@ import {
   type RowChange,
   type RowGate,
 } from '../writes/row-writer.ts';
+import { hearOfVersion } from '../schema/later-rows.ts';
 import { DeferredChecks } from './deferred-checks.ts';
 import { deleteDependents, planDeletion, referrersOf } from './deletion.ts';
 import { checkParents, checkRow, needsUnbuilt } from './row-checks.ts';
@@ -63,7 +64,11 @@ export async function writeChecked(
       return isWritten;
     });
   };
-  return writeRow(context.layout, tx, id, change, { gate, checking: deferred ? 'later' : 'now' });
+  const informed: RowChange = async before => {
+    await hearOfVersion(context, before);
+    return change(before);
+  };
+  return writeRow(context.layout, tx, id, informed, { gate, checking: deferred ? 'later' : 'now' });
 }
 
 function hasChecks(context: OperationContext, { schema, before, after }: PlannedChange): boolean {

@@ -33,7 +33,9 @@ export class IndexUpkeep {
     const indexed = indexes.flatMap(({ fields }) => fields);
     const fields = [...new Set([...(defaulted ?? indexed), ...indexed.filter(isFolded)])].sort();
     const isNeeded = version > 0 || fields.length > 0;
-    this.#backlog = isNeeded ? { fields: [], isUnique: false, wants: { version, fields } } : null;
+    this.#backlog = isNeeded
+      ? { fields: [], isUnique: false, wants: { version, fields }, ...(defaulted && { defaulted }) }
+      : null;
   }
 
   /** Adds what is missing, and begins to build it. What was dropped while this tab was open is not added again. */

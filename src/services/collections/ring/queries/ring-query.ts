@@ -166,8 +166,8 @@ export class RingQuery {
           ? map.pages(plan, options, onRun)
           : [(await map.page({ ...range, limit: Infinity }, options, onRun)).entries];
       for await (const entries of pages) {
-        if (plan.index)
-          readCount += entries.filter(([, one]) => !('row' in (one as IndexEntry))).length;
+        // A large row takes a read of its own.
+        if (plan.index && entries.some(([, one]) => !('row' in (one as IndexEntry)))) readCount++;
         const found = await this.#rowsOf(plan.index, entries, options);
         limit?.(found.map(({ row }) => row));
         parts.push(found);

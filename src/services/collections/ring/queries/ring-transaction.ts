@@ -9,6 +9,7 @@ import type { QueryOptions } from '../../support/query-types.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
+import { hearOfVersion } from '../schema/later-rows.ts';
 import { inRows } from '../writes/row-limit.ts';
 import { applySteps } from '../writes/row-operations.ts';
 import { entriesIn, mapOf, rowsIn } from './index-reader.ts';
@@ -30,6 +31,7 @@ export class RingTransaction implements TransactionRows {
     await open();
     await guard(this.#tx, layout.rows.locate(this.#tx, rowKey(id)));
     const { value } = await layout.rows.locate(this.#tx, rowKey(id));
+    await hearOfVersion(this.#context, value as StoredRow | undefined);
     return value === undefined ? undefined : validator.read(value as StoredRow);
   }
 

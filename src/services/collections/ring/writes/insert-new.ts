@@ -1,6 +1,7 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { constraintCount } from '../../model/constraints/constraint.ts';
+import { isOld } from '../../model/schema/versions.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { Entry, PlannedRow } from './planned-row.ts';
@@ -63,11 +64,12 @@ export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean
  * a row or a unique value exists already, or the collection has changed since the rows were planned.
  */
 export async function insertIfNew(
-  { layout, guard, validator }: OperationContext,
+  context: OperationContext,
   schema: SchemaRecord,
   { runs }: RowBatch,
   options: StoreCallOptions,
 ): Promise<boolean> {
+  const { layout, guard } = context;
   const isRepeated = [...runs.values()].some(
     entries => new Set(entries.map(({ key }) => key)).size < entries.length,
   );
@@ -75,7 +77,9 @@ export async function insertIfNew(
   // A network that continues another one has to note each row in its journal.
   if (isRepeated || !isCurrent || layout.rows.journal?.isActive) return false;
   // Such rows need the checks of a single write.
-  const isOutdated = (schema.latest?.version ?? 0) > validator.version;
+  const isOutdated =
+    isOld(context, schema) &&
+    (schema.latest !== undefined || schema.indexes.some(one => one.isUnique));
   const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
   if (hasChecks || isOutdated || !isEnforced(schema)) return false;
   const insertRun = async (
