@@ -8,6 +8,7 @@ export const versionsArea: Area = {
   tests: [
     'test/services/collections/versions/deploys.test.ts',
     'test/services/collections/versions/older-files.test.ts',
+    'test/services/collections/versions/old-pages.test.ts',
     'test/services/collections/versions/whole-commits.sim.test.ts',
   ],
   mutants: mutantsOf({
