@@ -1,6 +1,6 @@
 import { faultsOf, isItem, itemsOf, type Rows, type Terms } from './model.ts';
 import { rulesOf } from './page.ts';
-import type { Bulk, Operation, Query, Read, Release, Schema, Write } from './program.ts';
+import type { Bulk, Id, Operation, Query, Read, Release, Schema, Write } from './program.ts';
 
 export type Call = Write | Operation | Read | Bulk | { readonly type: 'undo' };
 
@@ -14,6 +14,8 @@ export class Deployment {
   isReady = false;
   /** Old rows have broken the new unique index, which is then removed until a page builds it again. */
   isUniqueInDoubt = false;
+  /** The keys of the rows that have broken a rule of release 1. */
+  readonly broken = new Set<Id>();
   readonly #schema: Schema;
 
   constructor(schema: Schema) {
@@ -46,9 +48,12 @@ export class Deployment {
 
   /** Called with each state of the rows. */
   note(rows: Rows): void {
-    const { unique } = this.#schema;
-    if (!this.hasBegun || !unique?.isLate) return;
-    this.isUniqueInDoubt ||= itemsOf(rows).some(row => faultsOf(rows, row, { unique }).length > 0);
+    const terms = this.termsOf(1);
+    for (const row of this.hasBegun ? itemsOf(rows) : []) {
+      const faults = faultsOf(rows, row, terms);
+      if (faults.length > 0) this.broken.add(row.id);
+      this.isUniqueInDoubt ||= faults.includes('duplicate');
+    }
   }
 
   /** Whether the rows may have a higher version than such a page. */

@@ -316,17 +316,19 @@ const modeLists = weighted(
 );
 
 const programs = fc
-  .tuple(schemas, flavours, modeLists, maybe(3, yes))
-  .chain(([schema, flavour, modes, hasBallast]) =>
-    stepsOf(schema, flavour, modes.length).map(steps => ({
-      schema,
-      modes,
-      ...(hasBallast && { hasBallast }),
-      steps,
-    })),
+  .tuple(schemas, flavours, modeLists)
+  .chain(([schema, flavour, modes]) =>
+    stepsOf(schema, flavour, modes.length).map(steps => ({ schema, modes, steps })),
   );
 
 export function generate(seed: number): Program {
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
-  return { seed, ...(seed % 8 === 0 && { hasReplicas: true }), ...program! };
+  // Both make a program several times slower, so their share is fixed.
+  const [hasReplicas, hasBallast] = [seed % 10 === 0, seed % 100 === 55];
+  return {
+    seed,
+    ...(hasReplicas && { hasReplicas }),
+    ...(hasBallast && { hasBallast }),
+    ...program!,
+  };
 }

@@ -62,7 +62,7 @@ export async function checkConflicts(
   const listed = [...(await lists.conflicts()), ...(await items.conflicts())].map(({ id }) => id);
   const isRight =
     [...losers.map(id => [id]), ...news].every(ids => ids.some(id => listed.includes(id))) &&
-    listed.every(id => losers.includes(id) || pairs.flat().includes(id));
+    listed.every(id => [...losers, ...pairs.flat(), ...judge.deployment.broken].includes(id));
   if (!isRight) {
     throw new Difference(
       'conflicts() is wrong',
