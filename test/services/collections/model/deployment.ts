@@ -14,6 +14,8 @@ export class Deployment {
   isReady = false;
   /** Old rows have broken the new unique index, which is then removed until a page builds it again. */
   isUniqueInDoubt = false;
+  /** Whether that has been so at any time. */
+  hadDuplicates = false;
   /** The keys of the rows that have broken a rule of release 1. */
   readonly broken = new Set<Id>();
   readonly #schema: Schema;
@@ -53,6 +55,7 @@ export class Deployment {
       const faults = faultsOf(rows, row, terms);
       if (faults.length > 0) this.broken.add(row.id);
       this.isUniqueInDoubt ||= faults.includes('duplicate');
+      this.hadDuplicates ||= this.isUniqueInDoubt;
     }
   }
 

@@ -18,6 +18,8 @@ export interface Edit {
   readonly referred: readonly Id[];
   /** Whether its local run was complete, and had no query and no cascade. Otherwise the outbox may or may not check what it saw. */
   readonly isPlain: boolean;
+  /** Whether the real local rows may have differed from `saw`. */
+  readonly isVague?: boolean;
 }
 
 export function localTerms(terms: Terms): Terms {
@@ -83,7 +85,16 @@ export function commit(
   const mayDepend = [...touched, ...parents, ...edit.referred].some(
     id => isReplaced(id) || isOrphan(id),
   );
-  return mayDepend ? [refusal, ...outcomes] : outcomes;
+  // A rejected edit may have been meant to move a row out of this one's cascade.
+  const operations = 'operations' in edit.write ? edit.write.operations : [edit.write];
+  const cascades = Boolean(terms.list?.cascades ?? terms.parent?.cascades);
+  const mayLose =
+    cascades &&
+    !terms.isLocal &&
+    rejected.size > 0 &&
+    saw.size > 0 &&
+    operations.some(({ type }) => type === 'delete');
+  return mayDepend || mayLose || edit.isVague ? [refusal, ...outcomes] : outcomes;
 }
 
 /** A patch that is upgraded has only the fields that differ from the row that its author saw. */

@@ -22,6 +22,8 @@ type Saved = {
   readonly id: string;
   readonly edit: Edit;
   readonly isCancelled?: 'surely' | 'perhaps';
+  /** Of a client without `offline`: how the call ends, or null if its page ends first. */
+  readonly call?: Promise<End | null>;
 };
 
 /** A step of undo or redo. */
@@ -40,6 +42,8 @@ export class User {
   #copy: Rows = new Map();
   #pending: Saved[] = [];
   #rejected: Saved[] = [];
+  #endPage!: (end: null) => void;
+  #pageEnd = new Promise<null>(resolve => (this.#endPage = resolve));
 
   constructor(tab: Tab, tabs: Tabs, judge: Judge, host?: User) {
     this.tab = tab;
@@ -66,6 +70,17 @@ export class User {
     return withPending(this.#copy, edits, this.#terms, new Set(gone.map(({ edit }) => edit.name)));
   }
 
+  /** Local rows know one owner of each unique value. Once two rows have shared one, they may miss a duplicate. */
+  get isVague(): boolean {
+    const { tab, release, judge } = this;
+    return tab.isOffline && release === 1 && judge.deployment.hadDuplicates;
+  }
+
+  /** Whether `rows` says what the tab shows. */
+  get isKnown(): boolean {
+    return !this.isVague || this.#pending.length === 0;
+  }
+
   get #terms() {
     return this.judge.deployment.termsOf(this.release);
   }
@@ -86,7 +101,10 @@ export class User {
   editOf(write: Write): Edit {
     const name = this.judge.newName();
     const saw = this.queues(write) ? this.rows() : null;
-    return editOf({ name, write, release: this.release }, saw, this.#terms);
+    const edit = editOf({ name, write, release: this.release }, saw, this.#terms);
+    return this.isKnown && !(this.isVague && this.tab.isCut)
+      ? edit
+      : { ...edit, isPlain: false, isVague: true };
   }
 
   /** What the local rows make of an edit. */
@@ -175,6 +193,8 @@ export class User {
     this.judge.deployment.hasBegun ||= release === 1;
     this.judge.deployment.note(this.judge.rows);
     await this.tabs.reload(this.tab, release, { crashes });
+    this.#endPage(null);
+    this.#pageEnd = new Promise(resolve => (this.#endPage = resolve));
     [this.done, this.undone] = [[], []];
     this.judge.behind.add(this.tab);
     for (const view of this.#views.keys()) this.observe(view);
@@ -188,7 +208,7 @@ export class User {
 
   async checkViews(): Promise<void> {
     const { tab } = this;
-    for (const view of tab.isCut && !tab.isOffline ? [] : this.#views.keys()) {
+    for (const view of (tab.isCut && !tab.isOffline) || !this.isKnown ? [] : this.#views.keys()) {
       const { query, size = 50, optimistic = false } = view;
       const rows = this.rows({ optimistic });
       const expected = select(rows, query, this.judge.deployment.termsOf(1)).slice(0, size);
@@ -228,9 +248,12 @@ export class User {
     const saving = tab.isOffline ? called : Promise.race([called, listed.then(() => null)]);
     const end = await this.tabs.inTime(saving, () => 'saving a write');
     const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
-    if (end) this.judge.check(`offline ${write.type}`, tab, permitted, end);
+    if (end && !edit.isVague) this.judge.check(`offline ${write.type}`, tab, permitted, end);
     if (!end?.code) {
-      this.#pending.push({ id: await this.tabs.inTime(listed, () => 'listing a write'), edit });
+      const id = await this.tabs.inTime(listed, () => 'listing a write');
+      const isWaiting = tab.mode === 'client' && !('operations' in write);
+      const call = isWaiting && Promise.race([called, this.#pageEnd]);
+      this.#pending.push({ id, edit, ...(call && { call }) });
     }
     if (!end?.code) this.record(write, local[0]!);
     stop();
@@ -281,12 +304,16 @@ export class User {
         ...(isCancelled ? [{ rows, code: 'cancelled' }] : []),
         ...(isCancelled === 'surely' ? [] : this.outcomes(rows, edit, rejected)),
       ]);
-      const end = error ? { code: error.code ?? error.name, message: error.message } : {};
+      // The outbox does not keep a refusal that a waiting call has got.
+      const told =
+        saved.call && (await this.tabs.inTime(saved.call, () => 'a write that was sent'));
+      const listed = error ? { code: error.code ?? error.name, message: error.message } : {};
+      const end = told?.code ? told : listed;
       const what = `${isCancelled ? 'cancelled' : 'sent'} ${edit.write.type}`;
       const found = this.judge.check(what, this.tab, permitted, end);
       states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
       for (const { rows } of states) this.judge.deployment.note(rows);
-      if (error) this.#rejected.push(saved);
+      if (error && !told?.code) this.#rejected.push(saved);
     }
     if (rejections.length > 0) {
       throw new Difference('the outbox has an unexpected rejection', show(rejections));
