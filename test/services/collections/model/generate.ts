@@ -185,6 +185,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const children = record({ id: itemIds, list: maybe(70, listIds), parent: maybe(50, itemIds) });
   const removal = typed('delete', { id: fc.oneof(itemIds, listIds) });
   const insertion = typed('insert', { row: items });
+  const replacement = typed('put', { row: items });
   const cancel = typed('cancel', { at });
   const wait = typed('wait', { ms: pick(100, 2_500, 8_000) });
   const disconnect = typed('disconnect', { isNoticed: maybe(30, yes) });
@@ -194,8 +195,11 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const calls = {
     groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
     undo: row(
-      group({ isUndoable: yes }),
-      maybe(40, elsewhere(writes)),
+      fc.oneof(
+        group({ isUndoable: yes }),
+        group({ isUndoable: yes, operations: several(replacement, 1, 2) }),
+      ),
+      maybe(60, elsewhere(fc.oneof(writes, replacement))),
       typed('undo'),
       several(record({ type: pick('undo', 'redo', 'redo') }), 0, 2),
     ),
@@ -237,15 +241,15 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     ),
     // The key of a row that is edited offline goes to another row.
     rivalries: row(
-      maybe(70, removal),
+      fc.oneof(removal, replacement),
       disconnect,
       maybe(70, insertion),
       several(fc.oneof(rowWrites, writes, typed('put', { row: children })), 1, 3),
-      maybe(50, elsewhere(removal)),
+      maybe(70, elsewhere(typed('delete', { id: itemIds }))),
       elsewhere(insertion),
       reconnect,
       maybe(60, row(elsewhere(removal), typed('retry'))),
-    ),
+    ).map(steps => focused(steps, 'a')),
     cancellations: row(disconnect, writes, maybe(70, wait), cancel, maybe(50, wait), reconnect),
     interruptions: one(
       typed('reload'),
