@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import * as z from 'zod';
-import { jsonLine } from '../../../../member/snapshots/json-lines.ts';
+import { toPlain } from '../../../../src/services/collections/import-export/plain-value.ts';
 import { markedAsStored } from '../../../../src/services/collections/import-export/stored-marks.ts';
 import {
   collection,
@@ -94,7 +94,7 @@ describe('the rows of a dump', () => {
     const row = z.object({ id: z.number(), price, data: z.unknown() }).refine(r => r.price < 999);
     const goods = collection(new MemoryStore(), 'goods', { row });
     const stored = { id: 1, price: 350, data: [Uint8Array.of(1), { $bytes: 'own' }] };
-    await importFile(goods, jsonLine(markedAsStored(stored)));
+    await importFile(goods, JSON.stringify(toPlain(markedAsStored(stored) as never)));
     expect(await goods.get(1)).to.deep.equal(stored);
   });
 });
