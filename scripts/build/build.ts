@@ -89,7 +89,8 @@ async function buildForBundlers(out: string): Promise<void> {
         minify: false, // Readable in a debugger, without source maps of three times its size.
         rolldownOptions: {
           external: id => id.startsWith('node:') || isDependency(id),
-          output: { chunkFileNames: 'chunks/[name]-[hash].js' },
+          // The declarations have the doc comments.
+          output: { chunkFileNames: 'chunks/[name]-[hash].js', comments: { jsdoc: false } },
         },
       },
     }),
