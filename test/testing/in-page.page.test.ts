@@ -34,7 +34,7 @@ describe('a test network inside a page', () => {
     await bobs.insert({ id: 'b' });
     await anns.insert({ id: 'c' });
     await net.settled();
-    expect([await idsIn(anns), await idsIn(bobs)]).to.deep.equal(['a,c', 'a']);
+    expect([await idsIn(anns), await idsIn(bobs)]).to.deep.equal(['a,c', 'a,b']);
     expect(outbox(before).state.pending).to.have.length(1);
 
     await bob.crash();

@@ -99,8 +99,9 @@ export class ViewWorld {
   #afterDeparture(first: number[]): number[] {
     const toFirst = first.slice(this.#messagesAt).filter(id => this.#messages.get(id).to === 0);
     const inputs = toFirst.map(id => encodeInput('deliver', id));
-    if (this.#options.goodbyeCount > 0)
+    if (this.#options.goodbyeCount > 0) {
       inputs.push(encodeInput('meet', 1 + 16), encodeInput('goodbye'));
+    }
     return inputs.reduce((state, input) => this.after(state, plainMove(0, input)).next, first);
   }
 

@@ -69,7 +69,7 @@ describe('Copier', () => {
     });
     const { items } = source.keeper('B');
     for (const item of [itemOf(K1, 3), itemOf(K2, 3), itemOf(K1, 4)]) items.put(item);
-    const said = source.ask('B', payload) as ReplicaPullOk;
+    const said = source.ask('B', payload);
     expect(said).to.deep.include({ changed: [itemOf(K1, 4), itemOf(K2, 3)], different: [] });
     answer(said);
     expect(behind.questions).to.deep.equal([]);

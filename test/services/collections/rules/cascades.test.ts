@@ -94,12 +94,12 @@ describeInLabs('a cascade', (it, lab) => {
   it('reaches a child whose parent is a default that an older page has left out', async () => {
     const [store, other] = [await lab.openTab(), await lab.openTab()];
     const lists = collection(store, 'lists');
+    await lists.insert({ id: 'inbox' });
+    await collection(other, 'cards').insert({ id: 'old' });
     const cards = collection(store, 'cards', {
       row: v.object({ id: v.string(), list: v.optional(v.string(), 'inbox') }),
       references: { list: { to: lists, onDelete: 'cascade' } },
     });
-    await Promise.all([lists.insert({ id: 'inbox' }), cards.ready()]);
-    await collection(other, 'cards').insert({ id: 'old' });
     await lists.delete('inbox');
     expect(await keysOf(cards)).to.equal('');
   });
