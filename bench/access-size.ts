@@ -31,5 +31,5 @@ export async function measureSize(): Promise<Row> {
     for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
   }
   const { brotli } = sizeOf(...Array.from(loaded, ({ code }) => code));
-  return ['a WebSocket client with collections', `${Math.round(brotli / 1_000)} kB`, '60 kB'];
+  return ['a WebSocket client with collections', `${Math.round(brotli / 1_000)} kB`, '55 kB'];
 }

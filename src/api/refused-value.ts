@@ -1,5 +1,4 @@
-import { DEPTH_MAX } from '../core/kernel/codec.ts';
-import { findFlaw, isBytes, type Flaw } from '../core/kernel/flaw.ts';
+import { DEPTH_MAX, findFlaw, isBytes, type Flaw } from '../core/kernel/flaw.ts';
 import type { Value } from '../core/kernel/value.ts';
 
 type Path = readonly (string | number)[];

@@ -1,5 +1,5 @@
 import { Decoder, Encoder } from '@msgpack/msgpack';
-import { findFlaw } from './flaw.ts';
+import { DEPTH_MAX, findFlaw } from './flaw.ts';
 import { decodeWithMarks } from './marked-text.ts';
 import { prescan } from './prescan.ts';
 import type { Value } from './value.ts';
@@ -16,8 +16,7 @@ export const ENCODED_BYTES_MAX = 2 * 2 ** 20;
 /** The same for a message between peers and for a record of a store, which may hold a large plan. */
 export const LARGE_BYTES_MAX = 32 * 2 ** 20;
 
-/** Maximum nesting depth, checked on both sides, so that the result does not depend on a peer's stack size. */
-export const DEPTH_MAX = 64;
+export { DEPTH_MAX };
 
 // The library counts the numbers and strings in the innermost array or object as one more level.
 const encoder = new Encoder({ maxDepth: DEPTH_MAX + 1, ignoreUndefined: false });

@@ -1,3 +1,6 @@
+/** Maximum nesting depth, checked on both sides, so that the result does not depend on a peer's stack size. */
+export const DEPTH_MAX = 64;
+
 /** The first part of a value that keeps it from being a `Value`. */
 export type Flaw = {
   /** Names of members and indexes of items that lead to the part, the innermost first. */

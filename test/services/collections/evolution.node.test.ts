@@ -59,11 +59,14 @@ for (const [release, formerCollection] of Object.entries({
         upgrade: ({ name, ...rest }) => ({ ...rest, title: `${String(name)}!` }),
       });
       await notes.ready();
-      await former.insert({ id: 3, name: 'late' });
+      // The former page cannot keep the constraint on the renamed field. Earlier releases do not notice that.
+      const late = former.insert({ id: 3, name: 'late' });
+      if (release === 'today') assert.equal(await codeOf(late), 'outdated');
+      else await late;
       await notes.update(0, { title: 'own' });
       const rows = await notes.where({}).orderBy('title').all();
       assert.deepEqual(rows, [
-        { id: 3, title: 'late!' },
+        ...(release === 'today' ? [] : [{ id: 3, title: 'late!' }]),
         { id: 1, title: 'n1!' },
         { id: 2, title: 'n2!' },
         { id: 0, title: 'own' },

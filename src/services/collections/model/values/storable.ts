@@ -1,4 +1,4 @@
-import { whyUnstorable } from '../../../../kit/codec.ts';
+import { whyUnstorable } from '../../../../kit/storable.ts';
 import { sizeOf } from '../../../../kit/value-size.ts';
 import { invalid } from '../errors.ts';
 import type { StoredRow } from './stored-row.ts';
