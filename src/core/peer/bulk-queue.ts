@@ -2,11 +2,8 @@ import { isSameBytes } from '../kernel/bytes.ts';
 import { textOf } from '../replication/locks/plan.ts';
 import { isBulk, isStrange, type PeerMessage } from './protocol.ts';
 
-/** A message with values that needs more than one frame is bulk. */
+/** A message with values, or a copy, that needs more than one frame is bulk. */
 const LARGE_BYTES = 16_000;
-
-/** A smaller copy mostly says that nothing is missing. Its slots are blocked until it arrives, so it must not queue. */
-const COPY_BYTES = 4_000;
 
 /** The messages of a large plan are bulk from this size on, also without values. */
 const LARGE_PLAN_BYTES = 128_000;
@@ -54,7 +51,7 @@ export class BulkQueue {
     const isLarge =
       (length > LARGE_BYTES && VALUE_TYPES.test(type)) ||
       (length > LARGE_PLAN_BYTES && type.startsWith('transaction.')) ||
-      ((!bytes || length > COPY_BYTES || isPart) && isBulk(message));
+      ((!bytes || length > LARGE_BYTES || isPart) && isBulk(message));
     const topic = this.#entries.length > 0 ? topicOf(message) : null;
     const isFollowing = topic !== null && this.#entries.some(entry => entry.topic === topic);
     if (!isLarge && !isFollowing) return 'usual';
