@@ -2,18 +2,10 @@ import { tieTo } from '../../kit/unawaited.ts';
 import type { RowId } from './model/index-entry.ts';
 import { copyInput } from './model/input.ts';
 import { checkId } from './model/schema/row-validator.ts';
-import type { RowContext, RowStep } from './support/backend.ts';
+import type { RowCall, RowContext } from './support/backend.ts';
 import { readWhere } from './support/query-steps.ts';
 import type { Conditions, WhereOptions } from './support/query-types.ts';
-import {
-  applyStep,
-  deleteStep,
-  insertStep,
-  putStep,
-  updateStep,
-  useIn,
-  type RowUpdate,
-} from './support/row-steps.ts';
+import { applyStep, stepFor, useIn, type RowUpdate } from './support/row-steps.ts';
 import type { StoreTransaction } from './support/store.ts';
 import { TransactionQuery } from './transaction-query.ts';
 import { checks } from './model/errors.ts';
@@ -55,25 +47,26 @@ export class RowOperations<Row, Input> {
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
   insert(input: Input): Promise<Row> {
-    return this.#apply(insertStep(this.#context, copyInput(input)));
+    return this.#apply({ type: 'insert', input });
   }
 
   /** Adds a row, or replaces the row with the same key. Returns the stored row. */
   put(input: Input): Promise<Row> {
-    return this.#apply(putStep(this.#context, copyInput(input)));
+    return this.#apply({ type: 'put', input });
   }
 
   /** Changes the named fields of a row and returns the row. Rejects with `not-found` if it does not exist. */
   update(id: RowId, update: RowUpdate<Row, Input>): Promise<Row> {
-    return this.#apply(updateStep(this.#context, id, copyInput(update)));
+    return this.#apply({ type: 'update', id, update });
   }
 
   /** Deletes a row. Returns whether it existed. */
   delete(id: RowId): Promise<boolean> {
-    return this.#apply(deleteStep(this.#context, id));
+    return this.#apply({ type: 'delete', id });
   }
 
-  #apply<Result>(step: Promise<RowStep>): Promise<Result> {
+  #apply<Result>(call: RowCall): Promise<Result> {
+    const step = stepFor(this.#context, copyInput(call));
     const apply = async (): Promise<unknown> =>
       await applyStep(this.#context, this.#tx, await step, { isDeferred: this.#isDeferred });
     return tieTo(this.#tx, apply()) as Promise<Result>;

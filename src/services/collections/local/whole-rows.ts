@@ -2,13 +2,11 @@ import type { StoredRow } from '../model/values/stored-row.ts';
 import type { RowContext } from '../support/backend.ts';
 import { readWhere } from '../support/query-steps.ts';
 import type { StoreCallOptions } from '../support/store.ts';
-import { within } from '../support/waiting.ts';
+import { PATIENCE_MS, within } from '../support/waiting.ts';
 import { isTransient } from './offline/failures.ts';
 import { loadedEngine, reportOutbox, withEngine } from './offline/on-demand.ts';
 import { remoteOf } from './remote.ts';
-
-/** How long offline collections wait for a sign of the ring, as for any read. */
-const PATIENCE_MS = 2_000;
+import { useRing } from './use-ring.ts';
 
 type Tables = (readonly StoredRow[])[];
 
@@ -25,7 +23,8 @@ export async function wholeRows(
   if (!first) return [];
   const { store, environment } = first;
   const read = (): Promise<Tables | null> =>
-    remoteOf(store)?.wholeRows(contexts, copies, options) ?? readRing(first, contexts, options);
+    remoteOf(store)?.wholeRows(contexts, copies, options) ??
+    useRing(first)(ring => ring.wholeRows(contexts, options));
   const hasEngine = loadedEngine(store) || reportOutbox(store).status === 'connecting';
   const engine = hasEngine ? await withEngine(store, loaded => loaded) : undefined;
   const offline = contexts.find(context => engine?.isOffline(context));
@@ -46,13 +45,4 @@ export async function wholeRows(
     return null;
   }
   return reading;
-}
-
-async function readRing(
-  { environment }: RowContext,
-  contexts: readonly RowContext[],
-  options: StoreCallOptions,
-): Promise<Tables> {
-  const { readCollections } = await environment.external(import('../ring/whole-collections.ts'));
-  return readCollections(contexts, options);
 }

@@ -1,12 +1,10 @@
 import type { Value } from '../../../index.ts';
 import { storedIntervalOf } from './constraints/intervals.ts';
 import { sortedKey, spanEntryOf } from './constraints/span-index.ts';
-import { entryOf, hasEntry, indexKey, type RowId, type StoredRow } from './index-entry.ts';
+import { entryOf, hasEntry, indexKey, type NewRow } from './index-entry.ts';
 import type { IndexDeclaration } from './schema-record.ts';
 
 /* The entry of a row in any kind of index: an ordinary one, a backlog or a span index. Rows have their folded fields. */
-
-type Keyed = { readonly id: RowId; readonly row: StoredRow };
 
 /**
  * Undefined if the row has no entry. `isChecked`: the write checks the row's interval, so it belongs in the sorted part
@@ -14,7 +12,7 @@ type Keyed = { readonly id: RowId; readonly row: StoredRow };
  */
 export function entryKey(
   index: IndexDeclaration,
-  { id, row }: Keyed,
+  { id, row }: NewRow,
   isChecked: boolean,
 ): string | undefined {
   if (!index.span) return hasEntry(index, row) ? indexKey(index, row, id) : undefined;
@@ -25,7 +23,7 @@ export function entryKey(
 
 export function entryValue(
   index: IndexDeclaration,
-  { id, row }: Keyed,
+  { id, row }: NewRow,
   source?: { random(): number },
 ): Value {
   if (index.span) return spanEntryOf(id, storedIntervalOf(index.span, row) ?? 'invalid');

@@ -15,7 +15,8 @@ import {
   type RowStep,
   type TransactionRows,
 } from '../support/backend.ts';
-import { reportLasting } from '../support/environment.ts';
+import { environmentOf, reportLasting } from '../support/environment.ts';
+import { readWhere } from '../support/query-steps.ts';
 import type { QueryOptions, ReadOptions } from '../support/query-types.ts';
 import type { RowCopy, SourcePorts } from '../support/row-copy.ts';
 import {
@@ -41,7 +42,7 @@ import { RingTransaction } from './queries/ring-transaction.ts';
 import { Salvage, type RowGap } from './recovery/salvage.ts';
 import { RowCache, type CachePorts } from './row-cache.ts';
 import { observePart } from './runs/observed-runs.ts';
-import { TakeOver, type OnRowConflict } from './schema/take-over.ts';
+import { TakeOver } from './schema/take-over.ts';
 import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
 import { applySteps } from './writes/row-operations.ts';
 import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
@@ -49,6 +50,8 @@ import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
 const backends = new WeakMap<RowContext, RingBackend>();
 /** A page may open one collection several times, and each of its caches must hear of all its writes. */
 const cachesOf = /* @__PURE__ */ perStore<Set<RowCache>>();
+/** Likewise, all its writes share one order. */
+const queueOf = /* @__PURE__ */ perStore<WriteQueue<RowStep>>();
 
 export function ringOf(context: RowContext): RingBackend {
   const backend = backends.get(context) ?? new RingBackend(context);
@@ -102,10 +105,10 @@ export class RingBackend implements Backend {
     this.context = context;
     backends.set(context, this);
     this.conflicts = new RowConflicts(context);
-    this.#upkeep = new IndexUpkeep(context, context.indexes);
+    this.#upkeep = new IndexUpkeep(context);
     this.#rules = new ConstraintUpkeep(context, this.#constraints);
-    this.#queue = WriteQueue.of(store, name);
-    this.#takeOver = new TakeOver(context, this.conflicts, context.onConflict as OnRowConflict);
+    this.#queue = queueOf(store, name, () => new WriteQueue(environmentOf(store)));
+    this.#takeOver = new TakeOver(context, this.conflicts);
     this.#salvage = new Salvage(context);
     this.#barrier = new MergeBarrier(context, this.#takeOver, this.conflicts, () => {
       this.#salvage.suspect();
@@ -130,6 +133,12 @@ export class RingBackend implements Backend {
 
   count(query: QueryOptions, options: ReadOptions): Promise<number> {
     return new RingQuery(this.context, query).count(readOptions(options));
+  }
+
+  /** All rows of these collections of the same store, as they were at one moment. */
+  wholeRows(all: readonly RowContext[], call: StoreCallOptions): Promise<(readonly StoredRow[])[]> {
+    const queries = all.map(one => new RingQuery(ringOf(one).context, readWhere({}, false)));
+    return RingQuery.whole(queries, call);
   }
 
   observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {

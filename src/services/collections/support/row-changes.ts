@@ -16,6 +16,14 @@ export interface RowChange {
   readonly after: StoredRow | undefined;
 }
 
+export function rowName(collection: string, id: RowId): string {
+  return JSON.stringify([collection, id]);
+}
+
+export function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): string {
+  return rowName(context.name, id);
+}
+
 const recorded = new WeakMap<StoreTransaction, RowChange[]>();
 
 /** From now on the list has whatever is done to rows in this transaction, in its order. */

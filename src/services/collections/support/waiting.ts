@@ -10,6 +10,9 @@ import {
   type WaitOptions,
 } from '../../../kit/waiting.ts';
 
+/** How long a call waits for a ring that answered until just now, before it uses the local copy. */
+export const PATIENCE_MS = 2_000;
+
 /** Settles like the promise, or rejects with `aborted` as soon as the signal fires. */
 export function unlessAborted<T>(promise: Promise<T>, signal?: AbortSignal): Promise<T> {
   return unlessFired(promise, signal, aborted);

@@ -1,7 +1,7 @@
 import { asService } from '../../../kit/transactions.ts';
 import { visible } from '../model/schema/row-validator.ts';
 import { isSameValue } from '../model/values/same-value.ts';
-import { fieldsOf, replayChanges, type RowChange } from '../support/row-changes.ts';
+import { fieldsOf, nameOf, replayChanges, type RowChange } from '../support/row-changes.ts';
 import { useIn } from '../support/row-steps.ts';
 import type { PartitionStore, StoreCallOptions, StoreTransaction } from '../support/store.ts';
 import { checkedAtEnd } from '../support/last-checks.ts';
@@ -36,8 +36,4 @@ async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Prom
     }),
   );
   return rows.every(isSame => isSame);
-}
-
-function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): string {
-  return JSON.stringify([context.name, id]);
 }

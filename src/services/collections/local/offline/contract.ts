@@ -1,7 +1,6 @@
 import type { Transaction } from '../../../../index.ts';
 import type { RowOrder } from '../../model/queries/row-order.ts';
-import type { ObserveTerms, Rows } from '../../support/backend.ts';
-import type { StoreCallOptions } from '../../support/store.ts';
+import type { ObserveTerms } from '../../support/backend.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
 
@@ -69,10 +68,4 @@ export interface OutboxState {
 
 export interface ObserveRequest extends ObserveTerms {
   readonly order: RowOrder;
-}
-
-/** The engine's side of an offline collection. */
-export interface OfflineRows extends Rows {
-  /** Runs a write that cannot be stored, after the actions that are in the outbox. */
-  bypass<T>(direct: () => Promise<T>, options: StoreCallOptions): Promise<T>;
 }

@@ -1,6 +1,7 @@
-import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import type { StoredRow } from '../../model/index-entry.ts';
 import { creationsOf, withCreations } from '../../model/values/creation.ts';
 import type { RowStep } from '../../support/backend.ts';
+import { rowName } from '../../support/row-changes.ts';
 import { stepFilters } from '../../support/row-steps.ts';
 import type { ActionWork } from './catalog.ts';
 import { OutboxError } from './errors.ts';
@@ -22,10 +23,6 @@ import {
  * 3. It also fails if it writes a row that lacks the creation id that it has seen. A row without any id passes.
  * 4. If an action saw no row, but finds one and changes it, the row gets the action's creation id as a further one.
  */
-
-export function rowName(collection: string, id: RowId): string {
-  return JSON.stringify([collection, id]);
-}
 
 /** The work of an action under the rules above, for a transaction or a draft. */
 export function guarded(

@@ -1,5 +1,5 @@
 import type { StoredRow } from '../../model/index-entry.ts';
-import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
+import type { RowOrder } from '../../model/queries/row-order.ts';
 import { visible } from '../../model/schema/row-validator.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { SlotValue, Table } from './table.ts';
@@ -27,17 +27,7 @@ export class DraftQueries {
     });
   }
 
-  /** `writes` are those of the action so far, by slot. */
-  select(
-    table: Table,
-    writes: ReadonlyMap<string, SlotValue> | undefined,
-    { order, window }: { readonly order: RowOrder; readonly window: RowWindow },
-  ): RowPage {
-    const page = order.page(this.filter(table, writes, order), window);
-    return { rows: structuredClone(page.rows), end: page.end };
-  }
-
-  /** The rows that meet a condition, unordered. They are no copies. */
+  /** The rows that meet a condition, unordered. They are no copies. `writes` are those of the action so far, by slot. */
   filter(
     table: Table,
     writes: ReadonlyMap<string, SlotValue> | undefined,

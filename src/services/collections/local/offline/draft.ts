@@ -8,9 +8,8 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext, RowStep, TransactionRows } from '../../support/backend.ts';
 import { rowOrderOf } from '../../support/query-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
-import type { RowChange } from '../../support/row-changes.ts';
+import { rowName, type RowChange } from '../../support/row-changes.ts';
 import { Draft } from '../../support/row-steps.ts';
-import { rowName } from './dependencies.ts';
 import { DraftQueries } from './draft-queries.ts';
 import { runAsDraft } from './drafting.ts';
 import { cascadeLocally, checkLocalOverlaps, type LocalFilter } from './local-checks.ts';
@@ -142,9 +141,9 @@ export class DraftRun {
   #select({ name }: RowContext, order: RowOrder, window: RowWindow): RowPage | null {
     const table = this.#tables.get(name);
     if (!table?.hasCopy) return null;
-    const page = this.#queries.select(table, this.#writes.get(table), { order, window });
+    const page = order.page(this.#queries.filter(table, this.#writes.get(table), order), window);
     for (const row of page.rows) this.#got.add(rowName(name, order.idOf(row)));
-    return page;
+    return structuredClone(page);
   }
 
   async #apply(context: RowContext, step: RowStep, mode: WriteMode): Promise<unknown> {

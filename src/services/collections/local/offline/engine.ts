@@ -8,10 +8,10 @@ import { environmentOf } from '../../support/environment.ts';
 import type { RowChange } from '../../support/row-changes.ts';
 import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
-import { unlessAborted, within } from '../../support/waiting.ts';
+import { PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
 import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
-import type { OfflineRows, OutboxState } from './contract.ts';
+import type { OutboxState } from './contract.ts';
 import { withDependents } from './dependencies.ts';
 import { devices, type Device } from './device.ts';
 import { Disk } from './disk.ts';
@@ -19,7 +19,7 @@ import { leftError } from './errors.ts';
 import { Intake, type Ticket } from './intake.ts';
 import { memoryDevice } from './memory-device.ts';
 import { Mirror } from './mirror.ts';
-import { OfflineCollection, PATIENCE_MS, TIMEOUT_MS } from './offline-collection.ts';
+import { OfflineCollection, TIMEOUT_MS } from './offline-collection.ts';
 import { OutboxStates } from './outbox-states.ts';
 import { PageDevice } from './page-device.ts';
 import { idOf, type Intent } from './records.ts';
@@ -113,7 +113,7 @@ export class Engine {
   }
 
   /** Objects of one collection share a table, which follows the latest declaration. */
-  attach(context: RowContext): OfflineRows {
+  attach(context: RowContext): OfflineCollection {
     const known = this.#catalog.tables.get(context.name);
     const table = known ?? new Table(context, () => this.#synchronizer.wake());
     if (known && !isSameDeclaration(known.context, context)) known.redeclare(context);

@@ -9,6 +9,7 @@ import type {
   RowCall,
   RowContext,
   RowFeed,
+  Rows,
   RowSink,
   RowStep,
 } from '../../support/backend.ts';
@@ -17,8 +18,7 @@ import type { OfflineReadOptions, QueryOptions, ReadOptions } from '../../suppor
 import type { RowCopy } from '../../support/row-copy.ts';
 import { hasFunction } from '../../support/row-steps.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
-import { inTime, unlessAborted, within } from '../../support/waiting.ts';
-import type { OfflineRows } from './contract.ts';
+import { inTime, PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { leftError } from './errors.ts';
 import { isTransient } from './failures.ts';
 import type { Intake } from './intake.ts';
@@ -27,8 +27,6 @@ import { rowIntent } from './row-intent.ts';
 import { TableFeed, type TableFeedPorts } from './table-feed.ts';
 import type { Table, TableListener } from './table.ts';
 
-/** How long a call waits for a ring that answered until just now, before it uses the local copy. */
-export const PATIENCE_MS = 2_000;
 /** The default timeout of calls that cannot do without the ring. */
 export const TIMEOUT_MS = 10_000;
 
@@ -41,7 +39,7 @@ export interface OfflinePorts extends TableFeedPorts {
 }
 
 /** The reads and writes of one `Collection` object with `offline: true`. */
-export class OfflineCollection implements OfflineRows {
+export class OfflineCollection implements Rows {
   readonly #copy: TableCopy;
   readonly #table: Table;
   readonly #context: RowContext;
@@ -146,6 +144,7 @@ export class OfflineCollection implements OfflineRows {
     return (await intake.write(prepare, options)).result;
   }
 
+  /** Runs a write that cannot be stored, after the actions that are in the outbox. */
   async bypass<T>(
     direct: () => Promise<T>,
     { signal, timeoutMs = TIMEOUT_MS }: StoreCallOptions,

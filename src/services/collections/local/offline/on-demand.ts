@@ -5,9 +5,9 @@ import { CollectionError } from '../../model/errors.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf, reportLasting } from '../../support/environment.ts';
 import type { PartitionStore } from '../../support/store.ts';
-import type { OfflineRows } from './contract.ts';
 import { isInDraft, isReopened } from './drafting.ts';
 import type { Engine } from './engine.ts';
+import type { OfflineCollection } from './offline-collection.ts';
 
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
 const loaded = new WeakMap<PartitionStore, Engine>();
@@ -56,7 +56,7 @@ export function reportOutbox(store: PartitionStore): OutboxReport {
 /** Connects a collection to the engine: at once, so that its copy is kept up to date, and again after `close`. */
 export class OfflineLink {
   readonly #context: RowContext;
-  #rows: OfflineRows | undefined;
+  #rows: OfflineCollection | undefined;
 
   constructor(context: RowContext) {
     this.#context = context;
@@ -67,7 +67,7 @@ export class OfflineLink {
 
   /** `work` also hears whether the caller is part of a transaction's function. */
   readonly use = async <T>(
-    work: (rows: OfflineRows, isInside: boolean) => T | Promise<T>,
+    work: (rows: OfflineCollection, isInside: boolean) => T | Promise<T>,
   ): Promise<T> => {
     // The call would wait for the run that makes it.
     if (isInDraft()) {
@@ -77,7 +77,7 @@ export class OfflineLink {
     return this.#attach(rows => work(rows, isInside));
   };
 
-  #attach<T>(work: (rows: OfflineRows) => T | Promise<T>): Promise<T> {
+  #attach<T>(work: (rows: OfflineCollection) => T | Promise<T>): Promise<T> {
     return withEngine(this.#context.store, engine =>
       work((this.#rows ??= engine.attach(this.#context))),
     );

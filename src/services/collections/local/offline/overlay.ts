@@ -2,10 +2,10 @@ import type { Environment } from '../../../../index.ts';
 import { rowKey, type RowId } from '../../model/index-entry.ts';
 import { creationsOf } from '../../model/values/creation.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
-import type { RowChange } from '../../support/row-changes.ts';
+import { nameOf, rowName, type RowChange } from '../../support/row-changes.ts';
 import { within } from '../../support/waiting.ts';
 import type { Catalog } from './catalog.ts';
-import { guarded, rowName } from './dependencies.ts';
+import { guarded } from './dependencies.ts';
 import { DraftRun, notLocal } from './draft.ts';
 import { idOf, type Action, type SeenRow } from './records.ts';
 import { referencesOf } from '../../model/constraints/constraint.ts';
@@ -149,8 +149,4 @@ export class Overlay {
     const created = new Set(written.filter(({ before, after }) => !before && after).map(nameOf));
     return read.map(nameOf).filter(name => created.has(name));
   }
-}
-
-function nameOf({ context, id }: RowChange): string {
-  return rowName(context.name, id);
 }

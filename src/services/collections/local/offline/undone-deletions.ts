@@ -3,9 +3,8 @@ import { visible } from '../../model/schema/row-validator.ts';
 import { creationsOf } from '../../model/values/creation.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
-import type { RowChange } from '../../support/row-changes.ts';
+import { nameOf, rowName, type RowChange } from '../../support/row-changes.ts';
 import type { StoredChange } from './catalog.ts';
-import { rowName } from './dependencies.ts';
 import type { SavedAction } from './records.ts';
 
 /**
@@ -19,7 +18,7 @@ export async function checkUndoRestores(
   // The row before the action counts, and only if the action leaves it deleted.
   const net = new Map<string, RowChange>();
   for (const change of changes) {
-    const name = rowName(change.context.name, change.id);
+    const name = nameOf(change);
     net.set(name, { ...(net.get(name) ?? change), after: change.after });
   }
   const deleted = [...net].flatMap(([name, { context, id, before, after }]) =>

@@ -1,7 +1,7 @@
 import { describe } from '../../../../kit/checks.ts';
 import type { ReferenceRule } from '../../model/constraints/constraint.ts';
 import { CollectionError } from '../../model/errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { rowKey, type NewRow, type RowId } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -10,10 +10,8 @@ import { otherCollection, readAhead, untilTakenOver } from './other-collections.
 
 /* A row that refers to another one is its child. This is the child's side; deletion.ts has that of the parent. */
 
-type Child = { readonly id: RowId; readonly row: StoredRow };
-
 /** The key of the row's parent; null if it has none, or is its own. Throws `invalid-row`. */
-export function parentOf(name: string, rule: ReferenceRule, { id, row }: Child): RowId | null {
+export function parentOf(name: string, rule: ReferenceRule, { id, row }: NewRow): RowId | null {
   const parent = row[rule.field] ?? null;
   if (parent === null || (rule.collection === name && parent === id)) return null;
   if (typeof parent === 'string' || typeof parent === 'number') return parent;
@@ -26,7 +24,7 @@ export async function checkParent(
   context: OperationContext,
   tx: StoreTransaction,
   rule: ReferenceRule,
-  child: Child,
+  child: NewRow,
 ): Promise<void> {
   const parent = parentOf(context.name, rule, child);
   if (parent === null) return;
@@ -46,7 +44,7 @@ export async function checkParent(
 
 export function missingParent(
   { field, collection }: ReferenceRule,
-  { id, row }: Child,
+  { id, row }: NewRow,
 ): CollectionError {
   const subject = `the ${field} of the row ${JSON.stringify(id)} is ${JSON.stringify(row[field])}`;
   return new CollectionError('not-found', `${subject}, but ${collection} has no such row`);

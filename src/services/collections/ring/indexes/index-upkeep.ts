@@ -17,7 +17,6 @@ import { lacksSpans } from '../constraints/row-checks.ts';
 /** Keeps the stored schema in line with what this page declares: builds indexes, and brings old rows up to date. */
 export class IndexUpkeep {
   readonly #context: OperationContext;
-  readonly #indexes: readonly IndexDeclaration[];
   /** Null if the indexes are right for rows of any age. */
   readonly #backlog: IndexDeclaration | null;
   /** The ids under which the declarations were stored when this tab last saw them. */
@@ -26,11 +25,10 @@ export class IndexUpkeep {
   #building: Promise<void> | undefined;
   #hasDeclared = false;
 
-  constructor(context: OperationContext, indexes: readonly IndexDeclaration[]) {
+  constructor(context: OperationContext) {
     this.#context = context;
-    this.#indexes = indexes;
     const { version, defaulted } = context.validator;
-    const indexed = indexes.flatMap(({ fields }) => fields);
+    const indexed = context.indexes.flatMap(({ fields }) => fields);
     const fields = [...new Set([...(defaulted ?? indexed), ...indexed.filter(isFolded)])].sort();
     const isNeeded = version > 0 || fields.length > 0;
     this.#backlog = isNeeded
@@ -100,7 +98,7 @@ export class IndexUpkeep {
   }
 
   async #declare(isForced: boolean): Promise<SchemaRecord> {
-    const declared = [...this.#indexes, ...(this.#backlog ? [this.#backlog] : [])];
+    const declared = [...this.#context.indexes, ...(this.#backlog ? [this.#backlog] : [])];
     const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
       declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
     const { layout, key } = this.#context;
@@ -116,7 +114,7 @@ export class IndexUpkeep {
 
   /** Why a declared index could not be built. */
   #refusal(schema: SchemaRecord): CollectionError | undefined {
-    const gone = this.#indexes.filter(each => !findIndex(schema, each));
+    const gone = this.#context.indexes.filter(each => !findIndex(schema, each));
     const ids = new Set(gone.map(each => this.#ids.get(each)));
     const reason = schema.dropped?.find(each => each.reason && ids.has(each.id))?.reason;
     return reason && new CollectionError(reason.code, reason.message);

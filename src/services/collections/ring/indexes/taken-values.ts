@@ -1,9 +1,8 @@
 import type { Value } from '../../../../index.ts';
 import { sourceOf, withFolded } from '../../model/folded.ts';
-import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import { indexKey, type NewRow, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { IndexRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import type { NewRow } from '../writes/row-writer.ts';
 
 /** A row without the unique values that other rows have. */
 export interface FreedRow {

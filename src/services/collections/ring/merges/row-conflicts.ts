@@ -105,7 +105,7 @@ export class RowConflicts {
    */
   async record(tx: StoreTransaction, { id, row, fields }: Loss): Promise<boolean> {
     if (fields.length === 0) return true;
-    const partition = tx.partition(this.#partitionOf(id));
+    const partition = tx.partition(partitionOf(this.#context.layout, hashOf(id)));
     const key = encodeKey([hashOf(id), hashOf(row), ...fields]);
     if ((await partition.get(key)) !== undefined) return true;
     partition.put(key, row);
@@ -121,7 +121,7 @@ export class RowConflicts {
   resolve(id: RowId, options: StoreCallOptions): Promise<boolean> {
     const from = encodeKey([hashOf(id)]);
     return asService(this.#context.layout.store).transaction(async tx => {
-      const partition = tx.partition(this.#partitionOf(id));
+      const partition = tx.partition(partitionOf(this.#context.layout, hashOf(id)));
       const entries = await entriesOf(partition, { from, to: behindAll(from) });
       const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
       for (const [key] of own) partition.delete(key);
@@ -186,10 +186,6 @@ export class RowConflicts {
     return Array.from({ length: PARTITION_COUNT }, (_, at) =>
       partitionOf(this.#context.layout, at),
     );
-  }
-
-  #partitionOf(id: RowId): string {
-    return partitionOf(this.#context.layout, hashOf(id));
   }
 
   async #warnIfInvalid(lost: readonly string[]): Promise<void> {

@@ -1,5 +1,5 @@
 import { indexKey, rowKey, type IndexEntry, type StoredRow } from '../../model/index-entry.ts';
-import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
+import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { RUNS_AT_ONCE, type MapEntry, type MapRange, type SortedMap } from '../runs/sorted-map.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { Found, Rest } from '../../support/query-steps.ts';
@@ -24,23 +24,14 @@ export async function entriesIn(
   tx: StoreTransaction,
   map: SortedMap,
   range: MapRange,
-): Promise<MapEntry[]> {
-  const { entries, rest } = await map.readIn(tx, range);
-  if (rest === null || entries.length >= range.limit) return [...entries];
-  const others = { ...range, ...rest, limit: range.limit - entries.length };
-  return [...entries, ...(await (range.limit === Infinity ? allIn : oneByOne)(tx, map, others))];
-}
-
-async function oneByOne(
-  tx: StoreTransaction,
-  map: SortedMap,
-  range: MapRange,
+  isAtOnce = range.limit === Infinity,
 ): Promise<MapEntry[]> {
   const entries: MapEntry[] = [];
   for (let rest: Rest | null = range; rest !== null && entries.length < range.limit;) {
     const page = await map.readIn(tx, { ...range, ...rest, limit: range.limit - entries.length });
     entries.push(...page.entries);
     rest = page.rest;
+    if (rest && isAtOnce) return [...entries, ...(await allIn(tx, map, { ...range, ...rest }))];
   }
   return entries;
 }
@@ -54,41 +45,42 @@ async function allIn(tx: StoreTransaction, map: SortedMap, range: MapRange): Pro
   const pages: MapEntry[][] = [];
   for (let at = 0; at < parts.length; at += RUNS_AT_ONCE) {
     const some = parts.slice(at, at + RUNS_AT_ONCE);
-    pages.push(...(await Promise.all(some.map(part => oneByOne(tx, map, part)))));
+    pages.push(...(await Promise.all(some.map(part => entriesIn(tx, map, part, false)))));
   }
   return pages.flat();
 }
 
-/** The first rows of a range, in its direction. With `accepts`, other rows are skipped and do not count. */
+/** The first rows of a range, in its direction. One that has moved since its entry was read makes the commit fail. */
 export async function rowsIn(
   tx: StoreTransaction,
   source: Source,
   range: MapRange,
-  accepts: (row: StoredRow) => boolean = () => true,
 ): Promise<Found[]> {
-  // Skipped rows are rare, so the range is simply read again with a larger limit.
+  const { layout, schema, index } = source;
+  const rows = layout.rowsOf(schema);
+  // Moved rows are rare, so the range is simply read again with a larger limit.
   for (let { limit } = range; ; limit *= 2) {
     const entries = await entriesIn(tx, mapOf(source), { ...range, limit });
-    const found = (await rowsOf(tx, source, entries)).filter(({ row }) => accepts(row));
+    const own = index ? entries.map(([, value]) => value as IndexEntry) : [];
+    const large = own.filter(entry => !('row' in entry));
+    // First the bounds: a run that was split meanwhile costs the transaction one key, not one for each row.
+    await Promise.all(large.map(({ id }) => rows.runOf(tx, rowKey(id))));
+    const found = await rowsOf(index, entries, async key => (await rows.locate(tx, key)).value);
     if (found.length >= range.limit || entries.length < limit) return found.slice(0, range.limit);
   }
 }
 
-/** Reads large rows by their keys. One that has moved since its entry was read is left out; the commit will fail. */
-async function rowsOf(
-  tx: StoreTransaction,
-  { layout, schema, index }: Source,
+/** The rows of entries. `get` reads a large row by its key; one that has moved since its entry was read is left out. */
+export async function rowsOf(
+  index: IndexDeclaration | null,
   entries: readonly MapEntry[],
+  get: (key: string) => Promise<unknown>,
 ): Promise<Found[]> {
   if (index === null) return entries.map(([key, row]) => ({ key, row: row as StoredRow }));
-  const rows = layout.rowsOf(schema);
-  const large = entries.map(([, value]) => value as IndexEntry).filter(entry => !('row' in entry));
-  // First the bounds: a run that was split meanwhile costs the transaction one key, not one for each row.
-  await Promise.all(large.map(({ id }) => rows.runOf(tx, rowKey(id))));
   const found = entries.map(async ([key, value]): Promise<Found | null> => {
     const entry = value as IndexEntry;
     if ('row' in entry) return { key, row: entry.row };
-    const row = (await rows.locate(tx, rowKey(entry.id))).value as StoredRow | undefined;
+    const row = (await get(rowKey(entry.id))) as StoredRow | undefined;
     return row && indexKey(index, row, entry.id) === key ? { key, row } : null;
   });
   return (await Promise.all(found)).filter(each => each !== null);

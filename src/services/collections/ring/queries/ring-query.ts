@@ -1,10 +1,5 @@
-import {
-  indexKey,
-  rowKey,
-  type IndexEntry,
-  type NewRow,
-  type RowId,
-} from '../../model/index-entry.ts';
+import { withFolded } from '../../model/folded.ts';
+import { indexKey, type IndexEntry, type NewRow, type RowId } from '../../model/index-entry.ts';
 import type { Plan } from '../../model/queries/query-plan.ts';
 import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../model/schema-record.ts';
@@ -29,11 +24,11 @@ import type { QueryOptions } from '../../support/query-types.ts';
 import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
 import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { observedEntries } from '../runs/observed-runs.ts';
 import { WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
-import { PageDeriver } from './derive-page.ts';
-import { mapOf, type Source } from './index-reader.ts';
-import { LiveRows } from './live-rows.ts';
+import { mapOf, rowsOf, type Source } from './index-reader.ts';
+import { LiveRows, type Derived } from './live-rows.ts';
 import { readWhole, type RowLimit, type WholeRange } from './whole-reads.ts';
 
 /** Hear of the runs that a reading depends on. */
@@ -45,6 +40,8 @@ export class RingQuery {
   readonly #options: QueryOptions;
   /** Null when all rows are to be read. */
   readonly #plan: Plan | null;
+  /** The rows of the reported entries so far. Each change of a row replaces its entry, also if that has only its key. */
+  readonly #reported = new WeakMap<IndexEntry, Found>();
 
   constructor(context: OperationContext, options: QueryOptions) {
     this.#context = context;
@@ -109,10 +106,6 @@ export class RingQuery {
 
   observe(size: number, sink: RowSink): RowFeed {
     const { store, name } = this.#context.layout;
-    const deriver = new PageDeriver(this.#context, this.#options, async entry => {
-      const [found] = await this.#rowsOf(this.#plan?.index ?? null, [entry], {});
-      return found;
-    });
     let tell: (page: RowPage) => void = () => {};
     const live = new LiveRows<RowPage>(store, {
       schema: name,
@@ -122,13 +115,47 @@ export class RingQuery {
         return this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog }));
       },
       derive: async runs => {
-        const derived = await deriver.page(runs, size);
-        return derived && { ...derived, rows: await this.#present(derived.rows) };
+        const derived = await this.#derive(runs, size);
+        // The application may change its rows, and all queries share the reported ones.
+        return derived && { ...derived, rows: await this.#present(structuredClone(derived.rows)) };
       },
       tell: (page, isRead) => (isRead ? tell(page) : sink.show(page)),
       onError: error => sink.onError(error),
     });
     return { refresh: () => void live.refresh(), stop: live.start() };
+  }
+
+  /** Computes the first page from the entries that the observations of its runs have reported; null if it has to be read. */
+  async #derive(runs: ReadonlySet<string>, size: number): Promise<Derived<FoundPage> | null> {
+    const [plan, reverse] = [this.#plan, this.#options.isReversed];
+    const range = plan ? { ...plan, reverse, limit: size + 1 } : { ...WHOLE, limit: Infinity };
+    const observed = observedEntries(this.#context.layout.store, runs, range);
+    if (!observed) return null;
+    const { entries, runCount } = observed;
+    if (!plan) {
+      const all = await scan(this.#context, this.#options, [entries]);
+      return { rows: scanPage(all, { size }, reverse), runCount };
+    }
+    const { index } = plan;
+    const found = index
+      ? await Promise.all(entries.map(entry => this.#reportedRow(index, entry)))
+      : entries.map(([key, row]) => ({ key, row: row as StoredRow }));
+    if (!found.every(each => each !== undefined)) return null;
+    return { rows: pageOf(found, size, reverse), runCount };
+  }
+
+  /** Undefined if the row has moved since its entry was reported. */
+  async #reportedRow(index: IndexDeclaration, [key, value]: MapEntry): Promise<Found | undefined> {
+    const entry = value as IndexEntry;
+    const known = this.#reported.get(entry);
+    if (known) return known;
+    const [found] = await this.#rowsOf([[key, value]], {});
+    if (!found) return undefined;
+    // An older page may have put the row in the wrong place. A reading first moves it: see backlog.ts.
+    const current = withFolded([index], await this.#context.validator.current(found.row));
+    if (indexKey(index, current, entry.id) !== key) return undefined;
+    this.#reported.set(entry, found);
+    return found;
   }
 
   /** A tab that has slept may not have heard of a new version yet. The schema is read beside the rows, to save a round trip. */
@@ -168,7 +195,7 @@ export class RingQuery {
       for await (const entries of pages) {
         // A large row takes a read of its own.
         if (plan.index && entries.some(([, one]) => !('row' in (one as IndexEntry)))) readCount++;
-        const found = await this.#rowsOf(plan.index, entries, options);
+        const found = await this.#rowsOf(entries, options);
         limit?.(found.map(({ row }) => row));
         parts.push(found);
       }
@@ -236,29 +263,15 @@ export class RingQuery {
     while (rest !== null && found.length <= size) {
       const range = { from: rest.from, to: rest.to, reverse, limit: size + 1 - found.length };
       const page = await map.page(range, options, onRun);
-      found.push(...(await this.#rowsOf(plan.index, page.entries, options)));
+      found.push(...(await this.#rowsOf(page.entries, options)));
       rest = page.rest;
     }
     return pageOf(found, size, reverse);
   }
 
-  /** The rows of index entries. What has been changed since the entry was read is left out: it is elsewhere. */
-  async #rowsOf(
-    index: IndexDeclaration | null,
-    entries: readonly MapEntry[],
-    options: StoreCallOptions,
-  ): Promise<readonly Found[]> {
-    if (index === null) return entries.map(([key, row]) => ({ key, row: row as StoredRow }));
-    const found = await Promise.all(
-      entries.map(async ([key, value]) => {
-        const entry = value as IndexEntry;
-        if ('row' in entry) return { key, row: entry.row };
-        const row = await this.#context.layout.rows.get(rowKey(entry.id), options);
-        const isThere = row !== undefined && indexKey(index, row as StoredRow, entry.id) === key;
-        return isThere ? { key, row: row as StoredRow } : null;
-      }),
-    );
-    return found.filter(each => each !== null);
+  #rowsOf(entries: readonly MapEntry[], options: StoreCallOptions): Promise<readonly Found[]> {
+    const { layout } = this.#context;
+    return rowsOf(this.#plan?.index ?? null, entries, key => layout.rows.get(key, options));
   }
 
   async *#readAll(options: StoreCallOptions): AsyncGenerator<readonly Found[]> {
@@ -269,7 +282,7 @@ export class RingQuery {
     }
     const map = mapOf(await this.#open(plan, options));
     for await (const entries of map.pages(plan, options)) {
-      yield await this.#rowsOf(plan.index, entries, options);
+      yield await this.#rowsOf(entries, options);
     }
   }
 

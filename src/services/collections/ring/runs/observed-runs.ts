@@ -44,8 +44,7 @@ export function observePart(
   const listener = (changes: readonly StoreChange[]): void => {
     // What is above all entries, as its bounds are, concerns the whole run.
     const isInside = ({ sortKey }: StoreChange): boolean =>
-      compareKeys(sortKey, KEY_END) >= 0 ||
-      (compareKeys(sortKey, from) >= 0 && compareKeys(sortKey, to) < 0);
+      compareKeys(sortKey, KEY_END) >= 0 || isWithin(sortKey, { low: from, high: to });
     if (changes.some(isInside)) onChange(changes.every(isPlain));
   };
   const isKnown = observed.get(store)?.has(run);

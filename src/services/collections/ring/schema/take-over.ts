@@ -2,13 +2,19 @@ import { asService } from '../../../../kit/transactions.ts';
 import type { Environment } from '../../../../index.ts';
 import { invalid } from '../../model/errors.ts';
 import { inParts } from '../writes/in-parts.ts';
-import { rowKey, type IndexEntry, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import {
+  rowKey,
+  type IndexEntry,
+  type NewRow,
+  type RowId,
+  type StoredRow,
+} from '../../model/index-entry.ts';
 import { asSchema, SCHEMA, type Founding, type Layout } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { TWICE_BYTES_MAX, type RowConflicts } from '../merges/row-conflicts.ts';
 import { visible } from '../../model/schema/row-validator.ts';
 import { retire, runsOf } from './foundings.ts';
-import { makeRoomFor, prepareRows, writeRow, type NewRow } from '../writes/row-writer.ts';
+import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
 import { creationsOf, withCreations } from '../../model/values/creation.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { decodeKey, KEY_END } from '../../model/sort-key.ts';
@@ -18,7 +24,7 @@ import { sizeOf } from '../../model/values/value-size.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
 
 /** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
-export type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
+type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
 
 /** Owners of all releases take 256 keys in a transaction. */
 const KEYS_MAX = 200;
@@ -33,16 +39,10 @@ const DELETED_MAX = 200;
 export class TakeOver {
   readonly #context: OperationContext;
   readonly #conflicts: RowConflicts;
-  readonly #onConflict: OnRowConflict | undefined;
 
-  constructor(
-    context: OperationContext,
-    conflicts: RowConflicts,
-    onConflict: OnRowConflict | undefined,
-  ) {
+  constructor(context: OperationContext, conflicts: RowConflicts) {
     this.#conflicts = conflicts;
     this.#context = context;
-    this.#onConflict = onConflict;
   }
 
   /** Takes over the rows that have arrived; more may arrive later. Returns how many there were. */
@@ -148,11 +148,12 @@ export class TakeOver {
 
   /** What the application makes of both, if it does. */
   async #decide(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
-    if (!this.#onConflict) return undefined;
+    const onConflict = this.#context.onConflict as OnRowConflict | undefined;
+    if (!onConflict) return undefined;
     try {
       const { validator } = this.#context;
       const [own, other] = await Promise.all([validator.read(mine), validator.read(theirs)]);
-      const decided = await this.#onConflict(structuredClone(own), structuredClone(other));
+      const decided = await onConflict(structuredClone(own), structuredClone(other));
       if (decided === undefined) return undefined;
       // Values that are taken from either row are stored ones, and must not be transformed again.
       const taken = Object.entries(other).filter(

@@ -5,12 +5,12 @@ import { KEYS_PER_CHECK, prepareChecks, writeChecked } from '../constraints/chec
 import { constraintCount } from '../../model/constraints/constraint.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { inParts } from './in-parts.ts';
-import { rowKey } from '../../model/index-entry.ts';
+import { rowKey, type NewRow } from '../../model/index-entry.ts';
 import { areScattered, inBatches, insertIfNew } from './insert-new.ts';
 import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { makeRoomForAll, planRow, type PlannedRow } from './planned-row.ts';
-import { prepareRows, type NewRow, type RowChange } from './row-writer.ts';
+import { prepareRows, type RowChange } from './row-writer.ts';
 import { groupedByRuns } from '../runs/scattered-rows.ts';
 import { bulkOptions, type StoreCallOptions, type StoreTransaction } from '../../support/store.ts';
 import { newCreation } from '../../model/values/creation.ts';

@@ -1,9 +1,8 @@
-import type { NewRow } from '../../model/index-entry.ts';
 import type { Value } from '../../../../index.ts';
 import { sleep } from '../../../../kit/waiting.ts';
 import { withFolded } from '../../model/folded.ts';
 import { entryKey, entryValue } from '../../model/entries.ts';
-import { rowKey } from '../../model/index-entry.ts';
+import { rowKey, type NewRow } from '../../model/index-entry.ts';
 import type { Layout, SchemaRecord } from '../layout.ts';
 import type { PlannedWrite } from '../runs/run-split.ts';
 import { compareKeys } from '../../model/sort-key.ts';
@@ -12,8 +11,6 @@ import { groupsOf } from '../../model/values/groups.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 
 const SORTED_IN_ONE_TASK = 10_000;
-
-export type { NewRow };
 
 /** A row itself, or its entry in an index. */
 export interface Entry extends PlannedWrite {

@@ -3,13 +3,19 @@ import { sleep } from '../../../../kit/waiting.ts';
 import { entryKey } from '../../model/entries.ts';
 import { invalid } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
-import { indexKey, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import {
+  indexKey,
+  rowKey,
+  type NewRow,
+  type RowId,
+  type StoredRow,
+} from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { leftSignal, type StoreTransaction } from '../../support/store.ts';
 import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { allOf, blaming, planEntry, type Checking } from './entry-writer.ts';
-import { makeRoomForAll, planRow, type NewRow } from './planned-row.ts';
+import { makeRoomForAll, planRow } from './planned-row.ts';
 import { countRow, inRows } from './row-limit.ts';
 import { RowTurns } from './row-turns.ts';
 
@@ -21,8 +27,6 @@ const UPKEEP_PAUSE_MS = 200;
 
 /** How often a change may find that its own transaction has changed the same row meanwhile. */
 const TURNS_MAX = 256;
-
-export type { NewRow };
 
 /** What becomes of a row: undefined when it is to be deleted. */
 export type RowChange = (

@@ -1,8 +1,7 @@
 import type { Environment } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
-import { environmentOf } from '../../support/environment.ts';
 import { CollectionError } from '../../model/errors.ts';
-import { perStore, type PartitionStore, type StoreCallOptions } from '../../support/store.ts';
+import type { StoreCallOptions } from '../../support/store.ts';
 import { within } from '../../support/waiting.ts';
 
 /** Errors that are the fault of one of several merged writes, and with which nothing was written. */
@@ -48,8 +47,6 @@ interface Bulk {
   readonly done: Promise<unknown>;
 }
 
-const queueOf = /* @__PURE__ */ perStore<unknown>();
-
 /** Commits one tab's writes of a row in call order. Writes of different rows do not wait for each other's commits. */
 export class WriteQueue<Step> {
   /** The last turn of each row that has one. */
@@ -61,11 +58,6 @@ export class WriteQueue<Step> {
 
   constructor(environment: Environment) {
     this.#environment = environment;
-  }
-
-  /** A page may open one collection several times. */
-  static of<Step>(store: PartitionStore, name: string): WriteQueue<Step> {
-    return queueOf(store, name, () => new WriteQueue(environmentOf(store))) as WriteQueue<Step>;
   }
 
   write(preparing: Promise<RowWrite<Step>>, options: StoreCallOptions): Promise<unknown> {
