@@ -59,9 +59,10 @@ describe('a reference', () => {
           const [writer, typist, deleter] = [rings[0], rings[1], rings[2]].map(boardOf);
           expect(sim.tabOf(rings[2]).number).to.equal(3);
           const ends = new Set<unknown>();
-          for (let id = 0; id < 16; id++) {
+          for (let id = 0; id < 28; id++) {
             await typist!.lists.insert({ id });
             await sim.sleep(200);
+            // The leads must reach beyond the deletion of an earlier release, which the edit delays by up to 900 ms.
             const leadMs = 50 * id - 400;
             const [inserted, deleted] = await Promise.all([
               sim
