@@ -24,7 +24,7 @@ The last line is "N passed, N failed"; the exit code is 0 only if something ran 
 
 const RUNNERS: readonly RunnerName[] = ['core', 'page', 'node'];
 /** A runner has deadlines of its own for every file; this is for a runner that is itself stuck. */
-const RUNNER_TIMEOUT_MS = 30 * 60_000;
+const RUNNER_TIMEOUT_MS = 60 * 60_000;
 /** The same with `--long`. */
 const LONG_TIMEOUT_MS = 12 * 60 * 60_000;
 /** How long a stopped runner may take to close its browser. */
