@@ -17,6 +17,8 @@ const list = <Item extends v.GenericSchema>(item: Item, lengthMax: number) =>
   v.pipe(v.array(v.unknown()), v.maxLength(lengthMax), v.array(item));
 const bytes = (length: number) => v.pipe(v.instance(Uint8Array), v.length(length));
 const value = v.custom<Value>(given => given !== undefined);
+/** An optional `value` would have a type that is too deep for the compiler of an application. */
+const anyInput: v.GenericSchema<unknown, Value> = value;
 const matching = (pattern: RegExp, expected: string) =>
   v.custom<string>(given => typeof given === 'string' && pattern.test(given), expected);
 const integer = (min: number, max: number, expected: string) =>
@@ -60,7 +62,7 @@ const actionSchema = v.object({
   /** See `pack`. */
   args: value,
   /** Of a new row, packed: the stored values that differ from its input. A later version upgrades these. */
-  stored: v.exactOptional(value),
+  stored: v.exactOptional(anyInput),
   /** The paths of `args` that the client's validator leaves out. The gateway's may leave out no others. */
   ignored: v.exactOptional(list(name, IGNORED_COUNT_MAX)),
   /** Of a `put`: the fields that the client's page declares. It keeps the others. */
