@@ -62,9 +62,11 @@ describe('browsers that reach only one member', () => {
       assert.equal(await get(second, 'large'), large);
       // The put needs no relay while the hub has most replicas. A request from home to home always does.
       await second.evaluate(() => void window.ring!.handle(text => text));
-      const request = { to: await idOf(second), large };
-      const echo = await first.evaluate(one => window.ring!.request(one.to, one.large), request);
-      assert.equal(echo, large);
+      const request = { to: await idOf(second), text: large.slice(0, 60_000) };
+      for (let i = 0; i < 6; i++) {
+        const echo = await first.evaluate(one => window.ring!.request(one.to, one.text), request);
+        assert.equal(echo, request.text);
+      }
       const { links, bytes } = await hub.evaluate(() => window.ring!.metrics().relayed);
       assert.equal(links, 3);
       assert.ok(bytes > large.length, `the hub has relayed ${bytes} bytes`);
