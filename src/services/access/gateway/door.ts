@@ -1,6 +1,6 @@
 import type { Channel } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
-import { encodeFrame, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
+import { encodeFrame, FEATURES, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import { CURVE, hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
 import { CACHE_MS, type Reading } from './authority.ts';
@@ -186,6 +186,7 @@ export class Door {
       lineage: this.reading.lineage,
       isContinuation,
       readsWhole: true,
+      features: FEATURES,
     });
     // The user may have changed while it was read.
     if (this.#latest.root.revision > standing.revision) await guest.link.review(this.#latest);

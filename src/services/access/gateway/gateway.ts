@@ -18,8 +18,7 @@ import { Door } from './door.ts';
 import { createKeys } from './keys.ts';
 import { ROOT_KEY } from './records.ts';
 import { Registry } from './registry.ts';
-import type { Services } from './services.ts';
-import { Shared } from './source.ts';
+import { sharedRows, type Services } from './services.ts';
 
 /**
  * - `serving`: it accepts clients.
@@ -77,8 +76,7 @@ export class Gateway extends Resource {
       authority,
       registry,
       admissions: new Admissions(ring, authority),
-      sources: new Shared(),
-      copies: new Shared(),
+      ...sharedRows(ring),
     };
     this.#listeners = new Listeners(reporter);
     this.people = new People((call, options) =>

@@ -19,6 +19,8 @@ export const LIMITS = {
   openCalls: 100,
   rowCount: 10_000,
   rowBytes: 32 * MIB,
+  copyRowCount: 100_000,
+  copyBytes: 128 * MIB,
 };
 
 export type Limits = typeof LIMITS;

@@ -1,11 +1,7 @@
-import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { sleep } from '../../../kit/waiting.ts';
-import { isSameValue, Turns } from '../../collections/remote/client-side.ts';
-import type { Channel } from '../channels/channel.ts';
+import { isSameValue } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
 import {
-  encodeFrame,
   PRESENCE_BYTES_MAX,
   type Answer,
   type ClientFrame,
@@ -14,35 +10,27 @@ import {
 import type { User } from '../protocol/levels.ts';
 import type { Reading, Standing } from './authority.ts';
 import { Calls } from './calls.ts';
-import { publicFailure } from './failures.ts';
 import type { Budget } from './limits.ts';
-import type { Caller, Services } from './services.ts';
+import { LinkOutput, type OutputPorts } from './link-output.ts';
+import type { Caller } from './services.ts';
 import { Subscription } from './subscription.ts';
 
-/** A frame of items ends after this size. With one more row of 1 MiB, it is still below the limit of frames. */
-const PART_BYTES = 2 ** 19;
-const DRAIN_MS = 20;
-
-export interface LinkPorts {
-  readonly services: Services;
-  readonly channel: Channel;
+export interface LinkPorts extends OutputPorts {
   readonly device: string;
   readonly reading: Reading;
   readonly standing: Standing;
   budgetOf(user: User): Budget;
-  /** Closes the channel, and tells the client why. */
-  end(error: unknown): void;
 }
 
 /** A link whose client has proved its device key. */
 export class Link implements Caller {
   readonly device: string;
   readonly reading: Reading;
+  readonly output: LinkOutput;
   readonly #ports: LinkPorts;
   readonly #lifetime = new AbortController();
   readonly #subscriptions = new Map<number, Subscription>();
   readonly #calls: Calls;
-  readonly #sending = new Turns();
   #standing: Standing;
   #budget: Budget;
   #callCount = 0;
@@ -51,6 +39,7 @@ export class Link implements Caller {
     this.#ports = ports;
     this.device = ports.device;
     this.reading = ports.reading;
+    this.output = new LinkOutput(ports, this.signal);
     this.#standing = ports.standing;
     this.#budget = ports.budgetOf(this.user);
     this.#charge(1);
@@ -66,7 +55,10 @@ export class Link implements Caller {
   }
 
   /** Returns false for a frame that the protocol does not allow now. */
-  onFrame(frame: ClientFrame, byteCount: number): boolean {
+  onFrame(given: ClientFrame, givenByteCount: number): boolean {
+    const own = this.output.take(given, givenByteCount);
+    if (typeof own === 'string') return own === 'taken';
+    const { frame, byteCount } = own;
     switch (frame.type) {
       case 'call':
         if (
@@ -141,52 +133,31 @@ export class Link implements Caller {
     return standing.user;
   }
 
-  answer(id: number, { items, value }: Answer): Promise<void> {
-    return this.#sending.take(async () => {
-      let [part, byteCount]: [Value[], number] = [[], 0];
-      for (const item of items) {
-        part.push(item);
-        byteCount += sizeOf(item);
-        if (byteCount < PART_BYTES) continue;
-        await this.#sendInTurn({ type: 'items', id, items: part });
-        [part, byteCount] = [[], 0];
-      }
-      await this.#sendInTurn({ type: 'answer', id, items: part, value });
-    });
+  answer(id: number, answer: Answer): Promise<void> {
+    return this.output.answer(id, answer);
   }
 
   refuse(id: number, error: unknown): Promise<void> {
-    const failure = publicFailure(error, this.#ports.services.reporter);
-    return this.#sending.take(() => this.send({ type: 'error', id, failure, isThrottled: false }));
+    return this.output.refuse(id, error);
   }
 
-  /** The channel closes itself if too much is unsent. */
   send(frame: GatewayFrame): void {
-    if (!this.signal.aborted) this.#ports.channel.send(encodeFrame(frame));
+    this.output.send(frame);
+  }
+
+  async pace(): Promise<void> {}
+
+  inTurn<T>(read: () => Promise<T>): Promise<T> {
+    return read();
   }
 
   /** The channel has closed. */
   stop(): void {
     this.#lifetime.abort(new AccessError('aborted', 'the link is closed'));
     this.#charge(-1);
+    this.output.stop();
     for (const subscription of this.#subscriptions.values()) subscription.stop();
     this.#subscriptions.clear();
-  }
-
-  /** Waits while the channel is full, unless it stops sending. */
-  async #sendInTurn(frame: GatewayFrame): Promise<void> {
-    const { channel, services } = this.#ports;
-    const { ring, limits } = services;
-    let [leastBytes, endMs] = [Infinity, Infinity];
-    while (channel.unsentBytes > limits.frameBytes && !this.signal.aborted) {
-      if (channel.unsentBytes < leastBytes) {
-        [leastBytes, endMs] = [channel.unsentBytes, ring.environment.now() + limits.silenceMs];
-      } else if (ring.environment.now() > endMs) {
-        this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
-      }
-      await sleep(ring.environment, DRAIN_MS, this.signal);
-    }
-    this.send(frame);
   }
 
   #adopt(standing: Standing): void {

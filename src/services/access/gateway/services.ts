@@ -8,7 +8,7 @@ import type { WholeCopy } from './copy-source.ts';
 import type { Limits } from './limits.ts';
 import type { Registry } from './registry.ts';
 import type { Rules } from './rules.ts';
-import type { Shared, Source } from './source.ts';
+import { Shared, type Source } from './source.ts';
 
 /** What all links of a gateway share. */
 export interface Services {
@@ -24,6 +24,10 @@ export interface Services {
   readonly copies: Shared<WholeCopy>;
 }
 
+export function sharedRows(_ring: Tabring): Pick<Services, 'sources' | 'copies'> {
+  return { sources: new Shared(), copies: new Shared() };
+}
+
 /** A proved link, as its calls and subscriptions use it. */
 export interface Caller {
   /** The id of the device that has signed the handshake. */
@@ -36,6 +40,10 @@ export interface Caller {
   readonly signal: AbortSignal;
   /** The user by a reading that begins after this call. If it rejects, the link is closed. */
   confirm(): Promise<User>;
+  /** Waits until the gateway has room for another update of a subscription. */
+  pace(): Promise<void>;
+  /** Runs an allowed read of the ring, when the gateway has room for it. */
+  inTurn<T>(read: () => Promise<T>): Promise<T>;
   /** Resolves when the channel has taken all frames. */
   answer(id: number, answer: Answer): Promise<void>;
   refuse(id: number, error: unknown): Promise<void>;

@@ -71,6 +71,9 @@ export class Subscription {
 
   async #deliver(): Promise<void> {
     try {
+      // Changes that arrive meanwhile join this update.
+      if (this.#isDue && this.#dirty !== null && this.topic.type === 'query')
+        await this.#caller.pace();
       while (!this.#isStopped && !(await this.#tryDelivery()));
     } catch (error) {
       if (!this.#caller.signal.aborted) this.#services.reporter.reportError(error);
@@ -137,32 +140,35 @@ export class Subscription {
   }
 
   #grant(user: User): Grant {
-    const { ring, rules, limits, copies, reporter } = this.#services;
-    const { topic } = this;
-    try {
-      if (topic.type === 'presence') {
-        rules.checkPresence(topic.name, user);
-        return granted(
-          [topic.type, topic.name],
-          () => new PresenceSource(ring, topic.name, reporter),
-        );
-      }
-      const served = rules.collection(topic.collection);
-      const { context, list = true } = served;
-      const scope = scopeOf(rules, served, user);
-      if (topic.type === 'query') {
-        const query = new ScopedQuery(served, topic.query, scope, limits);
-        return granted(
-          [topic, scope],
-          () => new QuerySource(ring.environment, query, topic.size, context.key),
-        );
-      }
-      if (!list) throw denied();
-      const whole = () => copies.take(context.name, () => new WholeCopy(context));
-      return granted([topic, scope], () => new CopySource(whole(), scope, limits));
-    } catch (error) {
-      return { key: '', open: null, error };
+    return grantOf(this.#services, this.topic, user);
+  }
+}
+
+export function grantOf(services: Services, topic: Topic, user: User): Grant {
+  const { ring, rules, limits, copies, reporter } = services;
+  try {
+    if (topic.type === 'presence') {
+      rules.checkPresence(topic.name, user);
+      return granted(
+        [topic.type, topic.name],
+        () => new PresenceSource(ring, topic.name, reporter),
+      );
     }
+    const served = rules.collection(topic.collection);
+    const { context, list = true } = served;
+    const scope = scopeOf(rules, served, user);
+    if (topic.type === 'query') {
+      const query = new ScopedQuery(served, topic.query, scope, limits);
+      return granted(
+        [topic, scope],
+        () => new QuerySource(ring.environment, query, topic.size, context.key),
+      );
+    }
+    if (!list) throw denied();
+    const whole = () => copies.take(context.name, () => new WholeCopy(context));
+    return granted([topic, scope], () => new CopySource(whole(), scope, limits));
+  } catch (error) {
+    return { key: '', open: null, error };
   }
 }
 

@@ -6,6 +6,8 @@ import { LEVELS } from './levels.ts';
 /* The frames between a client and a gateway. Each is one encoded value. A frame that does not parse closes the link. */
 
 export const PROTOCOL = 1;
+/** What a gateway offers beyond the first release of the protocol. */
+export const FEATURES: string[] = [];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
@@ -98,7 +100,7 @@ export const peopleCallSchema = v.variant('type', [
 
 const callSchema = v.variant('type', [
   ...peopleCallSchema.options,
-  kind('accept', { secret: id }),
+  kind('accept', { secret: id, name: v.exactOptional(label) }),
   /** A size of null asks for all rows. */
   kind('read', {
     collection: name,
@@ -160,6 +162,7 @@ const gatewayFrameSchema = v.variant('type', [
     lineage: name,
     isContinuation: v.boolean(),
     readsWhole: v.exactOptional(v.boolean()),
+    features: v.exactOptional(list(name, 64)),
   }),
   kind('user', { user: userSchema }),
   kind('ping', {}),

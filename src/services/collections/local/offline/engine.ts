@@ -200,6 +200,13 @@ export class Engine {
     return within(this.#environment, settled, PATIENCE_MS, signal).finally(() => late.abort());
   }
 
+  /** The state once this tab's actions are saved, and the disk is read. */
+  async readState(): Promise<OutboxState> {
+    await this.#intake.saved();
+    await this.#mirror.catchUp();
+    return this.state;
+  }
+
   async flush(signal?: AbortSignal): Promise<void> {
     await this.#intake.saved();
     await this.#mirror.catchUp();
