@@ -1,1 +1,1 @@
-export { simulatedStorage } from '../api/platform/simulated-storage.ts';
+export { hasSimulatedPageEnded, simulatedStorage } from '../api/platform/simulated-storage.ts';

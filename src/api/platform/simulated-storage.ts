@@ -11,3 +11,11 @@ export function simulatedStorage<T>(ring: object, name: string, create: () => T)
   if (storage && !storage.has(name)) storage.set(name, create());
   return storage?.get(name) as T | undefined;
 }
+
+/** The key under which the environment of a simulated page tells whether the page has crashed or closed. */
+export const HAS_ENDED = /* @__PURE__ */ Symbol('hasEnded');
+
+/** Code that needs no timer and no message still runs after a simulated page has ended. It must not reach the disk. */
+export function hasSimulatedPageEnded(environment: object): boolean {
+  return (environment as { [HAS_ENDED]?: () => boolean })[HAS_ENDED]?.() ?? false;
+}

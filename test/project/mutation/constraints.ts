@@ -8,12 +8,25 @@ export const constraintsArea: Area = {
   tests: [
     'test/services/collections/rules/intervals.test.ts',
     'test/services/collections/rules/cascades.test.ts',
+    'test/services/collections/offline/cascades.test.ts',
     'test/services/collections/rules/imports.test.ts',
     'test/services/collections/rules/previous-release.test.ts',
     'test/services/access/constraints.test.ts',
     'test/services/collections/rules/merged-rules.sim.test.ts',
   ],
   mutants: mutantsOf({
+    'src/services/collections/local/offline/undone-deletions.ts': {
+      'undo-restores-seen-rows': {
+        source: `if (hash === 0 || hash === action.deletes) return;`,
+        replacement: `return;`,
+        why: "The undo of an offline deletion loses other people's rows.",
+      },
+      'undo-of-failed-attempt': {
+        source: `withContexts(seen as StoredChange[], known)`,
+        replacement: `withContexts(args as StoredChange[], known)`,
+        why: 'An undo brings back a row that only a failed attempt has deleted.',
+      },
+    },
     [`${MODEL}/constraints/intervals.ts`]: {
       'times-as-texts': {
         source: `typeof bound === 'string' ? inUtc(bound) : bound`,

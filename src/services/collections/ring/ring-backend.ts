@@ -31,6 +31,7 @@ import {
 import { inTime, unlessAborted } from '../support/waiting.ts';
 import { ConstraintUpkeep } from './constraints/constraint-upkeep.ts';
 import { findViolations, type Violation } from './constraints/violations.ts';
+import { otherCollection } from './constraints/other-collections.ts';
 import { IndexUpkeep } from './indexes/index-upkeep.ts';
 import { Layout } from './layout.ts';
 import { MergeBarrier } from './merges/merge-barrier.ts';
@@ -117,6 +118,11 @@ export class RingBackend implements Backend {
     this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier, () =>
       this.#rules.audit(),
     );
+  }
+
+  /** Any collection of the same ring, also one that this page does not declare. */
+  other(name: string): RowContext {
+    return otherCollection(this.context, name);
   }
 
   async read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage> {

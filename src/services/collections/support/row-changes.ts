@@ -38,6 +38,11 @@ export function changesOf(tx: StoreTransaction): RowChange[] | undefined {
   return recorded.get(tx);
 }
 
+/** What was written as it had been is nothing that a user could undo. */
+export function effective(changes: readonly RowChange[]): RowChange[] {
+  return changes.filter(({ before, after }) => !isSameValue(before, after));
+}
+
 /** What takes all of it back, the last one first. */
 export function inverse(changes: readonly RowChange[]): readonly RowChange[] {
   return changes

@@ -4,12 +4,11 @@ import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
-import { changesOfCall, committedChangesOf, type ActionCall } from '../local/offline/actions.ts';
+import { firstRunOf, type ActionCall } from '../local/offline/actions.ts';
 import { withEngine } from '../local/offline/on-demand.ts';
 import { checks } from '../model/errors.ts';
-import { isSameValue } from '../model/values/same-value.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
-import { inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
+import { effective, inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
 import {
   callOptions,
   checkStore,
@@ -52,6 +51,8 @@ interface Step {
   changes: readonly RowChange[];
   /** Whether an action has made the changes, so that undo and redo go through the outbox, too. */
   readonly isAction: boolean;
+  /** The id of that action, until its first undo. Its commit may delete other rows than `changes` names. */
+  actionId: string | null;
 }
 
 /**
@@ -101,16 +102,11 @@ export class UndoManager extends Handle {
    * Undo and redo of the step go through the outbox. An action that could not run on local rows is no step.
    */
   async action(call: ActionCall, options: WaitOptions = {}): Promise<void> {
-    const changes = changesOfCall(call);
+    const run = firstRunOf(call);
     // The action is saved even if the caller gives up, so the step is recorded in any case.
     const recorded = this.#inTurn(async () => {
-      const step = this.#add(await changes, true);
-      // The commit may delete other rows than the local ones, and an undo has to restore those.
-      void committedChangesOf(call).then(committed => {
-        if (step && committed?.some(({ before, after }) => before && !after)) {
-          step.changes = effective(committed);
-        }
-      });
+      const { id, changes } = await run;
+      this.#add(changes, id);
     }, {});
     await inTime(this.#environment, recorded, options);
   }
@@ -166,14 +162,13 @@ export class UndoManager extends Handle {
     }
   }
 
-  #add(changes: readonly RowChange[], isAction = false): Step | null {
-    const step = { changes: effective(changes), isAction };
-    if (step.changes.length === 0) return null;
+  #add(changes: readonly RowChange[], actionId: string | null = null): void {
+    const step = { changes: effective(changes), isAction: actionId !== null, actionId };
+    if (step.changes.length === 0) return;
     this.#undone.length = 0;
     this.#done.push(step);
     if (this.#done.length > this.#stepCountMax) this.#done.shift();
     this.#tell();
-    return step;
   }
 
   #move(
@@ -195,7 +190,11 @@ export class UndoManager extends Handle {
       try {
         const changes = changesOf(step.changes);
         if (step.isAction) {
-          await withEngine(this.#store, engine => engine.applyChanges(changes, options));
+          const shown = await withEngine(this.#store, engine =>
+            engine.applyChanges(changes, step.actionId, options),
+          );
+          step.changes = changesOf(shown);
+          step.actionId = null;
         } else await applyChanges(this.#store, changes, callOptions(options));
       } catch (error) {
         if (FINAL_CODES.has(codeOf(error))) drop();
@@ -213,9 +212,4 @@ export class UndoManager extends Handle {
     this.#state = state;
     this.#listeners.emit();
   }
-}
-
-/** What was written as it had been is nothing that a user could undo. */
-function effective(changes: readonly RowChange[]): RowChange[] {
-  return changes.filter(({ before, after }) => !isSameValue(before, after));
 }

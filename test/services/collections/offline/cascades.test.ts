@@ -6,7 +6,9 @@ import {
   outbox,
   UndoManager,
 } from '../../../../src/services/collections/index.ts';
+import type { Meta } from '../../../../src/services/collections/local/offline/records.ts';
 import { Household } from './household.ts';
+import type { SimulatedBrowser } from './simulated-browser.ts';
 
 function open(ring: Tabring, offline: boolean) {
   const lists = collection(ring, 'lists', { offline });
@@ -20,26 +22,34 @@ function open(ring: Tabring, offline: boolean) {
 
 type App = ReturnType<typeof open>;
 
+interface Scene {
+  readonly household: Household;
+  readonly host: Tabring;
+  readonly browser: SimulatedBrowser;
+  readonly ring: Tabring;
+}
+
 /** Ann is cut off until `heal`, which returns the codes of her rejected actions. */
 function apart(
-  test: (ann: App, bob: App, heal: () => Promise<unknown[]>) => Promise<void>,
+  test: (ann: App, bob: App, heal: () => Promise<unknown[]>, scene: Scene) => Promise<void>,
 ): Promise<void> {
   return Household.withHost(async (household, host) => {
     const bob = open(host, false);
     await bob.lists.insertAll([{ id: 'A' }, { id: 'B' }]);
     await bob.cards.insert({ id: 1, list: 'A' });
-    const [, ring] = await household.open('ann');
+    const [browser, ring] = await household.open('ann');
     const ann = open(ring, true);
     await Promise.all([ann.lists.localRows(), ann.cards.localRows()]);
     household.cut(ring);
     await household.until(
       () => outbox(ring).state.status === 'offline' || household.sim.nowMs > 30_000,
     );
-    await test(ann, bob, async () => {
+    const heal = async (): Promise<unknown[]> => {
       household.sim.heal();
       await outbox(ring).flush();
       return outbox(ring).state.rejected.map(({ error }) => error.code);
-    });
+    };
+    await test(ann, bob, heal, { household, host, browser, ring });
   });
 }
 
@@ -49,23 +59,94 @@ describe('an offline deletion that cascades', () => {
     { id: 2, list: 'A' },
   ];
 
-  for (const isUndoneOffline of [true, false]) {
-    it(`loses nothing of others if it is undone ${isUndoneOffline ? 'before' : 'after'} its commit`, () =>
-      apart(async (ann, bob, heal) => {
+  /** What happens between the deletion and its undo. */
+  const MOMENTS: Record<string, (scene: Scene, heal: () => Promise<unknown>) => unknown> = {
+    'before its commit': () => {},
+    'after its commit': (_, heal) => heal(),
+    'while it commits': async ({ household, browser }) => {
+      household.sim.heal();
+      await new Promise<void>(resolve => {
+        browser.onWrite = records =>
+          void ((records.get('meta') as Meta | undefined)?.tried && resolve());
+      });
+    },
+    'after another tab has sent it': async ({ household, browser, ring }) => {
+      const other = await browser.open();
+      open(other, true);
+      await outbox(other).flush();
+      await household.until(() => outbox(ring).state.pending.length === 0);
+      browser.close(other);
+    },
+  };
+
+  for (const [moment, pass] of Object.entries(MOMENTS)) {
+    it(`loses nothing of others if it is undone ${moment}`, () =>
+      apart(async (ann, bob, heal, scene) => {
         for (const row of EDITED) await bob.cards.put(row);
+        // Ann's page does not know this collection.
+        const notes = collection(scene.host, 'notes', {
+          references: { card: { to: bob.cards, onDelete: 'cascade' } },
+        });
+        await notes.insert({ id: 1, card: 2 });
         await ann.undo.action(ann.board.drop('A'));
-        if (!isUndoneOffline) await heal();
+        await pass(scene, heal);
         await ann.undo.undo();
-        expect(await heal()).to.deep.equal(isUndoneOffline ? ['changed', 'changed'] : []);
+        expect(await heal()).to.deep.equal([]);
         expect(await bob.cards.where({}).all()).to.deep.equal(EDITED);
+        expect(await notes.where({}).all()).to.deep.equal([{ id: 1, card: 2 }]);
       }));
   }
 
-  it('commits with its undo if its rows are as its author saw them', () =>
+  it('is undone and redone as it has committed', () =>
     apart(async (ann, bob, heal) => {
+      await bob.cards.put({ id: 1, list: 'B' });
+      await bob.cards.put({ id: 2, list: 'A' });
+      await ann.undo.action(ann.board.drop('A'));
+      await heal();
+      for (const move of ['undo', 'redo', 'undo'] as const) {
+        await ann.undo[move]();
+        expect(await heal()).to.deep.equal([]);
+        expect(await bob.cards.where({}).count()).to.equal(move === 'undo' ? 2 : 1);
+      }
+    }));
+
+  it('is not undone by the changes of an attempt that has not committed', () =>
+    apart(async (ann, bob, heal, { household, browser }) => {
+      await bob.cards.put({ id: 2, list: 'A' });
+      await ann.undo.action(ann.board.drop('A'));
+      // The disk takes the attempt's changes, and refuses the note that its commit is about to leave.
+      browser.onWrite = records => void (browser.isFull ||= records.has('deletions'));
+      household.sim.heal();
+      await household.until(() => browser.isFull);
+      await bob.cards.delete(2);
+      browser.onWrite = () => {};
+      browser.isFull = false;
+      await heal();
+      await ann.undo.undo();
+      expect(await heal()).to.deep.equal([]);
+      expect(await bob.cards.where({}).all()).to.deep.equal([{ id: 1, list: 'A' }]);
+    }));
+
+  it('rejects an undo that lacks the deleted rows', () =>
+    apart(async (ann, bob, heal, { browser }) => {
+      await bob.cards.put({ id: 2, list: 'A' });
+      await ann.undo.action(ann.board.drop('A'));
+      await heal();
+      await browser.disk.transact(async disk => {
+        for (const key of browser.disk.records.keys()) {
+          if (key.startsWith('deletion')) disk.delete(key);
+        }
+      });
+      await ann.undo.undo();
+      expect([await heal(), await bob.lists.get('A')]).to.deep.equal([['changed'], undefined]);
+    }));
+
+  it('commits with its undo, and keeps no rows, if they are as its author saw them', () =>
+    apart(async (ann, bob, heal, { browser }) => {
       await ann.undo.action(ann.board.drop('A'));
       await ann.undo.undo();
       expect([await heal(), await bob.cards.where({}).count()]).to.deep.equal([[], 1]);
+      expect(browser.disk.records.has('deletions')).to.equal(false);
     }));
 
   it('is rejected with the edit that would have moved a row out of it', () =>

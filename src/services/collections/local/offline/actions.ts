@@ -8,7 +8,7 @@ import { checkStore, type PartitionStore } from '../../support/store.ts';
 import type { ActionGroup } from './catalog.ts';
 import type { ActionFunction } from './contract.ts';
 import { isInDraft, isReopened } from './drafting.ts';
-import { loadedEngine, reportOffline, withEngine } from './on-demand.ts';
+import { reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */
 export interface ActionCall {
@@ -43,8 +43,13 @@ export const definitions = /* @__PURE__ */ new WeakMap<
   { readonly store: PartitionStore; readonly group: ActionGroup; readonly name: string }
 >();
 
-const changes = new WeakMap<ActionCall, Promise<readonly RowChange[]>>();
-const commits = new WeakMap<ActionCall, Promise<readonly RowChange[] | null>>();
+/** What an action has changed in the local rows. */
+export interface FirstRun {
+  readonly id: string;
+  readonly changes: readonly RowChange[];
+}
+
+const firstRuns = new WeakMap<ActionCall, Promise<FirstRun>>();
 
 /**
  * Defines named actions. A call shows its effect on offline collections at once, is saved in the outbox, and runs in
@@ -81,17 +86,12 @@ export function actions<
       committed: ticket.then(({ committed }) => committed),
     };
     result.committed.catch(() => {}); // `saved` or the outbox reports it.
-    const recorded = ticket.then(async ({ saved }) => (await saved).changes);
+    const recorded = ticket.then(async ({ id, saved }) => ({
+      changes: (await saved).changes,
+      id: await id,
+    }));
     recorded.catch(() => {}); // As above.
-    changes.set(result, recorded);
-    const commit = ticket.then(async ({ id, committed }) => {
-      await committed;
-      return loadedEngine(ring)?.committedChanges(await id) ?? null;
-    });
-    commits.set(
-      result,
-      commit.catch(() => null),
-    ); // As above.
+    firstRuns.set(result, recorded);
     return result;
   };
   const calls = Object.keys(functions).map(action => {
@@ -102,17 +102,12 @@ export function actions<
   return Object.fromEntries(calls) as Actions<Functions>;
 }
 
-/** What an action has changed in the local rows. Rejects as `saved` does. */
-export function changesOfCall(call: ActionCall): Promise<readonly RowChange[]> {
-  const recorded = changes.get(call);
+/** Rejects as `saved` does. */
+export function firstRunOf(call: ActionCall): Promise<FirstRun> {
+  const recorded = firstRuns.get(call);
   if (!recorded) throw invalid(`expected the result of calling an action, got ${kindOf(call)}`);
   call.saved.catch(() => {}); // The caller gets the same error.
   return recorded;
-}
-
-/** What it has changed in the ring, which may be other rows. Null if that is not known, or it was rejected. */
-export async function committedChangesOf(call: ActionCall): Promise<readonly RowChange[] | null> {
-  return (await commits.get(call)) ?? null;
 }
 
 function checkActions(name: unknown, functions: unknown): void {

@@ -55,7 +55,10 @@ export class Catalog {
   /** Null if this page does not know the action. */
   workOf(intent: Intent): ActionWork | null {
     const { kind, group, name, version, args } = intent;
-    if (kind === 'undo') return this.#changesWork(args as readonly StoredChange[]);
+    if (kind === 'undo') {
+      const changes = this.changesOf(args as readonly StoredChange[]);
+      return changes && (tx => replayUpgraded(tx, changes));
+    }
     if (kind === 'row') {
       const context = this.contextOf(group, version);
       return context && (async tx => applyStep(context, tx, await stepOf(context, intent)));
@@ -71,24 +74,35 @@ export class Catalog {
     return context && context.validator.version >= version ? context : null;
   }
 
-  #changesWork(stored: readonly StoredChange[]): ActionWork | null {
+  /** Null if this page does not know one of their collections. */
+  changesOf(stored: readonly StoredChange[]): RowChange[] | null {
     const changes: RowChange[] = [];
     for (const { collection, version, ...change } of stored) {
       const context = this.contextOf(collection, version);
       if (!context) return null;
       changes.push({ context, ...change });
     }
-    return async tx => replayChanges(tx, await Promise.all(changes.map(upgraded)));
+    return changes;
   }
 }
 
-export function undoIntent(changes: readonly RowChange[]): Intent {
-  const args = changes.map(({ context, ...change }): StoredChange => ({
+export function storedChanges(changes: readonly RowChange[]): StoredChange[] {
+  return changes.map(({ context, ...change }) => ({
     collection: context.name,
     version: context.validator.version,
     ...change,
   }));
-  return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args };
+}
+
+export function undoIntent(changes: readonly RowChange[]): Intent {
+  return { kind: 'undo', group: 'undo', name: 'apply', version: 0, args: storedChanges(changes) };
+}
+
+export async function replayUpgraded(
+  tx: Transaction,
+  changes: readonly RowChange[],
+): Promise<void> {
+  await replayChanges(tx, await Promise.all(changes.map(upgraded)));
 }
 
 export async function stepOf(context: RowContext, intent: Intent): Promise<RowStep> {

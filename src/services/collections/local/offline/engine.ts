@@ -5,12 +5,12 @@ import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf } from '../../support/environment.ts';
-import type { RowChange } from '../../support/row-changes.ts';
+import { inverse, type RowChange } from '../../support/row-changes.ts';
 import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
 import { PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
-import { Catalog, undoIntent, type ActionGroup } from './catalog.ts';
+import { Catalog, storedChanges, undoIntent, type ActionGroup } from './catalog.ts';
 import type { OutboxState } from './contract.ts';
 import { withDependents } from './dependencies.ts';
 import { devices, type Device } from './device.ts';
@@ -26,6 +26,7 @@ import { idOf, type Intent } from './records.ts';
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
+import { Deletions } from './undone-deletions.ts';
 
 /** A `Tabring` has these, too; another store may lack them. */
 type Ring = PartitionStore & Partial<Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'>>;
@@ -38,6 +39,7 @@ export class Engine {
   readonly #environment: Environment;
   readonly #device: Device;
   readonly #disk: Disk;
+  readonly #deletions: Deletions;
   readonly #catalog: Catalog;
   readonly #mirror: Mirror;
   readonly #intake: Intake;
@@ -61,11 +63,12 @@ export class Engine {
     const device =
       devices.get(ring) ??
       remote?.device ??
-      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring));
+      (prefix ? new PageDevice(`${prefix}offline`, environment) : memoryDevice(ring, environment));
     const parts = {
       environment,
       device,
       disk: new Disk(device, (name, news) => latestVersion(ring, name, news)),
+      deletions: new Deletions(device),
       catalog: this.#catalog,
     };
     const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
@@ -75,6 +78,7 @@ export class Engine {
     this.#environment = environment;
     this.#device = device;
     this.#disk = parts.disk;
+    this.#deletions = parts.deletions;
     this.#mirror = mirror;
     this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
     this.#intake = new Intake({
@@ -169,17 +173,29 @@ export class Engine {
     return this.#intake.add(ready, { mustSucceed: false });
   }
 
-  /** What an action has changed in the ring, just after this tab has committed it. Null if an undo cannot use that. */
-  committedChanges(id: string): readonly RowChange[] | null {
-    const changes = this.#synchronizer.sender.committed.get(id);
-    return changes?.every(({ context }) => this.isOffline(context)) ? changes : null;
-  }
-
-  /** Saves an undo or a redo. Rejects with `changed` if the local rows do not allow it. */
-  async applyChanges(changes: readonly RowChange[], options: WaitOptions): Promise<void> {
+  /**
+   * Saves an undo or a redo, and returns the changes that it shows. Rejects with `changed` if the local rows do not allow
+   * it. `undone` is the id of the action that the changes take back, as its author saw it.
+   */
+  async applyChanges(
+    changes: readonly RowChange[],
+    undone: string | null,
+    options: WaitOptions,
+  ): Promise<readonly RowChange[]> {
     const remote = remoteOf(this.#ring);
     if (remote) throw remote.needsRing('undo');
-    await this.#intake.write(() => undoIntent(changes), options);
+    let shown = changes;
+    await this.#intake.write(async () => {
+      if (undone === null) return undoIntent(changes);
+      // While the action is pending, the local rows do not have its committed changes yet.
+      const isPending = this.#mirror.actions.some(action => idOf(action) === undone);
+      const stored = isPending ? undefined : await this.#deletions.latest(undone);
+      const committed = stored && this.#catalog.changesOf(stored);
+      if (!committed) return { ...undoIntent(changes), undoes: { id: undone } };
+      shown = inverse(committed);
+      return { ...undoIntent(shown), undoes: { id: undone, seen: storedChanges(changes) } };
+    }, options);
+    return shown;
   }
 
   /** Whether this browser keeps a copy of the collection. */

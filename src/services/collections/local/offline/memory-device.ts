@@ -1,4 +1,4 @@
-import { simulatedStorage } from '../../../../kit/simulated-storage.ts';
+import { hasSimulatedPageEnded, simulatedStorage } from '../../../../kit/simulated-storage.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { Turns } from '../../support/turns.ts';
 
@@ -34,16 +34,20 @@ export class MemoryRecords {
 }
 
 /** The device of a simulated tab, or of one that stores nothing on disk. It shares nothing with other tabs. */
-export function memoryDevice(ring: object): Device {
-  return recordsDevice(simulatedStorage(ring, 'offline', () => new MemoryRecords()));
+export function memoryDevice(ring: object, environment: object): Device {
+  return recordsDevice(
+    simulatedStorage(ring, 'offline', () => new MemoryRecords()),
+    environment,
+  );
 }
 
 /** `kept`: the records on a simulated disk, if there is one. */
-export function recordsDevice(kept: MemoryRecords | undefined): Device {
+export function recordsDevice(kept: MemoryRecords | undefined, environment: object = {}): Device {
   const records = kept ?? new MemoryRecords();
   return {
     isDurable: kept !== undefined,
-    transact: (_mode, work) => records.transact(work),
+    transact: (_mode, work) =>
+      hasSimulatedPageEnded(environment) ? new Promise(() => {}) : records.transact(work),
     exclusively: work => work(),
     announce: () => {},
     listen: () => {},

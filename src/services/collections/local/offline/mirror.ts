@@ -9,6 +9,7 @@ import { baseOf } from './older-edits.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
 import type { Table } from './table.ts';
+import { hashOfDeleted } from './undone-deletions.ts';
 
 /** Without other changes, the time of the last contact is written this often. */
 const CONTACT_WRITE_MS = 60_000;
@@ -89,6 +90,7 @@ export class Mirror {
         ...called,
         ...(seen.length > 0 && { seen }),
         ...baseOf(called, run.written),
+        ...(called.kind === 'named' && run.changes[0] && { deletes: hashOfDeleted(run.changes) }),
       };
       this.fresh.set(action, false);
       this.#overlay.show(action, run);

@@ -40,6 +40,10 @@ export const actionSchema = v.object({
   seen: v.exactOptional(v.array(seenRowSchema)),
   /** The creation id of the rows that it creates, unless that is its own id. */
   creation: v.exactOptional(v.string()),
+  /** For a named action that can be undone: the hash of the rows that its first run has deleted. */
+  deletes: v.exactOptional(v.number()),
+  /** For the first undo of an action: its id, and the undo of its first run if `args` differs from that. */
+  undoes: v.exactOptional(v.object({ id: v.string(), seen: v.exactOptional(v.unknown()) })),
   /** Counts the actions of all tabs, from 1. */
   position: count,
 });
@@ -109,7 +113,7 @@ export type Action = Omit<SavedAction, 'position'>;
 /** What an action does, without its place in the outbox. */
 export type Intent = Pick<
   Action,
-  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base' | 'declared'
+  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base' | 'declared' | 'undoes'
 >;
 export type Failure = v.InferOutput<typeof failureSchema>;
 export type Rejection = v.InferOutput<typeof rejectionSchema>;

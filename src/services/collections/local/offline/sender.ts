@@ -1,10 +1,11 @@
 import type { Environment } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { CollectionError, needsNewPage } from '../../model/errors.ts';
+import { recordChanges } from '../../support/row-changes.ts';
 import type { PartitionStore } from '../../support/store.ts';
 import { remoteOf, type Outgoing } from '../remote.ts';
 import { commitBatch, type Batch } from './batch.ts';
-import type { ActionWork, Catalog } from './catalog.ts';
+import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
 import { guarded, orphanError } from './dependencies.ts';
 import type { Disk } from './disk.ts';
 import { OutboxError } from './errors.ts';
@@ -13,8 +14,7 @@ import type { Mirror } from './mirror.ts';
 import { outgoing } from './outgoing.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from './records.ts';
-import { recordChanges, type RowChange } from '../../support/row-changes.ts';
-import { checkUndoRestores } from './undone-deletions.ts';
+import type { Deletions } from './undone-deletions.ts';
 
 /** A transaction that takes longer conflicts too often, so the next one runs fewer actions. */
 const SLOW_MS = 3_000;
@@ -34,12 +34,11 @@ export interface SenderPorts {
   readonly disk: Disk;
   readonly catalog: Catalog;
   readonly mirror: Mirror;
+  readonly deletions: Deletions;
 }
 
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
 export class Sender {
-  /** What the named actions of this peer's last batch have changed, by their ids. */
-  committed: ReadonlyMap<string, readonly RowChange[]> = new Map();
   readonly #ports: SenderPorts;
   #countMax = FIRST_COUNT;
   /** The action that this page is too old to commit. It stays in the outbox for a new page. */
@@ -120,40 +119,39 @@ export class Sender {
 
   /** Returns how many actions this call has committed. */
   async #decide(batch: Batch<SavedAction>, { meta, signal }: Round): Promise<number> {
-    const { store, catalog, mirror, disk } = this.#ports;
+    const { store, mirror, disk, deletions } = this.#ports;
     const remote = remoteOf(store);
     const sent = remote ? await this.#toSend(batch) : batch;
     const end = (actions: readonly SavedAction[]): Promise<void> =>
       disk.markTried(meta, actions, sent.failure !== null);
     if (remote) return remote.send(sent, signal, end);
-    const works = new Map(batch.actions.map(action => [action, catalog.workOf(action)]));
+    const { browser } = batch;
+    const works = new Map(batch.actions.map(action => [action, this.#workOf(action, browser)]));
     const { results } = await commitBatch(batch, {
       ...{ store, signal, end },
       failureOf: error => {
         if (needsNewPage(error)) throw error;
         return failureOf(error);
       },
-      receipts: receiptsName(batch.browser),
+      receipts: receiptsName(browser),
       begin: async () => {},
       admits: () => {
         checkLineage(store, batch.lineage);
         return true;
       },
       run: async (tx, action) => {
-        const changes = action.kind === 'named' ? recordChanges(tx) : [];
+        const changes = action.deletes === undefined ? [] : recordChanges(tx);
         await guarded(action, works.get(action) as ActionWork, mirror.isRejected)(tx);
-        const own = [...changes]; // Later actions add to the list.
-        if (own.some(({ after }) => !after)) {
-          await checkUndoRestores(
-            own,
-            mirror.actions.filter(({ position }) => position > action.position),
-          );
-        }
-        return [idOf(action), own] as const;
+        await deletions.keep(tx, action, changes, { browser, pending: mirror.actions });
       },
     });
-    this.committed = new Map(results);
     return results.length;
+  }
+
+  #workOf(action: SavedAction, browser: string): ActionWork | null {
+    const { catalog, deletions } = this.#ports;
+    const [first] = (action.undoes && catalog.changesOf(action.args as StoredChange[])) ?? [];
+    return first ? deletions.undoWork(action, browser, first.context) : catalog.workOf(action);
   }
 
   /** The batch for a gateway. It ends before an action that cannot be upgraded, which is rejected when it is the first. */

@@ -74,8 +74,8 @@ export class Person {
     this.#history = history;
     this.browser = browser;
     browser.onWrite = (records, ring) => {
-      const meta = records.get('meta') as Meta;
-      if (this.crashesInCommit && meta.tried > meta.settled) this.#crashSoon(ring);
+      const meta = records.get('meta') as Meta | undefined;
+      if (this.crashesInCommit && meta && meta.tried > meta.settled) this.#crashSoon(ring);
       for (const [key, record] of records) {
         if (!key.startsWith('action/')) continue;
         const { group, name, args } = record as SavedAction;
