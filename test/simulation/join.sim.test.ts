@@ -87,6 +87,30 @@ describe('Simulation.join', () => {
       expect([sim.isOpen(ring), sim.isOpen(again)]).to.deep.equal([false, true]);
     }));
 
+  it('saves no offline edit of a page that has ended', () =>
+    withRings(1, async (sim, first) => {
+      let ring = first;
+      for (const end of ['crash', 'close'] as const) {
+        const notes = collection(ring, 'notes', { offline: true });
+        await notes.localRows();
+        sim[end](ring);
+        const outcome = await Promise.race([notes.insert({ id: end }), sim.sleep(3_000)]);
+        ring = await sim.reload(ring);
+        const again = collection(ring, 'notes', { offline: true });
+        expect([outcome, await again.get(end)]).to.deep.equal([undefined, undefined]);
+      }
+    }));
+
+  it('opens a tab during a partition among those in no group', () =>
+    withRings(3, async (sim, a, b) => {
+      sim.partition([[a.id]]);
+      await sim.sleep(20_000);
+      for (let count = 0; count < 5; count++) {
+        const late = await sim.join(JOIN);
+        expect(sim.sideOf(sim.tabOf(late))).to.equal(sim.sideOf(sim.tabOf(b)));
+      }
+    }));
+
   it('loses a store in memory with its page', () =>
     withRings(
       1,

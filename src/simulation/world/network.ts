@@ -51,6 +51,8 @@ export class Network {
   readonly #blocked = new Map<PeerId, Set<PeerId>>();
   #sides: Map<PeerId, number> | null = null;
   #sideCount = 0;
+  /** The part with the peers that are in no group; null if there are none. */
+  #restSide: number | null = null;
 
   constructor(options: SimulatedNetwork, seed: number) {
     this.#options = options;
@@ -81,9 +83,11 @@ export class Network {
     const sides = new Map<PeerId, number>();
     groups.forEach((group, side) => group.forEach(peer => sides.set(peer, side)));
     this.#sideCount = groups.length;
+    this.#restSide = null;
     for (const peer of all) {
       if (sides.has(peer)) continue;
       sides.set(peer, groups.length);
+      this.#restSide = groups.length;
       this.#sideCount = groups.length + 1;
     }
     this.#sides = sides;
@@ -100,6 +104,11 @@ export class Network {
     if (this.#sides && !this.#sides.has(peer)) {
       this.#sides.set(peer, this.#random.below(this.#sideCount));
     }
+  }
+
+  /** Moves a peer to those that the partition names in no group, if there are any. */
+  placeInRest(peer: PeerId): void {
+    if (this.#restSide !== null) this.#sides?.set(peer, this.#restSide);
   }
 
   /** Gives a new peer the partition side and the blocks of another one, whose tab it shares. */

@@ -1,4 +1,5 @@
 import type { Environment } from '../../api/platform/environment.ts';
+import { HAS_ENDED } from '../../api/platform/simulated-storage.ts';
 import type { EventLoop } from './event-loop.ts';
 import { never } from './page.ts';
 import { TIMER_MS_MIN } from './peer-clocks.ts';
@@ -39,6 +40,7 @@ export function outsideEnvironment(world: World, ended: AbortSignal): Environmen
       return bytes;
     },
     reportError: error => loop.fail(error),
+    ...{ [HAS_ENDED]: () => ended.aborted },
     async external(work) {
       await Promise.allSettled([loop.external(work)]);
       return ended.aborted ? never() : work;

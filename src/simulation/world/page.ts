@@ -1,4 +1,5 @@
 import type { Environment } from '../../api/platform/environment.ts';
+import { HAS_ENDED } from '../../api/platform/simulated-storage.ts';
 import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
 import type { EventLoop } from './event-loop.ts';
 import { TIMER_MS_MIN } from './peer-clocks.ts';
@@ -54,6 +55,7 @@ export class Page {
       },
       reportError: error => world.loop.fail(error),
       external: work => world.loop.external(work),
+      ...{ [HAS_ENDED]: () => this.#isOver },
     };
   }
 

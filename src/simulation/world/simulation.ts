@@ -216,6 +216,7 @@ export class Simulation {
     if (known) this.close(known);
     const isKept = known && !this.#tabs.discarded.has(known);
     const host = isKept ? known : this.#tabs.add({ ...peer, role: options?.role ?? 'auto' }, known);
+    if (!known) this.#network.placeInRest(host.id);
     const page = this.#pages.open(host);
     const join = (): Promise<Tabring> => this.#pages.join(page, options);
     if (this.#loop.isDriven) return join();
@@ -384,8 +385,9 @@ export class Simulation {
   }
 
   /**
-   * Partitions the network into groups that cannot reach each other; peers in none of them form another group. Later
-   * peers are assigned to a random one. Replaces an existing partition; `heal` ends it.
+   * Partitions the network into groups that cannot reach each other; peers in none of them form another group, and so
+   * do tabs that `join` opens later. If there is no such group, and with `addPeer`, a new peer gets a random one.
+   * Replaces an existing partition; `heal` ends it.
    */
   partition(groups: readonly (readonly PeerId[])[]): void {
     this.#network.partition(groups, this.hosts.keys());
