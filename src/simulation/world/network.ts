@@ -99,16 +99,11 @@ export class Network {
     this.#blocked.clear();
   }
 
-  /** Assigns a new peer to a random part of a partitioned network. */
-  place(peer: PeerId): void {
-    if (this.#sides && !this.#sides.has(peer)) {
-      this.#sides.set(peer, this.#random.below(this.#sideCount));
-    }
-  }
-
-  /** Moves a peer to those that the partition names in no group, if there are any. */
-  placeInRest(peer: PeerId): void {
-    if (this.#restSide !== null) this.#sides?.set(peer, this.#restSide);
+  /** Assigns a new peer that no group names to a random part, or with `joinsRest` to the other such peers, if there are any. */
+  place(peer: PeerId, { joinsRest = false } = {}): void {
+    if (!this.#sides || this.#sides.has(peer)) return;
+    const drawn = this.#random.below(this.#sideCount);
+    this.#sides.set(peer, joinsRest ? (this.#restSide ?? drawn) : drawn);
   }
 
   /** Gives a new peer the partition side and the blocks of another one, whose tab it shares. */

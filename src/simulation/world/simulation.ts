@@ -215,8 +215,9 @@ export class Simulation {
     const known = tab && this.tabOf(tab);
     if (known) this.close(known);
     const isKept = known && !this.#tabs.discarded.has(known);
-    const host = isKept ? known : this.#tabs.add({ ...peer, role: options?.role ?? 'auto' }, known);
-    if (!known) this.#network.placeInRest(host.id);
+    const host = isKept
+      ? known
+      : this.#tabs.add({ ...peer, role: options?.role ?? 'auto' }, known, { joinsRest: true });
     const page = this.#pages.open(host);
     const join = (): Promise<Tabring> => this.#pages.join(page, options);
     if (this.#loop.isDriven) return join();

@@ -55,8 +55,8 @@ export class Tabs {
     this.#clockOffsets.set(browser, offsetMs);
   }
 
-  /** `beside`: the peer that the same tab ran before. */
-  add(options: PeerOptions, beside?: SimulatedPeer): SimulatedPeer {
+  /** `beside`: the peer that the same tab ran before. For `joinsRest` see `Network.place`. */
+  add(options: PeerOptions, beside?: SimulatedPeer, { joinsRest = false } = {}): SimulatedPeer {
     const { network, isOneBrowser, now } = this.#world;
     const [id, number] = [this.nextId, this.#nextNumber++];
     const { clockOffsetMs, ...rest } = options;
@@ -74,7 +74,7 @@ export class Tabs {
     this.hosts.set(id, host);
     pushTo(this.#browsers, browser, host);
     if (beside) network.placeBeside(id, beside.id);
-    else network.place(id);
+    else network.place(id, { joinsRest });
     return host;
   }
 }
