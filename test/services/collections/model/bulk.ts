@@ -16,6 +16,7 @@ import {
   type Style,
 } from './program.ts';
 import { read } from './reads.ts';
+import { Difference } from './tabs.ts';
 import type { User } from './user.ts';
 
 export interface Export {
@@ -137,6 +138,7 @@ export async function undo(user: User, type: 'undo' | 'redo'): Promise<void> {
   const { code = '' } = await direct(user, { type: 'undo' }, start, terms =>
     replay(rows, changes, terms),
   );
+  if (!isMoved && !code) throw new Difference(`${type} has found no step`, tab.mode);
   if (isMoved) to.push(step);
   // A step stays if a later attempt could succeed.
   if (isMoved || !['outdated', 'index-building'].includes(code)) from.pop();

@@ -64,6 +64,18 @@ export class Deployment {
     return this.hasBegun && release === 0 && this.#schema.renamed !== undefined;
   }
 
+  /** The terms of a local run on upgraded rows, in which such a page does not find the renamed field. */
+  blindTermsOf(release: Release): Terms {
+    const rules: Record<string, string> = {
+      code: 'unique',
+      room: 'noOverlap',
+      to: 'noOverlap',
+      list: 'list',
+    };
+    const rule = this.isBehind(release) && rules[this.#schema.renamed!];
+    return { ...this.termsOf(release), ...(rule && { [rule]: undefined }) };
+  }
+
   /** The codes with which a call may be refused, although the rows permit it. */
   excuses(call: Call, release: Release, rows: Rows): string[] {
     if ('operations' in call) {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { isLong } from '../../../support/scale.ts';
+import type { Program } from './program.ts';
 import { runModel } from './run.ts';
 
 const PROGRAM_COUNT = isLong ? 1_000 : 100;
@@ -14,7 +15,41 @@ const EXPECTED = [
   'code depends-on-rejected',
 ].flatMap(line => line.split(', '));
 
+/** Programs that have shown a fault of the library or of the model. */
+const KEPT: Record<string, Program> = {
+  'an old page saves an edit that overlaps an upgraded row': {
+    seed: 306,
+    schema: { noOverlap: { openEnd: true }, renamed: 'room' },
+    modes: ['offline peer'],
+    steps: [
+      { type: 'put', row: { id: 'c', room: 'hall', from: 14 } },
+      { type: 'upgrade' },
+      { type: 'ready' },
+      { tab: 1, type: 'disconnect' },
+      { type: 'insert', row: { id: 'a', room: 'hall', from: 11 } },
+    ],
+  },
+  'an old page does not take a renamed end for an open one': {
+    seed: 1,
+    schema: { noOverlap: { openEnd: true }, renamed: 'to' },
+    modes: ['offline peer'],
+    steps: [
+      { type: 'put', row: { id: 'c', room: 'hall', from: 9, to: 10 } },
+      { type: 'upgrade' },
+      { type: 'ready' },
+      { tab: 1, type: 'disconnect' },
+      { type: 'insert', row: { id: 'a', room: 'hall', from: 11, to: 12 } },
+    ],
+  },
+};
+
 describe('Collections and their model', () => {
+  for (const [name, program] of Object.entries(KEPT)) {
+    it(`agree that ${name}`, async () => {
+      assert.deepEqual((await runModel(program, { shrinks: false })).violations, []);
+    });
+  }
+
   it(`agree on ${PROGRAM_COUNT} generated programs`, async function () {
     this.timeout(0); // Virtual time bounds each program.
     const seen = new Set<string>();

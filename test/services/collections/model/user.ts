@@ -78,7 +78,7 @@ export class User {
 
   /** Whether `rows` says what the tab shows. */
   get isKnown(): boolean {
-    return !this.isVague || this.#pending.length === 0;
+    return !this.#pending.some(({ edit }) => this.isVague || edit.isVague);
   }
 
   get #terms() {
@@ -102,9 +102,13 @@ export class User {
     const name = this.judge.newName();
     const saw = this.queues(write) ? this.rows() : null;
     const edit = editOf({ name, write, release: this.release }, saw, this.#terms);
-    return this.isKnown && !(this.isVague && this.tab.isCut)
-      ? edit
-      : { ...edit, isPlain: false, isVague: true };
+    const blind = localTerms(this.judge.deployment.blindTermsOf(this.release));
+    const isClear =
+      !saw ||
+      !this.tab.isCut ||
+      (!this.isVague &&
+        isDeepStrictEqual(this.localOutcomes(edit), outcomesOf(saw, write, blind, name)));
+    return this.isKnown && isClear ? edit : { ...edit, isPlain: false, isVague: true };
   }
 
   /** What the local rows make of an edit. */

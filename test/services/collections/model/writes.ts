@@ -5,6 +5,7 @@
 import { show, type End } from './judge.ts';
 import type { Edit } from './model-edits.ts';
 import type { Outcome, Rows } from './model.ts';
+import type { Page } from './page.ts';
 import {
   isRead,
   type Read,
@@ -23,6 +24,7 @@ const idOf = (write: RowWrite) => ('row' in write ? write.row.id : write.id);
 class WriteCall {
   readonly #user: User;
   readonly #edit: Edit;
+  readonly #page: Page;
   /** What the local rows make of it; null unless the call resolves when it is saved. */
   readonly #local: readonly Outcome[] | null;
   readonly #isAhead: boolean;
@@ -32,6 +34,7 @@ class WriteCall {
   constructor(user: User, write: Write, style?: Style) {
     this.#user = user;
     this.#edit = user.editOf(write);
+    this.#page = user.tab.page;
     this.#local = user.queues(write) ? user.localOutcomes(this.#edit) : null;
     this.#isAhead = user.committer < user.release;
     this.#called = user.start(write, style);
@@ -73,7 +76,7 @@ class WriteCall {
     if (!isRacing && this.isFinal) return own;
     this.#isSaved = true;
     const late = await user.sent();
-    if (late.code) user.record(write, local[0]!);
+    if (late.code) this.#record(local[0]!);
     return late;
   }
 
@@ -87,7 +90,12 @@ class WriteCall {
     // A page that has committed an item has stored its rules.
     const hasItem = outcome.changes?.some(({ id }) => typeof id === 'string') === true;
     if (!outcome.code && hasItem && user.committer === 1) judge.deployment.isStored = true;
-    user.record(write, outcome);
+    this.#record(outcome);
+  }
+
+  /** The history ends with its page, which may have been replaced so that the write is sent. */
+  #record(outcome: Outcome): void {
+    if (this.#user.tab.page === this.#page) this.#user.record(this.#edit.write, outcome);
   }
 }
 

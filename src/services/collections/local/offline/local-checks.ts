@@ -7,6 +7,7 @@ import {
 } from '../../model/constraints/intervals.ts';
 import type { RowId, StoredRow } from '../../model/index-entry.ts';
 import type { RowContext } from '../../support/backend.ts';
+import { latestVersion } from '../../support/latest-version.ts';
 import { declaredChildren } from '../../support/opened-collections.ts';
 import type { RowChange } from '../../support/row-changes.ts';
 
@@ -26,7 +27,12 @@ export function checkLocalOverlaps(
   filter: LocalFilter,
   { context, id, before, after }: RowChange,
 ): void {
-  for (const rule of rulesOf(context.indexes)) {
+  const latest = latestVersion(context.store, context.name);
+  const isBehind = latest !== undefined && latest.version > context.validator.version;
+  for (const declared of rulesOf(context.indexes)) {
+    // Once the end is renamed, all upgraded rows would look endless.
+    const isLost = isBehind && !latest.fields.includes(declared.to);
+    const rule = isLost ? { ...declared, openEnd: false } : declared;
     const interval = changedInterval(rule, before, after);
     if (!interval) continue;
     const isRival = (row: StoredRow): boolean =>
