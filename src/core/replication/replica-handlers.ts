@@ -2,6 +2,7 @@ import type { Roster } from '../ring/roster.ts';
 import type { Late } from '../kernel/late.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { ContentServer } from './content/content-server.ts';
+import type { CopyServer } from './content/copy-server.ts';
 import type { HolderReads } from './content/holder-reads.ts';
 import type { ManyReader } from './content/read-post.ts';
 import type { Absences } from './lineage/absences.ts';
@@ -24,6 +25,7 @@ export type ReplicaServers = {
   readonly planner: Planner | null;
   readonly retainer: Retainer;
   readonly content: ContentServer;
+  readonly copies: CopyServer;
   readonly reader: ManyReader;
   readonly holderReads: HolderReads;
   readonly upkeep: Late<ReplicaUpkeep>;
@@ -66,9 +68,9 @@ export function handleDelivery(
     case 'view.keep':
       return parts.router.answer({ ...delivery, payload: { type: 'view.kept' } });
     case 'replica.pull':
-      return servers.content.onPull(payload, delivery, out);
+      return servers.copies.onPull(payload, delivery, out);
     case 'replica.fetch':
-      return servers.content.onFetch(payload, delivery);
+      return servers.copies.onFetch(payload, delivery);
     case 'replica.read':
       return servers.content.onRead(payload, delivery, out);
     case 'replica.readMany':

@@ -5,6 +5,7 @@ import type { Delivery } from '../routing/router.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import { ContentServer } from './content/content-server.ts';
 import { Copier } from './content/copier.ts';
+import { CopyServer } from './content/copy-server.ts';
 import { Absences } from './lineage/absences.ts';
 import { Acquaintances } from './lineage/acquaintances.ts';
 import type { Gatherer } from './lineage/gatherer.ts';
@@ -241,6 +242,7 @@ export class ReplicaKeeper {
       planner: this.#planner,
       retainer: this.#retainer,
       content: new ContentServer(this.parts),
+      copies: new CopyServer(this.parts),
       reader: new ManyReader(this.parts),
       holderReads: this.holderReads,
       upkeep: this.upkeep,

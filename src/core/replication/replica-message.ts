@@ -132,6 +132,9 @@ export const viewKept = v.object({ type: v.literal('view.kept') });
 
 // Content.
 
+/** The number of transactions that an asker names in `has`. */
+export const BRIEF_COUNT_MAX = 64;
+
 /**
  * What do you have of these slots that I do not have? Slots with equal digests are skipped. `after`: continue the first
  * slot after this key.
@@ -155,6 +158,13 @@ export const replicaPull = v.object({
   wantsEnds: v.exactOptional(v.literal(true)),
   /** The asker takes over no locks. Large plans are left out, as each would be sent again for every slot. */
   isForItems: v.exactOptional(v.literal(true)),
+  /** The asker reads `brief`. It has the plans of these transactions, and the outcomes of those that have ended. */
+  has: v.exactOptional(
+    v.pipe(
+      v.array(v.object({ id: transactionId, isEnded: v.boolean() })),
+      v.maxLength(BRIEF_COUNT_MAX),
+    ),
+  ),
 });
 
 export const replicaPullOk = v.object({
@@ -182,6 +192,13 @@ export const replicaPullOk = v.object({
   ),
   /** Transactions that have locked items of slots that are the same or different. */
   pending: v.pipe(v.array(v.object({ slot, of: pending })), v.maxLength(ITEMS_MAX)),
+  /** More of them, without the plans and outcomes that the asker has, or that come earlier in this answer. */
+  brief: v.exactOptional(
+    v.pipe(
+      v.array(v.object({ slot, of: v.omit(pending, ['plan']), isEnded: v.boolean() })),
+      v.maxLength(ITEMS_MAX),
+    ),
+  ),
   /**
    * The first slot has more pending transactions than fit: they are sent up to this one, and all other data waits for
    * the rest.

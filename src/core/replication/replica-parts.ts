@@ -141,8 +141,13 @@ export function isForgotten(
 
 /** Equal if two peers have the same content of a slot; empty for an unknown slot. */
 export function contentDigest({ items, slots }: ReplicaParts, slot: number): string {
-  const { collected = 0, raised = 0 } = slots.get(slot) ?? {};
-  const digest = items.digest(slot);
+  return digestWithFloors(items.digest(slot), slots.get(slot) ?? { collected: 0, raised: 0 });
+}
+
+export function digestWithFloors(
+  digest: string,
+  { collected, raised }: { readonly collected: number; readonly raised: number },
+): string {
   return digest === '' && collected === 0 && raised === 0 ? '' : `${digest} ${collected} ${raised}`;
 }
 

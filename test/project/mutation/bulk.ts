@@ -97,7 +97,7 @@ const batches = mutantsOf({
       why: 'A reader misses a committed row, and two writers both insert it.',
     },
   },
-  'src/core/replication/content/content-server.ts': {
+  'src/core/replication/content/copy-server.ts': {
     'batch-is-copied-by-older-peer': {
       source: `if (!pull.knowsBatches && locks.hasBatch(slot)) continue;`,
       replacement: ``,
@@ -160,7 +160,7 @@ const presences = mutantsOf({
 });
 
 const largePlans = mutantsOf({
-  'src/core/replication/content/content-server.ts': {
+  'src/core/replication/content/copy-server.ts': {
     'large-plan-is-copied-by-older-peer': {
       source: `if (!pull.knowsLargePlans && locks.hasLarge(slot)) continue;`,
       replacement: ``,

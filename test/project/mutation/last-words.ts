@@ -8,7 +8,7 @@ const mutants = mutantsOf({
       why: 'Two that have said goodbye to each other both go on alone.',
     },
   },
-  'src/core/replication/content/content-server.ts': {
+  'src/core/replication/content/copy-server.ts': {
     'early-copy-of-an-active-cell': {
       source: `if (!known || (pull.wantsFrozen && !known.accepted)) continue;`,
       replacement: `if (!known) continue;`,

@@ -83,6 +83,8 @@ const locks = mutantsOf({
       replacement: `if (locks.waitingCount < 0) {`,
       why: 'What was committed is not seen by who reads next.',
     },
+  },
+  'src/core/replication/content/copy-server.ts': {
     'old-owner-keeps-locks-to-itself': {
       source: `.pendingIn(slot)`,
       replacement: `.pendingIn(-1 - slot)`,

@@ -255,7 +255,7 @@ const learners = mutantsOf({
       why: 'An epoch of another lineage says nothing of this one’s data.',
     },
   },
-  'src/core/replication/content/content-server.ts': {
+  'src/core/replication/content/copy-server.ts': {
     'copy-given-by-a-cell-that-still-votes': {
       source: `    slots.adopt(slot, view, null);
     const known`,

@@ -6,6 +6,7 @@ import { textOf, type Pending, type TransactionId } from '../locks/plan.ts';
 import type { SettledOf } from '../locks/settled.ts';
 import type { Item, ReplicaPullOk, ReplicaRequest, ReplicaRouted } from '../replica-message.ts';
 import { ITEMS_MAX } from '../replica-message.ts';
+import { hadOf, hasOf, restore, type Had } from './brief-pending.ts';
 import { slotsOf } from '../views/slot-runs.ts';
 import { compareVersions } from './version.ts';
 import { replicasOf, type View } from '../views/view.ts';
@@ -139,6 +140,7 @@ export class Copier {
     const asked = groups.flatMap(({ slots: runs }) => [...slotsOf(runs)]);
     const digests = asked.map(slot => contentDigest(this.#parts, slot));
     const toldTo = copy.toldTo.get(asked[0] ?? first);
+    const had = hadOf(this.#parts.locks.all());
     const message = {
       type: 'replica.pull',
       groups,
@@ -147,6 +149,7 @@ export class Copier {
       knowsLargePlans: true,
       knowsBatches: true,
       knowsChanges: true,
+      has: hasOf(had),
       ...(copy.isForItems && { isForItems: true as const }),
       ...(copy.wantsEnds && { wantsEnds: true as const }),
       ...(copy.wantsFrozen && { wantsFrozen: true as const }),
@@ -155,7 +158,7 @@ export class Copier {
     this.#ask(copy, first, message, answer => {
       if (answer?.type !== 'replica.pullOk') return copy.onEnd();
       if (copy.wantsFrozen && !answer.isFrozen) return copy.onEnd();
-      this.#onPulled(copy, { asked, after }, answer, out);
+      this.#onPulled(copy, { asked, after, had }, answer, out);
     });
   }
 
@@ -172,12 +175,17 @@ export class Copier {
 
   #onPulled(
     copy: Copy,
-    { asked, after }: { asked: readonly number[]; after: string | null },
+    { asked, after, had }: { asked: readonly number[]; after: string | null; had: Had },
     answer: ReplicaPullOk,
     out: ReplicaOut,
   ): void {
     const { slots, placement } = this.#parts;
     const leftCount = copy.left.size;
+    const pending = restore(answer, had);
+    if (!pending) {
+      out.count('replica.strangeAnswer');
+      return copy.onEnd();
+    }
     copy.ends = answer.ends;
     for (const { slots: runs, view } of answer.newer) {
       for (const slot of slotsOf(runs)) {
@@ -190,7 +198,7 @@ export class Copier {
       this.#parts.wake(out);
     }
     const held = heldIn(answer);
-    for (const { slot, of } of answer.pending) {
+    for (const { slot, of } of pending) {
       copy.pending.set(slot, [...(copy.pending.get(slot) ?? []), of]);
     }
     if (answer.toldTo) {
@@ -246,9 +254,8 @@ export class Copier {
         copy.left.delete(slot);
         continue;
       }
-      const isWanted = (item: Pick<Item, 'key' | 'version'>): boolean => this.#isWanted(item);
-      this.#parts.apply(part.items.filter(isWanted), 'relaxed', out);
-      missing.push(...part.versions.filter(isWanted).map(({ key }) => key));
+      this.#parts.apply(part.items.filter(this.#isWanted), 'relaxed', out);
+      missing.push(...part.versions.filter(this.#isWanted).map(({ key }) => key));
       if ((copy.listed.get(slot)?.collected ?? part.collected) !== part.collected) {
         // The source has forgotten deletions of listed keys since, so the slot is copied from the beginning.
         copy.listed.delete(slot);
@@ -283,10 +290,10 @@ export class Copier {
     });
   }
 
-  #isWanted(item: Pick<Item, 'key' | 'version'>): boolean {
+  readonly #isWanted = (item: Pick<Item, 'key' | 'version'>): boolean => {
     const isNewer = compareVersions(this.#parts.items.version(item.key), item.version) < 0;
     return isNewer && !isForgotten(this.#parts, item);
-  }
+  };
 
   /**
    * Forgets the deletions that the source has forgotten: drops items below its floor that it does not have. That is

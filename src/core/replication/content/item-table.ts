@@ -139,10 +139,10 @@ export class ItemTable {
     return true;
   }
 
-  /** The items that have changed since the slot had this digest; null unless that was a short while ago. */
-  changedSince(slot: number, digest: string): HeldItem[] | null {
+  /** The items that have changed since the slot had the sought digest; null unless that was a short while ago. */
+  changedSince(slot: number, isSought: (digest: string) => boolean): HeldItem[] | null {
     const changes = this.#recent.filter(change => change.slot === slot);
-    const first = changes.findLastIndex(one => digestOf(one.size, one) === digest);
+    const first = changes.findLastIndex(one => isSought(digestOf(one.size, one)));
     if (first < 0) return null;
     const keys = new Set(changes.slice(first).map(({ key }) => key));
     return [...keys].flatMap(key => this.get(key) ?? []);

@@ -99,10 +99,14 @@ export class SeniorsHalf {
       if (!this.#probe(known, out)) continue;
       isWaiting = true;
       const half = this.#halfOf(known, out.now);
-      if (!half || !this.#mayStart(known, out.now)) continue;
-      const absent = [...view.owners.keys()].filter(replica => !half.includes(replica));
-      proposals.set(slot, replaceOwner(view, absent, ring.self.peer));
-      halves.set(slot, half);
+      if (half) halves.set(slot, half);
+    }
+    const running = this.#changer.finishWith(halves, out);
+    for (const [slot, half] of halves) {
+      const known = slots.get(slot);
+      if (!known || running.has(slot) || !this.#mayStart(known, out.now)) continue;
+      const absent = [...known.view.owners.keys()].filter(replica => !half.includes(replica));
+      proposals.set(slot, replaceOwner(known.view, absent, ring.self.peer));
     }
     if (proposals.size > 0) this.#changer.start(proposals, out, { halves });
     return isWaiting;

@@ -55,7 +55,7 @@ type Change = {
   /** The proposal of this peer; in the end it may have to propose another peer's. */
   wanted: Proposal;
   /** The senior's half, if it may choose the view. */
-  readonly half: readonly number[] | null;
+  half: readonly number[] | null;
   /** The senior, while it is the only owner that was asked: it gives the slot to one proposer at a time. */
   arbiter: PeerId | null;
   readonly promises: Map<number, Accepted | null>;
@@ -264,6 +264,26 @@ export class ViewChanger {
       this.#conclude(changes, out);
       this.#propose(changes, ballot, out);
     }
+  }
+
+  /**
+   * Lets the senior's half finish the attempts that are in their second phase: a new attempt would need two round trips
+   * to propose the same. Returns their slots.
+   */
+  finishWith(halves: ReadonlyMap<number, readonly number[]>, out: ReplicaOut): Set<number> {
+    const changes: Change[] = [];
+    for (const [slot, half] of halves) {
+      const change = this.#changes.get(slot);
+      if (!change?.proposal || this.#isOver(change)) continue;
+      if (half.some(replica => change.mute.has(replica))) continue;
+      change.half = half;
+      changes.push(change);
+    }
+    this.#conclude(
+      changes.filter(({ untilMs }) => untilMs < Infinity),
+      out,
+    );
+    return new Set(changes.map(({ slot }) => slot));
   }
 
   /** Gives up attempts that have taken too long, or whose slot has a new view. */

@@ -35,6 +35,30 @@ describe('SeniorsHalf', () => {
     expect(afterJuniorVanished(world)).to.equal('aaaa');
   });
 
+  it('ends an attempt that the half has accepted, and needs no new one', () => {
+    const config = { halfMs: 1_500, takeoverMs: 500 };
+    const world = new HandmadeReplicas({ degree: 4, slotCount: 1, config });
+    world.addOwners(viewOf(3, 'A B C D')).run(5_000);
+    const ballots: number[] = [];
+    world.isLost = (from, to, payload) => {
+      const isPrepare = payload.type === 'view.prepare';
+      if (isPrepare && from === 'A' && to === 'D') ballots.push(payload.ballot.counter);
+      return to === 'B' || (to === 'C' && !isPrepare); // C vanishes after its promise.
+    };
+    for (const name of ['B', 'C']) {
+      world.gone.add(name);
+      world.doubt('A', name as PeerId);
+    }
+    world.place('A', [0, 1]);
+    world.run(1_400);
+    expect([world.epoch('A', 0), world.cells('D', 0)]).to.eql([3, '---f']);
+    world.run(500);
+    expect([world.keeper('A').slot(0)?.view.owners.join(' '), ballots.length]).to.eql([
+      'A A C D',
+      1,
+    ]);
+  });
+
   it('waits for an owner that never confirms, and says so', () => {
     const world = worldOf({}, true);
     expect(afterJuniorVanished(world)).to.equal('aa--');
