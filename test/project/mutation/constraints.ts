@@ -47,6 +47,11 @@ export const constraintsArea: Area = {
         replacement: `listedRival(context, tx, claim, entries.slice(0, 0))`,
         why: 'A booking overlaps one from a merge, an upgrade or an earlier release.',
       },
+      'unbuilt-spans-unchecked': {
+        source: `to: behindAll(interval.group) }`,
+        replacement: `to: interval.group }`,
+        why: 'A booking overlaps another one while the span index is built.',
+      },
       'outdated-span-kept': {
         source: `(await map.runOf(tx, key)).run.delete(key);`,
         replacement: ``,

@@ -306,7 +306,10 @@ export class User {
       const rejected = new Set(this.#rejected.map(one => one.edit.name));
       const permitted = states.flatMap(({ rows }) => [
         ...(isCancelled ? [{ rows, code: 'cancelled' }] : []),
-        ...(isCancelled === 'surely' ? [] : this.outcomes(rows, edit, rejected)),
+        // `cancel` is also sure of an edit that has just been rejected.
+        ...this.outcomes(rows, edit, rejected).filter(
+          ({ code }) => code ?? isCancelled !== 'surely',
+        ),
       ]);
       // The outbox does not keep a refusal that a waiting call has got.
       const told =

@@ -3,6 +3,9 @@ import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
 import { collection, type PartitionStore } from '../../../../src/services/collections/index.ts';
+import { isEnforced } from '../../../../src/services/collections/ring/constraints/row-checks.ts';
+import { Layout } from '../../../../src/services/collections/ring/layout.ts';
+import { checkedAtEnd } from '../../../../src/services/collections/support/last-checks.ts';
 import { Random } from '../../../../src/simulation/world/random.ts';
 import { inVirtualTime } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -39,6 +42,37 @@ function newerClub(tab: PartitionStore) {
 const at = (time: string): string => `2027-03-01T${time}`;
 
 describe('constraints beside a page of 10975ca3', () => {
+  for (const deferred of [false, true]) {
+    it(`check ${deferred ? 'deferred ' : ''}writes without waiting for the span index`, () =>
+      inVirtualTime(async () => {
+        const store = new MemoryStore();
+        const older = olderClub(store.newTab());
+        await older.rooms.insertAll([{ id: 'hall' }, { id: 'attic' }]);
+        const many = Array.from({ length: 600 }, (_, i) => slot(`${i}`, i, i + 1, 'attic'));
+        const large = { ...slot('z', at('15:00Z'), at('16:00Z')), ...LARGE };
+        await older.slots.insertAll([...many, slot('y', at('09:00Z'), at('10:00Z')), large]);
+
+        const tab = store.newTab();
+        const { slots } = newerClub(tab);
+        const add = (id: string, from: string, to: string) => {
+          const row = slot(id, at(from), at(to));
+          return codeOf(
+            tab.transaction(tx => checkedAtEnd(tx, () => slots.in(tx, { deferred }).insert(row))),
+          );
+        };
+        const codes = [
+          await add('a', '11:00+02:00', '12:00+02:00'),
+          await add('a', '17:00+02:00', '18:00+02:00'),
+          await add('a', '12:00+02:00', '13:00+02:00'),
+          await add('b', '10:30Z', '11:30Z'),
+        ];
+        assert.deepEqual(codes, ['overlap', 'overlap', OK, 'overlap']);
+        assert.equal(isEnforced(await new Layout(tab, 'slots').readSchema()), false);
+        assert.deepEqual(await breachesOf(slots), []);
+        assert.equal(await add('b', '10:30Z', '11:30Z'), 'overlap');
+      }));
+  }
+
   it('open what it has stored, and take in what it goes on writing', () =>
     inVirtualTime(async () => {
       const store = new MemoryStore();

@@ -66,6 +66,11 @@ export function spanIn(rule: IntervalRule, value: Value): Span | null {
   return interval === 'invalid' ? null : interval;
 }
 
+/** The index that holds the constraint. Checks read a whole group of it while the span index is built. */
+export function ordinaryIndexOf({ equal, from }: IntervalRule): IndexDeclaration {
+  return { fields: [...equal, from], isUnique: false };
+}
+
 /** The span indexes that the constraints of a schema need. */
 export function spanIndexesFor({ indexes, latest }: SchemaRecord): IndexDeclaration[] {
   return rulesOf(indexes).map(rule => {

@@ -12,7 +12,14 @@ import { allOf, putEntry } from '../writes/entry-writer.ts';
 import { inRows } from '../writes/row-limit.ts';
 import type { PlannedChange } from '../writes/row-writer.ts';
 import { planDeletion, type Rows } from './deletion.ts';
-import { checkNoOverlap, rowIn, sortEntry, type Claim, type Lists } from './no-overlap.ts';
+import {
+  checkNoOverlap,
+  isCheckable,
+  rowIn,
+  sortEntry,
+  type Claim,
+  type Lists,
+} from './no-overlap.ts';
 import { checkParent } from './references.ts';
 
 interface Unchecked {
@@ -127,14 +134,14 @@ async function putUniqueEntries(
   }
 }
 
-/** Returns the intervals that it has checked. */
+/** Returns the intervals that it has checked against the sorted part. */
 async function checkFinal(tx: StoreTransaction, final: Final, lists: Lists): Promise<Claim[]> {
   const { context, schema, id, row, fields } = final;
   if (!row) return [];
   const claims = schema.indexes.filter(isSpanIndex).flatMap(index => {
     const isChanged = fieldsOfRule(index.span).some(field => fields.has(field));
-    // The write has waited for the index if it has changed the interval.
-    const interval = isChanged && index.isReady && intervalOf(index.span, row);
+    // The write has waited for an index if it has changed the interval.
+    const interval = isChanged && isCheckable(schema, index) && intervalOf(index.span, row);
     return interval ? { index, id, interval } : [];
   });
   const references = referencesOf(schema.indexes).filter(({ field }) => fields.has(field));
@@ -142,7 +149,7 @@ async function checkFinal(tx: StoreTransaction, final: Final, lists: Lists): Pro
     ...claims.map(claim => checkNoOverlap(context, tx, claim, lists)),
     ...references.map(rule => checkParent(context, tx, rule, { id, row })),
   ]);
-  return claims;
+  return claims.filter(({ index }) => index.isReady);
 }
 
 async function checkDeleted(tx: StoreTransaction, rows: readonly Final[]): Promise<void> {

@@ -7,6 +7,7 @@ import {
 } from '../../model/constraints/intervals.ts';
 import {
   listedRange,
+  ordinaryIndexOf,
   sortedKey,
   sortedRange,
   spanEntryOf,
@@ -14,15 +15,26 @@ import {
   type SpanEntry,
   type SpanIndex,
 } from '../../model/constraints/span-index.ts';
-import { indexKey, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import {
+  indexKey,
+  rowKey,
+  type IndexEntry,
+  type RowId,
+  type StoredRow,
+} from '../../model/index-entry.ts';
+import { behindAll } from '../../model/sort-key.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import { unusable } from '../../support/query-steps.ts';
 import type { StoreTransaction } from '../../support/store.ts';
-import { findIndex, type Layout } from '../layout.ts';
+import { findIndex, type IndexDeclaration, type Layout, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { entriesIn } from '../queries/index-reader.ts';
+import { entriesIn, mapOf } from '../queries/index-reader.ts';
 import { openSource } from '../queries/open-source.ts';
 import { WHOLE, type MapEntry } from '../runs/sorted-map.ts';
 import { allOf } from '../writes/entry-writer.ts';
+
+/** Each takes two of the 256 keys that owners of all releases allow in a transaction. */
+const LARGE_ROWS_MAX = 64;
 
 /** A row's interval, and the span index of its rule. */
 export interface Claim {
@@ -34,6 +46,14 @@ export interface Claim {
 /** The listed entries by index and group, for many checks with no write between them. */
 export type Lists = Map<string, Promise<readonly MapEntry[]>>;
 
+/** Whether the span index exists, and it or the ordinary index of its rule has all rows. */
+export function isCheckable(schema: SchemaRecord, wanted: IndexDeclaration): boolean {
+  const index = findIndex(schema, wanted);
+  if (!index?.span || index.isReady) return index !== undefined;
+  const isUpgrading = schema.indexes.some(({ isReady, wants }) => wants && !isReady);
+  return !isUpgrading && findIndex(schema, ordinaryIndexOf(index.span))?.isReady === true;
+}
+
 /** Throws `overlap`, or `no-index` if the span index has been dropped. */
 export async function checkNoOverlap(
   context: OperationContext,
@@ -43,14 +63,20 @@ export async function checkNoOverlap(
 ): Promise<void> {
   const { layout } = context;
   const { index, id, interval } = claim;
-  const [map, list] = [layout.entries(index), { ...listedRange(interval.group), limit: Infinity }];
+  // While the span index is built, the group in the ordinary index stands in for both its parts.
+  const range = index.isReady
+    ? listedRange(interval.group)
+    : { from: interval.group, to: behindAll(interval.group) };
+  const list = { ...range, limit: Infinity };
   const name = `${index.id} ${interval.group}`;
   // The real read meets the same errors.
-  const ahead = lists.has(name) ? null : map.readIn(tx, list);
-  const last = { ...sortedRange(interval), reverse: true, limit: 1 };
-  const opening = openSource(context, tx, index, last);
+  const ahead = lists.has(name) || !index.isReady ? null : layout.entries(index).readIn(tx, list);
+  const opening = index.isReady
+    ? openSource(context, tx, index, { ...sortedRange(interval), reverse: true, limit: 1 })
+    : openSource(context, tx, ordinaryIndexOf(index.span), list);
   await Promise.allSettled([opening, ahead]);
-  const { schema } = await opening;
+  const source = await opening;
+  const { schema } = source;
   // A row stays in the backlog if its upgrade takes a unique value. Its interval counts all the same.
   const declared = context.backlogOf(index);
   const backlog = declared && findIndex(schema, declared);
@@ -58,8 +84,9 @@ export async function checkNoOverlap(
     const behind = backlog
       ? entriesIn(tx, layout.entries(backlog), { ...WHOLE, limit: Infinity })
       : [];
-    const [own = [], others = []] = await allOf([entriesIn(tx, map, list), behind]);
-    if (own.some(([, entry]) => !(entry as SpanEntry).isReported)) context.auditSoon();
+    const [own = [], others = []] = await allOf([entriesIn(tx, mapOf(source), list), behind]);
+    if (!index.isReady) await readLargeRows(context, tx, { schema, index }, own);
+    else if (own.some(([, entry]) => !(entry as SpanEntry).isReported)) context.auditSoon();
     return [
       ...own,
       ...others.map(([key, entry]): MapEntry => [key, { id: (entry as SpanEntry).id }]),
@@ -68,11 +95,26 @@ export async function checkNoOverlap(
   const listed = lists.get(name) ?? readLists();
   lists.set(name, listed);
   const rivals = await allOf([
-    sortedRival(layout, tx, claim),
+    index.isReady ? sortedRival(layout, tx, claim) : undefined,
     listed.then(entries => listedRival(context, tx, claim, entries)),
   ]);
   const other = rivals.find(rival => rival !== undefined);
   if (other !== undefined) throw overlapError(index.span, id, other);
+}
+
+/** Reads the rows that their ordinary entries do not include. If they are too many, waits for the span index instead. */
+async function readLargeRows(
+  context: OperationContext,
+  tx: StoreTransaction,
+  { schema, index }: { readonly schema: SchemaRecord; readonly index: SpanIndex },
+  entries: readonly MapEntry[],
+): Promise<void> {
+  const large = entries.map(([, entry]) => entry as IndexEntry).filter(entry => !('row' in entry));
+  if (large.length > LARGE_ROWS_MAX && findIndex(schema, index)?.isReady === false) {
+    await context.untilBuilt(); // That changes the schema, so the transaction runs again.
+    throw unusable(context.name, index, index);
+  }
+  await allOf(large.map(({ id }) => rowIn(context.layout, tx, id)));
 }
 
 /**

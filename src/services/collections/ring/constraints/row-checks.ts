@@ -7,7 +7,7 @@ import { findIndex, type IndexRecord, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { allOf } from '../writes/entry-writer.ts';
 import type { PlannedChange } from '../writes/row-writer.ts';
-import { checkNoOverlap } from './no-overlap.ts';
+import { checkNoOverlap, isCheckable } from './no-overlap.ts';
 import { checkParent } from './references.ts';
 
 /** Whether each index that a check needs exists and is complete. An earlier release stores no span index. */
@@ -30,9 +30,7 @@ export function needsUnbuilt({ schema, id, before, after }: PlannedChange): bool
     schema.indexes.some(index => !index.isReady && isNew(index)) ||
     spanIndexesFor(schema).some(
       index =>
-        !findIndex(schema, index)?.isReady &&
-        index.span &&
-        changedInterval(index.span, before, after),
+        index.span && !isCheckable(schema, index) && changedInterval(index.span, before, after),
     )
   );
 }
