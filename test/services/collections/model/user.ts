@@ -306,6 +306,10 @@ export class User {
       const rejected = new Set(this.#rejected.map(one => one.edit.name));
       const permitted = states.flatMap(({ rows }) => [
         ...(isCancelled ? [{ rows, code: 'cancelled' }] : []),
+        // A call that waits for its commit is refused by an old gateway, and not kept for a new one.
+        ...(saved.call ? this.judge.deployment.excuses(edit.write, this.committer, rows) : []).map(
+          code => ({ rows, code }),
+        ),
         // `cancel` is also sure of an edit that has just been rejected.
         ...this.outcomes(rows, edit, rejected).filter(
           ({ code }) => code ?? isCancelled !== 'surely',
