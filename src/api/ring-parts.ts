@@ -68,6 +68,7 @@ export class RingParts implements ClockSource {
     this.observations = new Observations({
       reportError: error => this.environment.reportError(error),
       call: (op, callOptions) => this.calls.call(op, callOptions, 'repeatable'),
+      read: op => this.calls.read(op, {}),
       after: (delayMs, callback) => void environment.after(delayMs, callback),
       onMalformed: () => supervisor.trace('store', 'dropped an observed value that is not valid'),
     });

@@ -53,10 +53,10 @@ function withTodaysCalls(peer: Peer): Peer {
   return peer;
 }
 
-/** Any other result than a turn makes the caller pause and try again, as the pages of these releases do. */
+/** Any other result than a turn makes the caller pause and try again, as the pages of these releases do. Nor do they catch up. */
 function withoutTurn(input: PeerInput, { ring }: Peer): PeerInput {
   if (input.type !== 'command' || input.command.type !== 'call') return input;
-  if (!['takeTurn', 'endTurn'].includes(input.command.op.type)) return input;
+  if (!['takeTurn', 'endTurn', 'observeCatchUp'].includes(input.command.op.type)) return input;
   const op = { type: 'resolve', peer: ring.state.self.peer } as const;
   return { ...input, command: { ...input.command, op } };
 }

@@ -13,6 +13,7 @@ import type { ElementRange } from '../../core/replication/content/partition-key.
 import { toSortKey } from '../../core/replication/content/partition-page.ts';
 import type { Version } from '../../core/replication/content/version.ts';
 import {
+  commitNameOf,
   ObservedCommits,
   type KeyChange,
 } from '../../core/replication/observation/observed-commits.ts';
@@ -62,6 +63,8 @@ export interface ObservationPorts {
   reportError(error: unknown): void;
   /** Carries out one operation as soon as the peer is on a ring; repeats it if the peer restarts. */
   call(op: PeerOp, options: CallOptions): Promise<PeerResult>;
+  /** The same for an operation that rejects without a majority. */
+  read(op: PeerOp): Promise<PeerResult>;
   /** Calls `callback` after `delayMs`. */
   after(delayMs: number, callback: () => void): void;
   /** Called when an invalid value was received and dropped. */
@@ -158,11 +161,14 @@ export class Observations {
     return this.#begin(distinct, { tell, tellLocal }, options, () => commits.end());
   }
 
-  /** Observes a range of a partition: reports first all rows that are there, then the changes of each commit. */
+  /**
+   * Observes a range of a partition: reports first all rows that are there, then the changes of each commit. Collections
+   * also use the names of the commits, and `catchUp`: see their `StorePartition`.
+   */
   observeRange(
     partition: string,
     range: ElementRange,
-    observer: (changes: readonly ObservedRowChange[]) => void,
+    observer: (changes: readonly ObservedRowChange[], commits: (string | null)[]) => void,
     options: Pick<ObserveOptions, 'signal'>,
   ): () => void {
     this.#check(observer, 1);
@@ -172,11 +178,18 @@ export class Observations {
           const sortKey = toSortKey(key.slice(partition.length));
           return { sortKey, value, version: version.counter, isGap };
         }),
+        changes.map(({ version }) => commitNameOf(version)),
       );
     const tellers = { tell: () => undefined, tellLocal: () => undefined };
     const { signal } = options;
     const of = { range, tell, rows: null };
-    return this.#begin([partition], tellers, signal ? { signal } : {}, undefined, of);
+    const observation = this.#nextNumber;
+    const catchUp = async (): Promise<boolean> => {
+      const result = await this.#ports.read({ type: 'observeCatchUp', observation });
+      return result.type === 'observing' && result.isAccepted;
+    };
+    const stop = this.#begin([partition], tellers, signal ? { signal } : {}, undefined, of);
+    return Object.assign(stop, { catchUp });
   }
 
   #check(observer: unknown, keyCount: number): void {

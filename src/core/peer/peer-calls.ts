@@ -218,6 +218,7 @@ export class PeerCalls {
       case 'observe':
       case 'observeRange':
       case 'observeRead':
+      case 'observeCatchUp':
       case 'observeEnd':
         return this.#carryOutOnReplicas(op, timeoutMs, done);
       case 'lookup':
@@ -320,6 +321,10 @@ export class PeerCalls {
         return done({ type: 'observing', isAccepted: observing.observeRange(op, out) });
       case 'observeRead':
         return observing.read(op.key, timeoutMs, done, out);
+      case 'observeCatchUp': {
+        const range = observing.rangeOf(op.observation);
+        return range ? range.catchUp(out, done) : done({ type: 'observing', isAccepted: false });
+      }
       case 'observeEnd':
         observing.end(op.observation, out);
         return done({ type: 'nothing' });

@@ -4,6 +4,7 @@ import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
 import { continuationArea } from './continuation.ts';
+import { copiesArea } from './copies.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
@@ -62,6 +63,7 @@ export const AREAS: readonly Area[] = [
   constraintsArea,
   offlineArea,
   accessArea,
+  copiesArea,
   versionsArea,
   managementArea,
   keepingArea,

@@ -8,7 +8,9 @@ import {
   encodeFrame,
   parseClientFrame,
   parseGatewayFrame,
+  type PieceFrame,
 } from '../../../src/services/access/protocol/frames.ts';
+import { Pieces } from '../../../src/services/access/protocol/pieces.ts';
 import { Club, text } from './club.ts';
 import { BROWSER, queryOf, RawClient } from './raw-client.ts';
 
@@ -47,6 +49,20 @@ const CALLS = [
   { type: 'sync', subscription: 1, keys: ['a'] },
   { type: 'hasMerged', lineage: '1/a' },
 ];
+const PIECES = [{ type: 'piece', bytes: new Uint8Array(3), restCount: 5 }, { type: 'got' }];
+const GATEWAY_FRAMES: readonly object[] = [
+  ...PIECES,
+  { type: 'moment', isBehind: true },
+  { type: 'items', id: 1, items: [[0, null]] },
+  {
+    type: 'welcome',
+    user: { id: null, level: 'visitor', isRemoved: false },
+    version: 0,
+    lineage: '1/a',
+    isContinuation: false,
+    features: ['digests'],
+  },
+];
 const FRAMES: readonly object[] = [
   {
     type: 'hello',
@@ -61,6 +77,23 @@ const FRAMES: readonly object[] = [
     id: 1,
     topic: { type: 'query', collection: 'notes', query: queryOf({}), size: 1 },
   },
+  {
+    type: 'subscribe',
+    id: 1,
+    topic: { type: 'copy', collection: 'notes', digests: new Uint8Array(12) },
+  },
+  {
+    type: 'subscribe',
+    id: 1,
+    topic: {
+      type: 'query',
+      collection: 'notes',
+      query: queryOf({}),
+      size: 1,
+      digests: new Uint8Array(6),
+    },
+  },
+  ...PIECES,
   { type: 'present', id: 1, state: { a: [1] }, pointer: null },
   ...CALLS.map(call => ({ type: 'call', id: 1, call })),
 ];
@@ -92,11 +125,35 @@ describe('the parser of frames', () => {
     for (const frame of FRAMES) {
       expect(parseClientFrame(encode(frame as Value))).to.deep.equal(frame);
     }
+    for (const frame of GATEWAY_FRAMES) {
+      expect(parseGatewayFrame(encode(frame as Value))).to.deep.equal(frame);
+    }
+  });
+
+  it('joins pieces only if their lengths agree, and stay within the limit of frames', () => {
+    const restCount = fc.oneof(fc.nat(4), fc.constant(2 ** 21));
+    const piece = fc.record({
+      type: fc.constant('piece' as const),
+      bytes: fc.uint8Array({ maxLength: 3 }),
+      restCount,
+    });
+    const check = (frames: readonly Extract<PieceFrame, { type: 'piece' }>[]): void => {
+      const pieces = new Pieces({ now: () => 0 }, () => {});
+      const bytes: number[] = [];
+      for (const frame of frames) {
+        const result = pieces.take(frame);
+        if (result === 'invalid') return;
+        expect(frame.bytes.length + frame.restCount).to.be.at.most(2 ** 21);
+        bytes.push(...frame.bytes);
+        if (result !== 'more') expect([...result]).to.deep.equal(bytes.splice(0));
+      }
+    };
+    fc.assert(fc.property(fc.array(piece), check), SEEDED);
   });
 
   it('returns null or a frame that it would read again, whatever the bytes', () => {
     const damaged = fc
-      .tuple(fc.constantFrom(...FRAMES), fc.nat(), fc.nat(255), fc.nat(3))
+      .tuple(fc.constantFrom(...FRAMES, ...GATEWAY_FRAMES), fc.nat(), fc.nat(255), fc.nat(3))
       .map(([frame, at, byte, cut]) => {
         const bytes = encode(frame as Value);
         bytes[at % bytes.length] = byte;
@@ -105,7 +162,7 @@ describe('the parser of frames', () => {
     const inputs = fc.oneof(
       fc.uint8Array(),
       damaged,
-      changed(FRAMES).map(frame => encode(frame as Value)),
+      changed([...FRAMES, ...GATEWAY_FRAMES]).map(frame => encode(frame as Value)),
     );
     let parsedCount = 0;
     const check = (bytes: Uint8Array): void => {

@@ -122,14 +122,14 @@ export class PartitionReader {
   }
 
   /**
-   * Whether any replica of a majority has exactly this content in the range: see `ItemTable.rangeContent`. Null if no
-   * majority answers.
+   * Whether some, and whether all replicas of a majority have exactly this content in the range: see
+   * `ItemTable.rangeContent`. Null if no majority answers.
    */
   compare(
     known: Pick<RangeQuery, 'partition' | 'range'> & { readonly content: string },
     timeoutMs: number,
     out: ReplicaOut,
-    onResult: (isSame: boolean | null) => void,
+    onResult: (isSame: boolean | null, isCurrent: boolean) => void,
   ): void {
     const { placement } = this.#parts;
     const query = { ...known, isReverse: false, countMax: 1, wantsValues: false };
@@ -142,9 +142,11 @@ export class PartitionReader {
       },
       out,
       answers => {
-        const told = [...answers.values()].filter(isOk);
-        const isSame = told.some(one => one.type === 'replica.readRangeOk' && one.isSame === true);
-        onResult(answers.size < placement.majority ? null : isSame);
+        const same = [...answers.values()].filter(
+          one => one.type === 'replica.readRangeOk' && one.isSame === true,
+        );
+        const { majority } = placement;
+        onResult(answers.size < majority ? null : same.length > 0, same.length >= majority);
       },
     );
   }

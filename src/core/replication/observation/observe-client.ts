@@ -129,6 +129,10 @@ export class ObserveClient {
     this.#soon(out);
   }
 
+  rangeOf(id: number): ObservedRange | null {
+    return this.#observations.get(id)?.range ?? null;
+  }
+
   /** A linearizable read, which shares messages with others that start now. */
   read(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
     this.#reads.push({ key, timeoutMs, onResult });

@@ -21,6 +21,8 @@ export type ObserveOp =
       readonly range: ElementRange;
       readonly after: ObservedRows | null;
     }
+  /** Ends when the observation of a range has reported all earlier commits. It is not accepted before its first report. */
+  | { readonly type: 'observeCatchUp'; readonly observation: number }
   | { readonly type: 'observeEnd'; readonly observation: number }
   /** A linearizable read; reads of many keys that start at once share messages. */
   | { readonly type: 'observeRead'; readonly key: string };

@@ -9,6 +9,7 @@ import type {
   ObservedAfter,
   ObservedItem,
   ObservedRows,
+  ObserveResult,
 } from './observe-contract.ts';
 import type { ObserveCommit } from './observe-message.ts';
 
@@ -21,6 +22,9 @@ const READ_MS = 5_000;
 /** How often a range is read again while transactions are writing in it; then it is reported as it was read. */
 const READ_COUNT_MAX = 10;
 const READ_PAUSE_MS = 50;
+
+/** How many such pauses the teller gets to report what `catchUp` has read, because it reports without gaps. */
+const GRACE_COUNT_MAX = 4;
 
 /** Number of deleted rows that are remembered: if a row is created again, its versions continue from there. */
 const GONE_COUNT_MAX = 1_000;
@@ -117,6 +121,28 @@ export class ObservedRange {
     });
   }
 
+  /** Reports the earlier commits that the teller has not. The range is read only if its digest differs from a majority's. */
+  catchUp(out: ReplicaOut, onDone: (result: ObserveResult | RangeResult) => void): void {
+    const end = (): void => onDone({ type: 'observing', isAccepted: this.#hasBegun });
+    if (!this.#hasBegun) return end();
+    const [{ partition, range }, content] = [this, this.#content];
+    this.#reader.compare({ partition, range, content }, READ_MS, out, (_, isCurrent) => {
+      if (isCurrent) return end();
+      this.#readRows(out, (result, before) => {
+        if (result.type !== 'rows') return onDone(result);
+        const tell = (count: number): void => {
+          const items = this.#newsIn(result, before);
+          if (items.length === 0) return end();
+          if (count < GRACE_COUNT_MAX)
+            return this.#reader.after(READ_PAUSE_MS, () => tell(count + 1), out);
+          this.#tell(items);
+          end();
+        };
+        tell(0);
+      });
+    });
+  }
+
   get #content(): string {
     const live: { readonly key: string; readonly version: Version }[] = [];
     for (const [key, { version, hasValue }] of this.#rows) {
@@ -125,23 +151,27 @@ export class ObservedRange {
     return digestOfItems(live);
   }
 
-  #read(turn: number, count: number, out: ReplicaOut): void {
-    const { partition, range } = this;
+  /** `before`: what was reported when the read began. */
+  #readRows(out: ReplicaOut, onResult: (result: RangeResult, before: ObservedRows) => void): void {
+    const [{ partition, range }, before] = [this, new Map(this.#rows)];
     const query = { partition, range, isReverse: false, countMax: Number.MAX_SAFE_INTEGER };
-    const onResult = (result: RangeResult): void => {
+    this.#reader.readRange(query, READ_MS, result => onResult(result, before), out);
+  }
+
+  #read(turn: number, count: number, out: ReplicaOut): void {
+    this.#readRows(out, (result, before) => {
       if (turn !== this.#turn) return;
       const isDone =
         result.type === 'rows' && (result.isSnapshot || result.isPieced || count >= READ_COUNT_MAX);
-      if (isDone) return this.#open(result, out);
+      if (isDone) return this.#open(this.#newsIn(result, before), result.collected, out);
       const pauseMs = READ_PAUSE_MS * Math.min(count + 1, READ_COUNT_MAX);
       const next = result.type === 'rows' ? count + 1 : count;
       this.#reader.after(pauseMs, () => turn === this.#turn && this.#read(turn, next, out), out);
-    };
-    this.#reader.readRange(query, READ_MS, onResult, out);
+    });
   }
 
-  /** The range has been read: reports all new versions at once, then the commits that have arrived since. */
-  #open({ rows, isSnapshot, collected }: Rows, out: ReplicaOut): void {
+  /** The versions of a reading that are not reported yet. */
+  #newsIn({ rows, isSnapshot }: Rows, before: ObservedRows): ObservedItem[] {
     const items: ObservedItem[] = [];
     const found = new Set(rows.map(({ key }) => key));
     for (const { key, version, value } of rows) {
@@ -149,13 +179,19 @@ export class ObservedRange {
       const isGap = !isSnapshot || (this.#hasBegun && this.#isGap(key, version));
       items.push({ key, version, value, isGap });
     }
-    for (const [key, { version, hasValue }] of this.#rows) {
-      if (!hasValue || found.has(key)) continue;
+    for (const [key, after] of this.#rows) {
+      // A row that was reported during the read may be newer than the reading.
+      if (!after.hasValue || found.has(key) || before.get(key) !== after) continue;
       // The lowest version that the deletion can have had.
-      const last = version ?? NO_VERSION;
+      const last = after.version ?? NO_VERSION;
       const deletion = { ...last, counter: last.counter + 1 };
       items.push({ key, version: deletion, value: null, isGap: true });
     }
+    return items;
+  }
+
+  /** The range has been read: reports all new versions at once, then the commits that have arrived since. */
+  #open(items: readonly ObservedItem[], collected: number, out: ReplicaOut): void {
     this.#floor = Math.max(this.#floor, collected);
     const isFirst = !this.#hasBegun;
     this.#hasBegun = true;

@@ -119,8 +119,7 @@ export class ObservedCommits {
 
   /** The commit of the change, created if it is new. */
   #commitOf({ version }: KeyChange): Commit {
-    const { commit: of, writer, incarnation } = version;
-    const name = of ? `${of.counter} ${incarnation} ${writer}` : null;
+    const [of, name] = [version.commit, commitNameOf(version)];
     const known = name === null ? undefined : this.#commits.get(name);
     if (known) return known;
     const commit: Commit = {
@@ -241,6 +240,11 @@ export class ObservedCommits {
     this.#due.add(commit);
     this.#advance();
   }
+}
+
+/** Null if the commit of this version has written no other key. */
+export function commitNameOf({ commit, writer, incarnation }: Version): string | null {
+  return commit ? `${commit.counter} ${incarnation} ${writer}` : null;
 }
 
 /** Whether no part of the commit is missing, and no other change has to be reported before it. */

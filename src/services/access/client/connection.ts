@@ -13,6 +13,7 @@ import type { Dialer } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
 import {
   encodeFrame,
+  parseGatewayFrame,
   type Answer,
   type Call,
   type ClientFrame,
@@ -21,6 +22,7 @@ import {
   type Welcome,
 } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
+import { Pieces, SMALL_BYTES } from '../protocol/pieces.ts';
 import { errorOf, GatewayLink, type Credentials } from './handshake.ts';
 
 /**
@@ -40,7 +42,13 @@ const THROTTLE_MS = 250;
 
 /** A call or a subscription. It is sent again on each new link, because gateways keep no session. */
 interface Request {
-  readonly frame: ClientFrame;
+  frame(): ClientFrame;
+  /** A long answer has begun. Items that this takes out of the list are left out of the answer. */
+  onItems?(items: Value[]): void;
+  /** The frame is large, and travels until this promise resolves. */
+  onSending?(sent: Promise<void>): void;
+  /** See the frame `moment`. */
+  onMoment?(isBehind: boolean): void;
   onAnswer(answer: Answer): void;
   onError(error: Error): void;
   /** The link has ended. */
@@ -66,6 +74,8 @@ export class Connection {
   readonly #lifetime = new AbortController();
   readonly #requests = new Map<number, Entry>();
   #link: GatewayLink | null = null;
+  /** Null unless the gateway offers them. */
+  #pieces: Pieces | null = null;
   #pause: AbortController | undefined;
   #count = 0;
 
@@ -82,17 +92,25 @@ export class Connection {
     return this.#lifetime.signal;
   }
 
+  /** Whether the gateway of the latest link has this feature. */
+  offers(feature: string): boolean {
+    return this.welcome?.features?.includes(feature) ?? false;
+  }
+
   /** Ends the pause before the next attempt. */
   hurry(): void {
     this.#pause?.abort();
   }
 
-  /** Waits for a gateway until the deadline, and repeats the call if the link ends. */
+  /**
+   * Waits for a gateway until the deadline, and repeats the call if the link ends. The default deadline does not run
+   * while a large call or answer travels.
+   */
   call(call: Call, options: WaitOptions): Promise<Answer> {
     return this.#call(call, options, false);
   }
 
-  /** Rejects with `unreachable` if the link ends, or there is none after the first attempt. */
+  /** Rejects with `unreachable` if the link ends, or there is none after the first attempt. Its deadline always pauses. */
   async callOnce(call: Call, options: WaitOptions): Promise<Answer> {
     await this.reach();
     return this.#call(call, options, true);
@@ -116,9 +134,16 @@ export class Connection {
     });
   }
 
-  subscribe(topic: Topic, handlers: Omit<Request, 'frame'>): { readonly id: number; stop(): void } {
+  /** `topic` is called for each link. */
+  subscribe(
+    topic: () => Topic,
+    handlers: Omit<Request, 'frame'>,
+  ): { readonly id: number; stop(): void } {
     const id = ++this.#count;
-    const remove = this.#add(id, { ...handlers, frame: { type: 'subscribe', id, topic } });
+    const remove = this.#add(id, {
+      ...handlers,
+      frame: () => ({ type: 'subscribe', id, topic: topic() }),
+    });
     return { id, stop: () => void (remove() && this.send({ type: 'unsubscribe', id })) };
   }
 
@@ -143,32 +168,54 @@ export class Connection {
 
   async #call(
     call: Call,
-    { signal: given, timeoutMs = TIMEOUT_MS }: WaitOptions,
+    { signal: given, timeoutMs }: WaitOptions,
     isOnce: boolean,
   ): Promise<Answer> {
     this.signal.throwIfAborted();
     const [id, answer] = [++this.#count, new Deferred<Answer>()];
     let [remove, throttled]: [() => unknown, Error?] = [() => {}];
+    const [isFixed, limitMs] = [!isOnce && timeoutMs !== undefined, timeoutMs ?? TIMEOUT_MS];
+    let [cancel, isOver]: [(() => void) | undefined, boolean] = [undefined, false];
+    const pause = (): void => (cancel = void cancel?.());
+    const resume = (): void => {
+      if (isFixed || isOver) return;
+      cancel ??= this.environment.after(limitMs, () =>
+        answer.fail(new AccessError('timeout', `the call timed out after ${limitMs} ms`)),
+      );
+    };
     const send = (): Promise<Answer> => {
       if (isOnce && !this.#link) throw this.unreachable();
+      resume();
       remove = this.#add(id, {
-        frame: { type: 'call', id, call },
+        frame: () => ({ type: 'call', id, call }),
+        onItems: pause,
+        onSending: sent => {
+          pause();
+          void sent.then(resume);
+        },
         onAnswer: result => answer.reach(result),
         onError: error => answer.fail(error),
-        onLost: () => isOnce && answer.fail(this.unreachable()),
+        onLost: () => (isOnce ? answer.fail(this.unreachable()) : resume()),
         onThrottled: error => (throttled = error),
       });
       return answer.reached;
     };
     try {
       return await withSignals([given, this.signal], signal =>
-        withTimeout(this.environment, { signal, timeoutMs }, AccessError, send),
+        withTimeout(
+          this.environment,
+          { signal, timeoutMs: isFixed ? timeoutMs : undefined },
+          AccessError,
+          send,
+        ),
       );
     } catch (error) {
       if (!(error instanceof AccessError) || error.code !== 'timeout') throw error;
       // The outcome is open in any case. These errors name the likely cause.
       throw this.status === 'online' ? (throttled ?? error) : this.unreachable();
     } finally {
+      isOver = true;
+      pause();
       remove();
     }
   }
@@ -176,11 +223,20 @@ export class Connection {
   #add(id: number, request: Request): () => boolean {
     const entry: Entry = { ...request, items: [], throttleCount: 0, cancelRetry: () => {} };
     if (!this.signal.aborted) this.#requests.set(id, entry);
-    this.send(entry.frame);
+    this.#request(entry);
     return () => {
       entry.cancelRetry();
       return this.#requests.delete(id);
     };
+  }
+
+  /** Only a call may be passed by later frames. */
+  #request(entry: Entry): void {
+    if (!this.#link) return;
+    const bytes = encodeFrame(entry.frame());
+    if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES)
+      this.#link.channel.send(bytes);
+    else entry.onSending(this.#pieces.send(bytes));
   }
 
   async #run(): Promise<void> {
@@ -238,13 +294,18 @@ export class Connection {
     this.user = welcome.user;
     this.status = 'online';
     this.error = null;
-    for (const { frame } of this.#requests.values()) this.send(frame);
+    if (this.offers('pieces')) {
+      this.#pieces = new Pieces(this.environment, frame => this.send(frame));
+      this.send({ type: 'got' });
+    }
+    for (const entry of this.#requests.values()) this.#request(entry);
     this.listeners.emit();
     return frame => this.#onFrame(frame);
   }
 
   #onLost(reason: Error): void {
-    this.#link = null;
+    this.#pieces?.stop();
+    this.#link = this.#pieces = null;
     this.status = 'offline';
     this.error = reason;
     for (const entry of [...this.#requests.values()]) {
@@ -256,19 +317,29 @@ export class Connection {
   }
 
   #onFrame(frame: GatewayFrame): void {
+    if (frame.type === 'piece' || frame.type === 'got') {
+      const bytes = this.#pieces?.take(frame) ?? 'invalid';
+      if (bytes === 'more') return;
+      const whole = bytes !== 'invalid' && parseGatewayFrame(bytes);
+      return whole ? this.#onFrame(whole) : this.#link?.refuse();
+    }
+    if (frame.type === 'moment')
+      return this.#requests.forEach(entry => entry.onMoment?.(frame.isBehind));
     if (frame.type === 'user') {
       this.user = frame.user;
       return this.listeners.emit();
     }
     const entry = 'id' in frame ? this.#requests.get(frame.id) : undefined;
     if (!entry) return;
-    if (frame.type === 'items') entry.items = entry.items.concat(frame.items);
-    else if (frame.type === 'answer') {
+    if (frame.type === 'items') {
+      for (const item of frame.items) entry.items.push(item);
+      entry.onItems?.(entry.items);
+    } else if (frame.type === 'answer') {
       entry.onAnswer({ items: entry.items.splice(0).concat(frame.items), value: frame.value });
     } else if (frame.type === 'error' && !frame.isThrottled) entry.onError(errorOf(frame.failure));
     else if (frame.type === 'error') {
       const pauseMs = THROTTLE_MS + backoffMs(this.environment, entry.throttleCount++);
-      entry.cancelRetry = this.environment.after(pauseMs, () => this.send(entry.frame));
+      entry.cancelRetry = this.environment.after(pauseMs, () => this.#request(entry));
       entry.onThrottled?.(errorOf(frame.failure));
     }
   }

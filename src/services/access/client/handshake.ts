@@ -40,7 +40,7 @@ export class GatewayLink {
   readonly ended: Deferred<Error> = new Deferred();
   heardMs: number;
   readonly #credentials: Credentials;
-  #onFrame: (frame: GatewayFrame) => void = () => this.#refuse();
+  #onFrame: (frame: GatewayFrame) => void = () => this.refuse();
   #isOver = false;
   /** When the next pong is due. None is sent during the handshake. */
   #pongDueMs = Infinity;
@@ -54,7 +54,7 @@ export class GatewayLink {
         const frame = parseGatewayFrame(bytes);
         this.#hear();
         if (this.#isOver) return;
-        if (!frame) this.#refuse();
+        if (!frame) this.refuse();
         else if (frame.type === 'bye') this.end(errorOf(frame.failure));
         else this.#onFrame(frame);
       },
@@ -119,8 +119,8 @@ export class GatewayLink {
   ): Promise<Extract<GatewayFrame, { type: Type }>> {
     const next = new Deferred<Extract<GatewayFrame, { type: Type }>>();
     this.#onFrame = frame => {
-      if (frame.type !== type) return this.#refuse();
-      this.#onFrame = () => this.#refuse();
+      if (frame.type !== type) return this.refuse();
+      this.#onFrame = () => this.refuse();
       take?.(frame as Extract<GatewayFrame, { type: Type }>);
       next.reach(frame as Extract<GatewayFrame, { type: Type }>);
     };
@@ -141,7 +141,7 @@ export class GatewayLink {
     this.channel.send(encodeFrame({ type: 'pong' }));
   }
 
-  #refuse(): void {
+  refuse(): void {
     this.end(
       new AccessError(
         'unreachable',

@@ -1,10 +1,16 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import type { RowFeed, RowSink, StoredRow } from '../../collections/remote/client-side.ts';
-import type { Answer, QueryHead, Topic, Update } from '../protocol/frames.ts';
+import {
+  endsRows,
+  type Answer,
+  type QueryHead,
+  type Topic,
+  type Update,
+} from '../protocol/frames.ts';
 import { Rounds } from '../rounds.ts';
 import type { Connection } from './connection.ts';
-import { applyUpdate } from './entries.ts';
+import { Entries } from './entries.ts';
 
 /** A subscription has to wait this often for the budget of calls before its observer hears of it. */
 const THROTTLE_COUNT_MAX = 8;
@@ -14,8 +20,10 @@ export class LiveQuery implements RowFeed {
   readonly #connection: Connection;
   readonly #sink: RowSink;
   readonly #subscription: ReturnType<Connection['subscribe']>;
-  readonly #rows = new Map<string, StoredRow>();
+  readonly #rows = new Entries<StoredRow>();
   readonly #syncs = new Rounds(() => this.#sync());
+  /** The order that the gateway has sent last. */
+  #keys: readonly string[] = [];
   /** Null before the first answer, and after an error. */
   #head: QueryHead | null = null;
   #toldCode: unknown = null;
@@ -25,7 +33,11 @@ export class LiveQuery implements RowFeed {
   constructor(connection: Connection, topic: Topic, sink: RowSink) {
     this.#connection = connection;
     this.#sink = sink;
-    this.#subscription = connection.subscribe(topic, {
+    const resumed = (): Topic => ({
+      ...topic,
+      ...(connection.offers('digests') && { digests: this.#rows.digests() }),
+    });
+    this.#subscription = connection.subscribe(resumed, {
       onAnswer: answer => this.#onUpdate(answer),
       onError: error => this.#fail(error),
       onLost: () => (this.#head ? this.#tell() : this.#fail(connection.unreachable())),
@@ -60,8 +72,11 @@ export class LiveQuery implements RowFeed {
   }
 
   #onUpdate(answer: Answer): void {
-    applyUpdate(this.#rows, answer);
+    this.#rows.apply(answer.items, answer.value);
     this.#head = (answer.value as Update).head as QueryHead;
+    this.#keys = this.#head.keys.flatMap(key =>
+      typeof key === 'string' ? key : this.#keys.slice(...key),
+    );
     this.#toldCode = null;
     this.#throttleCount = 0;
     if (this.#syncCount === 0) this.#tell();
@@ -69,7 +84,7 @@ export class LiveQuery implements RowFeed {
 
   #tell(tell = this.#sink.beginReading()): void {
     if (!this.#head) return;
-    const rows = this.#head.keys.map(key => this.#rows.get(key)).filter(row => row !== undefined);
+    const rows = this.#keys.map(key => this.#rows.get(key)).filter(row => row !== undefined);
     tell({
       rows: structuredClone(rows),
       end: this.#head.end,
@@ -79,6 +94,7 @@ export class LiveQuery implements RowFeed {
 
   #fail(error: unknown): void {
     this.#head = null;
+    if (endsRows(codeOf(error))) this.#rows.clear();
     if (codeOf(error) !== this.#toldCode) this.#sink.onError(error);
     this.#toldCode = codeOf(error);
   }

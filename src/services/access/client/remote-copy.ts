@@ -1,4 +1,6 @@
+import { codeOf } from '../../../kit/errors.ts';
 import {
+  isSameValue,
   RowCopy,
   type LatestVersion,
   type RowSource,
@@ -6,59 +8,68 @@ import {
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
-import type { Update } from '../protocol/frames.ts';
+import { endsRows, type Topic, type Update } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
-import { applyUpdate } from './entries.ts';
+import { Entries } from './entries.ts';
 
-/** A first copy can have 32 MiB. A link that is silent ends sooner by itself. */
+/** A first copy can be large. A link that is silent ends sooner by itself. */
 const SYNC_MS = 300_000;
 const KEY_COUNT_MAX = 200;
 
-/** The rows of an offline collection that the user may read. The gateway sends each change by itself. */
+/**
+ * The rows of an offline collection that the user may read. The gateway sends each change by itself.
+ *
+ * 1. Rows that arrive count for the digests at once, so a download continues after a break.
+ * 2. They are ready only with the frame `moment`, which follows the updates of all copies of the link. A `refresh`
+ *    applies only what is ready, so no copy has a part of a commit.
+ */
 export class RemoteCopy extends RowCopy implements RowSource {
-  /** A client's writes reach the copy before their answer does. */
+  /** A client's writes reach the copy before their answer does, unless the gateway says that it is behind. */
   readonly hasOwnWrites = false;
   readonly #connection: Connection;
-  readonly #subscription: ReturnType<Connection['subscribe']>;
-  /** The rows as of the latest update. */
-  readonly #latest = new Map<string, StoredRow>();
+  readonly #name: string;
+  readonly #ports: SourcePorts;
+  readonly #stopListening: () => void;
+  /** The first `refresh` subscribes, when the rows on disk are known. */
+  #subscription: ReturnType<Connection['subscribe']> | undefined;
+  readonly #latest = new Entries<StoredRow>();
+  /** The keys that have changed since the last moment. */
   readonly #touched = new Set<string>();
+  readonly #ready = new Map<string, StoredRow | undefined>();
   /** The keys to read again; null for all. */
   #suspects: Set<string> | null = new Set();
-  /** Whether this link has sent rows, or an error. */
+  /** Whether an update is complete, and waits for its moment. */
+  #isUpdated = false;
+  /** Whether this link has sent rows with their moment, or an error. */
   #isAnswered = false;
   #error: Error | null = null;
+  #isStopped = false;
 
-  constructor(connection: Connection, name: string, { onStale, onLatest }: SourcePorts) {
+  constructor(connection: Connection, name: string, ports: SourcePorts) {
     super();
     this.#connection = connection;
-    const settle = (error: Error | null): void => {
-      this.#isAnswered = true;
-      this.#error = error;
-      onStale();
-    };
-    this.#subscription = connection.subscribe(
-      { type: 'copy', collection: name },
-      {
-        onAnswer: answer => {
-          const { head } = answer.value as Update;
-          if (head) onLatest?.(head as LatestVersion);
-          for (const key of applyUpdate(this.#latest, answer)) this.#touched.add(key);
-          settle(null);
-        },
-        onError: error => settle(explained(error, name)),
-        onLost: () => (this.#isAnswered = false),
-      },
-    );
+    this.#name = name;
+    this.#ports = ports;
+    let { user } = connection;
+    this.#stopListening = connection.listeners.add(() => {
+      if (isSameValue(user, connection.user)) return;
+      ({ user } = connection);
+      this.suspect();
+      ports.onUserChange?.();
+    });
   }
 
   get isComplete(): boolean {
-    return this.#isAnswered && this.#touched.size === 0 && this.#suspects?.size === 0;
+    return this.#isCurrent && this.#ready.size === 0;
+  }
+
+  get #isCurrent(): boolean {
+    return this.#isAnswered && this.#suspects?.size === 0;
   }
 
   /** A client opens no collection. A reading tells whether it may have the rows. */
   open(): Promise<void> {
-    return this.refresh();
+    return this.#receive();
   }
 
   suspect(keys?: readonly string[]): void {
@@ -66,27 +77,86 @@ export class RemoteCopy extends RowCopy implements RowSource {
     if (!keys || (this.#suspects?.size ?? 0) > KEY_COUNT_MAX) this.#suspects = null;
   }
 
-  async refresh(): Promise<void> {
+  refresh(): Promise<void> {
+    return this.refreshTogether([this]);
+  }
+
+  async refreshTogether(all: readonly this[]): Promise<void> {
+    do await Promise.all(all.map(copy => copy.#receive()));
+    while (!all.every(copy => copy.#isCurrent && !copy.#error));
+    for (const copy of all) {
+      copy.apply(copy.#ready);
+      copy.#ready.clear();
+    }
+  }
+
+  stop(): void {
+    this.#stopListening();
+    this.#subscription?.stop();
+    this.#isStopped = true;
+  }
+
+  async #receive(): Promise<void> {
     await this.#connection.reach();
-    if (!this.#isAnswered || this.#suspects?.size !== 0) await this.#sync();
+    if (this.#isStopped) throw new AccessError('aborted', 'the collection was closed');
+    const { id } = (this.#subscription ??= this.#subscribe());
+    if (!this.#isCurrent) await this.#sync(id);
     if (!this.#isAnswered) {
       throw new AccessError('busy', 'the gateway has no room for another offline copy');
     }
     if (this.#error) throw this.#error;
-    this.apply(Array.from(this.#touched, key => [key, this.#latest.get(key)]));
-    this.#touched.clear();
   }
 
-  stop(): void {
-    this.#subscription.stop();
+  #subscribe(): ReturnType<Connection['subscribe']> {
+    const [connection, { kept, onLatest }] = [this.#connection, this.#ports];
+    for (const [key, row] of kept?.() ?? []) {
+      this.#latest.set(key, row);
+      this.#touched.add(key);
+    }
+    const touch = (keys: readonly string[]): void => keys.forEach(key => this.#touched.add(key));
+    const isResumed = (): boolean => connection.offers('digests');
+    const topic = (): Topic => {
+      this.#suspects = new Set(); // A subscription begins with a fresh reading.
+      const digests = isResumed() && { digests: this.#latest.digests() };
+      return { type: 'copy', collection: this.#name, ...digests };
+    };
+    return connection.subscribe(topic, {
+      // An earlier release says only at the end whether the items replace all rows.
+      onItems: items => void (isResumed() && touch(this.#latest.apply(items.splice(0)))),
+      onAnswer: ({ items, value }) => {
+        const { head } = value as Update;
+        if (head) onLatest?.(head as LatestVersion);
+        touch(this.#latest.apply(items, value));
+        this.#isUpdated = true;
+        if (!isResumed()) this.#onMoment();
+      },
+      onMoment: isBehind => (isBehind ? this.suspect() : this.#onMoment()),
+      onError: error => {
+        if (endsRows(codeOf(error))) {
+          for (const each of [this.#latest, this.#touched, this.#ready]) each.clear();
+          this.apply(Array.from(this.rows.keys(), key => [key, undefined]));
+        }
+        [this.#isAnswered, this.#error] = [true, explained(error, this.#name)];
+        this.#ports.onStale();
+      },
+      onLost: () => (this.#isAnswered = this.#isUpdated = false),
+    });
+  }
+
+  #onMoment(): void {
+    if (!this.#isUpdated) return;
+    [this.#isUpdated, this.#isAnswered, this.#error] = [false, true, null];
+    for (const key of this.#touched) this.#ready.set(key, this.#latest.get(key));
+    this.#touched.clear();
+    this.#ports.onStale();
   }
 
   /** If the link ends meanwhile, the next one begins with a fresh reading anyway. */
-  async #sync(): Promise<void> {
-    const keys = this.#isAnswered ? this.#suspects && [...this.#suspects] : [];
+  async #sync(subscription: number): Promise<void> {
+    const keys = this.#suspects && [...this.#suspects];
     this.#suspects = new Set();
     await this.#connection
-      .callOnce({ type: 'sync', subscription: this.#subscription.id, keys }, { timeoutMs: SYNC_MS })
+      .callOnce({ type: 'sync', subscription, keys }, { timeoutMs: SYNC_MS })
       .catch((error: unknown) => {
         this.#suspects = null;
         throw error;

@@ -8,7 +8,7 @@ import type { Member } from '../../collections/index.ts';
 import { AccessError } from '../errors.ts';
 import { PRESENCE_BYTES_MAX, type Answer, type Update } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
-import { applyUpdate } from './entries.ts';
+import { Entries } from './entries.ts';
 
 const INTERVAL_MS = 40;
 const DEPTH_MAX = 32;
@@ -23,7 +23,7 @@ export class RemoteRoom {
   readonly #member: string;
   readonly #own: string;
   readonly #listeners: Listeners;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Entries<Entry>();
   /** Unchanged members keep their identity. */
   readonly #shown = new WeakMap<Entry, Member<Value, Value>>();
   #subscription: ReturnType<Connection['subscribe']> | null = null;
@@ -68,7 +68,7 @@ export class RemoteRoom {
 
   #enter(): void {
     this.#subscription = this.#connection.subscribe(
-      { type: 'presence', name: this.#name, member: this.#member },
+      () => ({ type: 'presence', name: this.#name, member: this.#member }),
       {
         onAnswer: answer => this.#onUpdate(answer),
         onLost: () => this.#clear(),
@@ -92,7 +92,7 @@ export class RemoteRoom {
   }
 
   #onUpdate(answer: Answer): void {
-    const keys = applyUpdate(this.#entries, answer);
+    const keys = this.#entries.apply(answer.items, answer.value);
     if ((answer.value as Update).isWhole) this.#sendSoon();
     if (keys.some(key => key !== this.#own)) this.#show();
   }

@@ -1,7 +1,7 @@
 import type { StoreCallOptions } from '../../collections/index.ts';
 import type { RowContext, StoredRow } from '../../collections/remote/client-side.ts';
 import { checks } from '../errors.ts';
-import { hashOfRows } from '../protocol/rows-hash.ts';
+import { hashOfRows } from '../protocol/digests.ts';
 import type { Connection } from './connection.ts';
 
 type Tables = (readonly StoredRow[])[];

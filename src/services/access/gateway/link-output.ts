@@ -1,20 +1,21 @@
 import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import { sleep } from '../../../kit/waiting.ts';
-import { Turns } from '../../collections/remote/client-side.ts';
 import type { Channel } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
 import {
   encodeFrame,
+  parseClientFrame,
   type Answer,
   type ClientFrame,
   type GatewayFrame,
 } from '../protocol/frames.ts';
+import { Pieces, SMALL_BYTES } from '../protocol/pieces.ts';
 import { publicFailure } from './failures.ts';
 import type { Services } from './services.ts';
 
-/** A frame of items ends after this size. With one more row of 1 MiB, it is still below the limit of frames. */
-const PART_BYTES = 2 ** 19;
+/** A frame of items ends after this size, so that long answers take turns. */
+const PART_BYTES = 2 ** 16;
 const DRAIN_MS = 20;
 
 export interface OutputPorts {
@@ -24,11 +25,12 @@ export interface OutputPorts {
   end(error: unknown): void;
 }
 
-/** Sends the frames of one link. */
+/** Sends the frames of one link. Small answers pass large ones. */
 export class LinkOutput {
   readonly #ports: OutputPorts;
   readonly #signal: AbortSignal;
-  readonly #sending = new Turns();
+  /** Null for a client that has not asked for pieces. */
+  #pieces: Pieces | null = null;
 
   /** `signal` fires when the link closes. */
   constructor(ports: OutputPorts, signal: AbortSignal) {
@@ -36,53 +38,73 @@ export class LinkOutput {
     this.#signal = signal;
   }
 
-  /** Returns the frame if it is for the link. */
+  /** Returns the frame if it is for the link, and a large one after its last piece. */
   take(
     frame: ClientFrame,
     byteCount: number,
   ): { frame: ClientFrame; byteCount: number } | 'taken' | 'invalid' {
-    return { frame, byteCount };
+    if (frame.type !== 'piece' && frame.type !== 'got') return { frame, byteCount };
+    this.#pieces ??= new Pieces(this.#ports.services.ring.environment, each => this.send(each));
+    const bytes = this.#pieces.take(frame);
+    if (typeof bytes === 'string') return bytes === 'more' ? 'taken' : bytes;
+    const whole = parseClientFrame(bytes);
+    return whole?.type === 'call' ? { frame: whole, byteCount: bytes.length } : 'invalid';
   }
 
-  stop(): void {}
-
-  answer(id: number, { items, value }: Answer): Promise<void> {
-    return this.#sending.take(async () => {
-      let [part, byteCount]: [Value[], number] = [[], 0];
-      for (const item of items) {
-        part.push(item);
-        byteCount += sizeOf(item);
-        if (byteCount < PART_BYTES) continue;
-        await this.#sendInTurn({ type: 'items', id, items: part });
-        [part, byteCount] = [[], 0];
-      }
-      await this.#sendInTurn({ type: 'answer', id, items: part, value });
-    });
+  stop(): void {
+    this.#pieces?.stop();
   }
 
-  refuse(id: number, error: unknown): Promise<void> {
+  async answer(id: number, { items, value }: Answer): Promise<void> {
+    let [part, byteCount, isAnnounced]: [Value[], number, boolean] = [[], 0, false];
+    const send = (frame: GatewayFrame): Promise<void> => {
+      const bytes = encodeFrame(frame);
+      if (!this.#pieces || bytes.length <= SMALL_BYTES || this.#signal.aborted)
+        return this.#sendWhole(bytes);
+      if (!isAnnounced) this.send({ type: 'items', id, items: [] });
+      isAnnounced = true;
+      return this.#pieces.send(bytes);
+    };
+    for (const item of items) {
+      part.push(item);
+      byteCount += sizeOf(item);
+      if (byteCount < PART_BYTES) continue;
+      await send({ type: 'items', id, items: part });
+      if (this.#signal.aborted) return;
+      [part, byteCount] = [[], 0];
+    }
+    await send({ type: 'answer', id, items: part, value });
+  }
+
+  async refuse(id: number, error: unknown): Promise<void> {
     const failure = publicFailure(error, this.#ports.services.reporter);
-    return this.#sending.take(() => this.send({ type: 'error', id, failure, isThrottled: false }));
+    this.send({ type: 'error', id, failure, isThrottled: false });
   }
 
   /** The channel closes itself if too much is unsent. */
   send(frame: GatewayFrame): void {
-    if (!this.#signal.aborted) this.#ports.channel.send(encodeFrame(frame));
+    const { channel, services } = this.#ports;
+    if (this.#signal.aborted) return;
+    const waitedMs = services.ring.environment.now() - (this.#pieces?.waitingMs ?? Infinity);
+    if (frame.type === 'ping' && waitedMs > services.limits.silenceMs) this.#endUnread();
+    else channel.send(encodeFrame(frame));
   }
 
   /** Waits while the channel is full, unless it stops sending. */
-  async #sendInTurn(frame: GatewayFrame): Promise<void> {
+  async #sendWhole(frame: Uint8Array): Promise<void> {
     const { channel, services } = this.#ports;
     const { ring, limits } = services;
-    let [leastBytes, endMs] = [Infinity, Infinity];
+    let [formerBytes, endMs] = [Infinity, Infinity];
     while (channel.unsentBytes > limits.frameBytes && !this.#signal.aborted) {
-      if (channel.unsentBytes < leastBytes) {
-        [leastBytes, endMs] = [channel.unsentBytes, ring.environment.now() + limits.silenceMs];
-      } else if (ring.environment.now() > endMs) {
-        this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
-      }
+      if (channel.unsentBytes < formerBytes) endMs = ring.environment.now() + limits.silenceMs;
+      else if (ring.environment.now() > endMs) this.#endUnread();
+      formerBytes = channel.unsentBytes;
       await sleep(ring.environment, DRAIN_MS, this.#signal);
     }
-    this.send(frame);
+    if (!this.#signal.aborted) channel.send(frame);
+  }
+
+  #endUnread(): void {
+    this.#ports.end(new AccessError('busy', 'the client does not read its frames'));
   }
 }

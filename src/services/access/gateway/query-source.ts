@@ -75,6 +75,6 @@ export class QuerySource extends Source {
     this.change([...found, ...gone.map(key => [key, undefined] as const)], {
       keys: [...found.keys()],
       end,
-    } satisfies QueryHead);
+    } satisfies QueryHead<string>);
   }
 }

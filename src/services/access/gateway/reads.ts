@@ -17,7 +17,7 @@ import {
   type OperationContext,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
-import { unpack } from '../protocol/arguments.ts';
+import { pack, unpack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import { denied } from './failures.ts';
@@ -35,10 +35,10 @@ export function scopeOf(rules: Rules, served: ServedCollection, user: User): Fix
   return scope;
 }
 
-/** Throws `too-large` beyond the limits of a query or a copy. */
+/** Throws `too-large` beyond the limits of a query. */
 export function checkSize(rowCount: number, byteCount: number, limits: Limits): void {
   if (rowCount <= limits.rowCount && byteCount <= limits.rowBytes) return;
-  const text = `a query or an offline copy has at most ${limits.rowCount} rows and ${limits.rowBytes} bytes`;
+  const text = `a query has at most ${limits.rowCount} rows and ${limits.rowBytes} bytes`;
   throw new AccessError('too-large', text);
 }
 
@@ -52,6 +52,8 @@ function checkVersion(context: OperationContext, query: QueryOptions): void {
 
 /** A client's query with its scope added, so that counts and cursors cover only visible rows. */
 export class ScopedQuery {
+  /** Equal for queries with the same results, also if their conditions are in another order. */
+  readonly name: string;
   /** Null if the conditions contradict the scope. */
   readonly #query: Query<StoredRow> | null;
   readonly #context: OperationContext;
@@ -88,6 +90,11 @@ export class ScopedQuery {
     this.#options = { ...asked, equal, ranges, order, isReversed };
     checkVersion(context, { ...asked, order });
     this.#query = isEmpty ? null : ringQuery(context, this.#options);
+    const conditions = [
+      ...equal,
+      ...Array.from(ranges, ([field, { from, to, prefix }]) => [field, from, to, prefix] as const),
+    ].sort(([a], [b]) => (a < b ? -1 : 1));
+    this.name = JSON.stringify(pack([context.name, conditions, order, isReversed, scope, isEmpty]));
     this.#scope = scope;
     this.#limits = limits;
   }

@@ -1,13 +1,14 @@
 import type { Tabring } from '../../../index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
-import type { Answer } from '../protocol/frames.ts';
+import type { Answer, GatewayFrame } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import type { Admissions } from './admissions.ts';
 import type { Authority, Reading } from './authority.ts';
-import type { WholeCopy } from './copy-source.ts';
+import { Sections } from './copy-sections.ts';
 import type { Limits } from './limits.ts';
 import type { Registry } from './registry.ts';
 import type { Rules } from './rules.ts';
+import { SharedReads } from './shared-reads.ts';
 import { Shared, type Source } from './source.ts';
 
 /** What all links of a gateway share. */
@@ -21,11 +22,12 @@ export interface Services {
   readonly admissions: Admissions;
   readonly registry: Registry;
   readonly sources: Shared<Source>;
-  readonly copies: Shared<WholeCopy>;
+  readonly sections: Sections;
+  readonly reads: SharedReads;
 }
 
-export function sharedRows(_ring: Tabring): Pick<Services, 'sources' | 'copies'> {
-  return { sources: new Shared(), copies: new Shared() };
+export function sharedRows(_ring: Tabring): Pick<Services, 'sources' | 'sections' | 'reads'> {
+  return { sources: new Shared(), sections: new Sections(), reads: new SharedReads() };
 }
 
 /** A proved link, as its calls and subscriptions use it. */
@@ -44,7 +46,8 @@ export interface Caller {
   pace(): Promise<void>;
   /** Runs an allowed read of the ring, when the gateway has room for it. */
   inTurn<T>(read: () => Promise<T>): Promise<T>;
-  /** Resolves when the channel has taken all frames. */
+  send(frame: GatewayFrame): void;
+  /** Resolves when the channel has taken all frames. Smaller answers may pass them. */
   answer(id: number, answer: Answer): Promise<void>;
   refuse(id: number, error: unknown): Promise<void>;
 }

@@ -1,9 +1,17 @@
 import type { Value } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
-import type { Topic, Update } from '../protocol/frames.ts';
+import {
+  endsRows,
+  type Answer,
+  type QueryHead,
+  type Topic,
+  type Update,
+  type UpdateItem,
+} from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
-import { Rounds } from '../rounds.ts';
-import { CopySource, WholeCopy } from './copy-source.ts';
+import { CopySource } from './copy-source.ts';
+import { copyDeliveries, Deliveries, type Member } from './deliveries.ts';
+import { itemsSince, keyEdit } from './differences.ts';
 import { denied } from './failures.ts';
 import { PresenceSource } from './presence-source.ts';
 import { QuerySource } from './query-source.ts';
@@ -18,16 +26,24 @@ type Grant = {
   readonly error: unknown;
 };
 
-/** A live query, an offline copy or a presence of one link. It sends what has changed, after the user is confirmed. */
-export class Subscription {
+const NO_KEYS: readonly string[] = [];
+
+/** A live query, an offline copy or a presence of one link. It sends what has changed. */
+export class Subscription implements Member {
   readonly topic: Topic;
   readonly #id: number;
   readonly #caller: Caller;
   readonly #services: Services;
-  readonly #deliveries = new Rounds(() => this.#deliver());
+  readonly #deliveries: Deliveries;
   #held: { readonly key: string; readonly value: Source; release(): void } | null = null;
-  /** The keys that the client lacks; null for all. */
+  /** Resolves when the source is up to date; null if it is. */
+  #opening: Promise<void> | null = null;
+  /** The keys that the client lacks; null if that is not known. */
   #dirty: Set<string> | null = null;
+  /** Those of the client's rows, until it is sent others. */
+  #digests: Uint8Array | null;
+  /** The order of a query's rows that the client was sent last. */
+  #sentKeys = NO_KEYS;
   #isDue = false;
   /** The code of the error that the client was told last. */
   #toldCode: unknown = null;
@@ -39,7 +55,23 @@ export class Subscription {
     this.#id = id;
     this.#caller = caller;
     this.#services = services;
+    this.#digests = ('digests' in topic && topic.digests) || null;
+    this.#deliveries =
+      topic.type === 'copy' ? copyDeliveries(caller, services) : new Deliveries(caller, services);
+    this.#deliveries.members.add(this);
     this.wake();
+  }
+
+  get needsMoment(): boolean {
+    return this.topic.type === 'copy' && 'digests' in this.topic;
+  }
+
+  get isStarting(): boolean {
+    return this.#opening !== null || (this.#dirty === null && this.#toldCode === null);
+  }
+
+  get isPaced(): boolean {
+    return this.#isDue && this.#dirty !== null && this.topic.type === 'query';
   }
 
   wake(): void {
@@ -48,9 +80,12 @@ export class Subscription {
 
   /** Resolves when the client has been sent a reading that began after this call. */
   async sync(keys: readonly string[] | null): Promise<void> {
-    await (this.#held ? undefined : this.#deliveries.next());
-    await this.#held?.value.sync(keys);
-    await this.#deliveries.next();
+    do {
+      this.#follow(this.#caller.user);
+      await this.#opening;
+      await this.#held?.value.sync(keys);
+      await this.#deliveries.next();
+    } while (this.#opening);
   }
 
   present(state: Value, pointer: Value): void {
@@ -60,66 +95,76 @@ export class Subscription {
 
   stop(): void {
     this.#isStopped = true;
+    this.#deliveries.members.delete(this);
     this.#release();
   }
 
+  draft(): ((user: User) => Promise<void>) | null {
+    const grant = this.#follow(this.#caller.user);
+    if (this.#opening) return null;
+    const source = this.#held?.value;
+    const error = source ? source.error : grant.error;
+    const code = codeOf(error) ?? error;
+    const isNews = code !== this.#toldCode || (error === null && (this.#isDue || !this.#dirty));
+    if (!isNews && !(source && this.#own)) return null;
+    const update = source && error === null ? this.#updateOf(source) : null;
+    if (update) [this.#dirty, this.#isDue] = [new Set(), false];
+    return async user => {
+      const held = this.#held;
+      if (this.#follow(user).key !== grant.key || held?.value !== source || this.#isStopped) return;
+      if (this.#own) this.#setOwn({ user: user.isRemoved ? null : user.id, ...this.#own });
+      if (!isNews) return;
+      this.#toldCode = code;
+      if (update || endsRows(code)) this.#digests = null;
+      if (update) return this.#caller.answer(this.#id, this.#withKeyEdit(update));
+      return this.#caller.refuse(this.#id, error);
+    };
+  }
+
   readonly #onChange = (keys: readonly string[]): void => {
+    // The client drops its rows after such an error, and needs all of them afterwards.
+    if (endsRows(codeOf(this.#held?.value.error))) this.#dirty = null;
     for (const key of keys) this.#dirty?.add(key);
     this.#isDue = true;
     this.wake();
   };
 
-  async #deliver(): Promise<void> {
-    try {
-      // Changes that arrive meanwhile join this update.
-      if (this.#isDue && this.#dirty !== null && this.topic.type === 'query')
-        await this.#caller.pace();
-      while (!this.#isStopped && !(await this.#tryDelivery()));
-    } catch (error) {
-      if (!this.#caller.signal.aborted) this.#services.reporter.reportError(error);
+  #updateOf({ entries, head }: Source): Answer & { readonly value: Update } {
+    const dirty = this.#dirty;
+    if (!dirty && 'digests' in this.topic) {
+      return { items: itemsSince(this.#digests, entries), value: { isWhole: false, head } };
     }
+    const items = Array.from(dirty ?? entries.keys(), (key): UpdateItem => [
+      key,
+      entries.get(key) ?? null,
+    ]);
+    return { items, value: { isWhole: !dirty, head } };
   }
 
-  /** False if the user has changed, so that what was read must not be sent. */
-  async #tryDelivery(): Promise<boolean> {
-    const grant = this.#grant(this.#caller.user);
-    if (grant.key !== (this.#held?.key ?? '')) await this.#follow(grant);
-    if (this.#isStopped) return true;
-    const source = this.#held?.value;
-    const error = source ? source.error : grant.error;
-    const isNews =
-      error === null
-        ? this.#isDue || this.#dirty === null
-        : (codeOf(error) ?? error) !== this.#toldCode;
-    if (!isNews && !(source && this.#own)) return true;
-    const keys = error === null ? [...(this.#dirty ?? source?.entries.keys() ?? [])] : [];
-    const items = keys.map(key => [key, source?.entries.get(key) ?? null]);
-    const update: Update = { isWhole: this.#dirty === null, head: source?.head ?? null };
-    this.#dirty = error === null ? new Set() : null;
-    this.#isDue = false;
-    const user = await this.#caller.confirm();
-    if (this.#isStopped) return true;
-    if (this.#grant(user).key !== grant.key) {
-      this.#dirty = null;
-      return false;
-    }
-    if (this.#own) this.#setOwn({ user: user.isRemoved ? null : user.id, ...this.#own });
-    if (!isNews) return true;
-    this.#toldCode = error === null ? null : (codeOf(error) ?? error);
-    await (error === null
-      ? this.#caller.answer(this.#id, { items, value: update })
-      : this.#caller.refuse(this.#id, error));
-    return true;
+  #withKeyEdit(update: Answer & { readonly value: Update }): Answer {
+    if (this.topic.type !== 'query' || !('digests' in this.topic)) return update;
+    const { keys, end } = update.value.head as QueryHead<string>;
+    const head: QueryHead = { keys: keyEdit(this.#sentKeys, keys), end };
+    this.#sentKeys = keys;
+    return { items: update.items, value: { isWhole: false, head } };
   }
 
-  async #follow({ key, open }: Grant): Promise<void> {
+  /** Moves to the source for this user, if that is another one. */
+  #follow(user: User): Grant {
+    const grant = grantOf(this.#services, this.topic, user);
+    const { key, open } = grant;
+    if (this.#isStopped || key === (this.#held?.key ?? '')) return grant;
     this.#release();
     this.#dirty = null;
-    if (!open) return;
-    const held = (this.#held = { key, ...this.#services.sources.take(key, open) });
-    held.value.listeners.add(this.#onChange);
+    const held = (this.#held = open && { key, ...this.#services.sources.take(key, open) });
+    held?.value.listeners.add(this.#onChange);
     // A shared source may be behind what this client has read elsewhere.
-    await held.value.sync(null);
+    const opening: Promise<void> = Promise.resolve(held?.value.sync(null)).then(() => {
+      if (this.#opening === opening) this.#opening = null;
+      return this.wake();
+    });
+    this.#opening = opening;
+    return grant;
   }
 
   #release(): void {
@@ -138,14 +183,10 @@ export class Subscription {
     // With the device in its name, no other device can replace the entry.
     source.set(this, `${this.#caller.device}/${this.topic.member}`, entry);
   }
-
-  #grant(user: User): Grant {
-    return grantOf(this.#services, this.topic, user);
-  }
 }
 
 export function grantOf(services: Services, topic: Topic, user: User): Grant {
-  const { ring, rules, limits, copies, reporter } = services;
+  const { ring, rules, limits, sections, reporter } = services;
   try {
     if (topic.type === 'presence') {
       rules.checkPresence(topic.name, user);
@@ -160,13 +201,15 @@ export function grantOf(services: Services, topic: Topic, user: User): Grant {
     if (topic.type === 'query') {
       const query = new ScopedQuery(served, topic.query, scope, limits);
       return granted(
-        [topic, scope],
+        [topic.type, query.name, topic.size],
         () => new QuerySource(ring.environment, query, topic.size, context.key),
       );
     }
     if (!list) throw denied();
-    const whole = () => copies.take(context.name, () => new WholeCopy(context));
-    return granted([topic, scope], () => new CopySource(whole(), scope, limits));
+    return granted(
+      [topic.type, context.name, scope],
+      () => new CopySource(sections, context, scope, limits),
+    );
   } catch (error) {
     return { key: '', open: null, error };
   }

@@ -1,17 +1,19 @@
 import * as v from 'valibot';
 import type { Value } from '../../../index.ts';
 import { decode, encode } from '../../../kit/codec.ts';
+import { DIGEST_BYTES } from './digests.ts';
 import { LEVELS } from './levels.ts';
 
 /* The frames between a client and a gateway. Each is one encoded value. A frame that does not parse closes the link. */
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = [];
+export const FEATURES: string[] = ['digests', 'pieces'];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
 export const IGNORED_COUNT_MAX = 256;
+export const BUCKET_COUNT_MAX = 16_384;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const text = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax));
@@ -131,14 +133,35 @@ const callSchema = v.variant('type', [
   kind('hasMerged', { lineage: name }),
 ]);
 
+/** Those of the client's rows, if the gateway offers `digests`. Updates then have buckets, edits of keys, and moments. */
+const digests = v.exactOptional(
+  v.pipe(
+    v.instance(Uint8Array),
+    v.check(({ length }) => length > 0 && length % DIGEST_BYTES === 0),
+    v.maxLength(BUCKET_COUNT_MAX * DIGEST_BYTES),
+  ),
+);
+
 const topicSchema = v.variant('type', [
-  kind('query', { collection: name, query: querySchema, size: integer(1, 1_000, 'a size') }),
-  kind('copy', { collection: name }),
+  kind('query', {
+    collection: name,
+    query: querySchema,
+    size: integer(1, 1_000, 'a size'),
+    digests,
+  }),
+  kind('copy', { collection: name, digests }),
   /** `member` names the subscriber's own entry. */
   kind('presence', { name, member: id }),
 ]);
 
+/** See `Pieces`. If the gateway offers `pieces`, a client asks for them with a first `got`. */
+const pieceSchemas = [
+  kind('piece', { bytes: v.instance(Uint8Array), restCount: count }),
+  kind('got', {}),
+] as const;
+
 const clientFrameSchema = v.variant('type', [
+  ...pieceSchemas,
   kind('hello', { protocol: v.literal(PROTOCOL), address: id, key: bytes(65), nonce: bytes(32) }),
   kind('proof', { signature: bytes(64), version: count }),
   kind('pong', {}),
@@ -155,6 +178,7 @@ const userSchema = v.object({
 });
 
 const gatewayFrameSchema = v.variant('type', [
+  ...pieceSchemas,
   kind('challenge', { key: bytes(65), nonce: bytes(32), signature: bytes(64) }),
   kind('welcome', {
     user: userSchema,
@@ -167,7 +191,12 @@ const gatewayFrameSchema = v.variant('type', [
   kind('user', { user: userSchema }),
   kind('ping', {}),
   kind('bye', { failure: failureSchema }),
-  /** The first items of a long answer. */
+  /**
+   * The updates that the link's copies have got so far are those of one moment. With `isBehind` it says instead that the
+   * copies may lack the batch that is answered next.
+   */
+  kind('moment', { isBehind: v.boolean() }),
+  /** The first items of a long answer. Without any, it says that the answer waits only for the line. */
   kind('items', { id: count, items: v.array(value) }),
   /** Answers a call, or updates a subscription. */
   kind('answer', { id: count, items: v.array(value), value }),
@@ -177,6 +206,7 @@ const gatewayFrameSchema = v.variant('type', [
 
 export type ClientFrame = v.InferOutput<typeof clientFrameSchema>;
 export type GatewayFrame = v.InferOutput<typeof gatewayFrameSchema>;
+export type PieceFrame = Extract<ClientFrame, { type: 'piece' | 'got' }>;
 export type Call = v.InferOutput<typeof callSchema>;
 export type CallOf<Type extends Call['type']> = Extract<Call, { type: Type }>;
 export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
@@ -187,11 +217,25 @@ export type Welcome = Extract<GatewayFrame, { type: 'welcome' }>;
 
 export type Answer = { readonly items: readonly Value[]; readonly value: Value };
 
-/** The `value` of an update. Its items are `[key, entry]`, with null for an entry that is gone. */
+/** The `value` of an update. */
 export type Update = { readonly isWhole: boolean; readonly head: Value };
 
+/** An entry, or null for one that is gone. A number drops the entries of that bucket, and -1 all entries. */
+export type UpdateItem = readonly [key: string | number, entry: Value];
+
+/** A key, or a slice of the keys that the subscription has sent last. */
+export type KeyPart = string | readonly [start: number, end: number];
+
 /** The `head` of a live query: the keys of its rows in their order, and its cursor. */
-export type QueryHead = { readonly keys: readonly string[]; readonly end: string | null };
+export type QueryHead<Key = KeyPart> = {
+  readonly keys: readonly Key[];
+  readonly end: string | null;
+};
+
+/** Whether a client drops the rows of a subscription after an error with this code. */
+export function endsRows(code: unknown): boolean {
+  return code === 'denied' || code === 'too-large';
+}
 
 /** The `value` that answers a batch. Its items are the results of the committed actions. */
 export type Decision = {

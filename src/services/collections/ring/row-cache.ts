@@ -1,5 +1,5 @@
 import { CollectionError } from '../model/errors.ts';
-import { KEY_END, KEY_START } from '../model/sort-key.ts';
+import { compareKeys } from '../model/sort-key.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 import { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.ts';
@@ -8,7 +8,8 @@ import type { Layout } from './layout.ts';
 import { isPlain, observeRun, type ObservedRun } from './runs/observed-runs.ts';
 import { isWithin, type RunEntry } from './runs/run-directory.ts';
 import { asBounds, BOUNDS } from './runs/run-upkeep.ts';
-import { RUNS_AT_ONCE } from './runs/sorted-map.ts';
+import { RUNS_AT_ONCE, WHOLE, type MapRange, type SortedMap } from './runs/sorted-map.ts';
+import { catchUp, refreshWhole, type CachedRun } from './whole-commits.ts';
 
 /** By then an observer has heard of what this tab has written or read, or it was never committed. */
 const LAG_MS_MAX = 10_000;
@@ -20,18 +21,28 @@ const FIRST_CHANGE_MS = 2_000;
 const SINGLE_COUNT_MAX = 16;
 
 export interface CachePorts extends SourcePorts, Pick<RowSource, 'open'> {
-  /** The form in which the cache keeps a stored row. */
-  present(stored: StoredRow): Promise<StoredRow>;
+  /** The form in which the cache keeps what is stored under a key. */
+  present(stored: StoredRow, key: string): Promise<StoredRow | undefined>;
+  /** Default: all rows. */
+  readonly section?: CacheSection;
   onStop(): void;
 }
 
+/** A range of the rows or of an index. */
+export interface CacheSection extends Pick<MapRange, 'from' | 'to'> {
+  /** Whether the cache has its rows under the keys of an index. */
+  readonly isIndex: boolean;
+  open(): Promise<SortedMap>;
+  /** Throws if the cache must not observe so many runs. */
+  checkRuns(count: number): void;
+}
+
 /** What is known of a run. */
-interface Part {
-  readonly observed: ObservedRun;
+interface Part extends CachedRun {
+  readonly map: SortedMap;
+  /** With the bounds of the section. */
   run: RunEntry;
   readonly keys: Set<string>;
-  /** Whether all its rows have to be read. */
-  isStale: boolean;
   /** The keys with a reported change, or with true those that have to be read. */
   due: Map<string, boolean>;
 }
@@ -39,7 +50,7 @@ interface Part {
 type Found = Map<string, StoredRow | undefined>;
 
 /**
- * All rows of a collection in this tab. `refresh` applies the changes that the observations of the runs have reported.
+ * The rows of a collection in this tab. `refresh` applies the changes that the observations of the runs have reported.
  * It reads a run only at first, and after a gap or a split.
  *
  * 1. A row that this tab has written, or that is suspected, is read by its key.
@@ -77,12 +88,17 @@ export class RowCache extends RowCopy implements RowSource {
     return this.#ownWrites.size > 0;
   }
 
+  get runs(): Iterable<CachedRun> {
+    return this.#parts.values();
+  }
+
   open(isMoved: boolean): Promise<void> {
     return this.ports.open(isMoved);
   }
 
   /** This tab is about to write the row, and wants to find what it has written. */
   onWrite(key: string): void {
+    if (this.ports.section) return; // Its user calls `catchUp`.
     this.#ownWrites.set(key, this.#layout.environment.now() + LAG_MS_MAX);
     this.ports.onWrite?.(key);
   }
@@ -92,6 +108,15 @@ export class RowCache extends RowCopy implements RowSource {
       if (!keys) part.isStale = true;
       for (const key of keys ?? []) if (isWithin(key, part.run)) part.due.set(key, true);
     }
+  }
+
+  /** The next `refresh` has all earlier commits. */
+  async catchUp(): Promise<void> {
+    if (!(await catchUp([...this.runs]))) this.suspect();
+  }
+
+  refreshTogether(all: readonly this[]): Promise<void> {
+    return refreshWhole(all);
   }
 
   /** Calls at the same time share one update, which begins after the last of them. Throws `aborted` after `stop`. */
@@ -142,24 +167,32 @@ export class RowCache extends RowCopy implements RowSource {
 
   /** There is another directory if this network has become part of another. */
   async #followDirectory(): Promise<void> {
-    const { store, environment, rows } = this.#layout;
-    if (this.#directory?.name !== rows.name) {
+    const { store, environment } = this.#layout;
+    const { section } = this.ports;
+    const { from, to } = section ?? WHOLE;
+    const map = (await section?.open()) ?? this.#layout.rows;
+    this.#checkOpen();
+    if (this.#directory?.name !== map.name) {
       this.#directory?.stop();
       this.#isDirectoryStale = true;
-      const observed = observeRun(store, rows.name, () => {
+      const observed = observeRun(store, map.name, () => {
         this.#isDirectoryStale = true;
         this.ports.onStale();
       });
-      this.#directory = { ...observed, name: rows.name };
+      this.#directory = { ...observed, name: map.name };
     }
     if (!this.#isDirectoryStale) return;
     await within(environment, this.#directory.begun.reached, FIRST_CHANGE_MS);
     this.#isDirectoryStale = false;
     try {
-      const runs = await rows.runs(KEY_START, KEY_END, {});
+      const runs = await map.runs(from, to, {});
       this.#checkOpen(); // Nothing would stop the observers that are made now.
+      section?.checkRuns(runs.length);
       const names = new Set(runs.map(({ name }) => name));
-      for (const run of runs) this.#follow(run);
+      for (const run of runs) {
+        const low = compareKeys(run.low, from) > 0 ? run.low : from;
+        this.#follow(map, { ...run, low, high: compareKeys(run.high, to) < 0 ? run.high : to });
+      }
       for (const [name, part] of this.#parts) {
         if (names.has(name)) continue;
         part.observed.stop();
@@ -172,22 +205,31 @@ export class RowCache extends RowCopy implements RowSource {
     }
   }
 
-  #follow(run: RunEntry): void {
+  #follow(map: SortedMap, run: RunEntry): void {
     const known = this.#parts.get(run.name);
     if (known) {
       if (known.run.high !== run.high) known.isStale = true;
       known.run = run;
       return;
     }
-    const observed = observeRun(this.#layout.store, run.name, changes => {
+    const observed = observeRun(this.#layout.store, run.name, (changes, commits) => {
       if (!changes.every(isPlain)) part.isStale = true;
-      for (const { sortKey } of changes) {
-        const isOwn = this.#ownWrites.delete(sortKey); // The change may be an earlier one.
-        if (isWithin(sortKey, part.run)) part.due.set(sortKey, isOwn || !!part.due.get(sortKey));
+      for (const [at, { sortKey: key }] of changes.entries()) {
+        const isOwn = this.#ownWrites.delete(key); // The change may be an earlier one.
+        if (!isWithin(key, part.run)) continue;
+        part.due.set(key, isOwn || !!part.due.get(key));
+        part.reported.push({ key, commit: commits?.[at] ?? null });
       }
-      this.ports.onStale();
+      if (part.isStale || part.due.size > 0) this.ports.onStale();
     });
-    const part: Part = { run, observed, keys: new Set(), isStale: true, due: new Map() };
+    const lacks = (key: string): boolean => {
+      const ahead = this.#ahead.get(key);
+      return !ahead || !isSameValue(ahead.row, observed.content.get(key));
+    };
+    const part: Part = {
+      ...{ map, run, observed, lacks, isStale: true },
+      ...{ keys: new Set(), due: new Map(), reported: [], taken: null },
+    };
     this.#parts.set(run.name, part);
   }
 
@@ -197,6 +239,7 @@ export class RowCache extends RowCopy implements RowSource {
     if (this.#isStopped) return;
     const { due, isStale, observed } = part;
     [part.due, part.isStale] = [new Map(), false];
+    for (const { commit } of part.reported.splice(0)) if (commit) part.taken?.commits.add(commit);
     const [found, toRead]: [Found, Set<string>] = [new Map(), new Set()];
     const bounds = asBounds(observed.content.get(BOUNDS));
     for (const [key, mustRead] of due) {
@@ -208,17 +251,20 @@ export class RowCache extends RowCopy implements RowSource {
     }
     try {
       const isWhole = isStale || toRead.size > SINGLE_COUNT_MAX;
+      if (isWhole) part.taken = null;
       for (const [key, row] of await this.#read(part, toRead, isWhole)) {
         found.set(key, row);
+        if (!isSameValue(row, this.rows.get(key))) part.taken?.readKeys.add(key);
         const isDoubtful = toRead.has(key) || this.#ahead.has(key);
         if (!isDoubtful && isSameValue(row, observed.content.get(key))) continue;
         const former = due.get(key) ? undefined : this.#ahead.get(key)?.untilMs;
         this.#ahead.set(key, { row, part, untilMs: former ?? environment.now() + LAG_MS_MAX });
       }
-      const shown = Array.from(
-        found,
-        async ([key, row]) => [key, row && (await this.ports.present(row))] as const,
-      );
+      const shown = Array.from(found, async ([key, row]) => {
+        // The entry of a large row has only its key, so `present` reads the row.
+        if (row && this.ports.section?.isIndex && !('row' in row)) part.taken?.readKeys.add(key);
+        return [key, row && (await this.ports.present(row, key))] as const;
+      });
       this.#take(part, new Map(await Promise.all(shown)));
     } catch (error) {
       part.isStale = true;
@@ -227,15 +273,14 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   async #read(
-    { run, keys: held }: Part,
+    { map, run, keys: held }: Part,
     keys: ReadonlySet<string>,
     isWhole: boolean,
   ): Promise<Found> {
-    const { rows } = this.#layout;
     const found: Found = new Map([...keys, ...(isWhole ? held : [])].map(key => [key, undefined]));
     const entries = isWhole
-      ? (await rows.page({ from: run.low, to: run.high, limit: Infinity }, {})).entries
-      : await Promise.all(Array.from(keys, async key => [key, await rows.get(key, {})] as const));
+      ? (await map.page({ from: run.low, to: run.high, limit: Infinity }, {})).entries
+      : await Promise.all(Array.from(keys, async key => [key, await map.get(key, {})] as const));
     for (const [key, row] of entries) found.set(key, row as StoredRow | undefined);
     return found;
   }

@@ -47,6 +47,8 @@ export abstract class RowCopy {
 export interface RowSource extends RowCopy {
   /** Resolves when the rows can be read. `isMoved`: they were last read in another lineage. */
   open(isMoved: boolean): Promise<void>;
+  /** Refreshes these sources of one store, of which this is one. They then have all of each commit or none of it. */
+  refreshTogether(all: readonly this[]): Promise<void>;
   /** The next `refresh` reads these rows, or all rows, without waiting for a report of their changes. */
   suspect(keys?: readonly string[]): void;
   /** Whether this tab has written rows that no observer has reported yet. */
@@ -59,6 +61,10 @@ export interface SourcePorts {
   onStale(): void;
   /** A transaction of this tab is about to write the row. */
   onWrite?(key: string): void;
+  /** The rows that this browser has, which a gateway need not send again. */
+  kept?(): ReadonlyMap<string, StoredRow>;
+  /** The user of a client has changed, and may read other rows now. */
+  onUserChange?(): void;
   /** A gateway has named the latest version of the collection. */
   onLatest?(latest: LatestVersion): void;
 }

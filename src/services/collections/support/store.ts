@@ -62,15 +62,25 @@ export interface StoreChange {
   readonly isGap?: boolean;
 }
 
+/** Stops the observation. */
+export interface StoreObservation {
+  (): void;
+  /** Resolves to true when all earlier commits are reported; to false if the store cannot tell. */
+  readonly catchUp?: () => Promise<boolean>;
+}
+
 export interface StorePartition {
   get(sortKey: string, options?: StoreReadOptions): Promise<Value | undefined>;
   /** One read, which is linearizable by default. */
   range(range: StoreRange & StoreReadOptions): Promise<StorePage>;
-  /** Calls back with the current entries, then with the changes of each commit. Returns an unsubscribe function. */
+  /**
+   * Calls back with the current entries, then with the changes of each commit. `commits` names the commit of each change
+   * that may have written other partitions too. Returns an unsubscribe function.
+   */
   observe(
     range: { readonly from?: string; readonly to?: string },
-    observer: (changes: readonly StoreChange[]) => void,
-  ): () => void;
+    observer: (changes: readonly StoreChange[], commits?: readonly (string | null)[]) => void,
+  ): StoreObservation;
 }
 
 export interface StoreTransactionPartition {

@@ -27,6 +27,9 @@ const LOG_LENGTH_MAX = 16;
 const LOG_KEYS_MAX = 200;
 const DISMISSED_COUNT_MAX = 256;
 
+/** The lineage of a copy that was deleted. Its record stays, so that other tabs see a new revision. */
+const DROPPED = '';
+
 const META = 'meta';
 const padded = (position: number): string => String(position).padStart(16, '0');
 const actionKey = (position: number): string => `action/${padded(position)}`;
@@ -40,8 +43,8 @@ const rowKeyOf = (name: string, key: string): string => `${rowPrefix(name)}/${ke
 export type RowChanges = ReadonlyMap<string, StoredRow | undefined>;
 
 export interface TableNews {
-  /** 0 if the disk has no copy. */
   readonly revision: number;
+  /** Null if the disk has no copy. */
   readonly lineage: string | null;
   /** Whether `rows` has all rows, not only the changed ones. */
   readonly isWhole: boolean;
@@ -206,6 +209,19 @@ export class Disk {
     });
   }
 
+  /** Deletes the copy of a table, and its saved pages. */
+  async drop(name: string): Promise<void> {
+    await this.#change(async tx => {
+      const { revision } = await tableOf(tx, name);
+      for (const record of await tx.list(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)) {
+        tx.delete(rowKeyOf(name, parseRecord(rowRecordSchema, record)[0]));
+      }
+      tx.delete(pagesKey(name));
+      tx.put(tableKey(name), { revision: revision + 1, lineage: DROPPED, log: [] });
+      return {};
+    });
+  }
+
   /** Returns whether the action can no longer commit. */
   async cancel(action: SavedAction): Promise<boolean> {
     const { tried, settled } = await this.#change((_tx, meta) =>
@@ -343,7 +359,7 @@ async function readTable(
   for (const record of records) {
     if (record !== undefined) rows.set(...parseRecord(rowRecordSchema, record));
   }
-  return { revision, lineage, isWhole, rows, latest };
+  return { revision, lineage: lineage === DROPPED ? null : lineage, isWhole, rows, latest };
 }
 
 async function writeTable(

@@ -165,6 +165,20 @@ export class Mirror {
     });
   }
 
+  /** Deletes the committed rows of a table from memory, and then from disk. */
+  drop(table: Table): Promise<void> {
+    return this.#diskTurns.take(async () => {
+      await this.#viewTurns.take(async () => {
+        if (!table.hasCopy) return;
+        await table.drop();
+        await this.#rebase('catalog');
+      });
+      if (table.lineage === null) return;
+      await this.#ports.disk.drop(table.name);
+      await this.#read();
+    });
+  }
+
   async #takeRows(tables: readonly Table[], included: readonly SavedAction[]): Promise<void> {
     if (!tables.every(({ ring }) => ring.isRead)) {
       throw new CollectionError('aborted', 'a collection was closed while its rows were read');

@@ -1,4 +1,5 @@
 import type { Environment } from '../../../../index.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 import { Deferred } from '../../../../kit/waiting.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey } from '../../model/index-entry.ts';
@@ -30,7 +31,7 @@ import type { Table, TableListener } from './table.ts';
 /** The default timeout of calls that cannot do without the ring. */
 export const TIMEOUT_MS = 10_000;
 
-export interface OfflinePorts extends TableFeedPorts {
+export interface OfflinePorts extends Omit<TableFeedPorts, 'direct'> {
   readonly environment: Environment;
   readonly intake: Intake;
   hasLeft(): boolean;
@@ -54,6 +55,7 @@ export class OfflineCollection implements Rows {
     this.#ports = ports;
     this.#copy = new TableCopy(table, async read => {
       await this.#ready();
+      if (table.userChangeCount > 0) await ports.synchronizer.nextRound();
       if (ports.hasLeft()) throw leftError();
       if (!table.hasCopy) await this.#firstCopy();
       else if (table.ring.isStale) await this.#refresh();
@@ -72,7 +74,18 @@ export class OfflineCollection implements Rows {
   }
 
   async count(query: QueryOptions, options: ReadOptions): Promise<number> {
-    return (await this.read(query, { size: Infinity }, options)).rows.length;
+    const direct = (): Promise<number> => this.#context.use(rows => rows.count(query, options));
+    if (this.#table.isTooLarge) {
+      await unlessAborted(this.#ready(), options.signal);
+      await this.#untilCommitted(rowOrderOf(this.#context, query), options);
+      return direct();
+    }
+    try {
+      return (await this.read(query, { size: Infinity }, options)).rows.length;
+    } catch (error) {
+      if (codeOf(error) === 'too-large') return direct(); // A gateway counts more rows than it sends.
+      throw error;
+    }
   }
 
   async read(
@@ -99,9 +112,13 @@ export class OfflineCollection implements Rows {
     const isBehind =
       !optimistic && !isInside && !(await this.#untilCommitted(order, options)) && hasPending;
     if (this.#ports.hasLeft()) return read(); // It rejects, as for any collection.
-    if (table.failure !== null) throw table.failure;
     // A gateway's cursors belong to the index of the read rule, so pages come from the copy, which it keeps current.
     const isPaged = this.#context.isRemote && window.size < Infinity && order.onlyKey === null;
+    if ((optimistic || isPaged) && !isInside && table.userChangeCount > 0) {
+      await inTime(environment, synchronizer.nextRound(), { signal, timeoutMs });
+    }
+    if (table.isTooLarge) return read();
+    if (table.failure !== null && table.userChangeCount === 0) throw table.failure;
     if (optimistic) {
       // Pending rows are shown also if the others cannot be read.
       if (!table.hasCopy) {
@@ -112,10 +129,12 @@ export class OfflineCollection implements Rows {
     } else if (!table.hasCopy) {
       if (!isPaged && !isBehind) return read();
       if (order.onlyKey === null) {
-        await inTime(environment, this.#firstCopy(), {
-          signal,
-          timeoutMs: timeoutMs ?? TIMEOUT_MS,
+        const first = this.#firstCopy().catch((error: unknown) => {
+          if (!table.isTooLarge) throw error;
         });
+        // A client's copy takes as long as its size needs. A link that is silent ends by itself.
+        const limitMs = timeoutMs ?? (this.#context.isRemote ? undefined : TIMEOUT_MS);
+        await inTime(environment, first, { signal, timeoutMs: limitMs });
       }
     } else if (!isPaged && !isBehind && this.#isOnline) {
       const page = await this.#readInTime(read(), untilMs - environment.now(), signal);
@@ -125,23 +144,32 @@ export class OfflineCollection implements Rows {
       }
       if (page) return page;
     }
+    if (table.isTooLarge) return read();
     const page = await mirror.view(() => selectRows(table, { order, window }, hasPending));
     return { ...page, isLocal: !(optimistic || isPaged) || !this.#isOnline };
   }
 
   observe(query: QueryOptions, terms: ObserveTerms, sink: RowSink): RowFeed {
     const request = { ...terms, order: rowOrderOf(this.#context, query) };
-    return new TableFeed(this.#table, request, sink, this.#ports);
+    const direct = (): Promise<RowFeed> =>
+      this.#context.use(rows => rows.observe(query, terms, sink));
+    return new TableFeed(this.#table, request, sink, { ...this.#ports, direct });
   }
 
   async write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
     const direct = (): Promise<unknown> =>
       this.#context.use(rows => rows.write(call, step, options));
     if (hasFunction(call)) return this.bypass(direct, options);
+    if (this.#table.isTooLarge) return direct();
     const { intake, loaded } = this.#ports;
     const prepare = () =>
       Promise.all([step, loaded]).then(([prepared]) => rowIntent(this.#context, call, prepared));
-    return (await intake.write(prepare, options)).result;
+    try {
+      return (await intake.write(prepare, options)).result;
+    } catch (error) {
+      if (codeOf(error) === 'incomplete' && this.#table.isTooLarge) return direct();
+      throw error;
+    }
   }
 
   /** Runs a write that cannot be stored, after the actions that are in the outbox. */

@@ -43,10 +43,12 @@ export class RingCopy {
     for (const key of few ?? []) this.#dirty?.add(key);
   }
 
-  async read(): Promise<void> {
-    this.isRead = false;
-    await (await this.#follow()).refresh();
-    this.isRead = !this.#isStopped;
+  /** Reads the copies of one store, so that they have all of each commit or none of it. */
+  static async read(copies: readonly RingCopy[]): Promise<void> {
+    for (const copy of copies) copy.isRead = false;
+    const sources = await Promise.all(copies.map(copy => copy.#follow()));
+    await sources[0]?.refreshTogether(sources);
+    for (const copy of copies) copy.isRead = !copy.#isStopped;
   }
 
   /** While `isRead`: the rows that differ from these. The caller applies them. */

@@ -1,16 +1,20 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
-import { unlessAborted } from '../../support/waiting.ts';
+import { unlessAborted, within } from '../../support/waiting.ts';
+import { remoteOf } from '../remote.ts';
 import type { OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
 import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { idOf, type Rejection, type SavedAction } from './records.ts';
+import { RingCopy } from './ring-copy.ts';
 import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
 import type { Table } from './table.ts';
 
 const RETRY_MS = 1_000;
+/** While a copy arrives, the outbox is looked at this often. */
+const LOOK_MS = 250;
 
 export interface SynchronizerPorts extends SenderPorts {
   readonly device: Device;
@@ -23,7 +27,8 @@ export interface SynchronizerPorts extends SenderPorts {
  *    pending actions itself. It stores the rows only if they were read after all commits that the receipts list. So the
  *    stored rows include exactly the settled actions.
  * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
- * 3. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
+ * 3. A client sends its actions before it asks for rows, and while they arrive.
+ * 4. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
  */
 export class Synchronizer {
   status: OutboxStatus = 'connecting';
@@ -138,7 +143,11 @@ export class Synchronizer {
     const meta = await this.#followLineage(signal);
     if (!meta) return this.#setStatus('other-network', null);
     const round: Round = { meta, signal };
-    const tables = await this.#openTables(meta.lineage);
+    const userChanges = [...catalog.tables.values()].map(
+      table => [table, table.userChangeCount] as const,
+    );
+    // A peer must first move its rows after a merge.
+    const opened = remoteOf(this.#ports.store) ? null : await this.#openTables(meta.lineage);
     let problem: unknown = null;
     // A full disk stops the sending, but the rows can still be read and shown.
     const unlessDiskFails = (error: unknown): readonly SavedAction[] => {
@@ -150,15 +159,21 @@ export class Synchronizer {
     const isRetry = this.#hasSendFailed;
     if (isRetry) await this.sender.receipts(meta, signal);
     this.#hasSendFailed = false;
-    const sent = await this.sender.send(mirror.actions, round).catch((error: unknown) => {
-      this.#hasSendFailed = true;
-      if (!isRetry || signal.aborted) return unlessDiskFails(error);
-      problem = error;
-      return [];
-    });
+    const send = (pending: readonly SavedAction[]): Promise<readonly SavedAction[]> =>
+      this.sender.send(pending, round).catch((error: unknown) => {
+        this.#hasSendFailed = true;
+        if (!isRetry || signal.aborted) return unlessDiskFails(error);
+        problem = error;
+        return [];
+      });
+    const sent = [...(await send(mirror.actions))];
+    const opening = opened ? Promise.resolve(opened) : this.#openTables(meta.lineage);
+    opening.catch(() => {}); // It is awaited below, unless the round fails before.
+    if (!opened) sent.push(...(await this.#sendDuring(opening, sent, send, round)));
+    const tables = await opening;
     const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
       // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
-      if (codeOf(error) === 'denied' && tables.some(({ ring }) => !ring.isRead)) return null;
+      if (endsCopy(error) && tables.some(({ ring }) => !ring.isRead)) return null;
       throw error;
     });
     signal.throwIfAborted();
@@ -170,7 +185,39 @@ export class Synchronizer {
     this.contactMs = environment.wallMs();
     const outcome = { ...decided, lineage: meta.lineage, contactMs: this.contactMs };
     await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
+    for (const [table, count] of userChanges) table.userChangeCount -= count;
     if (!signal.aborted) this.#setStatus('online', problem);
+  }
+
+  /** Sends further actions while rows arrive, and returns the committed ones. A rejection has to be settled first. */
+  async #sendDuring(
+    arrival: Promise<unknown>,
+    sentBefore: readonly SavedAction[],
+    send: (pending: readonly SavedAction[]) => Promise<readonly SavedAction[]>,
+    { meta, signal }: Round,
+  ): Promise<readonly SavedAction[]> {
+    const { catalog, environment, mirror } = this.#ports;
+    const sent: SavedAction[] = [];
+    const lastOf = (): number => (sent.at(-1) ?? sentBefore.at(-1))?.position ?? 0;
+    const pending = (): SavedAction[] =>
+      mirror.actions.filter(({ position }) => position > lastOf());
+    if (this.#hasSendFailed || (await within(environment, arrival, LOOK_MS, signal))) return sent;
+    if (meta.tried > Math.max(meta.settled, lastOf())) {
+      // An earlier round may have committed actions, and lost its link before their rows arrived.
+      const receipts = await this.sender.receipts(meta, signal);
+      for (const action of pending()) {
+        if (receipts.verdictOf(action, meta.doubted) !== 'committed') break;
+        sent.push(action);
+      }
+      for (const { ring } of catalog.tables.values()) ring.suspect();
+    }
+    do {
+      const actions = pending();
+      const committed = actions.length > 0 ? await send(actions) : null;
+      if (committed?.length === 0) break;
+      sent.push(...(committed ?? []));
+    } while (!(await within(environment, arrival, pending().length > 0 ? 0 : LOOK_MS, signal)));
+    return sent;
   }
 
   /** Null while the tab is in a lineage that lacks this browser's history. */
@@ -203,6 +250,7 @@ export class Synchronizer {
       } catch (error) {
         if (isTransient(error) || codeOf(error) === undefined) throw error;
         this.#setFailure(table, error); // It must not hold back the other collections.
+        if (endsCopy(error)) await this.#ports.mirror.drop(table);
       }
     };
     await Promise.all(loaded.map(open));
@@ -222,10 +270,11 @@ export class Synchronizer {
     { meta, signal }: Round,
   ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {
     const { store, mirror } = this.#ports;
-    const isSent = (action: SavedAction): boolean => sent.some(one => idOf(one) === idOf(action));
+    const ids = new Set(sent.map(idOf));
+    const isSent = (action: SavedAction): boolean => ids.has(idOf(action));
     // The tables have heard of the rows that this tab's transaction has written.
     for (let expected = sent.at(-1)?.position ?? 0; ;) {
-      await Promise.all(tables.map(({ ring }) => ring.read()));
+      await RingCopy.read(tables.map(({ ring }) => ring));
       // The receipts could only repeat what this tab's own commit has just said.
       if (sent.length > 0 && mirror.actions.every(isSent)) {
         checkLineage(store, meta.lineage);
@@ -258,4 +307,9 @@ export class Synchronizer {
     this.error = error;
     void this.#ports.mirror.publish();
   }
+}
+
+/** Whether a gateway refuses the copy of a table, so that the rows must not stay. */
+function endsCopy(error: unknown): boolean {
+  return codeOf(error) === 'denied' || codeOf(error) === 'too-large';
 }

@@ -14,9 +14,11 @@ export interface TableFeedPorts {
   readonly synchronizer: Synchronizer;
   /** Resolves when the table has been read from disk, or that has failed. */
   readonly loaded: Promise<void>;
+  /** Observes the query without the copy. */
+  direct(): Promise<RowFeed>;
 }
 
-/** Feeds an observed query from a table. */
+/** Feeds an observed query from a table, or from a gateway while the table is too large. */
 export class TableFeed implements RowFeed {
   readonly #table: Table;
   readonly #request: ObserveRequest;
@@ -26,6 +28,7 @@ export class TableFeed implements RowFeed {
   #page: RowPage | null = null;
   #keys: ReadonlySet<string> = new Set();
   #error: unknown = null;
+  #direct: Promise<RowFeed | void> | null = null;
   #isDue = false;
   #isOver = false;
 
@@ -45,6 +48,7 @@ export class TableFeed implements RowFeed {
   }
 
   refresh(): void {
+    void this.#direct?.then(feed => feed?.refresh());
     if (this.#isDue) return;
     this.#isDue = true;
     const { loaded, mirror } = this.#ports;
@@ -61,9 +65,22 @@ export class TableFeed implements RowFeed {
   stop(): void {
     this.#isOver = true;
     this.#table.listeners.delete(this.#onChange);
+    this.#stopDirect();
+  }
+
+  #stopDirect(): void {
+    void this.#direct?.then(feed => feed?.stop());
+    this.#direct = null;
   }
 
   readonly #onChange = (keys: ReadonlySet<string>): void => {
+    // After a recovery, the gateway answers until the copy is there.
+    if (this.#table.isTooLarge || (this.#direct && !this.#table.hasCopy)) {
+      [this.#page, this.#error] = [null, null];
+      this.#direct ??= this.#ports.direct().catch((error: unknown) => this.#sink.onError(error));
+      return;
+    }
+    this.#stopDirect();
     const { order, size, isOptimistic } = this.#request;
     const { status, error: ringError } = this.#ports.synchronizer;
     const [table, told] = [this.#table, this.#page];

@@ -1,3 +1,4 @@
+import { codeOf } from '../../../../kit/errors.ts';
 import { withFolded } from '../../model/folded.ts';
 import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { visible } from '../../model/schema/row-validator.ts';
@@ -33,6 +34,8 @@ export class Table {
   hasCopy = false;
   /** Why the ring refuses this collection for good, such as another key field. */
   failure: unknown = null;
+  /** The changes of a client's user that no complete round has followed yet. */
+  userChangeCount = 0;
   /** When a transaction of this tab last wrote a row past the outbox. */
   directWriteMs = -Infinity;
   /** The committed rows as the ring stores them. */
@@ -55,6 +58,11 @@ export class Table {
     this.context = context;
     this.#onStale = onStale;
     this.ring = this.#follow();
+  }
+
+  /** Whether the rows are too many for a copy, so that a gateway answers all reads. */
+  get isTooLarge(): boolean {
+    return codeOf(this.failure) === 'too-large';
   }
 
   /** Continues with another declaration of the collection. The rows are then read from disk again. */
@@ -130,7 +138,15 @@ export class Table {
     this.ring.suspect(isWhole ? undefined : [...rows.keys()]);
     this.revision = revision;
     this.lineage = lineage;
-    this.hasCopy = revision > 0;
+    this.hasCopy = lineage !== null;
+  }
+
+  /** Forgets all committed rows. */
+  async drop(): Promise<void> {
+    await this.apply(new Map(Array.from(this.stored.keys(), key => [key, undefined])));
+    this.unsaved.clear();
+    this.hasCopy = false;
+    this.ring.suspect();
   }
 
   /** A stored row as this version of the page reads it. */
@@ -176,6 +192,8 @@ export class Table {
   #follow(): RingCopy {
     return new RingCopy(this.context, {
       onStale: this.#onStale,
+      kept: () => this.stored,
+      onUserChange: () => (this.userChangeCount += 1),
       onWrite: key => {
         this.doubt(key);
         if (!this.isPending(key)) this.directWriteMs = this.context.environment.now();

@@ -13,7 +13,7 @@ export interface ObservedPart {
   readonly to: string;
 }
 
-type RunListener = (changes: readonly StoreChange[]) => void;
+type RunListener = (changes: readonly StoreChange[], commits?: readonly (string | null)[]) => void;
 
 /** The one observation of a run that all live queries and caches of a tab share. */
 export interface ObservedRun {
@@ -21,6 +21,8 @@ export interface ObservedRun {
   readonly content: Map<string, Value>;
   /** Reached with the first report, which has all entries. */
   readonly begun: Deferred<void>;
+  /** See `StoreObservation`. */
+  readonly catchUp: () => Promise<boolean>;
   stop(): void;
 }
 
@@ -71,15 +73,15 @@ export function observeRun(store: PartitionStore, run: string, listener: RunList
 function beginObserving(store: PartitionStore, run: string): SharedRun {
   const [listeners, content] = [new Set<RunListener>(), new Map<string, Value>()];
   const begun = new Deferred<void>();
-  const stop = store.partition(run).observe({}, changes => {
+  const stop = store.partition(run).observe({}, (changes, commits) => {
     for (const { sortKey, value, isGap } of changes) {
       if (value === undefined || isGap === undefined) content.delete(sortKey);
       else content.set(sortKey, value);
     }
     begun.reach();
-    for (const listener of listeners) listener(changes);
+    for (const listener of listeners) listener(changes, commits);
   });
-  return { listeners, content, begun, stop };
+  return { listeners, content, begun, stop, catchUp: stop.catchUp ?? (async () => false) };
 }
 
 /** Whether a change concerns one entry only, and follows the change that was reported before. */

@@ -1,0 +1,229 @@
+import { codeOf } from '../../../kit/errors.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
+import type { RowId } from '../../collections/index.ts';
+import type { StoredRow } from '../../collections/remote/client-side.ts';
+import {
+  planOfScope,
+  refreshWhole,
+  scopedCache,
+  type CachedRun,
+  type Plan,
+  type RowCache,
+} from '../../collections/remote/copy-side.ts';
+import { rowKey, type OperationContext } from '../../collections/remote/gateway-side.ts';
+import { AccessError } from '../errors.ts';
+import { Rounds } from '../rounds.ts';
+import type { Limits } from './limits.ts';
+import { RETRY_MS } from './query-source.ts';
+import type { Fixed } from './rules.ts';
+import { Shared } from './source.ts';
+
+/** Finding out that a scope is too large can mean reading it up to the limit. */
+const TOO_LARGE_RETRY_MS = 300_000;
+/** A peer observes 1,024 runs at most, and live queries need some. 100,000 small rows take up to about 850. */
+const RUN_COUNT_MAX = 900;
+
+/** Throws `too-large` beyond the limits of a copy. */
+export function checkCopySize(rowCount: number, byteCount: number, limits: Limits): void {
+  if (rowCount <= limits.copyRowCount && byteCount <= limits.copyBytes) return;
+  const text = `an offline copy has at most ${limits.copyRowCount} rows and ${limits.copyBytes} bytes`;
+  throw new AccessError('too-large', text);
+}
+
+/** The rows that a gateway follows for offline copies. All are refreshed together, because a commit may write any of them. */
+export class Sections {
+  /** The sections that are loaded. One that is loading, or has failed, does not hold back the others. */
+  readonly followed = new Set<Section>();
+  readonly readings: Rounds<void> = new Rounds(() => this.#read());
+  readonly #shared = new Shared<Section>();
+
+  /** Without an index that begins with the fields of the scope, the section is the whole collection. */
+  take(
+    context: OperationContext,
+    scope: Fixed,
+    limits: Limits,
+  ): { readonly value: Section; release(): void } {
+    const own = planOfScope(context, scope);
+    const plan = own ?? (planOfScope(context, []) as Plan);
+    const create = (): Section => new Section(this, context, plan, own && limits);
+    return this.#shared.take(JSON.stringify([context.name, own && scope]), create);
+  }
+
+  async #read(): Promise<void> {
+    const sections = [...this.followed];
+    try {
+      await refreshWhole(sections);
+    } catch (error) {
+      const failed = sections.filter(section => section.error !== null);
+      for (const section of failed.length > 0 ? failed : sections) {
+        section.fail(section.error ?? error);
+      }
+      return this.#read();
+    }
+    for (const section of sections) section.publish();
+  }
+}
+
+/** The rows of one scope or collection, by their keys. */
+export class Section {
+  /** Called with the keys of changed rows, at a moment when the rows have only whole commits, and after an error. */
+  readonly listeners = new Set<(touched: Iterable<string>) => void>();
+  error: unknown = null;
+  readonly #sections: Sections;
+  readonly #context: OperationContext;
+  readonly #plan: Plan;
+  readonly #limits: Limits | null;
+  readonly #loads = new Rounds(() => this.#load());
+  /** For an index: the row of each entry, and the entries of each row. It has two in the middle of a move. */
+  readonly #rowKeys = new Map<string, string>();
+  readonly #entryKeys = new Map<string, readonly string[]>();
+  #open: { readonly cache: RowCache; stop(): void } | null = null;
+  #touched = new Set<string>();
+  /** What the current refresh has read. */
+  #size = { rowCount: 0, byteCount: 0 };
+  #isStale = true;
+  #mustCatchUp = false;
+  #cancelRetry = (): void => {};
+  #isStopped = false;
+
+  /** Only the section of one scope has `limits`: no error may depend on hidden rows. */
+  constructor(sections: Sections, context: OperationContext, plan: Plan, limits: Limits | null) {
+    this.#sections = sections;
+    this.#context = context;
+    this.#plan = plan;
+    this.#limits = limits;
+  }
+
+  get isOneScope(): boolean {
+    return this.#limits !== null;
+  }
+
+  get runs(): Iterable<CachedRun> {
+    return this.#open?.cache.runs ?? [];
+  }
+
+  keys(): Iterable<string> {
+    return (this.#plan.index ? this.#entryKeys : this.#open?.cache.rows)?.keys() ?? [];
+  }
+
+  row(key: string): StoredRow | undefined {
+    const place = this.#plan.index ? this.#entryKeys.get(key)?.at(-1) : key;
+    return place === undefined ? undefined : this.#open?.cache.rows.get(place);
+  }
+
+  /** See `Source.sync`. */
+  async sync(keys: readonly string[] | null): Promise<void> {
+    if (codeOf(this.error) === 'too-large') return this.#tell([]);
+    if (keys && !this.#plan.index) this.#open?.cache.suspect(keys);
+    else if (keys?.length !== 0) this.#mustCatchUp = true;
+    this.#isStale = true;
+    if (!this.#sections.followed.has(this)) await this.#loads.next();
+    if (this.#sections.followed.has(this)) await this.#sections.readings.next();
+  }
+
+  async refresh(): Promise<void> {
+    if (!this.#isStale || this.#isStopped) return;
+    const mustCatchUp = this.#mustCatchUp;
+    [this.#isStale, this.#mustCatchUp] = [false, false];
+    this.#size = { rowCount: 0, byteCount: 0 };
+    try {
+      const { cache } = (this.#open ??= this.#follow());
+      if (mustCatchUp) await cache.catchUp();
+      await cache.refresh();
+    } catch (error) {
+      this.error = error;
+      throw error;
+    }
+  }
+
+  publish(): void {
+    const touched = this.#touched;
+    this.#touched = new Set();
+    this.#tell(touched);
+  }
+
+  fail(error: unknown): void {
+    const isTooLarge = codeOf(error) === 'too-large';
+    this.error = error;
+    this.#sections.followed.delete(this);
+    if (isTooLarge) this.#close();
+    if (this.#isStopped) return;
+    this.#cancelRetry();
+    this.#cancelRetry = this.#context.layout.environment.after(
+      isTooLarge ? TOO_LARGE_RETRY_MS : RETRY_MS,
+      () => void this.#loads.next().then(() => this.#sections.readings.next()),
+    );
+    this.#tell([]);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#sections.followed.delete(this);
+    this.#cancelRetry();
+    this.#close();
+  }
+
+  async #load(): Promise<void> {
+    if (this.#sections.followed.has(this)) return;
+    this.#cancelRetry();
+    [this.#isStale, this.#mustCatchUp] = [true, true];
+    try {
+      await this.refresh();
+    } catch (error) {
+      return this.fail(error);
+    }
+    this.error = null;
+    if (!this.#isStopped) this.#sections.followed.add(this);
+  }
+
+  #tell(touched: Iterable<string>): void {
+    for (const listener of this.listeners) listener(touched);
+  }
+
+  #close(): void {
+    this.#open?.stop();
+    this.#open = null;
+    for (const each of [this.#rowKeys, this.#entryKeys, this.#touched]) each.clear();
+  }
+
+  #follow(): { readonly cache: RowCache; stop(): void } {
+    const limits = this.#limits;
+    const open = scopedCache(this.#context, this.#plan, {
+      onStale: () => {
+        this.#isStale = true;
+        if (this.#sections.followed.has(this)) void this.#sections.readings.next();
+      },
+      checkRow: row => {
+        const size = this.#size;
+        if (row)
+          [size.rowCount, size.byteCount] = [size.rowCount + 1, size.byteCount + sizeOf(row)];
+        if (limits) checkCopySize(size.rowCount, size.byteCount, limits);
+      },
+      checkRuns: count => {
+        if (limits && count > RUN_COUNT_MAX) checkCopySize(Infinity, 0, limits);
+      },
+    });
+    open.cache.listen(({ removed, added }) => {
+      for (const key of removed) this.#place(key, undefined);
+      for (const { key, row } of added) this.#place(key, row);
+    });
+    return open;
+  }
+
+  #place(place: string, row: StoredRow | undefined): void {
+    if (!this.#plan.index) return void this.#touched.add(place);
+    const former = this.#rowKeys.get(place);
+    if (former !== undefined) {
+      const others = this.#entryKeys.get(former)?.filter(other => other !== place) ?? [];
+      if (others.length > 0) this.#entryKeys.set(former, others);
+      else this.#entryKeys.delete(former);
+      this.#rowKeys.delete(place);
+      this.#touched.add(former);
+    }
+    if (!row) return;
+    const key = rowKey(row[this.#context.key] as RowId);
+    this.#rowKeys.set(place, key);
+    this.#entryKeys.set(key, [...(this.#entryKeys.get(key) ?? []), place]);
+    this.#touched.add(key);
+  }
+}

@@ -1,0 +1,82 @@
+import type { ObservedRun } from './runs/observed-runs.ts';
+
+/** Runs that are compared with a majority at the same time. */
+const CHECKS_AT_ONCE = 64;
+
+/** What a cache has of a run. */
+export interface CachedRun {
+  readonly observed: ObservedRun;
+  /** Whether all its rows have to be read. */
+  isStale: boolean;
+  /** The changes that were reported since the cache was refreshed. */
+  reported: { readonly key: string; readonly commit: string | null }[];
+  /** What the cache has got since the last check: changes of these commits, and rows by reading. Null for anything. */
+  taken: { readonly commits: Set<string>; readonly readKeys: Set<string> } | null;
+  /** Whether the cache lacks the reported value of this key. */
+  lacks(key: string): boolean;
+}
+
+interface Cache {
+  readonly runs: Iterable<CachedRun>;
+  refresh(): Promise<void>;
+}
+
+/**
+ * Refreshes caches of one store until they have all of each commit or none of it. It takes no locks, and does not need a
+ * pause of the writers.
+ *
+ * Each run reports its share of a commit by itself. A commit of which a cache has a share is decided, so all runs have
+ * reported it once they have caught up. The caches are whole unless one of those reports is such a share.
+ */
+export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
+  for (;;) {
+    // All must have ended when one fails, or they would change rows later.
+    const refreshes = caches.map(cache => cache.refresh());
+    await Promise.allSettled(refreshes);
+    await Promise.all(refreshes);
+    const runs = caches.flatMap(cache => [...cache.runs]);
+    const changed = runs.filter(
+      ({ taken }) => !taken || taken.commits.size + taken.readKeys.size > 0,
+    );
+    if (changed.length === 0) return;
+    const [first] = changed as [CachedRun];
+    const isReported = [...(first.taken?.readKeys ?? [])].every(key => !first.lacks(key));
+    // One report or one reading of a run has its whole share.
+    const hasShare = changed.length === 1 && (first.taken ? isReported : runs.length === 1);
+    await catchUp(runs.filter(run => !(hasShare && run === first)));
+    const isTorn = !(hasShare && !first.taken) && mayBeTorn(runs);
+    for (const run of runs) {
+      run.taken = { commits: new Set(), readKeys: new Set() };
+      run.reported = run.reported.filter(({ key }) => run.lacks(key));
+    }
+    if (!isTorn) return;
+  }
+}
+
+/** Whether these runs have now reported all earlier commits. */
+export async function catchUp(runs: readonly CachedRun[]): Promise<boolean> {
+  const checks = [...new Set(runs.map(({ observed }) => observed.catchUp))];
+  const results: boolean[] = [];
+  while (checks.length > 0) {
+    results.push(...(await Promise.all(checks.splice(0, CHECKS_AT_ONCE).map(check => check()))));
+  }
+  return results.every(Boolean);
+}
+
+function mayBeTorn(runs: readonly CachedRun[]): boolean {
+  if (runs.some(({ isStale }) => isStale)) return true;
+  const missing = runs.flatMap(run =>
+    run.reported.filter(({ key, commit }) => commit && run.lacks(key)),
+  );
+  if (missing.length === 0) return false;
+  return runs.some(({ taken, reported }) => {
+    if (!taken) return true;
+    // A row that was read may come from any commit that has changed it lately.
+    const read = reported.filter(({ key }) => taken.readKeys.has(key));
+    return missing.some(
+      change =>
+        taken.commits.has(change.commit as string) ||
+        read.some(other => other !== change && other.commit === change.commit),
+    );
+  });
+}

@@ -1,0 +1,41 @@
+import { mutantsOf, type Area } from './mutant.ts';
+
+/** What keeps an offline copy right while only changes travel. (src/services/access, src/services/collections) */
+export const copiesArea: Area = {
+  name: 'copies',
+  tests: [
+    'test/services/collections/offline/whole-commits.sim.test.ts',
+    'test/services/access/copies/resuming.test.ts',
+    'test/services/access/copies/limits.test.ts',
+  ],
+  mutants: mutantsOf({
+    'src/services/collections/ring/whole-commits.ts': {
+      'copy-with-half-a-commit': {
+        source: `if (!isTorn) return;`,
+        replacement: `return;`,
+        why: 'A copy that is cut off keeps the part of a commit that one run has reported.',
+      },
+    },
+    'src/services/access/client/remote-copy.ts': {
+      'copy-before-moment': {
+        source: `if (!isResumed()) this.#onMoment();`,
+        replacement: `this.#onMoment();`,
+        why: "A client's copies hold the part of a commit that is in one collection.",
+      },
+    },
+    'src/services/access/gateway/differences.ts': {
+      'resumed-without-deletions': {
+        source: `[bucket, null],`,
+        replacement: ``,
+        why: 'A resumed copy keeps the rows that were deleted or hidden meanwhile.',
+      },
+    },
+    'src/services/collections/local/offline/mirror.ts': {
+      'denied-copy-on-disk': {
+        source: `if (table.lineage === null) return;`,
+        replacement: `return;`,
+        why: 'The next visit shows rows that the user may no longer read.',
+      },
+    },
+  }),
+};
