@@ -36,6 +36,7 @@ const PUBLIC = new Set([
   'src/services/collections/sql/index.ts',
   // The ports through which clients and gateways share the code of collections.
   'src/services/collections/remote/client-side.ts',
+  'src/services/collections/remote/copy-side.ts',
   'src/services/collections/remote/gateway-side.ts',
 ]);
 

@@ -71,7 +71,8 @@ export class Subscription implements Member {
   }
 
   get isPaced(): boolean {
-    return this.#isDue && this.#dirty !== null && this.topic.type === 'query';
+    const mayWait = this.topic.type === 'query' || this.#caller.user.level === 'visitor';
+    return mayWait && this.#isDue && this.#dirty !== null;
   }
 
   wake(): void {
