@@ -19,6 +19,7 @@ import { CodedError } from '../../kit/errors.ts';
  * - `too-large`: a query or an offline copy has more than 10,000 rows or 32 MiB, or a person has too many devices or
  *   invitations.
  * - `unreachable`: no gateway answers.
+ * - `unsent`: `forget` with `force: false` would discard edits.
  * - `unsupported`: only a peer can make this call, or the page has no WebCrypto.
  */
 export type AccessErrorCode =
@@ -37,6 +38,7 @@ export type AccessErrorCode =
   | 'timeout'
   | 'too-large'
   | 'unreachable'
+  | 'unsent'
   | 'unsupported';
 
 /** The error class of clients and gateways. Branch on `code`; `message` is for people and may change. */

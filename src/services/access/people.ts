@@ -11,6 +11,8 @@ export type Person = {
   readonly level: Level;
   /** The label of the invitation that admitted the person. */
   readonly label: string;
+  /** The name that the person has passed to `accept`, or an empty string. Unlike the label, the person chooses it. */
+  readonly name: string;
   readonly devices: readonly {
     readonly id: string;
     readonly label: string;
@@ -81,7 +83,9 @@ export class People {
 
   /** The people, with their devices. Unordered. */
   async list(options: WaitOptions = {}): Promise<readonly Person[]> {
-    return (await this.#call({ type: 'list' }, options)).items as Person[];
+    const people = (await this.#call({ type: 'list' }, options)).items as Person[];
+    // A gateway of an earlier release sends no names.
+    return people.map(person => ({ ...person, name: person.name ?? '' }));
   }
 
   /** The open invitations, without their secrets. Unordered. */
@@ -111,7 +115,7 @@ export class People {
     await this.#call({ type: 'remove', id }, options);
   }
 
-  /** Removes the device with this id for good. Its person keeps the other devices. */
+  /** Removes the device with this id for good. Its person keeps the other devices. A device that removes itself voids no invitation. */
   async removeDevice(id: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('people.removeDevice');
     await this.#call({ type: 'removeDevice', id }, options);

@@ -8,6 +8,9 @@ export const accessArea: Area = {
     'test/services/access/rules.test.ts',
     'test/services/access/people.test.ts',
     'test/services/access/recovery.test.ts',
+    'test/services/access/progress.test.ts',
+    'test/services/access/coming-and-going.test.ts',
+    'test/services/access/device-receipts.test.ts',
   ],
   mutants: mutantsOf({
     'src/services/access/protocol/proof.ts': {
@@ -30,6 +33,37 @@ export const accessArea: Area = {
         replacement: `false`,
         why: 'A write that two gateways get runs twice.',
       },
+      'batch-never-shrinks': {
+        source: `++attemptCount > WHOLE_ATTEMPT_COUNT`,
+        replacement: `false`,
+        why: 'A batch that keeps conflicting blocks its outbox.',
+      },
+      'slow-batch-runs-on': {
+        source: `if (clock.now() > endMs) break;`,
+        replacement: ``,
+        why: 'A batch of slow actions runs until its timeout, and commits nothing.',
+      },
+    },
+    'src/services/collections/local/offline/sender.ts': {
+      'lost-batch-stays-large': {
+        source: `this.#countMax = 1;`,
+        replacement: ``,
+        why: 'A line that breaks now and then never carries the batch.',
+      },
+    },
+    'src/services/access/gateway/device-receipts.ts': {
+      'dropped-receipt-leaves-no-mark': {
+        source: `highest([forgotten, ...marks.slice(0, -DROPPED_COUNT_MAX)])`,
+        replacement: `forgotten`,
+        why: 'A write commits twice because its receipt was dropped.',
+      },
+    },
+    'src/services/access/gateway/registry.ts': {
+      'removal-counts-as-sign-out': {
+        source: `const hasSignedOut = id === actor?.device;`,
+        replacement: `const hasSignedOut = true;`,
+        why: 'The thief of a removed device comes back with a link that it has issued.',
+      },
     },
     'src/services/access/gateway/admissions.ts': {
       'invitation-outlives-issuer': {
@@ -39,6 +73,11 @@ export const accessArea: Area = {
       },
     },
     'src/services/access/gateway/authority.ts': {
+      'admission-unheard': {
+        source: ` || a.gains.revision > b.gains.revision`,
+        replacement: ``,
+        why: 'A device stays a visitor after its admission.',
+      },
       'serving-after-restore': {
         source: `[...records.keys()].every(id => recoveries.includes(id))`,
         replacement: `true`,

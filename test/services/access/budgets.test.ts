@@ -22,6 +22,12 @@ function beside(
 }
 
 const COUNT = { type: 'count', collection: 'comments', query: queryOf({}) };
+const listOf = (collection: string, size: number) => ({
+  type: 'query',
+  collection,
+  query: queryOf({}),
+  size,
+});
 const tally = (results: readonly { code: string }[], code: string): number =>
   results.filter(each => each.code === code).length;
 
@@ -40,33 +46,110 @@ describe('the budgets of a gateway, against raw frames', () => {
       expect(idle.every(({ isClosed }) => isClosed)).to.equal(true);
     }));
 
-  it('limit links, and give visitors at most half of them', () =>
-    beside({ links: { ...LIMITS.links, websocket: 4 } }, async (club, post, { keys }) => {
+  it('limit links, and give visitors at most three quarters of them', () =>
+    beside({ links: { ...LIMITS.links, websocket: 8 } }, async (club, post, { keys }) => {
       const welcomes = [];
-      for (const as of ['visitor', 'visitor', 'visitor', keys, keys] as const) {
+      for (const as of [
+        'visitor',
+        'visitor',
+        'visitor',
+        'visitor',
+        'visitor',
+        'visitor',
+        'visitor',
+        keys,
+        keys,
+      ] as const) {
         welcomes.push((await RawClient.open(club, post, as)).welcome !== undefined);
       }
-      expect(welcomes).to.deep.equal([true, true, false, true, false]);
+      expect(welcomes).to.deep.equal([true, true, true, true, true, true, false, true, false]);
     }));
 
-  it('limit the calls of a person across links, and of all visitors together', () =>
-    beside({}, async (club, post) => {
-      const ann = await RawClient.open(club, post, 'reader');
-      const pairs = [
-        [ann, await RawClient.open(club, post, ann.keys)],
-        [await RawClient.open(club, post, 'visitor'), await RawClient.open(club, post, 'visitor')],
-      ];
+  it('limit the reads of each link, which then block neither its writes nor another link', () =>
+    beside({ callsPerSecond: 10, subscriptions: 2 }, async (club, post) => {
+      const laptop = await RawClient.open(club, post, 'writer');
+      const phone = await RawClient.open(club, post, laptop.keys);
+      await Promise.all([1, 2].map(size => laptop.subscribe(listOf('comments', size))));
       await club.sim.sleep(3_000);
-      for (const pair of pairs) {
-        const results = await Promise.all(
-          pair.flatMap(raw => Array.from({ length: 70 }, () => raw.call(COUNT))),
+      const [written, copy, other, ...results] = (
+        await Promise.all([
+          ...Array.from({ length: 30 }, () => laptop.call(COUNT)),
+          phone.call(COUNT),
+          laptop.subscribe({ type: 'copy', collection: 'comments' }),
+          laptop.call(laptop.batch('comments', 'insert', text('a', laptop.id))),
+        ])
+      ).toReversed();
+      expect([written?.code, copy?.code, other?.code]).to.deep.equal(['ok', 'ok', 'ok']);
+      expect([tally(results, 'ok'), tally(results, 'busy')]).to.deep.equal([20, 10]);
+      expect(laptop.received).to.contain('at most 10 calls a second');
+    }));
+
+  it('count equal live queries once, and denied ones not, among those of all visitors', () =>
+    beside(
+      { visitors: { ...LIMITS.visitors, queries: 2, subscriptions: 6 } },
+      async (club, post) => {
+        const [ann, bob] = [
+          await RawClient.open(club, post, 'visitor'),
+          await RawClient.open(club, post, 'visitor'),
+        ];
+        const codes = [];
+        for (const [raw, topic] of [
+          [ann, listOf('bookings', 1)],
+          [ann, listOf('comments', 1)],
+          [ann, listOf('comments', 2)],
+          [bob, listOf('comments', 3)],
+          [bob, listOf('bookings', 2)],
+          [bob, listOf('comments', 1)],
+          [bob, listOf('comments', 2)],
+          [bob, listOf('comments', 2)],
+        ] as const)
+          codes.push((await raw.subscribe(topic)).code);
+        expect(codes.join()).to.equal('denied,ok,ok,busy,denied,ok,ok,busy');
+        expect(bob.received).to.match(/at most 2 different live queries[^]*at most 6 live queries/);
+        await ann.accept(await post.gateway.invite({ level: 'reader' }));
+        expect((await ann.subscribe(listOf('comments', 3))).code).to.equal('ok');
+        expect((await bob.subscribe(listOf('comments', 2))).code, 'in the place of ann').to.equal(
+          'ok',
         );
-        expect([tally(results, 'ok'), tally(results, 'busy')]).to.deep.equal([100, 40]);
+      },
+    ));
+
+  it("let no visitor's read hold up an admission, or the reads of people", () =>
+    beside({ visitors: { ...LIMITS.visitors, readsAtOnce: 0 } }, async (club, post) => {
+      const raw = await RawClient.open(club, post, 'visitor');
+      raw.send({ type: 'call', id: 1_000, call: COUNT });
+      expect((await raw.read('bookings')).code).to.equal('denied');
+      expect(await raw.accept(await post.gateway.invite({ level: 'reader' }))).to.equal('ok');
+      expect((await raw.call(COUNT)).code).to.equal('ok');
+      expect(raw.frames.filter(frame => 'id' in frame && frame.id === 1_000)).to.deep.equal([]);
+    }));
+
+  it('space the updates of visitors, and not those of people', () =>
+    beside({ visitors: { ...LIMITS.visitors, updatesPerSecond: 1 } }, async (club, post, other) => {
+      const seen = [await club.connect(), other].map(({ db }) => {
+        const lengths: number[] = [];
+        db.comments.where({}).observe(rows => lengths.push(rows.length));
+        return lengths;
+      });
+      for (let count = 0; count < 20; count++) {
+        await club.sim.sleep(200);
+        await post.db.comments.insert(text(`${count}`, 'peer'));
       }
+      await club.until(() => seen.every(lengths => lengths.at(-1) === 20));
+      expect(seen[0]?.length).to.be.below(10);
+      expect(seen[1]).to.have.length(21);
+    }));
+
+  it('give a gallery all its live rows', () =>
+    beside({}, async club => {
+      const { db } = await club.admit('reader');
+      let count = 0;
+      for (let id = 0; id < 500; id++) db.photos.where({ id: `${id}` }).observe(() => (count += 1));
+      await club.until(() => count === 500);
     }));
 
   it('let a client that keeps the protocol wait for its budget', () =>
-    beside({}, async club => {
+    beside({ callsPerSecond: 50 }, async club => {
       const { db } = await club.admit('reader');
       expect(
         await Promise.all(Array.from({ length: 200 }, () => db.comments.get('a'))),

@@ -45,7 +45,7 @@ describe('constraints', () => {
   for (const mode of ['offline peer', 'client', 'offline client']) {
     it(`hold for the writes and actions of the ${mode}`, () =>
       Club.run(
-        async (club, { ring }) => {
+        async (club, { ring, errors }) => {
           const served = boardOf(ring);
           await served.rooms.insertAll([{ id: 'hall' }, { id: 'attic' }]);
           const [a, b] = [
@@ -70,6 +70,7 @@ describe('constraints', () => {
             'duplicate',
             'duplicate',
           ]);
+          expect(errors.splice(0), "the gateway's onError").to.have.length(isPeer ? 0 : 2);
           await board.move([
             { ...b, id: 'a' },
             { ...a, id: 'b' },

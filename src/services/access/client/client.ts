@@ -4,6 +4,7 @@ import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import type { PendingAction } from '../../collections/index.ts';
 import {
   isSameValue,
   recordsDevice,
@@ -19,6 +20,7 @@ import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
 import { Connection, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
 import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
+import { sendLastEdits } from './last-edits.ts';
 import { needsRing, RemoteCollection, unsupported } from './remote-collection.ts';
 import { RemoteRoom } from './remote-room.ts';
 import { clientLineage, RemoteSender, ringLineage } from './remote-sender.ts';
@@ -32,6 +34,18 @@ export interface DeviceOptions extends WaitOptions {
   readonly keys?: CryptoKeyPair | undefined;
   /** Gets the errors that belong to no call, such as that of a listener. Default: `reportError`. */
   readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** Options of `accept`. */
+export interface AcceptOptions extends WaitOptions {
+  /** The person's name, of at most 200 characters. `people.list` returns it. */
+  readonly name?: string | undefined;
+}
+
+/** Options of `forget`. */
+export interface ForgetOptions extends WaitOptions {
+  /** With false, the call rejects with `unsent` instead of discarding edits. Default true. */
+  readonly force?: boolean | undefined;
 }
 
 export interface ClientParts {
@@ -167,7 +181,7 @@ export class Client extends Resource {
    */
   async accept(
     invitation: string | { readonly secret: string },
-    options: WaitOptions = {},
+    options: AcceptOptions = {},
   ): Promise<User> {
     reportOutsideWrite('client.accept');
     const secret: unknown = typeof invitation === 'object' ? invitation?.secret : invitation;
@@ -180,16 +194,36 @@ export class Client extends Resource {
         'the secret of an invitation has 64 hexadecimal digits: the link may be cut off',
       );
     }
-    await this.#connection.call({ type: 'accept', secret }, checks.wait(options));
+    const { name = '' } = checks.wait(options);
+    if (typeof name !== 'string' || name.length > 200 || !name.isWellFormed()) {
+      throw checks.refusal('name', 'a string of at most 200 characters', name);
+    }
+    await this.#connection.call({ type: 'accept', secret, name }, options);
     await this.#remembered;
     return this.#user;
   }
 
-  /** Closes the client, and deletes this device's key, outbox and offline copies. The person is not changed. */
-  async forget(options: WaitOptions = {}): Promise<void> {
-    await withTimeout(this.environment, checks.wait(options), AccessError, async () => {
+  /**
+   * Tries to send the pending edits. Then it closes the client, and deletes this device's key, outbox and offline
+   * copies. Resolves to the edits that were not committed. The person is not changed.
+   */
+  async forget(options: ForgetOptions = {}): Promise<readonly PendingAction[]> {
+    const { force = true, timeoutMs = Infinity } = checks.wait(options);
+    checks.type('force', force, 'boolean');
+    return withTimeout(this.environment, options, AccessError, async signal => {
+      const unsent = await sendLastEdits(this, this.#connection, {
+        signal,
+        force,
+        limitMs: timeoutMs / 2,
+      });
+      signal.throwIfAborted();
+      if (!force && unsent.length > 0) {
+        const text = `nothing was deleted, because edits of the outbox are not committed (${unsent.length})`;
+        throw new AccessError('unsent', text);
+      }
       await this.close();
       await this.#identity.forget();
+      return unsent;
     });
   }
 
@@ -236,7 +270,7 @@ export class Client extends Resource {
     const sender = new RemoteSender(connection);
     return {
       needsRing,
-      device: records && recordsDevice(records),
+      device: records && recordsDevice(records, this.environment),
       open: context => {
         const backend = new RemoteCollection(connection, sender, context);
         return async work => work(backend);

@@ -5,6 +5,6 @@
 export { AccessError, Refusal, type AccessErrorCode } from '../errors.ts';
 export type { Invitation, InviteOptions, NewInvitation, People, Person } from '../people.ts';
 export type { Level, User } from '../protocol/levels.ts';
-export type { Client, DeviceOptions } from './client.ts';
+export type { AcceptOptions, Client, DeviceOptions, ForgetOptions } from './client.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type { ClientStatus } from './connection.ts';

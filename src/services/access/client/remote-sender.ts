@@ -33,12 +33,6 @@ const DENIED: Failure = {
   code: 'denied',
   message: 'a visitor, or a device that was removed, cannot write',
 };
-const UNSENDABLE: Failure = {
-  name: 'AccessError',
-  code: 'invalid-argument',
-  message:
-    'the action is too large or too deep, or has a malformed text or a property named __proto__',
-};
 
 /** Sends the batches of the outbox, and reads its receipts. */
 export class RemoteSender {
@@ -60,7 +54,7 @@ export class RemoteSender {
     await this.#connection.reach();
     const [first] = all as readonly [SavedAction];
     const sendable = given ? [] : toWire(all, action => !this.results.has(idOf(action)));
-    const failure = given ?? (sendable.length === 0 ? UNSENDABLE : null);
+    const failure = given ?? (sendable.length === 0 ? unsendable(wireOf(first)) : null);
     const actions = failure
       ? [{ ...wireOf({ ...first, args: null, input: null, ignored: [] }), seen: [] }]
       : sendable;
@@ -128,6 +122,15 @@ function toWire(
     batch.push(wire);
   }
   return batch;
+}
+
+function unsendable(action: WireAction): Failure {
+  const message = !isValue(action, DEPTH_MAX)
+    ? `the action has more than ${DEPTH_MAX - 1} levels, a malformed text, or a property named __proto__`
+    : action.seen.length > SEEN_COUNT_MAX
+      ? `the action writes more than ${SEEN_COUNT_MAX} rows`
+      : `the action has ${sizeOf(action)} bytes; the limit is ${BATCH_BYTES_MAX}`;
+  return { name: 'AccessError', code: 'invalid-argument', message };
 }
 
 function wireOf(action: Outgoing): WireAction {

@@ -4,35 +4,42 @@ import { sharedTime } from '../../../kit/time/index.ts';
 import { Deferred } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import { Rounds } from '../rounds.ts';
+import type { CallOf } from '../protocol/frames.ts';
 import type { Authority } from './authority.ts';
 import {
-  changedRoot,
+  GAINS_KEY,
+  NO_CHANGES,
+  readUser,
+  withChange,
+  type Changes,
   invitationId,
   isOpen,
+  isRemoved,
   namesOf,
   personOf,
   readPerson,
-  ROOT_KEY,
   type DeviceRecord,
   type InvitationRecord,
   type PersonRecord,
   type Root,
 } from './records.ts';
+import type { Caller } from './services.ts';
 
 const DEVICE_COUNT_MAX = 10;
-/** Each request uses up to nine keys, and one transaction must have room for all of them. */
+/** Each request uses up to ten keys, and one transaction must have room for all of them. */
 const BATCH_COUNT_MAX = 24;
 
 interface Request {
   /** The id of the invitation. */
   readonly id: string;
+  readonly name: string | undefined;
   readonly device: string;
   readonly signal: AbortSignal;
   readonly done: Deferred<void>;
 }
 
 /**
- * Accepts invitations. Each admission writes the root record, so concurrent transactions would abort each other. The
+ * Accepts invitations. Each admission writes the record of gains, so concurrent transactions would abort each other. The
  * requests that wait at one gateway therefore share a transaction.
  */
 export class Admissions {
@@ -47,13 +54,32 @@ export class Admissions {
   }
 
   /** Adds the device to a person. Repeating this costs no use. */
-  async accept(secret: string, device: string, signal: AbortSignal): Promise<void> {
+  async accept({ secret, name }: CallOf<'accept'>, caller: Caller): Promise<void> {
+    const { device, signal } = caller;
     const id = await invitationId(this.#ring, secret);
+    if (!(await this.#isWorthAPlace(id, caller))) return;
     await sharedTime(this.#ring).ready();
     const done = new Deferred<void>();
-    this.#waiting.push({ id, device, signal, done });
+    this.#waiting.push({ id, name, device, signal, done });
     void this.#rounds.next();
     return done.reached;
+  }
+
+  /** Decides without the shared transaction what cannot admit anybody. False for a call that has already succeeded. */
+  async #isWorthAPlace(
+    id: string,
+    { device, signal, user, reading: { root } }: Caller,
+  ): Promise<boolean> {
+    const [ring, names] = [this.#ring, namesOf(root)];
+    if (user.id === null && (await ring.partition(names.invitations).get(id, { signal })))
+      return true;
+    // After the invitation, because an earlier attempt of this device may have just used it up.
+    const known = await ring.get<DeviceRecord>(names.device(device), { signal });
+    if (!known) throw invalidInvitation();
+    if (known.invitation !== id || (await readUser(ring, root, device, known.person)).isRemoved) {
+      throw alreadyAdmitted();
+    }
+    return false;
   }
 
   async #admitWaiting(): Promise<void> {
@@ -73,7 +99,7 @@ export class Admissions {
   async #admitAll(tx: Transaction, batch: readonly Request[]): Promise<Map<Request, AccessError>> {
     const root = await this.#authority.rootIn(tx);
     // The transaction keeps what it has read, so the loop takes no further round trips.
-    await Promise.all(batch.map(request => this.#read(tx, root, request)));
+    await Promise.all([tx.get(GAINS_KEY), ...batch.map(request => this.#read(tx, root, request))]);
     const refusals = new Map<Request, AccessError>();
     for (const request of batch) {
       const refusal = await this.#admit(tx, request);
@@ -97,18 +123,12 @@ export class Admissions {
 
   /** Writes nothing if it returns a refusal. */
   async #admit(tx: Transaction, request: Request): Promise<AccessError | null> {
-    const { id, device, signal } = request;
+    const { id, name, device, signal } = request;
     if (signal.aborted) return new AccessError('aborted', 'the link is closed');
     const root = await this.#authority.rootIn(tx);
     const { known, invitation, person } = await this.#read(tx, root, request);
-    if (known) {
-      const text = 'this device already has an identity: call client.forget() to get a new one';
-      return known.invitation === id && person ? null : new AccessError('already-admitted', text);
-    }
-    if (!invitation || !person) {
-      const text = 'the invitation is unknown, used up, expired or revoked';
-      return new AccessError('invalid-invitation', text);
-    }
+    if (known) return known.invitation === id && person ? null : alreadyAdmitted();
+    if (!invitation || !person) return invalidInvitation();
     if (person.devices.length >= DEVICE_COUNT_MAX) {
       const text = `a person has at most ${DEVICE_COUNT_MAX} devices: remove one first`;
       return new AccessError('too-large', text);
@@ -116,12 +136,16 @@ export class Admissions {
     const names = namesOf(root);
     const addedAtMs = sharedTime(this.#ring).now();
     const devices = [...person.devices, { id: device, label: invitation.label, addedAtMs }];
-    tx.partition<PersonRecord>(names.people).put(person.id, { ...person, devices });
+    tx.partition<PersonRecord>(names.people).put(person.id, {
+      ...person,
+      ...(name && { name }),
+      devices,
+    });
     tx.put(names.device(device), { person: person.id, invitation: id } satisfies DeviceRecord);
     const open = tx.partition<InvitationRecord>(names.invitations);
     if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
     else open.delete(id);
-    tx.put(ROOT_KEY, changedRoot(root, device));
+    tx.put(GAINS_KEY, withChange((await tx.get<Changes>(GAINS_KEY)) ?? NO_CHANGES, device));
     return null;
   }
 
@@ -148,8 +172,27 @@ async function mayStillInvite(
   { device, term }: InvitationRecord,
 ): Promise<boolean> {
   if (device === null) return true;
-  const issuer = await personOf(tx, root, device);
+  const [record, isGone] = await Promise.all([
+    tx.get<DeviceRecord>(namesOf(root).device(device)),
+    isRemoved(tx, root, device),
+  ]);
+  if (!record || (isGone && !record.hasSignedOut)) return false;
+  const issuer = await readPerson(tx, root, record.person);
   return (
     issuer !== undefined && (term === null || (issuer.level === 'admin' && issuer.term === term))
+  );
+}
+
+function invalidInvitation(): AccessError {
+  return new AccessError(
+    'invalid-invitation',
+    'the invitation is unknown, used up, expired or revoked',
+  );
+}
+
+function alreadyAdmitted(): AccessError {
+  return new AccessError(
+    'already-admitted',
+    'this device already has an identity: call client.forget() to get a new one',
   );
 }

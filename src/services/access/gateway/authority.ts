@@ -7,21 +7,39 @@ import { AccessError } from '../errors.ts';
 import type { User } from '../protocol/levels.ts';
 import { Rounds } from '../rounds.ts';
 import { createAddress } from './keys.ts';
-import { readAll, readUser, ROOT_KEY, type Root } from './records.ts';
+import {
+  GAINS_KEY,
+  NO_CHANGES,
+  readAll,
+  readUser,
+  ROOT_KEY,
+  type Changes,
+  type Root,
+} from './records.ts';
 
 /** Why a gateway that reads the root record serves or not. */
 export type Verdict = 'serving' | 'no-address' | 'outdated' | 'needs-review';
 
-/** One reading of the root record, and the lineage that it comes from. */
+/** One reading of the root record and the gains, and the lineage that it comes from. */
 export interface Reading {
   readonly root: Root;
+  readonly gains: Changes;
   readonly lineage: string;
 }
 
-/** A user as of a revision of the root record, or a later one. */
-export interface Standing {
+export interface Revisions {
+  readonly root: Pick<Changes, 'revision'>;
+  readonly gains: Pick<Changes, 'revision'>;
+}
+
+/** Whether the first has a change that the second lacks. */
+export function isAhead(a: Revisions, b: Revisions): boolean {
+  return a.root.revision > b.root.revision || a.gains.revision > b.gains.revision;
+}
+
+/** A user as of these revisions, or later ones. */
+export interface Standing extends Revisions {
   readonly user: User;
-  readonly revision: number;
   readonly readAtMs: number;
 }
 
@@ -41,7 +59,7 @@ const REASONS: Record<Exclude<Verdict, 'serving'>, string> = {
  * Reads the root record, and decides from it whether this gateway may serve, and who a device is.
  *
  * 1. A write reads the root record and the person in its own transaction, and only reads them.
- * 2. Data leaves the gateway only after a reading of the root record that began after the data was read.
+ * 2. Data leaves the gateway only after a reading of the root record and the gains that began after the data was read.
  */
 export class Authority {
   readonly #ring: Tabring;
@@ -68,18 +86,22 @@ export class Authority {
   }
 
   /** The device's user at this reading. `known` is used if no change since then concerns it. */
-  async standing({ root }: Reading, device: string, known: Standing | null): Promise<Standing> {
-    const nowMs = this.#ring.environment.now();
-    if (known) {
-      const count = root.revision - known.revision;
-      if (count <= 0) return known;
-      const isTouched = root.changed
-        .slice(-count)
-        .some(id => id === device || id === known.user.id);
-      if (count <= root.changed.length && !isTouched) return { ...known, revision: root.revision };
+  async standing(reading: Reading, device: string, known: Standing | null): Promise<Standing> {
+    if (known && !isAhead(reading, known)) return known;
+    const latest = (name: keyof Revisions) =>
+      known && known[name].revision > reading[name].revision ? known[name] : reading[name];
+    const revisions = { root: latest('root'), gains: latest('gains') };
+    const ids = [device, known?.user.id];
+    if (
+      known &&
+      !concerns(reading.root, known.root, ids) &&
+      !concerns(reading.gains, known.gains, ids)
+    ) {
+      return { ...known, ...revisions };
     }
-    const user = await readUser(this.#ring, root, device, known?.user.id ?? null);
-    return { user, revision: root.revision, readAtMs: nowMs };
+    const readAtMs = this.#ring.environment.now();
+    const user = await readUser(this.#ring, reading.root, device, known?.user.id ?? null);
+    return { user, ...revisions, readAtMs };
   }
 
   /** See 1. `known` and `guess` are what the link was told last, so that all reads start at once. */
@@ -107,7 +129,7 @@ export class Authority {
       : new AccessError('unreachable', 'the gateway has stopped serving');
   }
 
-  /** Runs a transaction that may write the root record, which all writes of clients read. */
+  /** Runs a transaction on the records of access. */
   change<T>(work: (tx: Transaction) => Promise<T>, wait: Wait): Promise<T> {
     return asService(this.#ring).transaction(work, wait);
   }
@@ -117,11 +139,11 @@ export class Authority {
     return this.change(async tx => {
       const known = await tx.get<Root>(ROOT_KEY);
       if (known) return { address: known.address, isNew: false };
-      const counters = { version: this.#version, revision: 0, changed: [] };
       tx.put(ROOT_KEY, {
         ...keys,
         space: keys.address,
-        ...counters,
+        version: this.#version,
+        ...NO_CHANGES,
         ...(await this.#acknowledge(tx)),
       } satisfies Root);
       return { address: keys.address, isNew: true };
@@ -161,11 +183,14 @@ export class Authority {
     let verdict: Verdict;
     try {
       const lineage = this.#ring.lineage.id;
-      let root = await this.#ring.get<Root>(ROOT_KEY, { timeoutMs: READ_MS });
-      if (root && root.version < this.#version) root = await this.#raiseVersion();
+      const [found, gains = NO_CHANGES] = await Promise.all([
+        this.#ring.get<Root>(ROOT_KEY, { timeoutMs: READ_MS }),
+        this.#ring.get<Changes>(GAINS_KEY, { timeoutMs: READ_MS }),
+      ]);
+      const root = found && found.version < this.#version ? await this.#raiseVersion() : found;
       verdict = await this.#judge(root);
       if (lineage !== this.#ring.lineage.id) return await this.#read();
-      reading = root ? { root, lineage } : null;
+      reading = root ? { root, gains, lineage } : null;
     } catch (error) {
       tell('no-majority', null);
       throw error;
@@ -207,6 +232,18 @@ export class Authority {
     if (isReviewed) this.#reviewed = { key, atMs };
     return isReviewed;
   }
+}
+
+/** Whether a change after `known` may concern one of these ids. */
+function concerns(
+  { revision, changed }: Changes,
+  known: Pick<Changes, 'revision'>,
+  ids: readonly unknown[],
+): boolean {
+  const count = revision - known.revision;
+  return (
+    count > changed.length || (count > 0 && changed.slice(-count).some(id => ids.includes(id)))
+  );
 }
 
 function refusal(verdict: Exclude<Verdict, 'serving'>): AccessError {

@@ -1,11 +1,14 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
 import type { Answer, Call, CallOf, Decision } from '../protocol/frames.ts';
+import { DeviceReceipts } from './device-receipts.ts';
+import { denied } from './failures.ts';
+import { mayAsk } from './registry.ts';
 import { RowCalls } from './row-calls.ts';
 import type { Caller, Services } from './services.ts';
 import type { Subscription } from './subscription.ts';
-import { BatchWriter, receiptsOf } from './writes.ts';
+import { BatchWriter } from './writes.ts';
 
-const OTHERS_AT_ONCE = 4;
+const PEOPLE_CALLS_AT_ONCE = 4;
 const DONE: Answer = { items: [], value: null };
 
 type RowCall = CallOf<'read' | 'count' | 'whole' | 'sync'>;
@@ -14,13 +17,18 @@ function isRowCall(call: Call): call is RowCall {
   return ['read', 'count', 'whole', 'sync'].includes(call.type);
 }
 
+/** Whether an outbox needs the call, or a visitor needs it in order to write. */
+export function isForWrites({ type }: Call): boolean {
+  return ['send', 'receipts', 'hasMerged', 'accept'].includes(type);
+}
+
 /** Runs the calls of one link. */
 export class Calls {
   readonly #services: Services;
   readonly #caller: Caller;
   readonly #rows: RowCalls;
-  readonly #others = new Semaphore(OTHERS_AT_ONCE);
-  readonly #batches = new Semaphore(1);
+  readonly #people = new Semaphore(PEOPLE_CALLS_AT_ONCE);
+  readonly #writes = new Semaphore(1);
 
   constructor(
     services: Services,
@@ -37,7 +45,7 @@ export class Calls {
     const caller = this.#caller;
     try {
       if (isRowCall(call)) return await this.#rows.run(id, call);
-      const line = call.type === 'send' ? this.#batches : this.#others;
+      const line = isForWrites(call) ? this.#writes : this.#people;
       await line.run(async () => caller.answer(id, await this.#answer(call)), caller.signal);
     } catch (error) {
       if (!caller.signal.aborted) await caller.refuse(id, error);
@@ -53,24 +61,33 @@ export class Calls {
         return this.#send(call);
       case 'receipts': {
         // These are the device's own, so it may read them after its removal.
-        const { entries } = await ring
-          .partition(receiptsOf(device, call.browser))
-          .range({ limit: 1_000, signal });
+        const { lineage } = caller.reading;
+        const receipts = new DeviceReceipts(device, { browser: call.browser, lineage });
+        const items = await this.#forOutbox(() => receipts.read(ring));
         await caller.confirm();
-        return { items: entries, value: null };
+        return { items, value: null };
       }
-      case 'hasMerged':
-        return { items: [], value: await ring.lineage.hasMerged(call.lineage, { signal }) };
+      case 'hasMerged': {
+        const value = await this.#forOutbox(() => ring.lineage.hasMerged(call.lineage, { signal }));
+        return { items: [], value };
+      }
       case 'accept':
-        await admissions.accept(call.secret, device, signal);
+        await admissions.accept(call, caller);
         await caller.confirm(); // Tells the client its user.
         return DONE;
       default: {
+        // A call that is denied anyway begins no transaction.
+        if (!mayAsk(call, caller.user) && !mayAsk(call, await caller.confirm())) throw denied();
         const answer = await registry.run(call, device, { signal });
         await caller.confirm(); // The call may have changed the caller.
         return answer;
       }
     }
+  }
+
+  /** A visitor has no write that could be held up. */
+  #forOutbox<T>(read: () => Promise<T>): Promise<T> {
+    return this.#caller.user.level === 'visitor' ? this.#caller.inTurn(read) : read();
   }
 
   async #send(call: CallOf<'send'>): Promise<Answer> {

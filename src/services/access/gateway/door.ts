@@ -1,12 +1,11 @@
 import type { Channel } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
 import { encodeFrame, FEATURES, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
 import { CURVE, hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
-import { CACHE_MS, type Reading } from './authority.ts';
+import { CACHE_MS, isAhead, type Reading } from './authority.ts';
+import { FloodWatch, Pool } from './budgets.ts';
 import { publicFailure } from './failures.ts';
-import { Budget, FloodWatch } from './limits.ts';
-import { Link } from './link.ts';
+import { Link, type Pools } from './link.ts';
 import type { Services } from './services.ts';
 
 /** Reading all users of a full gateway again takes two minutes, and never delays a change for the clients. */
@@ -28,8 +27,7 @@ export class Door {
   readonly reading: Reading;
   readonly #services: Services;
   readonly #guests = new Set<Guest>();
-  /** By the id of the person; visitors share that of null. */
-  readonly #budgets = new Map<string | null, Budget>();
+  readonly #pools: Pools;
   #latest: Reading;
   #key: Promise<CryptoKey> | undefined;
 
@@ -37,13 +35,18 @@ export class Door {
     this.#services = services;
     this.reading = reading;
     this.#latest = reading;
+    const { ring, limits } = services;
+    this.#pools = {
+      visitors: new Pool(ring.environment, limits, 'visitors'),
+      people: new Pool(ring.environment, limits, 'people'),
+    };
   }
 
   enter(channel: Channel): void {
     const { ring, limits } = this.#services;
     const guest: Guest = {
       channel,
-      flood: new FloodWatch(),
+      flood: new FloodWatch(ring.environment, limits),
       expect: frame => this.#onHello(guest, frame),
       link: null,
       heardMs: ring.environment.now(),
@@ -54,7 +57,10 @@ export class Door {
     if (isFull) {
       return this.#end(
         guest,
-        new AccessError('busy', 'too many clients are connecting to the gateway'),
+        new AccessError(
+          'busy',
+          `at most ${limits.unprovedLinks[channel.kind]} clients connect to a gateway at once`,
+        ),
       );
     }
     channel.listen(
@@ -66,7 +72,7 @@ export class Door {
 
   /** Tells the links whose user has changed. */
   review(reading: Reading): void {
-    if (reading.root.revision <= this.#latest.root.revision) return;
+    if (!isAhead(reading, this.#latest)) return;
     this.#latest = reading;
     for (const { link } of this.#guests) link?.review(reading).catch(() => {}); // It has closed the link.
   }
@@ -85,7 +91,6 @@ export class Door {
     for (const link of due.sort((a, b) => a.readAtMs - b.readAtMs).slice(0, REREAD_COUNT_MAX)) {
       link.review(this.#latest, { isCached: false }).catch(() => {}); // It has closed the link.
     }
-    for (const [id, budget] of this.#budgets) if (budget.isIdle) this.#budgets.delete(id);
   }
 
   close(reason: AccessError): void {
@@ -96,8 +101,14 @@ export class Door {
   #hear(guest: Guest, byteCount: number): void {
     const { ring, limits } = this.#services;
     guest.heardMs = ring.environment.now();
-    if (guest.flood.isFlood(guest.heardMs, byteCount, limits)) {
-      this.#end(guest, new AccessError('busy', 'the client has sent too much'));
+    if (guest.flood.isFlood(byteCount)) {
+      this.#end(
+        guest,
+        new AccessError(
+          'busy',
+          `the client keeps sending more than ${limits.bytesPerSecond} bytes a second`,
+        ),
+      );
     }
   }
 
@@ -159,23 +170,13 @@ export class Door {
     if (!this.#guests.has(guest)) return;
     const { channel } = guest;
     const { user } = standing;
-    const countMax = limits.links[channel.kind];
-    const visitorCount =
-      user.level === 'visitor'
-        ? this.#count(channel, ({ link }) => link?.user.level === 'visitor')
-        : 0;
-    if (
-      visitorCount >= countMax / 2 ||
-      this.#count(channel, ({ link }) => link !== null) >= countMax
-    ) {
-      throw new AccessError('busy', 'the gateway has no room for another client');
-    }
+    this.#checkRoom(channel, user.level === 'visitor');
     guest.cancelDeadline();
     channel.frameBytesMax = limits.frameBytes;
     const ports = { services, channel, device, reading: this.reading, standing };
     guest.link = new Link({
       ...ports,
-      budgetOf: one => this.#budgetOf(one),
+      pools: this.#pools,
       end: error => this.#end(guest, error),
     });
     const { isContinuation } = ring.lineage;
@@ -189,7 +190,7 @@ export class Door {
       features: FEATURES,
     });
     // The user may have changed while it was read.
-    if (this.#latest.root.revision > standing.revision) await guest.link.review(this.#latest);
+    if (isAhead(this.#latest, standing)) await guest.link.review(this.#latest);
   }
 
   #count({ kind }: Channel, isCounted: (guest: Guest) => boolean): number {
@@ -200,12 +201,20 @@ export class Door {
     return count;
   }
 
-  #budgetOf({ id, level }: User): Budget {
-    const key = level === 'visitor' ? null : id;
-    const budget =
-      this.#budgets.get(key) ?? new Budget(this.#services.ring.environment, this.#services.limits);
-    this.#budgets.set(key, budget);
-    return budget;
+  #checkRoom(channel: Channel, isVisitor: boolean): void {
+    const { links, visitorShare } = this.#services.limits;
+    const countMax = links[channel.kind];
+    const visitorCountMax = Math.floor(countMax * visitorShare);
+    const full = (what: string): AccessError =>
+      new AccessError('busy', `a gateway has room for ${what} over ${channel.kind} links`);
+    if (this.#count(channel, ({ link }) => link !== null) >= countMax)
+      throw full(`${countMax} clients`);
+    if (
+      isVisitor &&
+      this.#count(channel, ({ link }) => link?.user.level === 'visitor') >= visitorCountMax
+    ) {
+      throw full(`${visitorCountMax} visitors`);
+    }
   }
 
   #end(guest: Guest, error: unknown): void {

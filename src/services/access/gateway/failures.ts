@@ -1,4 +1,4 @@
-import { codeOf } from '../../../kit/errors.ts';
+import { codeOf, messageOf } from '../../../kit/errors.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import { CollectionError, type Failure } from '../../collections/remote/client-side.ts';
 import { failureOf, isTransient } from '../../collections/remote/gateway-side.ts';
@@ -19,6 +19,32 @@ const TEXTS = new Map<unknown, string>([
   ['overlap', 'the row overlaps another row'],
   ['referenced', 'another row refers to this row'],
 ]);
+
+/** The limits that an error may name. Its own text has sizes and fields, which may be those of hidden rows. */
+const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
+  [/the limit is (1 MiB)$/, 'the row is too large: the limit is $1'],
+  [
+    /is too long for an index: \d+ bytes, and the limit is (\d+)$/,
+    'the key, or the values of an index, are too long: the limit is $1 bytes',
+  ],
+  [
+    /is nested too deeply; the limit is (\d+) levels/,
+    'the row is nested too deeply: the limit is $1 levels',
+  ],
+  [
+    /^this transaction is full after \d+ changed rows. The limit is ([^:]+):/,
+    'the write or action does too much: the limit is $1',
+  ],
+  [/^a transaction can \w+ at most ([^;]+)/, 'the write or action does too much: the limit is $1'],
+];
+
+function limitIn(error: unknown): string | undefined {
+  for (const [pattern, text] of LIMITS) {
+    const limit = pattern.exec(messageOf(error))?.[1];
+    if (limit !== undefined) return text.replace('$1', limit);
+  }
+  return undefined;
+}
 
 /** Names the path of a value that the client itself has sent. */
 export class UnknownField extends CollectionError {
@@ -44,7 +70,8 @@ export function publicFailure(error: unknown, reporter: Reporter): Failure {
     );
   }
   const { name } = failureOf(error);
-  const message = TEXTS.get(code);
+  const isInvalid = code === 'invalid-argument' || code === 'invalid-row';
+  const message = (isInvalid ? limitIn(error) : undefined) ?? TEXTS.get(code);
   if (message !== undefined && ['CollectionError', 'OutboxError', 'TabringError'].includes(name)) {
     return { name: name === 'OutboxError' ? name : 'CollectionError', code: String(code), message };
   }

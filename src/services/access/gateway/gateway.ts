@@ -16,7 +16,7 @@ import { Admissions } from './admissions.ts';
 import type { Authority, Reading, Verdict } from './authority.ts';
 import { Door } from './door.ts';
 import { createKeys } from './keys.ts';
-import { ROOT_KEY } from './records.ts';
+import { GAINS_KEY, ROOT_KEY } from './records.ts';
 import { Registry } from './registry.ts';
 import { sharedRows, type Services } from './services.ts';
 
@@ -85,6 +85,7 @@ export class Gateway extends Resource {
     const check = (): void => void this.#check();
     this.#stops = [
       ring.observe(ROOT_KEY, check),
+      ring.observe(GAINS_KEY, check),
       ring.on('lineagechange', check),
       onLeave(ring, () => this.close()),
     ];

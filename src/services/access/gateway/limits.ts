@@ -1,22 +1,39 @@
-import type { Environment } from '../../../index.ts';
-
 const MIB = 2 ** 20;
 
-/** The budgets of one gateway. A budget of a person is shared by all visitors. */
+/** The budgets of one gateway. */
 export const LIMITS = {
-  /** Chromium allows about 500 peer connections. At most half of the links may be those of visitors. */
+  /** Chromium allows about 500 peer connections. */
   links: { webrtc: 100, websocket: 2_000, local: 100 },
+  /** The part of the links that visitors may have. */
+  visitorShare: 0.75,
   unprovedLinks: { webrtc: 8, websocket: 100, local: 100 },
   proofMs: 10_000,
   /** A client closes a link that is silent for 10 s. */
   pingMs: 3_000,
   silenceMs: 30_000,
   frameBytes: 2 * MIB,
-  callsPerSecond: 50,
+  /** Of one link. These three count its reads and its writes apart. */
+  callsPerSecond: 200,
   bytesPerSecond: MIB,
-  subscriptions: 100,
-  /** The calls of one link that wait or run. */
   openCalls: 100,
+  /** The live queries and presences of one link, and its offline copies. */
+  subscriptions: 1_000,
+  copies: 100,
+  /** Of all visitors together, and of all admitted people. Equal live queries are one of `queries`. */
+  visitors: {
+    readsAtOnce: 32,
+    subscriptions: 20_000,
+    queries: 2_000,
+    newQueriesPerSecond: 200,
+    updatesPerSecond: 1_000,
+  },
+  people: {
+    readsAtOnce: 256,
+    subscriptions: 100_000,
+    queries: 20_000,
+    newQueriesPerSecond: 1_000,
+    updatesPerSecond: 5_000,
+  },
   rowCount: 10_000,
   rowBytes: 32 * MIB,
   copyRowCount: 100_000,
@@ -25,52 +42,4 @@ export const LIMITS = {
 
 export type Limits = typeof LIMITS;
 
-/** A budget saves up for this long. */
-const BURST_SECONDS = 2;
-/** A client waits after `busy`. One that sends this much more is flooding. */
-const FLOOD_SECONDS = 16;
-/** The least that a frame costs, so that a flood of small frames is one, too. */
-const FRAME_BYTES_MIN = 1_024;
-
-/** What one person has used at this gateway. */
-export class Budget {
-  linkCount = 0;
-  subscriptionCount = 0;
-  readonly #clock: Pick<Environment, 'now'>;
-  readonly #limits: Limits;
-  /** The times at which the calls and bytes so far are paid off. */
-  #callsEndMs = -Infinity;
-  #bytesEndMs = -Infinity;
-
-  constructor(clock: Pick<Environment, 'now'>, limits: Limits) {
-    this.#clock = clock;
-    this.#limits = limits;
-  }
-
-  /** Whether a new budget would be the same, so that connecting again gains nothing. */
-  get isIdle(): boolean {
-    return this.linkCount === 0 && Math.max(this.#callsEndMs, this.#bytesEndMs) < this.#clock.now();
-  }
-
-  /** Takes a call of this size, if the budget allows it. */
-  take(byteCount: number): boolean {
-    const nowMs = this.#clock.now();
-    if (Math.max(this.#callsEndMs, this.#bytesEndMs) - nowMs >= BURST_SECONDS * 1_000) return false;
-    this.#callsEndMs = Math.max(this.#callsEndMs, nowMs) + 1_000 / this.#limits.callsPerSecond;
-    this.#bytesEndMs =
-      Math.max(this.#bytesEndMs, nowMs) + (1_000 * byteCount) / this.#limits.bytesPerSecond;
-    return true;
-  }
-}
-
-/** Counts all frames of one link, including those that a `Budget` refuses. */
-export class FloodWatch {
-  #endMs = -Infinity;
-
-  isFlood(nowMs: number, byteCount: number, { bytesPerSecond }: Limits): boolean {
-    this.#endMs =
-      Math.max(this.#endMs, nowMs) +
-      (1_000 * Math.max(byteCount, FRAME_BYTES_MIN)) / bytesPerSecond;
-    return this.#endMs - nowMs > FLOOD_SECONDS * 1_000;
-  }
-}
+export type PoolLimits = Limits['visitors'];

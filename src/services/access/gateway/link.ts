@@ -4,22 +4,26 @@ import { AccessError } from '../errors.ts';
 import {
   PRESENCE_BYTES_MAX,
   type Answer,
+  type Call,
   type ClientFrame,
   type GatewayFrame,
+  type Topic,
 } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
-import type { Reading, Standing } from './authority.ts';
-import { Calls } from './calls.ts';
-import type { Budget } from './limits.ts';
+import { isAhead, type Reading, type Standing } from './authority.ts';
+import { Budget, type Pool } from './budgets.ts';
+import { Calls, isForWrites } from './calls.ts';
 import { LinkOutput, type OutputPorts } from './link-output.ts';
 import type { Caller } from './services.ts';
-import { Subscription } from './subscription.ts';
+import { grantOf, Subscription } from './subscription.ts';
+
+export type Pools = Readonly<Record<'visitors' | 'people', Pool>>;
 
 export interface LinkPorts extends OutputPorts {
   readonly device: string;
   readonly reading: Reading;
   readonly standing: Standing;
-  budgetOf(user: User): Budget;
+  readonly pools: Pools;
 }
 
 /** A link whose client has proved its device key. */
@@ -31,9 +35,12 @@ export class Link implements Caller {
   readonly #lifetime = new AbortController();
   readonly #subscriptions = new Map<number, Subscription>();
   readonly #calls: Calls;
+  readonly #reads: Budget;
+  /** An outbox waits for its offline copies, so these count as writes. */
+  readonly #writes: Budget;
+  /** Each function takes a subscription out of its pool. */
+  readonly #charges = new Map<number, () => void>();
   #standing: Standing;
-  #budget: Budget;
-  #callCount = 0;
 
   constructor(ports: LinkPorts) {
     this.#ports = ports;
@@ -41,8 +48,9 @@ export class Link implements Caller {
     this.reading = ports.reading;
     this.output = new LinkOutput(ports, this.signal);
     this.#standing = ports.standing;
-    this.#budget = ports.budgetOf(this.user);
-    this.#charge(1);
+    const { ring, limits } = ports.services;
+    this.#reads = new Budget(ring.environment, limits);
+    this.#writes = new Budget(ring.environment, limits);
     this.#calls = new Calls(ports.services, this, this.#subscriptions);
   }
 
@@ -54,6 +62,10 @@ export class Link implements Caller {
     return this.#lifetime.signal;
   }
 
+  get #pool(): Pool {
+    return this.#ports.pools[this.user.level === 'visitor' ? 'visitors' : 'people'];
+  }
+
   /** Returns false for a frame that the protocol does not allow now. */
   onFrame(given: ClientFrame, givenByteCount: number): boolean {
     const own = this.output.take(given, givenByteCount);
@@ -61,33 +73,14 @@ export class Link implements Caller {
     const { frame, byteCount } = own;
     switch (frame.type) {
       case 'call':
-        if (
-          !this.#admit(frame.id, byteCount, this.#callCount < this.#ports.services.limits.openCalls)
-        ) {
-          return true;
-        }
-        this.#callCount += 1;
-        void this.#calls.run(frame.id, frame.call).then(() => (this.#callCount -= 1));
+        this.#throttle(frame.id, this.#call(frame.id, frame.call, byteCount));
         return true;
       case 'subscribe':
         if (this.#subscriptions.has(frame.id)) return false;
-        if (!this.#admit(frame.id, byteCount, true)) return true;
-        if (this.#budget.subscriptionCount >= this.#ports.services.limits.subscriptions) {
-          this.#throttle(
-            frame.id,
-            `a user has at most ${this.#ports.services.limits.subscriptions} live queries`,
-          );
-          return true;
-        }
-        this.#budget.subscriptionCount += 1;
-        this.#subscriptions.set(
-          frame.id,
-          new Subscription(frame.id, frame.topic, this, this.#ports.services),
-        );
+        this.#throttle(frame.id, this.#subscribe(frame.id, frame.topic, byteCount));
         return true;
       case 'unsubscribe':
-        this.#subscriptions.get(frame.id)?.stop();
-        if (this.#subscriptions.delete(frame.id)) this.#budget.subscriptionCount -= 1;
+        this.#unsubscribe(frame.id);
         return true;
       case 'present': {
         const subscription = this.#subscriptions.get(frame.id);
@@ -128,8 +121,8 @@ export class Link implements Caller {
       .standing(reading, this.device, isCached ? this.#standing : null)
       .catch((error: unknown) => this.#fail(error));
     this.signal.throwIfAborted();
-    const { revision, readAtMs } = this.#standing;
-    if (standing.revision >= revision && standing.readAtMs >= readAtMs) this.#adopt(standing);
+    const known = this.#standing;
+    if (!isAhead(known, standing) && standing.readAtMs >= known.readAtMs) this.#adopt(standing);
     return standing.user;
   }
 
@@ -145,44 +138,88 @@ export class Link implements Caller {
     this.output.send(frame);
   }
 
-  async pace(): Promise<void> {}
+  pace(): Promise<void> {
+    return this.#pool.pace();
+  }
 
   inTurn<T>(read: () => Promise<T>): Promise<T> {
-    return read();
+    return this.#pool.reads.run(read, this.signal);
   }
 
   /** The channel has closed. */
   stop(): void {
     this.#lifetime.abort(new AccessError('aborted', 'the link is closed'));
-    this.#charge(-1);
     this.output.stop();
-    for (const subscription of this.#subscriptions.values()) subscription.stop();
-    this.#subscriptions.clear();
+    for (const id of this.#subscriptions.keys()) this.#unsubscribe(id);
+  }
+
+  /** Returns the limit that refuses the call, or null. */
+  #call(id: number, call: Call, byteCount: number): string | null {
+    const { openCalls } = this.#ports.services.limits;
+    const topic =
+      call.type === 'sync' ? this.#subscriptions.get(call.subscription)?.topic : undefined;
+    const budget = isForWrites(call) ? this.#writes : this.#budgetOf(topic);
+    if (budget.callCount >= openCalls) return `a client has at most ${openCalls} open calls`;
+    const refusal = budget.take(byteCount);
+    if (refusal) return refusal;
+    budget.callCount += 1;
+    void this.#calls.run(id, call).then(() => (budget.callCount -= 1));
+    return null;
+  }
+
+  /** Returns the limit that refuses the subscription, or null. */
+  #subscribe(id: number, topic: Topic, byteCount: number): string | null {
+    const { services } = this.#ports;
+    const { subscriptions, copies } = services.limits;
+    const budget = this.#budgetOf(topic);
+    const [countMax, what] =
+      topic.type === 'copy' ? [copies, 'offline collections'] : [subscriptions, 'live queries'];
+    if (budget.subscriptionCount >= countMax) return `a client has at most ${countMax} ${what}`;
+    const refusal = budget.take(byteCount);
+    if (refusal) return refusal;
+    if (topic.type !== 'copy') {
+      const { key } = grantOf(services, topic, this.user);
+      const full = this.#pool.refusal(key);
+      if (full) return full;
+      this.#charges.set(id, this.#pool.add(key));
+    }
+    budget.subscriptionCount += 1;
+    this.#subscriptions.set(id, new Subscription(id, topic, this, services));
+    return null;
+  }
+
+  #unsubscribe(id: number): void {
+    const subscription = this.#subscriptions.get(id);
+    if (!subscription) return;
+    subscription.stop();
+    this.#budgetOf(subscription.topic).subscriptionCount -= 1;
+    this.#charges.get(id)?.();
+    this.#charges.delete(id);
+    this.#subscriptions.delete(id);
+  }
+
+  #budgetOf(topic: Topic | undefined): Budget {
+    return topic?.type === 'copy' ? this.#writes : this.#reads;
   }
 
   #adopt(standing: Standing): void {
     const hasChanged = !isSameValue(standing.user, this.user);
     this.#standing = standing;
     if (!hasChanged) return;
-    this.#charge(-1);
-    this.#budget = this.#ports.budgetOf(this.user);
-    this.#charge(1);
     this.send({ type: 'user', user: this.user });
-    for (const subscription of this.#subscriptions.values()) subscription.wake();
+    for (const [id, subscription] of this.#subscriptions) {
+      subscription.wake();
+      const release = this.#charges.get(id);
+      if (!release) continue;
+      release();
+      const { key } = grantOf(this.#ports.services, subscription.topic, this.user);
+      this.#charges.set(id, this.#pool.add(key));
+    }
   }
 
-  #charge(sign: 1 | -1): void {
-    this.#budget.linkCount += sign;
-    this.#budget.subscriptionCount += sign * this.#subscriptions.size;
-  }
-
-  #admit(id: number, byteCount: number, hasRoom: boolean): boolean {
-    if (hasRoom && this.#budget.take(byteCount)) return true;
-    this.#throttle(id, 'the user has made too many calls at this gateway');
-    return false;
-  }
-
-  #throttle(id: number, message: string): void {
+  /** The client repeats its frame later. */
+  #throttle(id: number, message: string | null): void {
+    if (message === null) return;
     this.send({
       type: 'error',
       id,

@@ -7,10 +7,23 @@ import { hashOf } from '../protocol/proof.ts';
 
 export const ROOT_KEY = 'tabring/access/root';
 
-/** The changes that the root record lists. */
+/** Has the `Changes` that only add rights. Writes do not read it, so an admission conflicts with none. */
+export const GAINS_KEY = 'tabring/access/gains';
+
+/** The changes that a record lists. */
 const CHANGE_COUNT_MAX = 32;
 
-export type Root = {
+export type Changes = {
+  /** Grows with every change. */
+  readonly revision: number;
+  /** The people or devices of the latest revisions, oldest first. */
+  readonly changed: readonly string[];
+};
+
+export const NO_CHANGES: Changes = { revision: 0, changed: [] };
+
+/** Its `Changes` are those that may take rights away. Gateways of earlier releases know no others. */
+export type Root = Changes & {
   readonly address: string;
   readonly publicKey: Uint8Array;
   /** As PKCS #8. */
@@ -24,16 +37,14 @@ export type Root = {
   readonly recoveries: readonly string[];
   /** Only the invitations of this epoch are valid. Random, so that two lineages never count to the same one. */
   readonly epoch: string;
-  /** Grows with every change to a person. */
-  readonly revision: number;
-  /** The people or devices of the latest revisions, oldest first. */
-  readonly changed: readonly string[];
 };
 
 export type PersonRecord = {
   readonly id: string;
   readonly level: Level;
   readonly label: string;
+  /** What the person has passed to `accept`. */
+  readonly name?: string;
   /** The id of the invitation that admitted the person. */
   readonly invitation: string;
   /** Grows when the person stops being an admin. */
@@ -46,7 +57,12 @@ export type PersonRecord = {
 };
 
 /** It is never deleted, so a device cannot get a second identity. */
-export type DeviceRecord = { readonly person: string; readonly invitation: string };
+export type DeviceRecord = {
+  readonly person: string;
+  readonly invitation: string;
+  /** Whether only the device itself has asked for its removal. Its invitations then stay valid. */
+  readonly hasSignedOut?: boolean;
+};
 
 export type InvitationRecord = Invitation & {
   readonly epoch: string;
@@ -74,12 +90,12 @@ export function namesOf({ space }: Pick<Root, 'space'>) {
   };
 }
 
-/** The root record after a change to this person or device. */
-export function changedRoot(root: Root, id: string): Root {
+/** The record after a change to this person or device. */
+export function withChange<Record extends Changes>(record: Record, id: string): Record {
   return {
-    ...root,
-    revision: root.revision + 1,
-    changed: [...root.changed, id].slice(-CHANGE_COUNT_MAX),
+    ...record,
+    revision: record.revision + 1,
+    changed: [...record.changed, id].slice(-CHANGE_COUNT_MAX),
   };
 }
 

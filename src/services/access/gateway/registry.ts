@@ -5,10 +5,10 @@ import type { Wait } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import type { Invitation, Person } from '../people.ts';
 import type { Answer, CallOf, PeopleCall } from '../protocol/frames.ts';
+import type { User } from '../protocol/levels.ts';
 import type { Authority } from './authority.ts';
 import { denied } from './failures.ts';
 import {
-  changedRoot,
   invitationId,
   isOpen,
   isRemoved,
@@ -17,6 +17,7 @@ import {
   readAll,
   readPerson,
   ROOT_KEY,
+  withChange,
   type DeviceRecord,
   type InvitationRecord,
   type PersonRecord,
@@ -38,6 +39,13 @@ interface Step {
 
 const DONE: Answer = { items: [], value: null };
 
+/** Whether the user's level allows the call. The records that it names may still refuse it. */
+export function mayAsk(call: PeopleCall, { id, level }: Pick<User, 'id' | 'level'>): boolean {
+  if (level === 'admin' || level === 'visitor') return level === 'admin';
+  if (call.type === 'invite') return call.person === id;
+  return call.type !== 'setLevel' && call.type !== 'remove';
+}
+
 /** Reads and changes people and invitations. Each call is one transaction, which also checks the caller's right. */
 export class Registry {
   readonly #ring: Tabring;
@@ -58,7 +66,7 @@ export class Registry {
     return this.#authority.change(async tx => {
       const root = await this.#authority.rootIn(tx, { isPeer: device === null });
       const actor = device === null ? null : await personOf(tx, root, device);
-      if (actor === undefined) throw denied();
+      if (actor === undefined || (actor && !mayAsk(call, actor))) throw denied();
       const step: Step = {
         tx,
         root,
@@ -105,7 +113,6 @@ async function invite(step: Step, call: CallOf<'invite'>, id: string): Promise<I
     throw new AccessError('invalid-argument', 'invite needs either level or person');
   }
   const isOwn = person !== null && person === actor?.id;
-  if (!isAdmin && !isOwn) throw denied();
   if (person !== null && !(await readPerson(tx, root, person))) throw unknown('person');
   const issuer = actor?.id ?? null;
   const countMax = isAdmin ? OPEN_COUNT_MAX.admin : OPEN_COUNT_MAX.person;
@@ -143,10 +150,11 @@ async function list({ tx, root, actor, isAdmin }: Step): Promise<Person[]> {
   );
   const removals = await Promise.all([...partitions].map(name => readAll(tx, name)));
   const isKept = ({ id }: { readonly id: string }): boolean => !removals.some(each => each.has(id));
-  return people.filter(isKept).map(({ id, level, label, devices }) => ({
+  return people.filter(isKept).map(({ id, level, label, name = '', devices }) => ({
     id,
     level,
     label,
+    name,
     devices: devices.filter(isKept),
   }));
 }
@@ -180,7 +188,6 @@ async function revoke(step: Step, id: string): Promise<void> {
 
 async function setLevel(step: Step, { id, level }: CallOf<'setLevel'>): Promise<void> {
   const { tx, root } = step;
-  if (!step.isAdmin) throw denied();
   const person = await readPerson(tx, root, id);
   if (!person) throw unknown('person');
   if (person.level === level) return;
@@ -191,12 +198,11 @@ async function setLevel(step: Step, { id, level }: CallOf<'setLevel'>): Promise<
     level,
     term: person.term + Number(isDemoted),
   });
-  tx.put(ROOT_KEY, changedRoot(root, id));
+  tx.put(ROOT_KEY, withChange(root, id));
 }
 
 async function remove(step: Step, id: string): Promise<void> {
   const { tx, root } = step;
-  if (!step.isAdmin) throw denied();
   const [person] = await Promise.all([
     readPerson(tx, root, id),
     purge(step, each => each.issuer === id || each.person === id),
@@ -204,7 +210,9 @@ async function remove(step: Step, id: string): Promise<void> {
   if (!person && (await isRemoved(tx, root, id))) return;
   if (!person) throw unknown('person');
   tx.partition(namesOf(root).people).delete(id);
-  markRemoved(step, id, person.invitation);
+  // The person could come back with it.
+  tx.partition(namesOf(root).invitations).delete(person.invitation);
+  markRemoved(step, id);
 }
 
 async function removeDevice(step: Step, id: string): Promise<void> {
@@ -212,23 +220,31 @@ async function removeDevice(step: Step, id: string): Promise<void> {
   const record = await tx.get<DeviceRecord>(namesOf(root).device(id));
   if (!isAdmin && record?.person !== actor?.id) throw denied();
   if (!record) throw unknown('device');
+  // A device that signs out is not suspect, so what it has issued or used stays valid.
+  const hasSignedOut = id === actor?.device;
   const [person] = await Promise.all([
     readPerson(tx, root, record.person),
-    purge(step, ({ device }) => device === id),
+    hasSignedOut || purge(step, ({ device }) => device === id),
+    hasSignedOut || revokeAdmitting(step, record),
   ]);
+  tx.put(namesOf(root).device(id), { ...record, hasSignedOut } satisfies DeviceRecord);
   if (person) {
     const devices = person.devices.filter(device => device.id !== id);
     tx.partition<PersonRecord>(namesOf(root).people).put(person.id, { ...person, devices });
   }
-  markRemoved(step, id, record.invitation);
+  markRemoved(step, id);
 }
 
-/** Also revokes the invitation that admitted the person or device, whose holder could come back with it. */
-function markRemoved({ tx, root }: Step, id: string, invitation: string): void {
-  const names = namesOf(root);
-  tx.partition(names.removals(id)).put(id, true);
-  tx.partition(names.invitations).delete(invitation);
-  tx.put(ROOT_KEY, changedRoot(root, id));
+/** The device's holder could come back with that invitation. */
+async function revokeAdmitting(step: Step, { invitation: id }: DeviceRecord): Promise<void> {
+  const open = step.tx.partition<InvitationRecord>(namesOf(step.root).invitations);
+  const invitation = await open.get(id);
+  if (invitation && mayManage(step, invitation)) open.delete(id);
+}
+
+function markRemoved({ tx, root }: Step, id: string): void {
+  tx.partition(namesOf(root).removals(id)).put(id, true);
+  tx.put(ROOT_KEY, withChange(root, id));
 }
 
 function unknown(what: string): AccessError {

@@ -23,6 +23,7 @@ import {
 } from './allow.ts';
 import type { RowRule } from './checked-work.ts';
 import { denied } from './failures.ts';
+import { warnOfOpenScope } from './open-scopes.ts';
 
 /** The values that a user's rows must have; empty if the user may read all rows. */
 export type Fixed = readonly (readonly [field: string, value: string | number | boolean])[];
@@ -52,6 +53,7 @@ export class Rules {
     this.#presence = new Map(Object.entries(checks.object('presence', presence)));
     for (const [name, rule] of this.#presence) checkPermission(`presence.${name}`, rule, true);
     this.#reporter = reporter;
+    for (const served of this.#collections.values()) warnOfOpenScope(served.context, served);
   }
 
   /** Throws `denied` for a collection without a rule. */
@@ -101,13 +103,7 @@ export class Rules {
   /** Throws `denied` at once if no row could make the write allowed. */
   rowRule(served: ServedCollection, write: string, user: User): RowRule {
     const { insert, update, delete: remove, author } = served;
-    const byName = new Map<string, AnyPermission[]>([
-      ['insert', [insert]],
-      ['put', [insert, update]],
-      ['update', [update]],
-      ['delete', [remove]],
-    ]);
-    if (!byName.get(write)?.some(rule => mayPass(rule, user))) throw denied();
+    if (!mayWrite(served, write, user)) throw denied();
     const scope = this.scope(served, user);
     return {
       isVisible: row => scope !== null && isInScope(row, scope),
@@ -174,6 +170,14 @@ export class Rules {
 /** Whether the level of the user leaves a chance. */
 export function mayPass(rule: AnyPermission, user: User): boolean {
   return rule !== undefined && hasLevel(user, typeof rule === 'function' ? 'reader' : rule);
+}
+
+/** Whether the level of the user leaves a chance for a write with this name. */
+export function mayWrite(served: ServedCollection, write: string, user: User): boolean {
+  const names = (['insert', 'update', 'delete'] as const).filter(
+    name => name === write || (write === 'put' && name !== 'delete'),
+  );
+  return names.some(name => mayPass(served[name], user));
 }
 
 function isScalar(value: unknown): boolean {

@@ -1,6 +1,9 @@
 import type { Transaction, Value } from '../../../index.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import {
+  idOf,
   needsNewPage,
+  Receipts,
   type RowStep,
   type SavedAction,
   type StoredRow,
@@ -11,32 +14,30 @@ import {
   commitBatch,
   guarded,
   readAhead,
-  receiptsName,
   recordChanges,
   untrustedStep,
   type RowChange,
 } from '../../collections/remote/gateway-side.ts';
-import { AccessError } from '../errors.ts';
+import { AccessError, Refusal } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
 import { checkedWork } from './checked-work.ts';
 import type { User } from '../protocol/levels.ts';
+import { DeviceReceipts } from './device-receipts.ts';
 import { denied, publicFailure, UnknownField } from './failures.ts';
-import { mayPass } from './rules.ts';
+import { mayPass, mayWrite } from './rules.ts';
 import type { Caller, Services } from './services.ts';
 
 /** The collections for which a dropped field was reported. A client must not be able to flood the log. */
 const reported = new WeakSet<object>();
 
+/** The action of each link whose last batch was not decided, and how often in a row. */
+const stalled = new WeakMap<Caller, { readonly id: string; readonly count: number }>();
+
 export interface Outcome extends Decision {
   /** One for each committed action. */
   readonly results: readonly Value[];
   readonly changes: readonly RowChange[];
-}
-
-/** Receipts are named by the device of the proof, so no client can read or advance those of another. */
-export function receiptsOf(device: string, browser: string): string {
-  return receiptsName(`${device}/${browser}`);
 }
 
 /** Runs one batch of a client under the rules. */
@@ -46,6 +47,8 @@ export class BatchWriter {
   readonly #batch: CallOf<'send'>;
   /** Each row is validated once, so that all attempts write the same. */
   readonly #steps = new Map<WireAction, Promise<RowStep>>();
+  /** The action that the latest attempt has reached last, if its code was called. */
+  #called: WireAction | null = null;
 
   constructor(services: Services, caller: Caller, batch: CallOf<'send'>) {
     this.#services = services;
@@ -55,17 +58,41 @@ export class BatchWriter {
 
   /** Rejects only if nothing was decided, or the outcome is unknown. */
   async decide(): Promise<Outcome> {
-    const { ring, authority, reporter } = this.#services;
-    const { device, reading, signal } = this.#caller;
-    const { browser, lineage, person } = this.#batch;
-    if (lineage !== reading.lineage) {
+    const { device, reading, user } = this.#caller;
+    if (this.#batch.lineage !== reading.lineage) {
       throw new AccessError('unreachable', 'the gateway is in another lineage');
     }
+    const receipts = new DeviceReceipts(device, this.#batch);
+    if (user.level === 'visitor' && (await this.#caller.confirm()).level === 'visitor') {
+      return this.#deny(receipts);
+    }
+    return this.#commit(receipts).catch((error: unknown) => {
+      this.#reportStall(error);
+      throw error;
+    });
+  }
+
+  /** Needs no transaction: the device was never admitted, or its removal has made its receipts final. */
+  async #deny(own: DeviceReceipts): Promise<Outcome> {
+    const entries = await this.#caller.inTurn(() => own.read(this.#services.ring));
+    const { actions, doubted } = this.#batch;
+    const verdict = new Receipts({ entries, next: null }).verdictOf(
+      actions[0] as WireAction,
+      doubted,
+    );
+    return { isDenied: verdict === 'open', receipts: entries, results: [], changes: [] };
+  }
+
+  async #commit(receipts: DeviceReceipts): Promise<Outcome> {
+    const { ring, authority, reporter } = this.#services;
+    const { device, reading, signal } = this.#caller;
+    const { person } = this.#batch;
     const { caller, ...decided } = await commitBatch(this.#batch, {
       store: ring,
       signal,
-      receipts: receiptsOf(device, browser),
+      receipts,
       begin: async (tx, actions) => {
+        this.#called = null;
         cascadeOnlyAsDeclared(tx);
         const [user] = await Promise.all([
           authority.userIn(tx, reading, device, this.#caller.user.id),
@@ -82,23 +109,36 @@ export class BatchWriter {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
         if (isOutdated && this.#batch.actions[0]?.canWait) throw error;
-        return publicFailure(error, reporter);
+        // Neither a refusal nor a row that was replaced since its author saw it is a mistake of the action.
+        const isMistake =
+          this.#called !== null &&
+          !(error instanceof Refusal) &&
+          codeOf(error) !== 'depends-on-rejected';
+        if (isMistake) reporter.reportError(error);
+        return publicFailure(error, isMistake ? { reportError: () => {} } : reporter);
       },
     });
+    stalled.delete(this.#caller);
     return { ...decided, changes: caller.changes };
+  }
+
+  /** The client repeats an action that was not decided, so its error is reported once. One timeout says nothing yet. */
+  #reportStall(error: unknown): void {
+    if (!this.#called || this.#caller.signal.aborted) return;
+    const [id, before] = [idOf(this.#called), stalled.get(this.#caller)];
+    const count = before?.id === id ? before.count + 1 : 1;
+    stalled.set(this.#caller, { id, count });
+    if (count === (needsNewPage(error) ? 1 : 2)) this.#services.reporter.reportError(error);
   }
 
   /** The write itself meets the same errors. */
   async #readAhead(tx: Transaction, actions: readonly WireAction[]): Promise<void> {
-    const rows =
-      this.#caller.user.level === 'visitor' ? [] : actions.filter(({ kind }) => kind === 'row');
-    const read = async (action: WireAction): Promise<void> =>
-      readAhead(
-        this.#services.rules.collection(action.group).context,
-        tx,
-        await this.#stepOf(action),
-      );
-    await Promise.allSettled(rows.map(read));
+    const read = async (action: WireAction): Promise<void> => {
+      const served = this.#services.rules.collection(action.group);
+      if (!mayWrite(served, action.name, this.#caller.user)) return;
+      await readAhead(served.context, tx, await this.#stepOf(action));
+    };
+    await Promise.allSettled(actions.filter(({ kind }) => kind === 'row').map(read));
   }
 
   #stepOf(action: WireAction): Promise<RowStep> {
@@ -123,6 +163,7 @@ export class BatchWriter {
   /** Returns whether a deleted row existed, or an updated row if the user may read it. */
   async #run(tx: Transaction, action: WireAction, user: User): Promise<Value> {
     const { rules } = this.#services;
+    this.#called = null;
     if (action.kind === 'named') return this.#call(tx, action, user).then(() => null);
     const served = rules.collection(action.group);
     const rule = rules.rowRule(served, action.name, user);
@@ -151,6 +192,7 @@ export class BatchWriter {
     }
     rules.check(call, user, { args: result.value });
     const context = { user: { id: user.id, level: user.level } };
+    this.#called = action;
     await guarded(
       saved(action),
       own => run(own, result.value, context),

@@ -9,7 +9,7 @@ export { definitions } from '../local/offline/actions.ts';
 export type { ActionWork } from '../local/offline/catalog.ts';
 export { guarded } from '../local/offline/dependencies.ts';
 export { failureOf, isTransient } from '../local/offline/failures.ts';
-export { receiptsName } from '../local/offline/receipts.ts';
+export { receiptsName, type Receipt } from '../local/offline/receipts.ts';
 export { readWhere } from '../support/query-steps.ts';
 export { meets } from '../model/queries/row-order.ts';
 export { recordChanges, type RowChange } from '../support/row-changes.ts';

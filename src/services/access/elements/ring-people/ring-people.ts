@@ -47,7 +47,7 @@ export class RingPeople extends LitElement {
   @property({ attribute: false }) client: Client | undefined;
   /** The page that invitations lead to. Default: this page. */
   @property() link: string | undefined;
-  /** Names a person. Default: the label, or else a name that is derived from the id. */
+  /** Names a person. Default: the name and the label, or else a name that is derived from the id. */
   @property({ attribute: false }) describe: DescribePerson | undefined;
 
   readonly #calls = new ClientController(this, () => this.#follow());
@@ -247,7 +247,10 @@ export class RingPeople extends LitElement {
   }
 
   #nameOf(person: Person): string {
-    return this.describe?.(person) ?? (person.label.trim() || peerName(person.id));
+    const [name, label] = [person.name.trim(), person.label.trim()];
+    // People choose their names, so the label is never hidden.
+    const known = name && label && name !== label ? `${name} (${label})` : name || label;
+    return this.describe?.(person) ?? (known || peerName(person.id));
   }
 
   #invitee({ level, person, label }: Invitation): string {

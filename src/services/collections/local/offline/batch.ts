@@ -1,5 +1,6 @@
 import type { Transaction } from '../../../../index.ts';
 import { asService } from '../../../../kit/transactions.ts';
+import { environmentOf } from '../../support/environment.ts';
 import type { PartitionStore, StorePage } from '../../support/store.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { Receipts, type Counted } from './receipts.ts';
@@ -8,6 +9,20 @@ import { checkedAtEnd } from '../../support/last-checks.ts';
 
 /** Actions run one after the other, each with reads of its own. */
 const TIMEOUT_MS = 30_000;
+/** A transaction that takes longer conflicts too often, so it begins no further action. */
+export const SLOW_MS = 3_000;
+/** A first attempt may have read an outdated copy, and the second one has its turn. Later ones halve the batch. */
+const WHOLE_ATTEMPT_COUNT = 2;
+
+/** Where the receipts of an outbox are. */
+export interface ReceiptsPlace {
+  /** Their partition. */
+  readonly name: string;
+  /** What stands for them while the partition is empty. */
+  recall?(tx: Transaction): Promise<StorePage['entries']>;
+  /** Called before the first one is written. */
+  enroll?(tx: Transaction): Promise<void>;
+}
 
 /** The first actions of an outbox. With `failure`, the first one is to be rejected without running. */
 export interface Batch<Item> extends Pick<Meta, 'browser' | 'doubted'> {
@@ -20,8 +35,7 @@ export interface Batch<Item> extends Pick<Meta, 'browser' | 'doubted'> {
 export interface BatchPorts<Item, Caller, Result> {
   readonly store: PartitionStore;
   readonly signal: AbortSignal;
-  /** The partition with the receipts. */
-  readonly receipts: string;
+  readonly receipts: ReceiptsPlace;
   /** Begins an attempt that may run these actions, while the receipts are read. */
   begin(tx: Transaction, actions: readonly Item[]): Promise<Caller>;
   /** Called if there is something to decide. With false, nothing is written. */
@@ -43,7 +57,8 @@ export interface BatchOutcome<Caller, Result> {
 
 /**
  * Commits the first actions of a batch that have not run yet, or the rejection of the first one, together with the
- * receipt. Rejects only if nothing was decided, or the outcome is unknown.
+ * receipt. It commits fewer actions if they are slow or keep conflicting.
+ * Rejects only if nothing was decided, or the outcome is unknown.
  */
 export async function commitBatch<Item extends Counted, Caller, Result>(
   { lineage, doubted, ...batch }: Batch<Item>,
@@ -52,31 +67,44 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   let { actions, failure } = batch;
   /** The actions that have returned in the last attempt; null if it has run none. */
   let doneCount = null as number | null;
+  let attemptCount = 0;
+  const clock = environmentOf(ports.store);
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
-    const partition = tx.partition(ports.receipts);
+    if (++attemptCount > WHOLE_ATTEMPT_COUNT)
+      actions = actions.slice(0, Math.ceil(actions.length / 2));
+    const partition = tx.partition(ports.receipts.name);
     const [caller, page] = await Promise.all([
       ports.begin(tx, failure ? [] : actions),
       partition.range({ limit: 1_000 }),
     ]);
-    const receipts = new Receipts(page);
+    const isFirst = page.entries.length === 0;
+    const entries = (isFirst && (await ports.receipts.recall?.(tx))) || page.entries;
+    const receipts = new Receipts({ entries, next: null });
     const end = actions.findIndex(action => receipts.verdictOf(action, doubted) !== 'open');
     const open = actions.slice(0, end < 0 ? undefined : end).slice(0, failure ? 1 : undefined);
     const isDenied = open.length > 0 && !ports.admits(caller);
     const results: Result[] = [];
-    if (isDenied || open.length === 0) return { caller, isDenied, results, receipts: page.entries };
-    const receipt = receipts.after(lineage, open, failure);
-    partition.put(lineage, receipt); // First, so that it has room in the transaction.
+    if (isDenied || open.length === 0) return { caller, isDenied, results, receipts: entries };
+    // First, so that the receipt has room in the transaction.
+    if (isFirst) await ports.receipts.enroll?.(tx);
+    partition.put(lineage, receipts.after(lineage, open, failure));
+    const endMs = clock.now() + SLOW_MS;
     for (const action of failure ? [] : open) {
       doneCount = results.length;
       doneCount = results.push(await checkedAtEnd(tx, () => ports.run(tx, action, caller)));
+      if (clock.now() > endMs) break;
     }
-    await ports.end?.(open);
-    const others = page.entries.filter(([key]) => key !== lineage);
+    const decided = failure ? open : open.slice(0, results.length);
+    const receipt = receipts.after(lineage, decided, failure);
+    if (decided.length < open.length) partition.put(lineage, receipt);
+    await ports.end?.(decided);
+    const others = entries.filter(([key]) => key !== lineage);
     return { caller, isDenied, results, receipts: [...others, [lineage, receipt]] };
   };
   const options = { signal: ports.signal, timeoutMs: TIMEOUT_MS };
   for (;;) {
+    attemptCount = 0;
     try {
       return await asService(ports.store).transaction(tx => attempt(tx as Transaction), options);
     } catch (error) {

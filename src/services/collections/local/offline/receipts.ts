@@ -24,7 +24,7 @@ const receiptSchema = v.object({
   failures: v.array(v.object({ id: v.string(), failure: failureSchema })),
 });
 
-type Receipt = v.InferOutput<typeof receiptSchema>;
+export type Receipt = v.InferOutput<typeof receiptSchema>;
 
 const EMPTY: Receipt = { counters: [], evicted: { position: 0, atMs: 0 }, failures: [] };
 

@@ -1,10 +1,9 @@
 import type { Environment } from '../../../../index.ts';
-import { codeOf } from '../../../../kit/errors.ts';
 import { CollectionError, needsNewPage } from '../../model/errors.ts';
 import { recordChanges } from '../../support/row-changes.ts';
 import type { PartitionStore } from '../../support/store.ts';
 import { remoteOf, type Outgoing } from '../remote.ts';
-import { commitBatch, type Batch } from './batch.ts';
+import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
 import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
 import { guarded, orphanError } from './dependencies.ts';
 import type { Disk } from './disk.ts';
@@ -16,8 +15,6 @@ import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from './records.ts';
 import type { Deletions } from './undone-deletions.ts';
 
-/** A transaction that takes longer conflicts too often, so the next one runs fewer actions. */
-const SLOW_MS = 3_000;
 const FIRST_COUNT = 8;
 
 const CANCELLED = failureOf(new OutboxError('cancelled', 'the action was cancelled'));
@@ -81,7 +78,8 @@ export class Sender {
     if (!first) return [];
     const startMs = environment.now();
     const count = await this.#decide(batch, round).catch((error: unknown) => {
-      if (codeOf(error) === 'timeout' || codeOf(error) === 'conflict') this.#adapt(false);
+      // A gateway does not say whether time ran out, and a line that breaks may still carry one action.
+      this.#countMax = 1;
       if (!needsNewPage(error)) throw error;
       this.#held = { id: idOf(first), error };
       void mirror.publish();
@@ -133,7 +131,7 @@ export class Sender {
         if (needsNewPage(error)) throw error;
         return failureOf(error);
       },
-      receipts: receiptsName(browser),
+      receipts: { name: receiptsName(browser) },
       begin: async () => {},
       admits: () => {
         checkLineage(store, batch.lineage);

@@ -1,0 +1,122 @@
+import { expect } from 'chai';
+import { outbox } from '../../../src/services/collections/index.ts';
+import { codeOf } from '../../support/errors.ts';
+import { Club, text, type Guest } from './club.ts';
+
+async function join(club: Club, invitation: { readonly secret: string }): Promise<Guest> {
+  const guest = await club.connect();
+  await guest.client.accept(invitation);
+  return guest;
+}
+
+async function tryLink(club: Club, invitation: { readonly secret: string }): Promise<unknown> {
+  return join(club, invitation).then(
+    ({ client }) => client.user.level,
+    (error: { code: string }) => error.code,
+  );
+}
+
+const signOut = ({ client }: Guest): Promise<void> => client.people.removeDevice(client.device);
+
+describe('accept', () => {
+  it("keeps the person's name beside the label", () =>
+    Club.run(async (club, { gateway }) => {
+      const invitation = await gateway.invite({ level: 'reader', label: 'Class 5', uses: 2 });
+      const { client } = await club.connect();
+      for (const name of [5, 'x'.repeat(201), '\ud800']) {
+        const refused = client.accept(invitation, { name: name as string });
+        expect(await codeOf(refused)).to.equal('invalid-argument');
+      }
+      const { id } = await client.accept(invitation, { name: 'Zoë <b>' });
+      await join(club, await client.people.invite({ person: id ?? '' }));
+      await join(club, invitation);
+      const people = await gateway.people.list();
+      expect(people.map(({ name, label }) => `${name}, ${label}`)).to.have.members([
+        'Zoë <b>, Class 5',
+        ', Class 5',
+      ]);
+    }));
+});
+
+describe('signing out', () => {
+  it('voids neither a shared invitation, nor a recovery link, nor what an admin has issued', () =>
+    Club.run(async club => {
+      const teacher = await club.admit('admin');
+      const shared = await teacher.client.people.invite({ level: 'reader', uses: 30 });
+      const pupil = await join(club, shared);
+      const recovery = await pupil.client.people.invite({ person: pupil.id, uses: 5 });
+      await signOut(teacher);
+      await signOut(pupil);
+      await signOut(await join(club, recovery));
+      expect([await tryLink(club, shared), (await join(club, recovery)).id]).to.deep.equal([
+        'reader',
+        pupil.id,
+      ]);
+    }));
+
+  it("keeps an admin's invitations only while that person is an admin", () =>
+    Club.run(async (club, { gateway }) => {
+      const admin = await club.admit('admin');
+      const invitation = await admin.client.people.invite({ level: 'admin' });
+      await signOut(admin);
+      await gateway.people.setLevel(admin.id, 'writer');
+      expect(await tryLink(club, invitation)).to.equal('invalid-invitation');
+    }));
+
+  it("differs from the removal of a lost device, which voids that device's own links", () =>
+    Club.run(async (club, { gateway }) => {
+      const shared = await gateway.invite({ level: 'reader', uses: 30 });
+      const laptop = await join(club, shared);
+      const issued = await laptop.client.people.invite({ person: laptop.id, uses: 5 });
+      const phone = await join(club, issued);
+      const used = await phone.client.people.invite({ person: laptop.id, uses: 5 });
+      const tablet = await join(club, used);
+      await signOut(laptop);
+      for (const { client } of [laptop, tablet])
+        await phone.client.people.removeDevice(client.device);
+      expect([
+        await tryLink(club, issued),
+        await tryLink(club, used),
+        await tryLink(club, shared),
+      ]).to.deep.equal(['invalid-invitation', 'invalid-invitation', 'reader']);
+    }));
+});
+
+describe('forget', () => {
+  it('sends the pending edits first, also just after the gateway has come back', () =>
+    Club.run(async (club, post) => {
+      const { db, id, client } = await club.admit('writer', { offline: true });
+      await outbox(client).flush();
+      post.door.isDown = true;
+      await club.sim.sleep(60_000);
+      await db.comments.insert(text('a', id));
+      post.door.isDown = false;
+      expect(await client.forget({ force: false })).to.deep.equal([]);
+      expect([client.status, await post.db.comments.get('a')]).to.deep.equal([
+        'closed',
+        text('a', id),
+      ]);
+    }));
+
+  it('resolves to the edits that it discards, or refuses without force', () =>
+    Club.run(async (club, post) => {
+      const { db, id, client } = await club.admit('writer', { offline: true });
+      await outbox(client).flush();
+      post.door.isDown = true;
+      await db.comments.insert(text('a', id));
+      expect(await codeOf(client.forget({ force: false }))).to.equal('unsent');
+      expect(client.status).not.to.equal('closed');
+      const discarded = await client.forget({ timeoutMs: 1_000 });
+      expect(discarded.map(({ name, args }) => [name, args])).to.deep.equal([
+        ['comments.insert', text('a', id)],
+      ]);
+      expect(client.status).to.equal('closed');
+    }));
+
+  it('counts an edit that the gateway refuses meanwhile as discarded', () =>
+    Club.run(async club => {
+      const { db, id, client } = await club.admit('reader', { offline: true });
+      await db.comments.insert(text('a', id));
+      expect((await client.forget()).map(({ name }) => name)).to.deep.equal(['comments.insert']);
+    }));
+});
