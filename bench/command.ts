@@ -40,6 +40,12 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     turns: async () => (await import('./turns/measure.ts')).measure(words[0] ?? 'HEAD'),
     siblings: async () => (await import('./siblings.ts')).measure(),
     access: async () => (await import('./access.ts')).measure(),
+    audience: async () =>
+      (await import('./audience.ts')).measure({
+        visitorCount: integer('VISITORS', words[0], [1, 1_500]) ?? 1_000,
+        writerCount: integer('WRITERS', words[1], [1, 500]) ?? 50,
+        seconds: integer('SECONDS', words[2], [2, 600]) ?? 30,
+      }),
     snapshots: async () =>
       (await import('./snapshots/measure.ts')).measure(countOf('ROWS') ?? undefined),
     member: async () => (await import('./member/size.ts')).measure(countOf('KEYS') ?? undefined),

@@ -18,6 +18,7 @@ const WITH_WORDS = new Set([
   'import',
   'queries',
   'access',
+  'audience',
   'snapshots',
   'turnover',
   'orders',
@@ -77,6 +78,8 @@ Only by name
   import [LINES]      how long the import of a file blocks the page (default 100,000 lines)
   queries             a query in a transaction under writes into its range; --count is the number of seeds
   access              a client's write against a peer's, a removal under load, and one change for many clients
+  audience [VISITORS [WRITERS [SECONDS]]]
+                      visitors of tabring-member watch two lists while people write (default 1,000, 50 and 30)
   queries COMMIT      an insert without constraints, with the code of that commit and of this checkout
   snapshots [ROWS]    backup and restore of a tenth of the rows, and of all (default 100,000)
   orders [SEEDS]      eight simulated clerks in an order system after TPC-C (default 3 seeds)

@@ -9,7 +9,9 @@ describe('clients in a storm', () => {
     it(`write once, in order and within their rights (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);
-      expect(Math.min(counts['committed'] ?? 0, counts['denied'] ?? 0)).to.be.above(0);
+      for (const name of ['committed', 'denied', 'admissions', 'reloads']) {
+        expect(counts[name], name).to.be.above(0);
+      }
     });
   }
 

@@ -1,9 +1,16 @@
 import type { Tabring, Transaction } from '../../../../src/index.ts';
 import { Authority, type Reading } from '../../../../src/services/access/gateway/authority.ts';
-import { readUser, ROOT_KEY, type Root } from '../../../../src/services/access/gateway/records.ts';
+import {
+  GAINS_KEY,
+  NO_CHANGES,
+  readUser,
+  ROOT_KEY,
+  type Changes,
+  type Root,
+} from '../../../../src/services/access/gateway/records.ts';
 import type { User } from '../../../../src/services/access/protocol/levels.ts';
 
-/** A gateway that observes the root record, and reads users only when that changes. */
+/** A gateway that observes the root record and the gains, and reads users only when these change. */
 class Observing extends Authority {
   protected observed: Reading | undefined;
   readonly #ring: Tabring;
@@ -13,10 +20,13 @@ class Observing extends Authority {
     super(...values);
     const [ring] = values;
     this.#ring = ring;
-    ring.observe<Root>(ROOT_KEY, root => {
-      this.observed = root && { root, lineage: ring.lineage.id };
+    let [root, gains]: [Root | undefined, Changes] = [undefined, NO_CHANGES];
+    const update = (): void => {
+      this.observed = root && { root, gains, lineage: ring.lineage.id };
       this.#users.clear();
-    });
+    };
+    ring.observe<Root>(ROOT_KEY, value => ((root = value), update()));
+    ring.observe<Changes>(GAINS_KEY, (value = NO_CHANGES) => ((gains = value), update()));
   }
 
   protected async observedUser({ root }: Reading, device: string): Promise<User> {

@@ -13,9 +13,13 @@ import {
 } from '../../../../src/services/collections/index.ts';
 import type { StormReport } from '../../../support/storm.ts';
 import { Club, type Guest, type Post, type SlowChannel } from '../club.ts';
+import { Bystanders, openCards } from './bystanders.ts';
 
 /** Replies that were on their way when a gateway was cut off have arrived by then. */
 const IN_FLIGHT_MS = 500;
+/** After the last fault, an outbox is empty within this time, although people keep joining. */
+const DRAIN_MS = 45_000;
+const BACKLOG_COUNT = 24;
 
 /** `append` is not idempotent, so a write that commits twice or out of order shows in its log. */
 function openLogs(store: PartitionStore, offline = false) {
@@ -42,7 +46,7 @@ interface Writer {
   lengthAtLoss: number | null;
 }
 
-/** Three gateways crash, freeze and are cut off, while four clients write and read, and three of them lose their rights. */
+/** Three gateways crash, freeze and are cut off, while four clients write and read, and three of them lose their rights. Others keep joining. */
 class AccessStorm extends Club {
   readonly violations = new Set<string>();
   readonly counts = {
@@ -53,9 +57,12 @@ class AccessStorm extends Club {
     links: 0,
     committed: 0,
     denied: 0,
+    admissions: 0,
+    reloads: 0,
   };
   readonly #Authority: typeof Authority | undefined;
   readonly #apps = new Map<Tabring, ReturnType<typeof openLogs>>();
+  readonly #cards = new Map<object, ReturnType<typeof openCards>>();
   readonly #writers: Writer[] = [];
   readonly #uses: Promise<void>[] = [];
   /** The gateway that each client has dialled last. */
@@ -78,11 +85,51 @@ class AccessStorm extends Club {
     ).entries()) {
       await this.#addWriter(fate, at);
     }
+    const bystanders = new Bystanders({
+      club: this,
+      dialer: async () => ({ dial: async () => this.dial(this.#anyPost()), close: () => {} }),
+      violations: this.violations,
+      counts: this.counts,
+      onCards: call => this.#onHealthy(gateway => call(this.#cards.get(gateway) as never)),
+    });
+    await bystanders.start(
+      await this.#onHealthy(gateway => gateway.invite({ level: 'reader', uses: 1_000 })),
+    );
     await this.#playFaults();
+    for (let count = 0; count < BACKLOG_COUNT; count++) this.#use(this.#writers[0] as Writer, 0, 1);
     await Promise.all(this.#uses);
-    await Promise.all(this.#writers.map(({ guest }) => outbox(guest.client).flush()));
-    await this.sim.sleep(1_000);
+    await Promise.all(this.#writers.map(writer => this.#drain(writer)));
+    await bystanders.stop();
     for (const writer of this.#writers) await this.#audit(writer);
+    const people = await this.#onHealthy(gateway => gateway.people.list());
+    const newcomers = people.filter(({ id }) =>
+      this.#writers.every(({ guest }) => guest.id !== id),
+    );
+    if (
+      newcomers
+        .map(({ id }) => id)
+        .sort()
+        .join() !== bystanders.admitted.toSorted().join()
+    ) {
+      this.violations.add(
+        `7: ${bystanders.admitted.length} devices were admitted as ${newcomers.length} people`,
+      );
+    }
+  }
+
+  async #drain({ guest, fate }: Writer): Promise<void> {
+    const box = outbox(guest.client);
+    await box.flush({ timeoutMs: DRAIN_MS }).catch(() => {
+      const { pending, error } = box.state;
+      this.violations.add(
+        `6: the client that ${fate} still has ${pending.length} actions: ${String(error)}`,
+      );
+    });
+    await this.sim.sleep(1_000);
+  }
+
+  #anyPost(): Post {
+    return this.#random.pick(this.posts.filter(({ door }) => !door.isDown));
   }
 
   /** Checks invariant 5 on each frame. */
@@ -103,22 +150,23 @@ class AccessStorm extends Club {
   }
 
   async #serve(ring: Tabring): Promise<void> {
-    const app = openLogs(ring);
+    const [app, cards] = [openLogs(ring), openCards(ring)];
     this.#apps.set(ring, app);
     const rules = () => [
       allow(app.news, { read: 'reader' }),
+      allow(cards, { read: ({ user }) => ({ who: user.id }) }),
       allow(app.append, { call: 'writer', accepts: v.number() }),
     ];
-    await this.serve(ring, {
+    const { gateway } = await this.serve(ring, {
       rules,
       ...(this.#Authority && { parts: { Authority: this.#Authority } }),
     });
+    this.#cards.set(gateway, cards);
   }
 
   async #addWriter(fate: Writer['fate'], at: number): Promise<void> {
-    const open = (): Post[] => this.posts.filter(({ door }) => !door.isDown);
     const dial = async (): Promise<SlowChannel> => {
-      const post = this.#random.pick(open());
+      const post = this.#anyPost();
       this.#reached.set(fate, post);
       return this.dial(post);
     };
@@ -285,7 +333,10 @@ class AccessStorm extends Club {
   }
 }
 
-/** Each violation begins with the number of its invariant: 2 rules, 3 once and in order, 4 removal, 5 no root record. */
+/**
+ * Each violation begins with the number of its invariant: 2 rules, 3 once and in order, 4 removal, 5 no root record,
+ * 6 outboxes drain, 7 one person for each admission, 8 copies.
+ */
 export async function runStorm(seed: number, control?: typeof Authority): Promise<StormReport> {
   const storm = new AccessStorm(seed, control);
   const errors: unknown[] = [];
