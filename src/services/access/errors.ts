@@ -16,8 +16,8 @@ import { CodedError } from '../../kit/errors.ts';
  * - `outdated`: the gateway no longer defines this version of the action.
  * - `store-failed`: the browser cannot keep the device's key.
  * - `timeout`: the deadline has passed.
- * - `too-large`: a query or an offline copy has more than 10,000 rows or 32 MiB, or a person has too many devices or
- *   invitations.
+ * - `too-large`: a query has more than 10,000 rows or 32 MiB, an offline copy more than 100,000 rows or 128 MiB, or a
+ *   person too many devices or invitations.
  * - `unreachable`: no gateway answers.
  * - `unsent`: `forget` with `force: false` would discard edits.
  * - `unsupported`: only a peer can make this call, or the page has no WebCrypto.

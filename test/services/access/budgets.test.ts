@@ -183,7 +183,7 @@ describe('the budgets of a gateway, against raw frames', () => {
     }));
 
   it('limit the rows and bytes of a query and of a copy', () =>
-    beside({ rowCount: 3, rowBytes: 600 }, async (club, post) => {
+    beside({ rowCount: 3, rowBytes: 600, copyRowCount: 3, copyBytes: 600 }, async (club, post) => {
       const raw = await RawClient.open(club, post, 'reader');
       for (const id of 'abcd') await post.db.comments.insert(text(id, 'peer'));
       await post.db.notes.insert(text('a', raw.id, { text: 'x'.repeat(600) }));

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { outbox } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
-import { Club, text, type Guest } from './club.ts';
+import { Club, text, wish, type Guest } from './club.ts';
 
 async function join(club: Club, invitation: { readonly secret: string }): Promise<Guest> {
   const guest = await club.connect();
@@ -19,6 +19,16 @@ async function tryLink(club: Club, invitation: { readonly secret: string }): Pro
 const signOut = ({ client }: Guest): Promise<void> => client.people.removeDevice(client.device);
 
 describe('accept', () => {
+  it('lets the next read use the new rights, also that of an offline collection', () =>
+    Club.run(async (club, post) => {
+      await post.db.club.book(wish('a', 1, 2)).committed;
+      const { client, db } = await club.connect({ offline: true });
+      expect(await codeOf(db.bookings.where({}).all())).to.equal('denied');
+      await club.sim.sleep(3_000);
+      await client.accept(await post.gateway.invite({ level: 'reader' }));
+      expect(await db.bookings.where({}).all()).to.have.length(1);
+    }));
+
   it("keeps the person's name beside the label", () =>
     Club.run(async (club, { gateway }) => {
       const invitation = await gateway.invite({ level: 'reader', label: 'Class 5', uses: 2 });

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import type { Transaction } from '../../../src/index.ts';
+import { asService } from '../../../src/kit/transactions.ts';
 import { Deferred } from '../../../src/kit/waiting.ts';
 import { Authority } from '../../../src/services/access/gateway/authority.ts';
 import { allow } from '../../../src/services/access/gateway/index.ts';
@@ -64,7 +65,9 @@ describe('a batch', () => {
       const rival = await club.join();
       let count = 0;
       const taken = numbers(20).map(() => new Deferred<void>());
-      const puts = taken.map(({ reached }, at) => reached.then(() => rival.put(`key ${at}`, 1)));
+      const puts = taken.map(({ reached }, at) =>
+        reached.then(() => asService(rival).transaction(tx => tx.put(`key ${at}`, 1))),
+      );
       const all = numbers(16).map(number => ({ writer: 'a', number, position: number, atMs: 0 }));
       const { results } = await commitBatch(
         { browser: 'b', doubted: 0, lineage: 'l', failure: null, actions: all },
