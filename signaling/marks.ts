@@ -77,7 +77,7 @@ function load(file: string): readonly string[] {
   try {
     return v.parse(v.array(networkName), JSON.parse(readFileSync(file, 'utf8')));
   } catch (cause) {
-    const text = `The marks file ${file} must be a JSON array of network names: ${String(cause)}`;
+    const text = `The marks file ${file} must be a JSON array of network names, so correct or delete it: ${String(cause)}`;
     throw new Error(text, { cause });
   }
 }

@@ -47,8 +47,9 @@ export class DamagedFolders {
   /** Each start turns the log into a table, so the folders have both. */
   async fill(): Promise<void> {
     const third = KEY_COUNT / 3;
-    await this.#write(0, 2 * third, null);
-    cpSync(this.#data, this.#imageOf('stopped'), { recursive: true });
+    await this.#write(0, third, 'earlier');
+    await this.#write(third, 2 * third, null);
+    cpSync(this.#data, this.imageOf('stopped'), { recursive: true });
     await this.#write(2 * third, KEY_COUNT, 'killed');
     this.#copy('stopped');
     await this.#write(2 * third, KEY_COUNT, 'stopped');
@@ -57,7 +58,7 @@ export class DamagedFolders {
   /** Makes the peer's folder a fresh copy. Returns its files that are not empty. */
   #copy(ending: Ending): string[] {
     rmSync(this.#data, { recursive: true, force: true });
-    cpSync(this.#imageOf(ending), this.#data, { recursive: true });
+    cpSync(this.imageOf(ending), this.#data, { recursive: true });
     const names = readdirSync(this.#data, { recursive: true, encoding: 'utf8' }).sort();
     return names.filter(name => {
       const stats = lstatSync(join(this.#data, name));
@@ -93,17 +94,17 @@ export class DamagedFolders {
     return isTorn ? 'complete but for the torn last write' : 'WRONG';
   }
 
-  async #write(from: number, to: number, ending: Ending | null): Promise<void> {
+  async #write(from: number, to: number, ending: Ending | 'earlier' | null): Promise<void> {
     this.peer.start(fillerOf(from, to));
     await this.peer.said(/filled/);
     await (ending === 'killed' ? this.peer.powerOff() : this.peer.stop());
     if (ending === null) return;
-    rmSync(this.#imageOf(ending), { recursive: true, force: true });
+    rmSync(this.imageOf(ending), { recursive: true, force: true });
     const filter = (path: string): boolean => !basename(path).startsWith('Singleton');
-    cpSync(this.#data, this.#imageOf(ending), { recursive: true, filter });
+    cpSync(this.#data, this.imageOf(ending), { recursive: true, filter });
   }
 
-  #imageOf(ending: Ending): string {
+  imageOf(ending: Ending | 'earlier'): string {
     return join(this.peer.folder, ending);
   }
 }

@@ -37,8 +37,8 @@ export type Health = {
   readonly alwaysOn: readonly string[];
   /** Whether this peer's store refuses writes. */
   readonly isStoreFull?: boolean;
-  /** The number of damaged records that this peer has found at its start. */
-  readonly damagedCount?: number;
+  /** Whether keys are blocked by damage of this peer's store. */
+  readonly isDamaged?: boolean;
   /** The share of its nearest limit that this peer uses. */
   readonly load?: number;
   /** Absent if they cannot be read. */
@@ -63,7 +63,9 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     diskCount: inspection?.diskCount ?? null,
     alwaysOn: inspection?.alwaysOn ?? [],
     isStoreFull: store.isFull,
-    damagedCount: counters['store.damaged'] ?? 0,
+    // Only the first start after the damage counts it.
+    isDamaged:
+      blockedShare > 0 && (Boolean(counters['store.damaged']) || missing?.peers.length === 0),
     load: inspection?.load ?? 0,
     ...(notes && { lastBackupMs: notes.lastBackupMs, rollbacks: notes.rollbacks }),
   };

@@ -73,12 +73,7 @@ export function isHealthy({ isAvailable, problems }: Status): boolean {
   return isAvailable && problems.length === 0;
 }
 
-function problemsOf({
-  isStoreFull,
-  damagedCount = 0,
-  blockedShare,
-  rollbacks = [],
-}: Health): Problem[] {
+function problemsOf({ isStoreFull, isDamaged, rollbacks = [] }: Health): Problem[] {
   const problems = rollbacks.map((one): Problem => ({
     code: 'rolled-back',
     text: `${describeRollback(one)}; see "A rollback" in the runbook`,
@@ -87,8 +82,9 @@ function problemsOf({
     const text = 'the disk or the quota is full: reads go on, but writes fail';
     problems.push({ code: 'store-full', text });
   }
-  if (damagedCount > 0 && blockedShare > 0) {
-    const text = `the data folder is damaged in ${counted(damagedCount, 'record')}, and too few other copies are online: run \`tabring-member continue\` or \`tabring-member restore\``;
+  if (isDamaged) {
+    const text =
+      'the data folder has damaged records, and too few other copies are online: run `tabring-member continue` or `tabring-member restore`';
     problems.push({ code: 'damaged', text });
   }
   return problems;

@@ -23,7 +23,15 @@ export type Examination =
   /** `torn`: the files that must be cut before the browser opens them. */
   | { readonly torn: readonly { readonly file: string; readonly at: number }[] };
 
-type Manifest = { readonly log: number; readonly tables: ReadonlyMap<number, number> };
+type Manifest = {
+  readonly log: number;
+  readonly tables: ReadonlyMap<number, number>;
+  /** The tables have no change with a higher number. */
+  readonly sequence: number;
+};
+
+/** A write begins with the number of its first change, in eight bytes, and the count of its changes, in four. */
+const WRITE_HEADER_BYTES = 12;
 
 /**
  * Verifies all files of a closed LevelDB, and finds the first damage. `reached` is a position that was on disk before.
@@ -60,7 +68,7 @@ export function examine(folder: string, reached: Position | undefined): Examinat
   }
   const first = Math.max(manifest.log, FIRST_LOG);
   if (!logs.includes(first)) return damage(fileNameOf(first, 'log'), lacking);
-  const found = examineLogs(logs.slice(logs.indexOf(first)), read, reached);
+  const found = examineLogs(logs.slice(logs.indexOf(first)), read, reached, manifest.sequence);
   if ('damage' in found || edits.end.type === 'whole') return found;
   return { torn: [...found.torn, { file, at: edits.validBytes }] };
 }
@@ -79,19 +87,27 @@ function examineLogs(
   logs: readonly number[],
   read: (name: string) => Buffer,
   reached: Position | undefined,
+  ofTables: number,
 ): Examination {
+  let sequence = ofTables;
   if (reached && reached.log > Math.max(...logs)) {
     return damage(fileNameOf(reached.log, 'log'), 'is missing');
   }
   const names = logs.map(number => fileNameOf(number, 'log'));
   const torn: { file: string; at: number }[] = [];
   for (const [index, file] of names.entries()) {
-    const { validBytes: at, end } = readLog(read(file));
+    const { validBytes: at, end, writes } = readLog(read(file));
     const cut = { type: 'cut', at, later: names.slice(index + 1) } as const;
     if (end.type === 'damaged') return wrongChecksum(file, end, cut);
     if (reached && reached.log === logs[index] && at < reached.bytes) {
       return damage(file, `has ${at} readable bytes, but ${reached.bytes} were stored`, cut);
     }
+    const [first, last] = [writes[0], writes.at(-1)].map(changesOf);
+    if (index > 0 && first && first.from > sequence + 1) {
+      const text = `does not follow ${names[index - 1]}, as when an earlier copy is put over a folder`;
+      return damage(file, text, { ...cut, at: 0 });
+    }
+    sequence = Math.max(sequence, last?.to ?? 0);
     if (end.type === 'whole') continue;
     if (cut.later.some(name => read(name).length > 0)) {
       return damage(file, 'ends within a write, although later writes exist', cut);
@@ -101,9 +117,18 @@ function examineLogs(
   return { torn };
 }
 
+/** The numbers of a write's first and last change. */
+function changesOf(parts: readonly Uint8Array[] | undefined): { from: number; to: number } | null {
+  if (!parts) return null;
+  const header = Buffer.concat(parts, WRITE_HEADER_BYTES);
+  const from = Number(header.readBigUInt64LE(0));
+  return { from, to: from + header.readUInt32LE(8) - 1 };
+}
+
 /** Applies the edits of a manifest. Their fields are numbered as in LevelDB's `version_edit.cc`. */
 function manifestOf({ writes }: Log): Manifest {
   let log: number | null = null;
+  let sequence = 0;
   const tables = new Map<number, number>();
   for (const parts of writes) {
     const edit = new Cursor(Buffer.concat(parts));
@@ -114,17 +139,18 @@ function manifestOf({ writes }: Log): Manifest {
       const first = edit.varint();
       if (field === 1) edit.take(first);
       else if (field === 2) log = first;
+      else if (field === 4) sequence = first;
       else if (field === 5) skipText();
       else if (field === 6) tables.delete(edit.varint());
       else if (field === 7) {
         tables.set(edit.varint(), edit.varint());
         skipText();
         skipText();
-      } else if (![3, 4, 9].includes(field)) throw new Malformed();
+      } else if (![3, 9].includes(field)) throw new Malformed();
     }
   }
   if (log === null) throw new Malformed();
-  return { log, tables };
+  return { log, tables, sequence };
 }
 
 function wrongChecksum(

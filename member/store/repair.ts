@@ -77,6 +77,7 @@ function apply(remedy: Remedy, path: string, saved: string): void {
     // The first copy of a file is its original.
     if (existsSync(file)) cpSync(file, join(saved, basename(file)), { force: false });
   };
+  mkdirSync(saved, { recursive: true });
   save(path);
   let content: Uint8Array | string;
   if (remedy.type === 'write') content = remedy.text;

@@ -216,7 +216,7 @@ export class HostedPeer {
     this.#options.onEvent(event);
     if (event.type === 'lineage.rolledBack') {
       const note = { peer: this.id, alwaysOn: event.peer, isKept: event.isSetAside };
-      noteRollback(this.#options.network, { ...note, atMs: Date.now() });
+      noteRollback(this.#options.network, { ...note, runMs: event.runMs, atMs: Date.now() });
     }
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {

@@ -1,4 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { RECOVERIES } from '../../core/replication/lineage/recoveries-key.ts';
 import { clearRollback, onRollback, readRollback } from '../../runtime/store/rollback-notes.ts';
 import type { Partition } from '../data/partition.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
@@ -15,10 +16,12 @@ export function reportRollbacks(ring: Ring, network: string, label: string | nul
   const write = (): void => {
     const note = readRollback(network);
     if (!note || ring.status === 'left') return;
-    const { peer, ...row } = note;
+    const { peer, runMs, ...row } = note;
+    // A rollback can bring back a removed person, as a restore can. This record makes gateways wait for a review.
     ring
-      .partition(ROLLBACKS)
-      .put(peer, { ...row, label })
+      .partition(RECOVERIES)
+      .put(`${row.alwaysOn} ${runMs}`, { reason: 'rolled-back', atMs: runMs, former: [] })
+      .then(() => ring.partition(ROLLBACKS).put(peer, { ...row, label }))
       .then(
         () => clearRollback(network),
         () => (timer = setTimeout(write, RETRY_MS)), // The network is blocked, or the peer restarts.

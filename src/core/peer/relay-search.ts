@@ -36,10 +36,10 @@ export type RelaySearchPorts = {
  */
 export class RelaySearch {
   readonly #ports: RelaySearchPorts;
-  readonly #out: PeerOutbox;
+  readonly #out: Pick<PeerOutbox, 'setTimer'>;
   readonly #searches = new Map<PeerId, { round: number; readonly way: Way | null }>();
 
-  constructor(ports: RelaySearchPorts, out: PeerOutbox) {
+  constructor(ports: RelaySearchPorts, out: Pick<PeerOutbox, 'setTimer'>) {
     this.#ports = ports;
     this.#out = out;
   }

@@ -11,6 +11,8 @@ const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
   'no-copy': 'Some data has no replica here, and cannot be read until then.',
 };
 
+const DAMAGE_EFFECT = 'It cannot be read or changed, because too few intact copies are left.';
+
 const OFFLINE_EFFECT = 'Meanwhile, this page works with the data that is stored in this browser.';
 
 export type ContinueView = {
@@ -31,11 +33,12 @@ export function renderMissing(view: MissingView): TemplateResult {
   const { missing, isOfflineEnabled } = view;
   const count = missing.peers.length;
   const who = count === 1 ? 'another tab' : `${count} other tabs`;
+  const cause = count === 0 ? 'Some stored data is damaged.' : `Waiting for ${who}.`;
   const effect = isOfflineEnabled ? OFFLINE_EFFECT : EFFECTS[missing.reason];
   const details = renderDetails(view);
   // A page that works offline needs no decision, so it does not urge the user to take the risk.
   return html`<div class="waiting" part="waiting">
-    <p role="status"><strong>Waiting for ${who}.</strong> ${effect}</p>
+    <p role="status"><strong>${cause}</strong> ${count === 0 ? DAMAGE_EFFECT : effect}</p>
     ${
       isOfflineEnabled
         ? html`<details>

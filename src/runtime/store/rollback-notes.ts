@@ -5,6 +5,8 @@ import { storagePrefixOf } from './layer-storage.ts';
 export type RollbackNote = {
   readonly peer: string;
   readonly alwaysOn: string;
+  /** When the always-on peer first started from the earlier state. */
+  readonly runMs: number;
   /** When this browser noticed it. */
   readonly atMs: number;
   /** Whether the peer's store was set aside, with these writes in it. */

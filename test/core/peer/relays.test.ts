@@ -3,6 +3,7 @@ import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { BulkQueue } from '../../../src/core/peer/bulk-queue.ts';
 import type { PeerEvent } from '../../../src/core/peer/contract.ts';
 import { encodeMessage, type PeerMessage } from '../../../src/core/peer/protocol.ts';
+import { RelaySearch } from '../../../src/core/peer/relay-search.ts';
 import { RELAY_WINDOW_BYTES } from '../../../src/core/peer/relayed-link.ts';
 import { RELAY_FRAME_BYTES } from '../../../src/core/ring/relay-message.ts';
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
@@ -102,6 +103,32 @@ describe('relayed links', () => {
       const link = a.metrics().links.find(({ peer }) => peer === b.id)!;
       expect([link.relay, link.bytesOut > 0]).to.deep.equal([server.id, true]);
       expect(hubs.map(hub => hub.metrics().relayed.links)).to.deep.equal([0, 0, 0, 1]);
+    });
+  });
+
+  it('are asked of no other peer while the always-on peer may answer', () => {
+    const asked: PeerId[] = [];
+    const [server, tab, other] = ['server', 'tab', 'other'] as [PeerId, PeerId, PeerId];
+    const ports = {
+      isMissing: () => true,
+      candidates: () => [server, tab],
+      isAlwaysOn: (peer: PeerId) => peer === server,
+      sayHello: (relay: PeerId) => void asked.push(relay),
+      askOtherSide: () => {},
+    };
+    const search = new RelaySearch(ports, { setTimer: () => {} });
+    search.start(other, null);
+    search.onTimer();
+    expect(asked).to.deep.equal([server, server, tab]);
+  });
+
+  it('give way to a direct link that becomes possible much later', () => {
+    const world = new Homes([1]);
+    return world.run([{}], async (a, b) => {
+      world.sim.stopSignaling(); // A first contact would make a direct link, too.
+      await world.sim.sleep(60_000);
+      world.hubs.add(numberOf(a.id));
+      await world.until(() => linkOf(a, b)?.kind === 'simulated', 300_000);
     });
   });
 
@@ -262,6 +289,21 @@ describe('relayed links', () => {
     }
     const isRing = () => sim.memberCount === 44 && ringFaults(sim).length === 0;
     expect(sim.runUntil(isRing, 10_000)).to.equal(true);
+
+    // The ring can also form over two relays, so a hello of its own shows the dial.
+    const hosts = [...sim.hosts.values()];
+    const [hub, late] = [hosts[0]!, hosts.at(-1)!];
+    const far = hosts.find(({ id }) => id !== hub.id && !hub.peer!.links.isOpen(id))!;
+    const way = { path: [], position: far.peer!.ring.state.self.position };
+    const hello = {
+      from: late.id,
+      to: far.id,
+      depth: 1,
+      incarnation: late.incarnation,
+      way,
+    } as const;
+    sim.inject(hub, late.id, encodeMessage({ type: 'relay.hello', ...hello }));
+    expect(sim.runUntil(() => hub.peer!.links.isOpen(far.id), 2_000)).to.equal(true);
   });
 
   it('leave tabs of an earlier release on the ring', () => {

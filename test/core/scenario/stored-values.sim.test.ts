@@ -8,6 +8,7 @@ import {
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { codeOf } from '../../support/errors.ts';
 import { isLong } from '../../support/scale.ts';
 
 const LAYOUT = { journalBytes: 1_000, blockBytes: 400, largeBytes: 50, cacheBytes: 0 };
@@ -144,6 +145,29 @@ describe('damage to a store with blocks', () => {
       expect(store.blocks!.readItem('key 3')).to.have.property('key', 'key 3');
       await expectAll(ring!, 'local');
     }));
+
+  for (const memberCount of [0, 1]) {
+    it(`blocks an always-on peer with ${memberCount} members until it continues for good`, async () => {
+      const sim = new Simulation({ seed: 1, slotCount: 4, layout: LAYOUT });
+      await sim.drive(async () => {
+        let ring = await sim.join({ ...JOIN, role: 'always-on' });
+        const member = memberCount > 0 ? await sim.join(JOIN) : null;
+        await Promise.all(KEYS.map(key => ring.put(key, large(key))));
+        await sim.sleep(20_000);
+        const { store } = sim.tabOf(ring);
+        store.damageBlocks(blocks => blocks.table('items').set('key 3', Uint8Array.of(1)));
+        expect(await codeOf(ring.get('key 3'))).to.equal('no-majority');
+        ring = await sim.reload(ring);
+        await sim.sleep(5_000);
+        expect(ring.missing).to.deep.include({ peers: [], canContinue: true });
+        await ring.continueWithout({ forGood: true });
+        await sim.sleep(20_000);
+        const kept = KEYS.map(key => (key === 'key 3' && !member ? undefined : large(key)));
+        expect(await Promise.all(KEYS.map(key => (member ?? ring).get(key)))).to.deep.equal(kept);
+        await ring.put('key 3', 'new');
+      });
+    });
+  }
 
   it('is found if the disk has another version of a large value', () =>
     inRing(3, async ({ sim, rings: [ring], hostOf }) => {

@@ -5,7 +5,17 @@ import { ROOT } from '../../support/runner/files.ts';
 import { mutate, type Mutant } from './mutant.ts';
 
 /** What tests of the core need to run. */
-const COPIED = ['src', 'test', 'scripts', 'bench', 'demo', 'package.json', 'tsconfig.json'];
+const COPIED = [
+  'src',
+  'test',
+  'scripts',
+  'bench',
+  'demo',
+  'member',
+  'signaling',
+  'package.json',
+  'tsconfig.json',
+];
 
 /** A copy of the sources and tests, to plant defects in; the working tree is never touched. */
 export class Tree {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { DamagedFolders } from '../../../bench/member/damages.ts';
@@ -51,6 +51,14 @@ describe('tabring-member with a damaged folder', () => {
     );
     assert.equal(outcome, 'refused');
     assert.match(peer.log, /has 0 readable bytes[^]*DISCARDED[^]*Nothing was changed/);
+  });
+
+  it('refuses a folder over which an earlier copy was put', async () => {
+    const outcome = await folders.start('stopped', () =>
+      cpSync(folders.imageOf('earlier'), data, { recursive: true }),
+    );
+    assert.equal(outcome, 'refused');
+    assert.match(peer.log, /does not follow[^]*DISCARDED/);
   });
 
   it('refuses a folder of a later Chromium, also at the second attempt', async () => {

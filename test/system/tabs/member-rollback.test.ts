@@ -58,6 +58,7 @@ describe('an always-on peer that is put back to an earlier image', () => {
           );
           await operator.run(`dump ${label}`).ends(0, /"key":"order","value":"a pot of tea"/);
         }
+        assert.equal(await ann.evaluate(() => rollback.recoveryCount()), 1);
         assert.equal((await fetch(url)).status, 503);
         await operator.run('status --network shop').ends(0, /problem: .* lost writes/);
         await operator.run('resolve --network shop', 'shop\n').ends(0, /Resolved/);

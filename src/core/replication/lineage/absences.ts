@@ -5,7 +5,7 @@ import { remember, type PeerId } from '../../kernel/machine.ts';
 import type { Absence, ReplicaOut } from '../replica-contract.ts';
 import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf } from '../views/slot-runs.ts';
-import { holdingReplicas, learningReplicas } from '../views/slot-table.ts';
+import { holdingReplicas, learningReplicas, type Slot } from '../views/slot-table.ts';
 import type { View } from '../views/view.ts';
 import type { Acquaintances } from './acquaintances.ts';
 import type { LineageBlocked } from './lineage-message.ts';
@@ -54,6 +54,10 @@ export class Absences {
   #watched = new Set<number>();
   /** By slot, the epoch in which too few of the reachable owners had its data. */
   #unfilled = new Map<number, number>();
+  /** Slots in which too few cells had the data at the last check to fill a damaged one again. */
+  #starved = new Set<number>();
+  /** Slots that a peer has reported as blocked while no owner was missing. Each epoch has its own `Slot`. */
+  readonly #damaged = new WeakSet<Slot>();
   /** Slots of which no reachable owner had the data at the last check. */
   #uncopied = new Set<number>();
   /** Peers without a link that have answered over the ring. */
@@ -181,7 +185,10 @@ export class Absences {
         if (slot >= placement.slotCount) break;
         slots.adopt(slot, view, null);
         // A newer view here may well have its majority.
-        if (slots.view(slot)?.epoch === view.epoch) this.#watched.add(slot);
+        const known = slots.get(slot);
+        if (known?.view.epoch !== view.epoch) continue;
+        this.#watched.add(slot);
+        if (missing.length === 0) this.#damaged.add(known);
       }
     }
     slots.flush(out);
@@ -232,7 +239,8 @@ export class Absences {
     for (const known of slots.all()) {
       if (known.cells.size > 0) near.add(known.slot);
       const isLearning = learningReplicas(known).length > 0;
-      if (isLearning && this.#awayOf(known.slot).length > 0) doubtful.add(known.slot);
+      const mayLackSources = isLearning && this.#awayOf(known.slot).length > 0;
+      if (mayLackSources || isDamaged(known)) doubtful.add(known.slot);
     }
     // All owners of a slot may be gone: then only the peers responsible for its cells can notice.
     const range = placement.cellsIn(ring.pred.position, ring.self.position);
@@ -245,6 +253,8 @@ export class Absences {
     for (const peer of found.answered) remember(this.#reached, peer, true, REACHED_COUNT_MAX);
     for (const peer of found.silent) this.#reached.delete(peer);
     this.#uncopied = new Set(checked.filter(slot => !found.holding.get(slot)?.replicas.size));
+    const sourceCount = (slot: number): number => found.holding.get(slot)?.replicas.size ?? 0;
+    this.#starved = new Set(checked.filter(slot => sourceCount(slot) < placement.recoveryQuorum));
     this.#unfilled = new Map();
     for (const [slot, { epoch, replicas }] of found.holding) {
       // After goodbyes the remaining owners need no majority, but enough cells with data to fill the others.
@@ -327,7 +337,10 @@ export class Absences {
       return isPassing && !this.#wasRefused ? null : { reason: 'majority', peers, isPassing };
     }
     const peers = this.#unfilled.get(slot) === view.epoch ? this.#awayOf(slot) : [];
-    return peers.length > 0 ? { reason: 'majority', peers } : null;
+    // Then no peer is missing, but only a continuation or a restore makes the slot available.
+    const known = this.#starved.has(slot) && slots.get(slot);
+    const isBeyondRepair = known && (isDamaged(known) || this.#damaged.has(known));
+    return peers.length > 0 || isBeyondRepair ? { reason: 'majority', peers } : null;
   }
 
   #hasTooFewOwners(slot: number): boolean {
@@ -367,6 +380,10 @@ export class Absences {
     }
     return [...missing.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
+}
+
+function isDamaged({ cells }: Slot): boolean {
+  return [...cells.values()].some(state => state === 'relearning' || state === 'lost');
 }
 
 const parsedMarks = new WeakMap<Uint8Array, readonly MissingPeer[]>();

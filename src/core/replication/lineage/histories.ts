@@ -19,6 +19,9 @@ export const HISTORIES_KEY = 'histories';
 /** An always-on peer counts at most one step in this time. A rollback by less may go unnoticed. */
 const STEP_MS = 1_000;
 
+/** `runMs` names the peer's first run after the rollback, so that all who notice one rollback name it alike. */
+export type Rollback = { readonly peer: PeerId; readonly runMs: number };
+
 const parseHistories = parserOf(histories);
 
 /**
@@ -84,14 +87,14 @@ export class Histories {
     for (const peer of this.#parts.links.openLinks.keys()) out.send(peer, messageOf([own]), 'lazy');
   }
 
-  /** Returns an always-on peer whose rollback the message reveals. */
-  onMessage(from: PeerId, message: LineageHistory, out: Out): PeerId | null {
+  /** Returns the rollback that the message reveals. */
+  onMessage(from: PeerId, message: LineageHistory, out: Out): Rollback | null {
     const { ring, links, roster } = this.#parts;
     const terms = ring.terms ?? ring.former;
     const isOurs = ({ lineage }: History): boolean =>
       !terms || isSameLineage(lineage, lineageOf(terms));
     for (const one of this.#known.values()) if (!isOurs(one)) this.#known.delete(one.peer);
-    let [rollback, isChanged]: [PeerId | null, boolean] = [null, false];
+    let [rollback, isChanged]: [Rollback | null, boolean] = [null, false];
     for (const told of message.histories) {
       const known = this.#known.get(told.peer);
       if (told.peer === ring.self.peer || !isOurs(told)) continue;
@@ -102,7 +105,9 @@ export class Histories {
       for (const peer of links.openLinks.keys()) {
         if (peer !== from && peer !== told.peer) out.send(peer, messageOf([told]));
       }
-      if (known && hasLostWrites(told, known)) rollback = told.peer;
+      if (!known || !hasLostWrites(told, known)) continue;
+      const [runMs = told.runMs] = told.earlier.find(([sinceMs]) => sinceMs > known.runMs) ?? [];
+      rollback = { peer: told.peer, runMs };
     }
     if (isChanged && roster.own.traits.role !== 'guest') this.#persist(out);
     return rollback;

@@ -30,7 +30,12 @@ export type LineageEvent =
    */
   | { readonly type: 'lineage.replaced' }
   /** An always-on peer has lost writes that this peer may have. With `isSetAside`, `lineage.over` follows. */
-  | { readonly type: 'lineage.rolledBack'; readonly peer: PeerId; readonly isSetAside: boolean }
+  | {
+      readonly type: 'lineage.rolledBack';
+      readonly peer: PeerId;
+      readonly runMs: number;
+      readonly isSetAside: boolean;
+    }
   /** Requests a first contact with any peer. */
   | { readonly type: 'ring.probe'; readonly peers: readonly PeerId[] };
 

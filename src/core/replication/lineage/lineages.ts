@@ -5,7 +5,7 @@ import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
-import { Histories, mayStepAside } from './histories.ts';
+import { Histories, mayStepAside, type Rollback } from './histories.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type {
@@ -242,16 +242,16 @@ export class Lineages {
   }
 
   /** The always-on peer's majority would overwrite this peer's data, so the peer leaves its store as it is. */
-  #onRollback(peer: PeerId | null, out: Out): void {
+  #onRollback(rollback: Rollback | null, out: Out): void {
     const { ring, roster, canSetAside } = this.#parts;
     const terms = ring.terms ?? ring.former;
-    const views = peer && this.#parts.viewsOfData();
-    if (!peer || !views || !terms) return;
+    const views = rollback && this.#parts.viewsOfData();
+    if (!rollback || !views || !terms) return;
     const isSetAside =
       canSetAside &&
       roster.own.traits.role !== 'always-on' &&
-      mayStepAside(views, { self: ring.self.peer, alwaysOn: peer });
-    out.emit({ type: 'lineage.rolledBack', peer, isSetAside });
+      mayStepAside(views, { self: ring.self.peer, alwaysOn: rollback.peer });
+    out.emit({ type: 'lineage.rolledBack', ...rollback, isSetAside });
     if (isSetAside) this.#restart(lineageOf(terms), out, { mayLoseData: true });
   }
 

@@ -1,6 +1,7 @@
 import { HISTORIES_KEY } from '../../../../src/core/replication/lineage/histories.ts';
 import type { History } from '../../../../src/core/replication/lineage/lineage-message.ts';
 import { Tabring, type JoinOptions } from '../../../../src/index.ts';
+import { RECOVERIES } from '../../../../src/kit/recoveries.ts';
 import { readStoreFile } from '../../../../src/runtime/store/store-file.ts';
 import { retiredStores } from '../../../../src/snapshots/index.ts';
 
@@ -21,6 +22,11 @@ const page = {
     const { records } = readStoreFile(await bytesOf(file));
     const known = records.find(({ key }) => key === HISTORIES_KEY)?.value as History[] | undefined;
     return (known?.[0]?.count ?? 0) > 0 && (await file.text()).includes(text);
+  },
+
+  /** The records that make gateways wait for a review. */
+  async recoveryCount(): Promise<number> {
+    return (await page.ring.partition(RECOVERIES).range({})).entries.length;
   },
 
   async kept(): Promise<number[]> {
