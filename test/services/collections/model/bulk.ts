@@ -47,8 +47,8 @@ async function direct(
 
 /** Gives the refusal of a file the number of the row that it names, in place of its code. */
 function numbered(call: Promise<number>, headerCount = 0): Promise<number> {
-  return call.catch((error: Error & { readonly line?: number }) => {
-    if (typeof error.line !== 'number') throw error;
+  return call.catch((error: Error & { readonly line?: number; readonly code?: string }) => {
+    if (typeof error.line !== 'number' || error.code === 'outdated') throw error;
     throw Object.assign(new Error(error.message), { code: `row ${error.line - headerCount}` });
   });
 }
@@ -88,7 +88,13 @@ export async function bulk(user: User, call: Bulk, style?: Style): Promise<void>
       user,
       call,
       () => numbered(page.bulk(batch)),
-      terms => importRows(rows, batch, terms),
+      // Only the write finds an upgraded row, so the rows before it may be stored.
+      terms => [
+        ...importRows(rows, batch, terms),
+        ...(deployment.isBehind(release) ? insertAll(rows, batch, terms, ['outdated']) : []).filter(
+          ({ code }) => code === 'outdated',
+        ),
+      ],
     );
   }
 }

@@ -17,6 +17,21 @@ const EXPECTED = [
 
 /** Programs that have shown a fault of the library or of the model. */
 const KEPT: Record<string, Program> = {
+  'the pages of a copy have all rows that share the value of a new unique index': {
+    seed: 2234,
+    schema: { unique: { isLate: true } },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 'c', code: 'y' } },
+      { type: 'put', row: { id: 'b', code: 'y' } },
+      { type: 'put', row: { id: 'a' } },
+      { type: 'put', row: { id: 'd', code: 'y' } },
+      { type: 'disconnect' },
+      { type: 'upgrade' },
+      { type: 'pages', query: { by: 'code' } },
+      { type: 'pages', query: { by: 'code', reverse: true } },
+    ],
+  },
   'an old page saves an edit that overlaps an upgraded row': {
     seed: 306,
     schema: { noOverlap: { openEnd: true }, renamed: 'room' },

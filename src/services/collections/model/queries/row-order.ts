@@ -18,6 +18,8 @@ export interface RowPage {
   readonly isLocal?: boolean;
 }
 
+type Placed = { readonly place: string; readonly row: StoredRow };
+
 type OrderedSpec = QuerySpec & { readonly isReversed: boolean };
 
 /** Filters and sorts rows in memory as the query's index does, and with the same cursors. */
@@ -74,15 +76,16 @@ export class RowOrder {
 
   /** The page of these rows, which may come in any order. Takes linear time for a page of limited size. */
   page(rows: Iterable<StoredRow>, { size, after }: RowWindow): RowPage {
-    let found: { readonly place: string; readonly row: StoredRow }[] = [];
+    let found: Placed[] = [];
     let bound: string | undefined;
     const trim = (): void => {
       found = found.sort((a, b) => this.compare(a.place, b.place)).slice(0, size + 1);
       bound = found[size]?.place;
     };
-    for (const row of rows) {
-      const place = this.placeOf(row);
-      if (place === null || (after !== undefined && this.compare(place, after) <= 0)) continue;
+    for (const { place, row } of this.#plan?.index?.isUnique
+      ? this.#untied(rows)
+      : this.#placed(rows)) {
+      if (after !== undefined && this.compare(place, after) <= 0) continue;
       if (bound !== undefined && this.compare(place, bound) > 0) continue;
       if (found.push({ place, row }) > 2 * size + 2) trim();
     }
@@ -90,6 +93,30 @@ export class RowOrder {
     const last = found.length > size ? found[size - 1]?.place : undefined;
     const end = last === undefined ? null : this.isReversed ? last : behind(last);
     return { rows: found.slice(0, size).map(({ row }) => row), end };
+  }
+
+  *#placed(rows: Iterable<StoredRow>): Generator<Placed> {
+    for (const row of rows) {
+      const place = this.placeOf(row);
+      if (place !== null) yield { place, row };
+    }
+  }
+
+  /**
+   * Rows from before a unique index may share a value, and a cursor between them would skip one. The row with the least
+   * key keeps its place, so that the cursors stay those of the ring.
+   */
+  *#untied(rows: Iterable<StoredRow>): Generator<Placed> {
+    const owners = new Map<string, StoredRow>();
+    const keyOf = (row: StoredRow): string => encodeKey([this.idOf(row)]);
+    for (const { place, row } of this.#placed(rows)) {
+      const other = owners.get(place);
+      const [first, second] =
+        other && compareKeys(keyOf(other), keyOf(row)) < 0 ? [other, row] : [row, other];
+      owners.set(place, first);
+      if (second) yield { place: place + keyOf(second), row: second };
+    }
+    for (const [place, row] of owners) yield { place, row };
   }
 
   #locate(given: StoredRow): string | null {
