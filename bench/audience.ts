@@ -23,7 +23,11 @@ function open(client: Client) {
     collection(client, 'news', { row }),
     collection(client, 'scores', { row }),
   ];
-  return { news, scores, lists: [news.where({}).reverse(), scores.where({})] };
+  return {
+    news,
+    scores,
+    lists: [news.where({}).orderBy('id', { reverse: true }), scores.where({})],
+  };
 }
 
 /** Visitors watch the latest news and a table of scores. Each writer adds news and changes its score, by turns. */
