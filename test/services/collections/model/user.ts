@@ -10,7 +10,7 @@ import {
   withPending,
   type Edit,
 } from './model-edits.ts';
-import { outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
+import { outcomesOf, type Change, type Outcome, type Rows } from './model.ts';
 import type { Release, Row, Style, View, Write } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
@@ -215,16 +215,16 @@ export class User {
     for (const view of (tab.isCut && !tab.isOffline) || !this.isKnown ? [] : this.#views.keys()) {
       const { query, size = 50, optimistic = false } = view;
       const rows = this.rows({ optimistic });
-      const expected = select(rows, query, this.judge.deployment.termsOf(1)).slice(0, size);
+      const expected = this.judge.deployment.resultsOf(rows, query).map(all => all.slice(0, size));
       const excuses = this.judge.deployment.excuses({ type: 'all', query }, this.release, rows);
       const isRight = (): boolean => {
         const state = this.#views.get(view) as Row[] | (Error & { code: string });
-        if (!(state instanceof Error)) return isSameFor(tab, expected, state);
+        if (!(state instanceof Error)) return expected.some(one => isSameFor(tab, one, state));
         return state.code !== 'index-building' && excuses.includes(state.code);
       };
       this.judge.count('view');
       if (await this.tabs.eventually(isRight)) continue;
-      const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected)}`;
+      const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected[0])}`;
       throw new Difference('a view stays wrong', details);
     }
   }
