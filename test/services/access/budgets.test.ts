@@ -102,8 +102,9 @@ describe('the budgets of a gateway, against raw frames', () => {
           [bob, listOf('comments', 1)],
           [bob, listOf('comments', 2)],
           [bob, listOf('comments', 2)],
-        ] as const)
+        ] as const) {
           codes.push((await raw.subscribe(topic)).code);
+        }
         expect(codes.join()).to.equal('denied,ok,ok,busy,denied,ok,ok,busy');
         expect(bob.received).to.match(/at most 2 different live queries[^]*at most 6 live queries/);
         await ann.accept(await post.gateway.invite({ level: 'reader' }));

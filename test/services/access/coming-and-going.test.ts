@@ -82,8 +82,9 @@ describe('signing out', () => {
       const used = await phone.client.people.invite({ person: laptop.id, uses: 5 });
       const tablet = await join(club, used);
       await signOut(laptop);
-      for (const { client } of [laptop, tablet])
+      for (const { client } of [laptop, tablet]) {
         await phone.client.people.removeDevice(client.device);
+      }
       expect([
         await tryLink(club, issued),
         await tryLink(club, used),

@@ -16,8 +16,9 @@ async function openScript(club: Club, post: Post) {
   const { keys, client } = await club.admit('writer');
   const raw = await RawClient.open(club, post, keys);
   const run = async (from: number, to: number): Promise<void> => {
-    for (let at = from; at <= to; at++)
+    for (let at = from; at <= to; at++) {
       expect(await raw.decide(batchOf(raw, at))).to.equal('committed');
+    }
   };
   const isKept = async (at: number): Promise<boolean> => {
     const name = receiptsName(`${client.device}/${hex(at, 24)}`);

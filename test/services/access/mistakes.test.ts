@@ -20,8 +20,9 @@ function boardOf(store: PartitionStore) {
       const put = (row: object) => tasks.in(tx).put({ id: 'a', ...row });
       if (limit === 'row') await put({ text: 'x'.repeat(1_200_000) });
       if (limit === 'index') await put({ title: 'x'.repeat(2_000) });
-      if (limit === 'depth')
+      if (limit === 'depth') {
         await put({ tree: JSON.parse(`${'['.repeat(99)}${']'.repeat(99)}`) as unknown });
+      }
       for (const id of 'abcde') await put({ id, text: 'x'.repeat(1_000_000) });
     },
   });

@@ -15,8 +15,8 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, a
 /** Serves an action that takes `forMs`. `runs` lists the arguments of all its runs at the gateway. */
 async function serveSlowAction(club: Club, forMs: number) {
   const runs: number[] = [];
-  const define = (store: PartitionStore, work = async (_: number): Promise<void> => {}) =>
-    actions(store, 'slow', { work: (_tx, number: number) => work(number) }).work;
+  const define = (store: PartitionStore, work?: (number: number) => Promise<void>) =>
+    actions(store, 'slow', { work: (_tx, number: number) => work?.(number) }).work;
   const ring = await club.join();
   const work = define(ring, number => (runs.push(number), club.sim.sleep(forMs)));
   const post = await club.serve(ring, {

@@ -5,7 +5,8 @@ import { Deferred } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import { Rounds } from '../rounds.ts';
 import type { CallOf } from '../protocol/frames.ts';
-import type { Authority } from './authority.ts';
+import type { User } from '../protocol/levels.ts';
+import type { Authority, Reading } from './authority.ts';
 import {
   GAINS_KEY,
   NO_CHANGES,
@@ -23,11 +24,18 @@ import {
   type PersonRecord,
   type Root,
 } from './records.ts';
-import type { Caller } from './services.ts';
 
 const DEVICE_COUNT_MAX = 10;
 /** Each request uses up to ten keys, and one transaction must have room for all of them. */
 const BATCH_COUNT_MAX = 24;
+
+/** The link of a device that accepts an invitation. */
+interface Applicant {
+  readonly device: string;
+  readonly user: User;
+  readonly reading: Reading;
+  readonly signal: AbortSignal;
+}
 
 interface Request {
   /** The id of the invitation. */
@@ -54,7 +62,7 @@ export class Admissions {
   }
 
   /** Adds the device to a person. Repeating this costs no use. */
-  async accept({ secret, name }: CallOf<'accept'>, caller: Caller): Promise<void> {
+  async accept({ secret, name }: CallOf<'accept'>, caller: Applicant): Promise<void> {
     const { device, signal } = caller;
     const id = await invitationId(this.#ring, secret);
     if (!(await this.#isWorthAPlace(id, caller))) return;
@@ -68,11 +76,12 @@ export class Admissions {
   /** Decides without the shared transaction what cannot admit anybody. False for a call that has already succeeded. */
   async #isWorthAPlace(
     id: string,
-    { device, signal, user, reading: { root } }: Caller,
+    { device, signal, user, reading: { root } }: Applicant,
   ): Promise<boolean> {
     const [ring, names] = [this.#ring, namesOf(root)];
-    if (user.id === null && (await ring.partition(names.invitations).get(id, { signal })))
+    if (user.id === null && (await ring.partition(names.invitations).get(id, { signal }))) {
       return true;
+    }
     // After the invitation, because an earlier attempt of this device may have just used it up.
     const known = await ring.get<DeviceRecord>(names.device(device), { signal });
     if (!known) throw invalidInvitation();

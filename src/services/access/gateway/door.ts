@@ -207,8 +207,9 @@ export class Door {
     const visitorCountMax = Math.floor(countMax * visitorShare);
     const full = (what: string): AccessError =>
       new AccessError('busy', `a gateway has room for ${what} over ${channel.kind} links`);
-    if (this.#count(channel, ({ link }) => link !== null) >= countMax)
+    if (this.#count(channel, ({ link }) => link !== null) >= countMax) {
       throw full(`${countMax} clients`);
+    }
     if (
       isVisitor &&
       this.#count(channel, ({ link }) => link?.user.level === 'visitor') >= visitorCountMax

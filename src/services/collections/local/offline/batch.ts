@@ -71,8 +71,9 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   const clock = environmentOf(ports.store);
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
-    if (++attemptCount > WHOLE_ATTEMPT_COUNT)
+    if (++attemptCount > WHOLE_ATTEMPT_COUNT) {
       actions = actions.slice(0, Math.ceil(actions.length / 2));
+    }
     const partition = tx.partition(ports.receipts.name);
     const [caller, page] = await Promise.all([
       ports.begin(tx, failure ? [] : actions),
