@@ -106,6 +106,30 @@ describe('a client in a page', () => {
     await until(() => gateway.status === 'closed' && latest?.state.client?.status === 'closed');
   });
 
+  it('resumes its copy from the database, and deletes it there when it is denied', async () => {
+    const gateway = await serve(ring, { rules: rulesOf(ring), onError });
+    const { address } = await gateway.create();
+    const own = notesOf(ring);
+    await own.insertAll([{ id: 'a' }, { id: 'b' }]);
+    const idsOf = async (store: PartitionStore) =>
+      (await notesOf(store).localRows()).map(({ id }) => id).sort();
+    const first = await gateway.connect();
+    const { id } = await first.accept(await gateway.invite({ level: 'writer' }));
+    expect(await idsOf(first)).to.deep.equal(['a', 'b']);
+    await first.close();
+
+    await Promise.all([own.delete('a'), own.insert({ id: 'c' })]);
+    const second = await gateway.connect();
+    await untilEqual(() => idsOf(second), ['b', 'c']);
+    await gateway.people.remove(id!);
+    await untilEqual(() => codeOf(idsOf(second)), 'denied');
+    await second.close();
+    const options = { network, address, url: 'ws://127.0.0.1:1/', WebSocket: DeadSocket as never };
+    const third = await connect(options);
+    expect(await codeOf(idsOf(third))).to.equal('unreachable');
+    await third.forget();
+  });
+
   it('keeps its key, its user, its copy and its edits while it is offline, until it forgets them', async () => {
     const gateway = await serve(ring, { rules: rulesOf(ring), onError });
     const { address } = await gateway.create();

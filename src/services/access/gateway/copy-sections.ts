@@ -1,5 +1,7 @@
+import type { Environment } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
+import { sleep } from '../../../kit/waiting.ts';
 import type { RowId } from '../../collections/index.ts';
 import type { StoredRow } from '../../collections/remote/client-side.ts';
 import {
@@ -23,6 +25,9 @@ const TOO_LARGE_RETRY_MS = 300_000;
 /** A peer observes 1,024 runs at most, and live queries need some. 100,000 small rows take up to about 850. */
 const RUN_COUNT_MAX = 900;
 
+/** A reading compares each run with a majority. With many runs, a pause for each keeps the ring free for writes. */
+const [FEW_RUNS_COUNT, RUN_PAUSE_MS] = [32, 2];
+
 /** Throws `too-large` beyond the limits of a copy. */
 export function checkCopySize(rowCount: number, byteCount: number, limits: Limits): void {
   if (rowCount <= limits.copyRowCount && byteCount <= limits.copyBytes) return;
@@ -36,6 +41,12 @@ export class Sections {
   readonly followed = new Set<Section>();
   readonly readings: Rounds<void> = new Rounds(() => this.#read());
   readonly #shared = new Shared<Section>();
+  readonly #environment: Environment;
+  #nextMs = -Infinity;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+  }
 
   /** Without an index that begins with the fields of the scope, the section is the whole collection. */
   take(
@@ -50,6 +61,8 @@ export class Sections {
   }
 
   async #read(): Promise<void> {
+    const pauseMs = this.#nextMs - this.#environment.now();
+    if (pauseMs > 0) await sleep(this.#environment, pauseMs);
     const sections = [...this.followed];
     try {
       await refreshWhole(sections);
@@ -60,6 +73,10 @@ export class Sections {
       }
       return this.#read();
     }
+    const distinct = new Set(
+      sections.flatMap(({ runs }) => Array.from(runs, run => run.observed.content)),
+    );
+    this.#nextMs = this.#environment.now() + (distinct.size - FEW_RUNS_COUNT) * RUN_PAUSE_MS;
     for (const section of sections) section.publish();
   }
 }

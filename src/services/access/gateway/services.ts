@@ -26,8 +26,12 @@ export interface Services {
   readonly reads: SharedReads;
 }
 
-export function sharedRows(_ring: Tabring): Pick<Services, 'sources' | 'sections' | 'reads'> {
-  return { sources: new Shared(), sections: new Sections(), reads: new SharedReads() };
+export function sharedRows(ring: Tabring): Pick<Services, 'sources' | 'sections' | 'reads'> {
+  return {
+    sources: new Shared(),
+    sections: new Sections(ring.environment),
+    reads: new SharedReads(),
+  };
 }
 
 /** A proved link, as its calls and subscriptions use it. */

@@ -20,6 +20,9 @@ const FIRST_CHANGE_MS = 2_000;
 /** With more rows to read in one run, the whole run is read. */
 const SINGLE_COUNT_MAX = 16;
 
+/** A run with more changes since the last refresh is read again. */
+const REPORTED_COUNT_MAX = 4_096;
+
 export interface CachePorts extends SourcePorts, Pick<RowSource, 'open'> {
   /** The form in which the cache keeps what is stored under a key. */
   present(stored: StoredRow, key: string): Promise<StoredRow | undefined>;
@@ -220,6 +223,7 @@ export class RowCache extends RowCopy implements RowSource {
         part.due.set(key, isOwn || !!part.due.get(key));
         part.reported.push({ key, commit: commits?.[at] ?? null });
       }
+      if (part.reported.length > REPORTED_COUNT_MAX) [part.isStale, part.reported] = [true, []];
       if (part.isStale || part.due.size > 0) this.ports.onStale();
     });
     const lacks = (key: string): boolean => {
