@@ -112,15 +112,15 @@ describe('a client in a page', () => {
     const own = notesOf(ring);
     await own.insertAll([{ id: 'a' }, { id: 'b' }]);
     const idsOf = async (store: PartitionStore) =>
-      (await notesOf(store).localRows()).map(({ id }) => id).sort();
+      (await notesOf(store).localRows()).map(({ id }) => id).sort().join();
     const first = await gateway.connect();
     const { id } = await first.accept(await gateway.invite({ level: 'writer' }));
-    expect(await idsOf(first)).to.deep.equal(['a', 'b']);
+    expect(await idsOf(first)).to.equal('a,b');
     await first.close();
 
     await Promise.all([own.delete('a'), own.insert({ id: 'c' })]);
     const second = await gateway.connect();
-    await untilEqual(() => idsOf(second), ['b', 'c']);
+    await untilEqual(() => idsOf(second), 'b,c');
     await gateway.people.remove(id!);
     await untilEqual(() => codeOf(idsOf(second)), 'denied');
     await second.close();
