@@ -10,6 +10,7 @@ import { actions, collection, type PartitionStore } from '../src/services/collec
 import { Simulation } from '../src/simulation/index.ts';
 import { measureSize } from './access-size.ts';
 import { measureSockets } from './access-sockets.ts';
+import { measureCopies } from './copies.ts';
 import { median, medianAndMost, ms } from './quantile.ts';
 import { table, tell, type Row } from './table.ts';
 
@@ -158,6 +159,7 @@ export async function measure(): Promise<string> {
       compare("a client's insert, against a peer's", 0),
       compare("a client's action, against a peer's", 2),
       [`a removal while ${WRITER_COUNT} clients write`, medianAndMost(removed), '1 s'],
+      ...(await measureCopies()),
       await measureSockets(),
       await measureSize(),
     ],

@@ -79,13 +79,14 @@ export function measureCopies(rowCount = 10_000): Promise<Row[]> {
       return kilobytes(byteCount);
     };
     const visit = async (): Promise<void> => {
-      await using client = await connect();
+      const client = await connect();
       const notes = notesOf(client, true);
       await notes.localRows();
       await sim.sleep(2_000);
       const { rows, isLocal } = await notes.where({}).page({ size: 1 });
       const { length } = await notes.localRows();
       if (isLocal || !rows[0] || length !== rowCount) throw new Error('the copy has not arrived');
+      await client.close();
     };
     const [first, reload] = [await bytesOf(visit), await bytesOf(visit)];
     await own.update(idOf(0), { text: `${TEXT}!` });

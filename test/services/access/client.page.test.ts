@@ -112,7 +112,10 @@ describe('a client in a page', () => {
     const own = notesOf(ring);
     await own.insertAll([{ id: 'a' }, { id: 'b' }]);
     const idsOf = async (store: PartitionStore) =>
-      (await notesOf(store).localRows()).map(({ id }) => id).sort().join();
+      (await notesOf(store).localRows())
+        .map(({ id }) => id)
+        .sort()
+        .join();
     const first = await gateway.connect();
     const { id } = await first.accept(await gateway.invite({ level: 'writer' }));
     expect(await idsOf(first)).to.equal('a,b');

@@ -135,7 +135,7 @@ export class ObservedRange {
           if (items.length === 0) return end();
           if (count < GRACE_COUNT_MAX)
             return this.#reader.after(READ_PAUSE_MS, () => tell(count + 1), out);
-          this.#tell(items);
+          this.#tell(items.map(item => ({ ...item, isGap: true })));
           end();
         };
         tell(0);
