@@ -133,8 +133,9 @@ export class ObservedRange {
         const tell = (count: number): void => {
           const items = this.#newsIn(result, before);
           if (items.length === 0) return end();
-          if (count < GRACE_COUNT_MAX)
+          if (count < GRACE_COUNT_MAX) {
             return this.#reader.after(READ_PAUSE_MS, () => tell(count + 1), out);
+          }
           this.#tell(items.map(item => ({ ...item, isGap: true })));
           end();
         };

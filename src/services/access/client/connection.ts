@@ -176,7 +176,10 @@ export class Connection {
     let [remove, throttled]: [() => unknown, Error?] = [() => {}];
     const [isFixed, limitMs] = [!isOnce && timeoutMs !== undefined, timeoutMs ?? TIMEOUT_MS];
     let [cancel, isOver]: [(() => void) | undefined, boolean] = [undefined, false];
-    const pause = (): void => (cancel = void cancel?.());
+    const pause = (): void => {
+      cancel?.();
+      cancel = undefined;
+    };
     const resume = (): void => {
       if (isFixed || isOver) return;
       cancel ??= this.environment.after(limitMs, () =>

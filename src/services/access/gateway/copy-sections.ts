@@ -5,6 +5,7 @@ import { sleep } from '../../../kit/waiting.ts';
 import type { RowId } from '../../collections/index.ts';
 import type { StoredRow } from '../../collections/remote/client-side.ts';
 import {
+  ALL_ROWS,
   planOfScope,
   refreshWhole,
   scopedCache,
@@ -55,7 +56,7 @@ export class Sections {
     limits: Limits,
   ): { readonly value: Section; release(): void } {
     const own = planOfScope(context, scope);
-    const plan = own ?? (planOfScope(context, []) as Plan);
+    const plan = own ?? ALL_ROWS;
     const create = (): Section => new Section(this, context, plan, own && limits);
     return this.#shared.take(JSON.stringify([context.name, own && scope]), create);
   }
@@ -212,8 +213,8 @@ export class Section {
       },
       checkRow: row => {
         const size = this.#size;
-        if (row)
-          [size.rowCount, size.byteCount] = [size.rowCount + 1, size.byteCount + sizeOf(row)];
+        size.rowCount += row ? 1 : 0;
+        size.byteCount += row ? sizeOf(row) : 0;
         if (limits) checkCopySize(size.rowCount, size.byteCount, limits);
       },
       checkRuns: count => {

@@ -59,8 +59,9 @@ export class LinkOutput {
     let [part, byteCount, isAnnounced]: [Value[], number, boolean] = [[], 0, false];
     const send = (frame: GatewayFrame): Promise<void> => {
       const bytes = encodeFrame(frame);
-      if (!this.#pieces || bytes.length <= SMALL_BYTES || this.#signal.aborted)
+      if (!this.#pieces || bytes.length <= SMALL_BYTES || this.#signal.aborted) {
         return this.#sendWhole(bytes);
+      }
       if (!isAnnounced) this.send({ type: 'items', id, items: [] });
       isAnnounced = true;
       return this.#pieces.send(bytes);

@@ -81,7 +81,10 @@ describe('an offline copy that a gateway refuses', () => {
         const next = await comments.where({}).page({ size: 2, after: page.end! });
         expect([count, ...[...page.rows, ...next.rows].map(({ id }) => id)]).to.deep.equal([
           4,
-          ...'abcd',
+          'a',
+          'b',
+          'c',
+          'd',
         ]);
         expect(await comments.update('d', { text: 'new' })).to.include({ text: 'new' });
         expect(await codeOf(comments.localRows())).to.equal('too-large');
@@ -130,7 +133,7 @@ describe('large rows on a slow line', () => {
     it(`travel behind small answers, and do not time out, with ${rowBytes} bytes for each link`, () =>
       Club.run(
         async (club, post) => {
-          const ids = [...'abcdefghijkl'];
+          const ids = 'abcdefghijkl'.split('');
           for (const id of ids) await post.db.photos.insert(photo(id, 'peer'));
           const device = await Device.admit(club, post, 'writer');
           device.bytesPerMs = 100;

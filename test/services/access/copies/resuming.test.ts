@@ -38,7 +38,7 @@ describe('the differences of rows', () => {
   });
 
   it('describe any order by any other', () => {
-    const keys = fc.uniqueArray(fc.constantFrom(...'abcdefgh'));
+    const keys = fc.uniqueArray(fc.constantFrom(...'abcdefgh'.split('')));
     const property = fc.property(keys, keys, (before, after) => {
       const edit = keyEdit(before, after);
       const made = edit.flatMap(key => (typeof key === 'string' ? key : before.slice(...key)));
@@ -113,8 +113,8 @@ describe('the offline copy of a client', () => {
         await club.sim.sleep(2_000);
         expect(await device.db[name].localRows()).to.have.length(19);
         const frames = device.received.map(frame => parseGatewayFrame(frame)!);
-        const others = ['challenge', 'ping'];
-        return frames.filter(({ type }) => !others.includes(type));
+
+        return frames.filter(({ type }) => type !== 'challenge' && type !== 'ping');
       };
       return Club.run(run, { rules });
     };

@@ -79,7 +79,7 @@ for (const [title, near, far] of [
         const shown = { notes: '', news: '' };
         const large = 'x'.repeat(200_000);
         for (const name of ['notes', 'news'] as const) {
-          await own[name].insertAll([...'bc'].map(key => ({ id: key, text: large })));
+          await own[name].insertAll(['b', 'c'].map(key => ({ id: key, text: large })));
           const tell = (rows: readonly { id: string }[]) =>
             (shown[name] = rows.map(one => one.id).join(''));
           db[name].where({}).observe(tell, { onError: () => {} });
