@@ -93,6 +93,24 @@ describe('the offline copy of a client', () => {
       await expectCopy(device, post);
     }));
 
+  it('has nothing of a commit if the line breaks between its collections', () =>
+    Club.run(async (club, post) => {
+      const device = await Device.admit(club, post, 'reader');
+      device.bytesPerMs = 10;
+      await device.bytesOf(() => device.load());
+      await device.bytesOf(() =>
+        post.ring.transaction(async tx => {
+          await post.db.comments.in(tx).insert(text('small', 'peer'));
+          for (const note of many(60, device.id, 600)) await post.db.notes.in(tx).insert(note);
+        }),
+      );
+      device.post = null;
+      device.cut();
+      await device.load();
+      const kept = await Promise.all([device.db.comments.localRows(), device.db.notes.localRows()]);
+      expect(kept).to.deep.equal([[], []]);
+    }));
+
   it('gets the same frames with and without hidden rows', async () => {
     const framesWith = (hiddenCount: number, isIndexed: boolean): Promise<unknown[]> => {
       const name = isIndexed ? 'notes' : 'comments';
@@ -131,6 +149,7 @@ describe('the offline copy of a client', () => {
     const rules = (_: Db, ring: PartitionStore) => [
       allow(open(ring), {
         read: ({ user }) => ({ who: user.id }),
+        author: 'who',
         insert: 'reader',
         delete: 'reader',
       }),
