@@ -7,6 +7,18 @@ import { simulatedDevice, type SimulatedDevice } from '../../../../src/testing/s
 import { Page, type Store } from './page.ts';
 import type { Mode, Program, Release } from './program.ts';
 
+/** A gateway also reports the errors with which the rows refuse an action. */
+const ACTION_CODES = new Set<unknown>([
+  'duplicate',
+  'invalid-argument',
+  'invalid-row',
+  'not-found',
+  'overlap',
+  'referenced',
+  'index-building',
+  'no-index',
+]);
+
 const JOIN = { network: 'model', secret: 'a made-up secret for a simulation' };
 
 /** Whatever must happen at last has this much virtual time. */
@@ -179,7 +191,12 @@ export class Tabs {
     const onError = (error: unknown): void => void this.errors.push(error);
     tab.page = new Page(store, { schema: this.#program.schema, mode: tab.mode, release, onError });
     if (tab !== this.host || !this.all.some(({ device }) => device)) return;
-    this.#gateway = await serve(tab.ring, { rules: tab.page.permissions, onError });
+    this.#gateway = await serve(tab.ring, {
+      rules: tab.page.permissions,
+      onError: error => {
+        if (!ACTION_CODES.has((error as { code?: unknown }).code)) onError(error);
+      },
+    });
     this.#address ||= (await this.#gateway.create()).address;
   }
 }
