@@ -4,11 +4,19 @@ import { mutantsOf, type Area } from './mutant.ts';
 export const copiesArea: Area = {
   name: 'copies',
   tests: [
+    'test/core/replication/observation/catch-up.sim.test.ts',
     'test/services/collections/offline/whole-commits.sim.test.ts',
     'test/services/access/copies/resuming.test.ts',
     'test/services/access/copies/limits.test.ts',
   ],
   mutants: mutantsOf({
+    'src/core/replication/content/partition-reader.ts': {
+      'caught-up-without-majority': {
+        source: `same.length >= majority`,
+        replacement: `true`,
+        why: 'An observation whose owner is cut off claims to have reported all commits.',
+      },
+    },
     'src/services/collections/ring/whole-commits.ts': {
       'copy-with-half-a-commit': {
         source: `if (!isTorn) return;`,

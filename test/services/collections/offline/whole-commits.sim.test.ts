@@ -2,12 +2,13 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { allow, serve } from '../../../../src/services/access/gateway/index.ts';
 import { collection, type PartitionStore } from '../../../../src/services/collections/index.ts';
+import type { StorePartition } from '../../../../src/services/collections/support/store.ts';
 import { SPREAD, untilWhole, World } from '../../../support/world.ts';
 
 /*
  * Goal: an offline copy never holds a part of a commit, so it cannot be cut off with one. Method: a peer moves money
- * between two collections, and between two runs of one. Each state that a copy shows is summed, also while the peer that
- * reads hears nothing from one owner.
+ * between two collections, and between two runs of one, while the reports of some runs reach the reader late. Each state
+ * that a copy shows is compared.
  */
 
 type Account = { id: number; owner: string; cents: number };
@@ -20,6 +21,33 @@ function open(store: PartitionStore, offline = false) {
     accounts: collection<Account>(store, 'accounts', options),
     till: collection<Account>(store, 'till', options),
   };
+}
+
+/** Delays the reports of each run by another time, as its own owner would. To catch up ends the delay. */
+function delayReports(ring: Tabring): void {
+  const partitionOf = ring.partition.bind(ring);
+  let count = 0;
+  ring.partition = ((name: string) => {
+    const partition: StorePartition = partitionOf(name);
+    const observe = partition.observe.bind(partition);
+    partition.observe = (range, observer) => {
+      const [held, delayMs] = [[] as (() => void)[], 150 * (count++ % 4)];
+      const stop = observe(range, (...report) => {
+        const tell = (): void => observer(...report);
+        held.push(tell);
+        ring.environment.after(delayMs, () =>
+          held.splice(0, held.indexOf(tell) + 1).forEach(each => each()),
+        );
+      });
+      const catchUp = async (): Promise<boolean> => {
+        const result = await stop.catchUp!();
+        for (const tell of held.splice(0)) tell();
+        return result;
+      };
+      return Object.assign(() => stop(), { catchUp });
+    };
+    return partition;
+  }) as typeof ring.partition;
 }
 
 async function clientOf(ring: Tabring): Promise<PartitionStore> {
@@ -42,7 +70,7 @@ for (const isClient of [false, true]) {
       const world = new World({ degree: 3, join: SPREAD, network: { latency } });
       const { sim } = world;
       return sim.drive(async () => {
-        const [writer, other] = await world.joinAll(3);
+        const [writer] = await world.joinAll(3);
         await untilWhole(sim);
         const own = open(writer);
         await own.accounts.insertAll(
@@ -50,6 +78,7 @@ for (const isClient of [false, true]) {
         );
         await own.till.insert({ id: 0, owner: 'ann', cents: 0 });
         const reader = await world.join({ role: 'guest' });
+        delayReports(reader);
         const { accounts, till } = open(isClient ? await clientOf(reader) : reader, true);
         await Promise.all([accounts.localRows(), till.localRows()]);
 
@@ -75,10 +104,8 @@ for (const isClient of [false, true]) {
         let step = 0;
         while ((shown.get(0) ?? 0) < 8) {
           expect(step, 'commits before the copy has shown eight').to.be.below(40);
-          await Promise.all([move(++step), sim.sleep(60)]);
+          await Promise.all([move(++step), sim.sleep(200)]);
         }
-        sim.block(other.id, reader.id);
-        for (let count = 0; count < 3; count++) await move(++step);
         await world.until(() => shown.get(2) === step, 60_000);
         await sim.sleep(100);
         expect(states.filter(state => new Set(state).size > 1)).to.deep.equal([]);
