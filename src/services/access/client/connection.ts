@@ -237,9 +237,10 @@ export class Connection {
   #request(entry: Entry): void {
     if (!this.#link) return;
     const bytes = encodeFrame(entry.frame());
-    if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES)
-      this.#link.channel.send(bytes);
-    else entry.onSending(this.#pieces.send(bytes));
+    if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES) {
+      return this.#link.channel.send(bytes);
+    }
+    entry.onSending(this.#pieces.send(bytes));
   }
 
   async #run(): Promise<void> {
@@ -326,8 +327,9 @@ export class Connection {
       const whole = bytes !== 'invalid' && parseGatewayFrame(bytes);
       return whole ? this.#onFrame(whole) : this.#link?.refuse();
     }
-    if (frame.type === 'moment')
+    if (frame.type === 'moment') {
       return this.#requests.forEach(entry => entry.onMoment?.(frame.isBehind));
+    }
     if (frame.type === 'user') {
       this.user = frame.user;
       return this.listeners.emit();
