@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { untilTrue } from '../scripts/lab/processes.ts';
 import { codeOf } from '../src/kit/errors.ts';
 import type { Client } from '../src/services/access/client/index.ts';
-import { collection } from '../src/services/collections/index.ts';
+import { collection, outbox } from '../src/services/collections/index.ts';
 import { WAIT_MS, withMember } from './access-member.ts';
 import { processorMs } from './processor-time.ts';
 import { spread } from './quantile.ts';
@@ -104,6 +104,8 @@ export function measure({ visitorCount, writerCount, seconds }: AudienceSizes): 
       writers.map((client, id) => audience.write(client, id, seconds, (1_000 * id) / writerCount)),
     );
     const cores = (processorMs(member.pid) - usedMs) / (performance.now() - startMs);
+    // A write that has timed out stays in its outbox.
+    await Promise.all(writers.map(client => outbox(client).flush({ timeoutMs: WAIT_MS })));
     tell('the writes have ended');
     const { lists } = open(writers[0] as Client);
     const read = lists.map((list, at) => list.page({ size: at === 0 ? NEWS_COUNT : 1_000 }));
