@@ -99,6 +99,8 @@ class Meetings {
     const known = this.#team.filter(device => device.hasJoined);
     await Promise.all(known.map(arrive));
     await application.checkAvailable(this.#random.pick(known).page!, 'the whole team');
+    // Pages open the files by chance, and a file is rightly lost when none of its keepers has done so for a week.
+    await this.#founder.page!.files();
     await Promise.all(this.#visits.splice(0));
   }
 
