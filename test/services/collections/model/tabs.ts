@@ -131,6 +131,9 @@ export class Tabs {
     if (tab.device) tab.device.online();
     else this.#partition();
     await this.#untilConnected(tab);
+    // A page that was loaded meanwhile answers from its copy until it has reached the ring.
+    const isOnline = (): boolean => outbox(tab.page.store).state.status === 'online';
+    if (tab.isOffline) await this.until('the outbox is online', isOnline);
   }
 
   async reload(tab: Tab, release: Release, { crashes = false } = {}): Promise<void> {
