@@ -1,7 +1,8 @@
 import { expect } from 'chai';
-import { outbox } from '../../../src/services/collections/index.ts';
+import { allow } from '../../../src/services/access/gateway/index.ts';
+import { outbox, RowsSource } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
-import { Club, text, wish, type Guest } from './club.ts';
+import { Club, text, wish, type Guest, type Post } from './club.ts';
 
 async function join(club: Club, invitation: { readonly secret: string }): Promise<Guest> {
   const guest = await club.connect();
@@ -93,7 +94,88 @@ describe('signing out', () => {
     }));
 });
 
+describe('a call about people whose answer is lost', () => {
+  /** Runs `meanwhile` between the call's commit and its repetition on a new link. */
+  async function repeated<T>(
+    [club, { door }]: [Club, Post],
+    call: () => Promise<T>,
+    meanwhile = async (): Promise<void> => {},
+  ): Promise<T> {
+    await club.sim.sleep(1_000); // The link is idle by then.
+    const result = call();
+    await club.sim.sleep(club.delayMs + 1);
+    door.isDown = true;
+    await club.sim.sleep(1_000);
+    await meanwhile();
+    await club.sim.sleep(10_000);
+    door.isDown = false;
+    return result;
+  }
+  const patient = { timeoutMs: 60_000 };
+
+  it('undoes no later change of level, makes one invitation, and signs out', () =>
+    Club.run(async (club, post) => {
+      const { people } = post.gateway;
+      const [{ client }, bob] = [await club.admit('admin'), await club.admit('reader')];
+      const level = async () => (await people.list()).find(({ id }) => id === bob.id)?.level;
+      await repeated(
+        [club, post],
+        () => client.people.setLevel(bob.id, 'admin', patient),
+        async () => {
+          expect(await level()).to.equal('admin');
+          await people.setLevel(bob.id, 'reader');
+        },
+      );
+      expect(await level()).to.equal('reader');
+
+      const invite = () => client.people.invite({ level: 'writer', ...patient });
+      const isOne = async () => void expect(await people.invitations()).to.have.length(1);
+      const invitation = await repeated([club, post], invite, isOne);
+      await isOne();
+      expect(await tryLink(club, invitation)).to.equal('writer');
+
+      await repeated([club, post], () => client.people.removeDevice(client.device, patient));
+      expect(client.user.isRemoved).to.equal(true);
+    }));
+});
+
+describe('a list whose user loses a right and regains it', () => {
+  for (const offline of [false, true]) {
+    it(`drops its rows, and gets them again${offline ? ', with a copy' : ''}`, () =>
+      Club.run(
+        async (club, post) => {
+          await post.db.comments.insert(text('a', 'peer'));
+          const { db, id } = await club.admit('writer', { offline });
+          const [query, told] = [db.comments.where({}), [] as unknown[]];
+          const source = new RowsSource(query);
+          source.listen(() => {});
+          query.observe(rows => told.push(rows.length), { onError: () => told.push('error') });
+          const counts: number[] = [];
+          for (const level of ['writer', 'reader', 'writer'] as const) {
+            await post.gateway.people.setLevel(id, level);
+            await club.sim.sleep(5_000);
+            counts.push(source.state.rows.length);
+          }
+          expect([counts, told.slice(-2)]).to.deep.equal([
+            [1, 0, 1],
+            ['error', 1],
+          ]);
+        },
+        { rules: db => [allow(db.comments, { read: 'writer' })] },
+      ));
+  }
+});
+
 describe('forget', () => {
+  it('also returns an edit that was rejected before the call', () =>
+    Club.run(async club => {
+      const { db, client } = await club.admit('reader', { offline: true });
+      await db.comments.insert(text('a', 'another'));
+      await outbox(client).flush();
+      expect(await codeOf(client.forget({ force: false }))).to.equal('unsent');
+      expect((await client.forget()).map(({ name }) => name)).to.deep.equal(['comments.insert']);
+    }));
+
   it('sends the pending edits first, also just after the gateway has come back', () =>
     Club.run(async (club, post) => {
       const { db, id, client } = await club.admit('writer', { offline: true });

@@ -14,6 +14,7 @@ function boardOf(store: PartitionStore) {
   const tasks = collection(store, 'tasks', { indexes: { byTitle: ['title'] } });
   const board = actions(store, 'board', {
     archive: (tx, project: string) => tasks.in(tx).where({ project }).all(),
+    forgetful: (_tx, id: string) => tasks.put({ id }),
     hang: (_tx, _args: null) => new Promise(() => {}),
     /** The gateway meets these limits, and the client does not. */
     async exceed(tx, limit: string) {
@@ -35,6 +36,7 @@ function rules(_: unknown, ring: PartitionStore) {
   return [
     allow(tasks, { read: 'reader', insert: 'writer' }),
     allow(board.archive, terms),
+    allow(board.forgetful, terms),
     allow(board.hang, terms),
     allow(board.exceed, terms),
   ];
@@ -54,6 +56,27 @@ describe("a gateway's onError", () => {
         expect(await messageOf(board.archive('garden').committed)).not.to.contain('project');
         expect(errors).to.have.length(1);
         expect(String(errors.pop())).to.contain('project');
+      },
+      { rules },
+    ));
+
+  it('hears of a write without in(tx), also as the first statement of an action', () =>
+    Club.run(
+      async (club, { errors, ring }) => {
+        const { board } = boardOf((await club.admit('writer')).client);
+        expect(await codeOf(board.forgetful('a').committed)).to.equal('invalid-argument');
+        expect(String(errors.pop())).to.contain('in(tx)');
+        expect(await boardOf(ring).tasks.get('a')).to.equal(undefined);
+      },
+      { rules },
+    ));
+
+  it('is not needed for an action that cannot be saved, whose caller awaits only the commit', () =>
+    Club.run(
+      async club => {
+        const { board } = boardOf((await club.admit('writer')).client);
+        expect(await messageOf(board.archive('x'.repeat(1_700_000)).committed)).to.contain('1.5');
+        await club.sim.sleep(1_000); // An unhandled rejection of `saved` would fail the test by now.
       },
       { rules },
     ));

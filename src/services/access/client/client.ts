@@ -1,4 +1,5 @@
 import type { Environment, Lineage } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
@@ -119,7 +120,14 @@ export class Client extends Resource {
     this.device = device;
     this.environment = environment;
     this.storagePrefix = identity.storagePrefix;
-    this.people = new People((call, options) => connection.call(call, options));
+    this.people = new People((call, options) => {
+      // A repetition of the other calls changes nothing.
+      const needsNonce = call.type === 'invite' || call.type === 'setLevel';
+      return connection.call(
+        needsNonce ? { ...call, nonce: randomHex(environment, 16) } : call,
+        options,
+      );
+    });
     this.#parts = parts;
     this.#connection = connection;
     this.#identity = identity;

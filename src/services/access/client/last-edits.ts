@@ -14,7 +14,7 @@ interface Terms {
   readonly limitMs: number;
 }
 
-/** Sends the pending edits while that makes progress. Returns those that have not committed. */
+/** Sends the pending edits while that makes progress. Returns the rejected ones, and those still pending. */
 export async function sendLastEdits(
   store: PartitionStore,
   connection: Connection,
@@ -42,7 +42,6 @@ export async function sendLastEdits(
     await engine.flush(late);
   };
   let state = await read();
-  const ids = new Set(state.pending.map(({ id }) => id));
   for (let count = Infinity; state.pending.length > 0 && state.pending.length < count;) {
     const timeoutMs = Math.floor(Math.min(STALL_MS, endMs - environment.now()));
     if (timeoutMs <= 0) break;
@@ -51,5 +50,5 @@ export async function sendLastEdits(
     await Promise.allSettled([withTimeout(environment, { signal, timeoutMs }, AccessError, flush)]);
     state = await read();
   }
-  return [...state.rejected.filter(({ id }) => ids.has(id)), ...state.pending];
+  return [...state.rejected, ...state.pending];
 }

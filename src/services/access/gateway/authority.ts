@@ -52,7 +52,7 @@ const REASONS: Record<Exclude<Verdict, 'serving'>, string> = {
   'no-address': 'the network has no address yet: call gateway.create() once',
   outdated: 'another gateway has rules of a higher version: reload this page',
   'needs-review':
-    'the network was restored or continued without a majority: review its people, and call gateway.resume()',
+    'the network was restored, rolled back or continued without a majority: review its people, and call gateway.resume()',
 };
 
 /**

@@ -17,6 +17,11 @@ function isRowCall(call: Call): call is RowCall {
   return ['read', 'count', 'whole', 'sync'].includes(call.type);
 }
 
+/** Whether the caller repeats its own removal, whose answer was lost. */
+function isOwnRemoval(call: Call, { device, user }: Caller): boolean {
+  return user.isRemoved && call.type === 'removeDevice' && call.id === device;
+}
+
 /** Whether an outbox needs the call, or a visitor needs it in order to write. */
 export function isForWrites({ type }: Call): boolean {
   return ['send', 'receipts', 'hasMerged', 'accept'].includes(type);
@@ -76,6 +81,7 @@ export class Calls {
         await caller.confirm(); // Tells the client its user.
         return DONE;
       default: {
+        if (isOwnRemoval(call, caller)) return DONE;
         // A call that is denied anyway begins no transaction.
         if (!mayAsk(call, caller.user) && !mayAsk(call, await caller.confirm())) throw denied();
         const answer = await registry.run(call, device, { signal });

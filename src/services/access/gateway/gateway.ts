@@ -25,7 +25,7 @@ import { sharedRows, type Services } from './services.ts';
  * - `no-address`: nobody has called `create` yet.
  * - `no-majority`: it cannot read the ring.
  * - `outdated`: another gateway has a higher `version`. Reload the page.
- * - `needs-review`: the network was restored, or continues without a majority. See `resume`.
+ * - `needs-review`: the network was restored or rolled back, or continues without a majority. See `resume`.
  * - `closed`: it was closed, or its ring was left.
  */
 export type GatewayStatus =

@@ -49,6 +49,8 @@ export type PersonRecord = {
   readonly invitation: string;
   /** Grows when the person stops being an admin. */
   readonly term: number;
+  /** Those of the latest calls of `setLevel`, so that a repeated one does not undo a later one. */
+  readonly nonces?: readonly string[];
   readonly devices: readonly {
     readonly id: string;
     readonly label: string;

@@ -28,6 +28,8 @@ const OPEN_COUNT_MAX = { person: 20, admin: 1_000 };
 /** One transaction deletes at most this many dead invitations. `accept` refuses the others all the same. */
 const PURGE_COUNT_MAX = 50;
 
+const NONCE_COUNT_MAX = 4;
+
 /** One attempt of a call. `actor` is the calling person; null for a peer. */
 interface Step {
   readonly tx: Transaction;
@@ -58,7 +60,7 @@ export class Registry {
 
   /** `device` is null for a call of this peer. */
   async run(call: PeopleCall, device: string | null, wait: Wait): Promise<Answer> {
-    const secret = randomHex(this.#ring.environment, 32);
+    const secret = await this.#secretOf(call, device);
     const id = call.type === 'invite' ? await invitationId(this.#ring, secret) : '';
     const time = sharedTime(this.#ring);
     // A removal does not depend on the time, and must not wait for other clocks.
@@ -91,6 +93,12 @@ export class Registry {
           return removeDevice(step, call.id).then(() => DONE);
       }
     }, wait);
+  }
+
+  /** A repeated call makes the same invitation. With the device in the hash, no call can replace that of another. */
+  async #secretOf(call: PeopleCall, device: string | null): Promise<string> {
+    if (call.type !== 'invite' || !call.nonce) return randomHex(this.#ring.environment, 32);
+    return ((await invitationId(this.#ring, `${device} ${call.nonce}`)) + call.nonce).slice(0, 64);
   }
 }
 
@@ -186,17 +194,19 @@ async function revoke(step: Step, id: string): Promise<void> {
   if (invitation) open.delete(id);
 }
 
-async function setLevel(step: Step, { id, level }: CallOf<'setLevel'>): Promise<void> {
+async function setLevel(step: Step, { id, level, nonce }: CallOf<'setLevel'>): Promise<void> {
   const { tx, root } = step;
   const person = await readPerson(tx, root, id);
   if (!person) throw unknown('person');
-  if (person.level === level) return;
+  const { nonces = [] } = person;
+  if (person.level === level || (nonce && nonces.includes(nonce))) return;
   const isDemoted = person.level === 'admin';
   if (isDemoted) await purge(step, ({ issuer, term }) => issuer === id && term !== null);
   tx.partition<PersonRecord>(namesOf(root).people).put(id, {
     ...person,
     level,
     term: person.term + Number(isDemoted),
+    ...(nonce && { nonces: [...nonces, nonce].slice(-NONCE_COUNT_MAX) }),
   });
   tx.put(ROOT_KEY, withChange(root, id));
 }

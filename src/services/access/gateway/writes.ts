@@ -164,7 +164,11 @@ export class BatchWriter {
   async #run(tx: Transaction, action: WireAction, user: User): Promise<Value> {
     const { rules } = this.#services;
     this.#called = null;
-    if (action.kind === 'named') return this.#call(tx, action, user).then(() => null);
+    // Awaited, so that the stack trace shows the transaction to a write that lacks `in(tx)`.
+    if (action.kind === 'named') {
+      await this.#call(tx, action, user);
+      return null;
+    }
     const served = rules.collection(action.group);
     const rule = rules.rowRule(served, action.name, user);
     const step = await this.#stepOf(action);

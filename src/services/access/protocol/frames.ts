@@ -84,6 +84,9 @@ const actionSchema = v.object({
   ),
 });
 
+/** Random, and the same when a client repeats the call after a break. */
+const nonce = v.exactOptional(matching(/^[0-9a-f]{32}$/, '32 hexadecimal digits'));
+
 export const peopleCallSchema = v.variant('type', [
   kind('invite', {
     level: v.nullable(memberLevel),
@@ -91,11 +94,12 @@ export const peopleCallSchema = v.variant('type', [
     label,
     uses: integer(1, 10_000, 'an integer from 1 to 10000'),
     expiresInMs: v.nullable(integer(1, 2 ** 48, 'a positive integer or null')),
+    nonce,
   }),
   kind('list', {}),
   kind('invitations', {}),
   kind('revoke', { id }),
-  kind('setLevel', { id, level: memberLevel }),
+  kind('setLevel', { id, level: memberLevel, nonce }),
   kind('remove', { id }),
   kind('removeDevice', { id }),
 ]);

@@ -1,4 +1,5 @@
 import { Handle } from '../../../kit/closing.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../model/queries/keep-identity.ts';
 import type { Query } from '../query.ts';
@@ -15,7 +16,7 @@ export interface RowsState<Row> {
   readonly pending: ReadonlySet<RowId>;
   /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
   readonly isLocal: boolean;
-  /** The error of the last read, or null. `rows` keeps its previous value after an error. */
+  /** The error of the last read, or null. `rows` keeps its previous value, unless the read was denied. */
   readonly error: unknown;
 }
 
@@ -78,7 +79,10 @@ export class RowsSource<Row> extends Handle {
       this.#state = state;
       listener();
     };
-    const onError = (error: unknown): void => change({ ...this.#state, isLoading: false, error });
+    const onError = (error: unknown): void => {
+      const kept = codeOf(error) === 'denied' ? RowsSource.LOADING : this.#state;
+      change({ ...kept, isLoading: false, error });
+    };
     const size = this.#size === undefined ? {} : { size: this.#size };
     try {
       return this.#query.observe(

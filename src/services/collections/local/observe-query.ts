@@ -1,3 +1,4 @@
+import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
@@ -65,6 +66,7 @@ export function observeQuery(
       };
     },
     onError(error) {
+      if (codeOf(error) === 'denied') read = told = undefined; // The observer hears when the rows are allowed again.
       if (optimistic) told = undefined; // A view shows the error until it is told rows again.
       tell(() => (onError ? onError(error) : environment.reportError(error)));
     },

@@ -81,11 +81,15 @@ export function actions<
     if (ring.isInTransaction === undefined) reportOutsideWrite(`${name}.${action}`);
     const own = copyOf(args);
     const ticket = withEngine(ring, engine => engine.call(group, action, own));
+    const commit = ticket.then(({ committed }) => committed);
+    commit.catch(() => {}); // `saved` or the outbox reports it.
     const result: ActionCall = {
       saved: ticket.then(({ saved }) => saved).then(() => {}),
-      committed: ticket.then(({ committed }) => committed),
+      get committed() {
+        result.saved.catch(() => {}); // This caller gets the same error here.
+        return commit;
+      },
     };
-    result.committed.catch(() => {}); // `saved` or the outbox reports it.
     const recorded = ticket.then(async ({ id, saved }) => ({
       changes: (await saved).changes,
       id: await id,
