@@ -43,6 +43,13 @@ export const offlineArea: Area = {
         why: 'A read misses a write that this tab has awaited.',
       },
     },
+    'src/services/collections/local/offline/table.ts': {
+      'edit-follows-outbox-read': {
+        source: `if (!isUnseen) this.doubt(key);`,
+        replacement: `this.doubt(key);`,
+        why: "An edit goes to another person's row, which only the outbox has met.",
+      },
+    },
     'src/services/collections/local/offline/dependencies.ts': {
       'edit-of-another-row': {
         source: `if (before && known && isAnotherRow(before, known, own))`,

@@ -175,9 +175,16 @@ export class PendingView {
     const read = new Map(page.rows.map(row => [order.idOf(row), row]));
     const changed = new Map<RowId, StoredRow | undefined>();
     const affected = new Set<RowId>();
+    const isInside = (row: StoredRow): boolean => {
+      const place = order.placeOf(row);
+      // Rows that were not read may come before a row that lies behind the page.
+      return place !== null && (page.end === null || order.compare(place, page.end) <= 0);
+    };
     for (const { id, base, apply } of this.writes) {
       if (id === undefined) continue;
-      const row = apply(changed.has(id) ? changed.get(id) : (read.get(id) ?? base));
+      // A row that the page lacks, although it would belong there, has been deleted or changed since.
+      const outside = base && !isInside(base) ? base : undefined;
+      const row = apply(changed.has(id) ? changed.get(id) : (read.get(id) ?? outside));
       changed.set(id, row);
       if (read.has(id) || (row && order.placeOf(row) !== null)) affected.add(id);
     }
@@ -186,10 +193,7 @@ export class PendingView {
     if (affected.size === 0) return page;
     for (const id of affected) {
       const row = changed.get(id);
-      const place = row ? order.placeOf(row) : null;
-      // Rows that were not read may come before a row that lies behind the page.
-      const isInside = place !== null && (page.end === null || order.compare(place, page.end) <= 0);
-      if (row && isInside) read.set(id, row);
+      if (row && isInside(row)) read.set(id, row);
       else read.delete(id);
     }
     const { rows, end } = order.page(read.values(), this.#window);

@@ -31,8 +31,8 @@ export interface OperationContext extends RowContext {
   auditSoon(): void;
   /** The ring's side of another collection of this page. */
   ringOf(declared: RowContext): Backend & { readonly context: OperationContext };
-  /** Hears of what is about to be written. */
-  onWrite(key: string): void;
+  /** Hears of what is about to be written. `isUnseen`: the application does not get the row, as in upkeep or an action. */
+  onWrite(key: string, isUnseen?: boolean): void;
 }
 
 /** A declared constraint, with the parent of a reference in the ring. */

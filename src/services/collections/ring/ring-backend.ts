@@ -101,7 +101,7 @@ export class RingBackend implements Backend {
       history: () => this.#barrier.history,
       auditSoon: () => this.#reunion.hurry(),
       ringOf,
-      onWrite: key => this.#caches.forEach(cache => cache.onWrite(key)),
+      onWrite: (key, isUnseen) => this.#caches.forEach(cache => cache.onWrite(key, isUnseen)),
     };
     this.context = context;
     backends.set(context, this);

@@ -100,10 +100,10 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   /** This tab is about to write the row, and wants to find what it has written. */
-  onWrite(key: string): void {
+  onWrite(key: string, isUnseen = false): void {
     if (this.ports.section) return; // Its user calls `catchUp`.
     this.#ownWrites.set(key, this.#layout.environment.now() + LAG_MS_MAX);
-    this.ports.onWrite?.(key);
+    this.ports.onWrite?.(key, isUnseen);
   }
 
   suspect(keys?: readonly string[]): void {

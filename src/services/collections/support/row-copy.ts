@@ -59,8 +59,8 @@ export interface RowSource extends RowCopy {
 export interface SourcePorts {
   /** There is something for `refresh` to do. */
   onStale(): void;
-  /** A transaction of this tab is about to write the row. */
-  onWrite?(key: string): void;
+  /** A transaction of this tab is about to write the row. `isUnseen`: the application does not get it. */
+  onWrite?(key: string, isUnseen: boolean): void;
   /** The rows that this browser has, which a gateway need not send again. */
   kept?(): ReadonlyMap<string, StoredRow>;
   /** The user of a client has changed, and may read other rows now. */

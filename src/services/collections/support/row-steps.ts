@@ -18,6 +18,10 @@ export const stepFilters = new WeakMap<
   (context: RowContext, step: RowStep) => RowStep
 >();
 
+export function runsActions(tx: StoreTransaction): boolean {
+  return stepFilters.has(tx);
+}
+
 function validRow({ validator, environment }: RowContext, input: unknown): Promise<NewRow> {
   return validator.validate(input, newCreation(environment));
 }

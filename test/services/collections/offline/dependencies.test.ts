@@ -7,6 +7,7 @@ import {
   outbox,
   UndoManager,
 } from '../../../../src/services/collections/index.ts';
+import { Draft } from '../../../../src/services/collections/support/row-steps.ts';
 import { codeOf } from '../tasks.ts';
 import { drawings, Household } from './household.ts';
 import type { SimulatedBrowser } from './simulated-browser.ts';
@@ -180,6 +181,35 @@ describe('an offline edit', () => {
       await reconnect();
       const [undone, edit] = ann.box.state.rejected;
       expect([edit?.error.dependsOn, await bob.get(7)]).to.deep.equal([undone!.id, THEIRS]);
+    }));
+
+  it("does not apply to a new row that only its tab's outbox has met", () =>
+    offline([{ id: 7, name: 'Ann' }], async ({ ann, bob, reconnect }) => {
+      await reconnect();
+      let edit: Promise<unknown> | undefined;
+      let meet!: () => void;
+      const met = new Promise<void>(resolve => (meet = resolve));
+      let goOn!: () => void;
+      const replaced = new Promise<void>(resolve => (goOn = resolve));
+      const { book } = actions(ann.ring, 'slow', {
+        async book(tx) {
+          if (!(tx instanceof Draft)) await Promise.all([meet(), replaced]);
+          await ann.seats
+            .in(tx)
+            .insert({ id: 7, name: 'Ann' })
+            .catch(() => {});
+          if (!(tx instanceof Draft))
+            ann.ring.environment.after(0, () => (edit ??= ann.seats.delete(7)));
+        },
+      });
+      const { committed } = book();
+      await met;
+      await Promise.all([bob.delete(7), bob.insert(THEIRS)]);
+      goOn();
+      await committed;
+      await edit;
+      await ann.box.flush();
+      expect([ann.codes(), await bob.get(7)]).to.deep.equal([[DEPENDS], THEIRS]);
     }));
 
   it('applies to a new row that its tab has read or written before the copy has it', () =>

@@ -1,6 +1,12 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { collection, RowsSource, type Query } from '../../../../src/services/collections/index.ts';
+import {
+  actions,
+  collection,
+  outbox,
+  RowsSource,
+  type Query,
+} from '../../../../src/services/collections/index.ts';
 import { codeOf, task, tasksOf } from '../tasks.ts';
 import { drawings, Household } from './household.ts';
 
@@ -61,6 +67,28 @@ describe('pending writes of any collection', () => {
         '0,a,c,d,z',
       );
       await Promise.all(last);
+    }));
+
+  it('do not bring back a row that a later action has deleted', () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      const notes = collection(ring, 'notes', { offline: true });
+      const { drop } = actions(ring, 'notes', { drop: tx => notes.in(tx).delete(1) });
+      await notes.insert({ id: 1 });
+      await outbox(ring).flush();
+      const seen = drawings(notes.where({}));
+      await household.until(() => seen.length > 0);
+      // The disk is slow, so both are shown before either is saved.
+      let isSaved = false;
+      const saving = notes.update(1, { text: 'new' }).then(() => (isSaved = true));
+      drop();
+      const hidden = new Promise(resolve => {
+        notes
+          .where({})
+          .observe(rows => rows.length === 0 && resolve(isSaved), { optimistic: true });
+      });
+      expect(await hidden).to.equal(false);
+      await saving;
     }));
 
   it('show converted values, and apply a function once', () =>

@@ -194,8 +194,9 @@ export class Table {
       onStale: this.#onStale,
       kept: () => this.stored,
       onUserChange: () => (this.userChangeCount += 1),
-      onWrite: key => {
-        this.doubt(key);
+      onWrite: (key, isUnseen) => {
+        // Otherwise the next edit would go to a row that has replaced the one on the screen.
+        if (!isUnseen) this.doubt(key);
         if (!this.isPending(key)) this.directWriteMs = this.context.environment.now();
       },
       onLatest: latest => latestVersion(this.context.store, this.name, latest),

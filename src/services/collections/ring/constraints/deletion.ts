@@ -13,6 +13,7 @@ import { unusable } from '../../support/query-steps.ts';
 import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
 import { allOf } from '../writes/entry-writer.ts';
 import { changesOf } from '../../support/row-changes.ts';
+import { runsActions } from '../../support/row-steps.ts';
 import { writeRow } from '../writes/row-writer.ts';
 import { otherCollection, readAhead, untilTakenOver } from './other-collections.ts';
 
@@ -112,7 +113,7 @@ export async function deleteDependents(
 ): Promise<void> {
   const recorded = changesOf(tx);
   const remove = async (context: OperationContext, id: RowId): Promise<void> => {
-    context.onWrite(rowKey(id));
+    context.onWrite(rowKey(id), runsActions(tx));
     let before: StoredRow | undefined;
     await writeRow(context.layout, tx, id, async found => {
       before = recorded && found && (await context.validator.current(found));

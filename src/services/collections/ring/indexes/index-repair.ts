@@ -125,7 +125,7 @@ async function restoreEntry(
     removeStale(layout, tx, unique, entry),
   );
   if (!(await conflicts.record(tx, { id, row, fields: free.fields }))) return false;
-  context.onWrite(rowKey(id));
+  context.onWrite(rowKey(id), true);
   await writeRow(layout, tx, id, () => free.row);
   return true;
 }

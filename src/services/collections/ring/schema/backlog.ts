@@ -34,7 +34,7 @@ export async function migrateRow(
   const { indexes } = await layout.schema(bounds.schema);
   const row = withFolded(indexes, await validator.current(value as StoredRow));
   if (isSameValue(row, value)) return;
-  onWrite(key);
+  onWrite(key, true);
   // A write of the same transaction may have changed the row meanwhile.
   const change: RowChange = found => (isSameValue(found, value) ? row : found);
   await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);

@@ -107,7 +107,7 @@ export class TakeOver {
       for (const [i, { id }] of rows.entries()) {
         const row = found[i] as StoredRow | undefined;
         if (!row) continue; // Another tab was faster.
-        this.#context.onWrite(rowKey(id));
+        this.#context.onWrite(rowKey(id), true);
         if (!(await this.#insert(tx, { id, row }))) return null; // Such a large row is alone in its batch.
         old.delete(rowKey(id));
         count += 1;

@@ -4,6 +4,7 @@ import type { SchemaRecord } from '../../model/schema-record.ts';
 import { visible } from '../../model/schema/row-validator.ts';
 import type { RowStep } from '../../support/backend.ts';
 import { changesOf } from '../../support/row-changes.ts';
+import { runsActions } from '../../support/row-steps.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { writeChecked } from '../constraints/checked-write.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -28,7 +29,7 @@ export async function applySteps(
     tx,
     known ? prepareRow(layout, tx, { id, row: known }) : layout.rows.locate(tx, rowKey(id)),
   );
-  context.onWrite(rowKey(id));
+  context.onWrite(rowKey(id), runsActions(tx));
   const isAlone = steps.length === 1;
   const ruled = isAlone ? [] : constrainedFields(await layout.schema(1));
   const results: PromiseSettledResult<unknown>[] = [];
