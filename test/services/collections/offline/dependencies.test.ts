@@ -193,13 +193,14 @@ describe('an offline edit', () => {
       const replaced = new Promise<void>(resolve => (goOn = resolve));
       const { book } = actions(ann.ring, 'slow', {
         async book(tx) {
-          if (!(tx instanceof Draft)) await Promise.all([meet(), replaced]);
+          const isReal = !(tx instanceof Draft);
+          if (isReal) meet();
+          if (isReal) await replaced;
           await ann.seats
             .in(tx)
             .insert({ id: 7, name: 'Ann' })
             .catch(() => {});
-          if (!(tx instanceof Draft))
-            ann.ring.environment.after(0, () => (edit ??= ann.seats.delete(7)));
+          if (isReal) ann.ring.environment.after(0, () => void (edit ??= ann.seats.delete(7)));
         },
       });
       const { committed } = book();
