@@ -41,12 +41,14 @@ class PendingWrites {
   readonly views = new Set<PendingView>();
   /** The function of an update gets the row with the previews of the earlier ones. */
   readonly #previews = new Turns();
+  readonly #byStep = new WeakMap<Promise<RowStep>, PendingWrite>();
   #isRedrawDue = false;
 
   /** Shows a write until `written` rejects, or until it resolves and the view has been read again. */
   add(context: RowContext, call: RowCall, step: Promise<RowStep>, written: Promise<unknown>): void {
     const write: PendingWrite = { apply: row => row };
     for (const { writes } of [this, ...this.views]) writes.add(write);
+    this.#byStep.set(step, write);
     void written.then(
       () => {
         this.writes.delete(write);
@@ -59,6 +61,14 @@ class PendingWrites {
     );
     // A write without a preview shows when it is committed. If it is invalid, the call itself reports that.
     this.#preview(context, write, call, step).catch(() => {});
+  }
+
+  /** An offline copy shows this write from now on. Drawn twice, it could land on a row that has replaced its own. */
+  handOver(step: Promise<RowStep>): void {
+    const write = this.#byStep.get(step);
+    if (!write) return;
+    this.writes.delete(write);
+    for (const view of this.views) view.onIncluded(write);
   }
 
   /** Has no `await` before a patch or a deletion is drawn. */
@@ -152,10 +162,15 @@ export class PendingView {
     views.add(this);
   }
 
+  /** A reading that begins now includes the write. */
+  onIncluded(write: PendingWrite): void {
+    this.#committed.add(write);
+  }
+
   onCommit(write: PendingWrite): void {
     const isShown = write.id !== undefined && this.#affected?.has(write.id) !== false;
     if (!isShown) return void this.writes.delete(write);
-    this.#committed.add(write);
+    this.onIncluded(write);
     this.ports.reread?.();
   }
 

@@ -91,6 +91,25 @@ describe('pending writes of any collection', () => {
       await saving;
     }));
 
+  it('are not drawn on a row that a later action puts in place of theirs', () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      const notes = collection(ring, 'notes', { offline: true });
+      const { renew } = actions(ring, 'notes', {
+        async renew(tx) {
+          await notes.in(tx).delete(1);
+          await notes.in(tx).insert({ id: 1, isNew: true });
+        },
+      });
+      await notes.insert({ id: 1 });
+      await outbox(ring).flush();
+      const seen = drawings(notes.where({}));
+      await household.until(() => seen.length > 0);
+      await Promise.all([notes.update(1, { text: 'old' }), renew().committed]);
+      const news = seen.flat().filter(row => row['isNew']);
+      expect(new Set(news.map(row => row['text']))).to.deep.equal(new Set([undefined]));
+    }));
+
   it('show converted values, and apply a function once', () =>
     Household.withHost(async household => {
       const [, ring] = await household.open('ann');

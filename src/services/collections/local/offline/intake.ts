@@ -82,10 +82,16 @@ export class Intake {
   }
 
   /** Saves an action, or refuses it if it fails on the local rows. */
-  write(prepare: () => Intent | Promise<Intent>, options: WaitOptions): Promise<DraftRun> {
+  write(
+    prepare: () => Intent | Promise<Intent>,
+    options: WaitOptions,
+    onShown = (): void => {},
+  ): Promise<DraftRun> {
     return withTimeout(this.#ports.environment, options, CollectionError, signal => {
       const intent = unlessAborted(Promise.resolve(prepare()), signal);
-      return this.add(intent, { mustSucceed: true, signal }).saved;
+      const { id, saved } = this.add(intent, { mustSucceed: true, signal });
+      id.then(onShown, () => {}); // `saved` reports it.
+      return saved;
     });
   }
 

@@ -20,6 +20,7 @@ import type { RowCopy } from '../../support/row-copy.ts';
 import { hasFunction } from '../../support/row-steps.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import { inTime, PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
+import { pendingOf } from '../pending-writes.ts';
 import { leftError } from './errors.ts';
 import { isTransient } from './failures.ts';
 import type { Intake } from './intake.ts';
@@ -165,7 +166,8 @@ export class OfflineCollection implements Rows {
     const prepare = () =>
       Promise.all([step, loaded]).then(([prepared]) => rowIntent(this.#context, call, prepared));
     try {
-      return (await intake.write(prepare, options)).result;
+      const onShown = (): void => pendingOf(this.#context).handOver(step);
+      return (await intake.write(prepare, options, onShown)).result;
     } catch (error) {
       if (codeOf(error) === 'incomplete' && this.#table.isTooLarge) return direct();
       throw error;
