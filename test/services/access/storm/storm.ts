@@ -298,7 +298,13 @@ class AccessStorm extends Club {
         this.posts.filter(post => !post.door.isDown && post !== this.#victim?.post),
       );
       try {
-        return await call(gateway, this.#apps.get(ring) as ReturnType<typeof openLogs>);
+        // A bystander's call may still be open when the next fault crashes this peer, and would never settle.
+        const called = call(gateway, this.#apps.get(ring) as ReturnType<typeof openLogs>);
+        const ended = await this.sim.whileOpen(
+          ring,
+          called.then(result => ({ result })),
+        );
+        if (ended) return ended.result;
       } catch (error) {
         if (!isRetryable(error)) throw error;
       }
