@@ -46,9 +46,12 @@ export class Desks {
     const removals = collection(ring, 'removals', { row: REMOVAL, offline: true });
     const { remove } = actions(ring, 'desks', {
       remove: async (tx, { id, token }: { id: number; token: string }) => {
+        // A removal that finds no local row in its first run has seen none.
+        const isFirst = tx instanceof Draft && this.#saw.get(token) === '';
+        if (isFirst) this.#saw.delete(token);
         const desk = await desks.in(tx).get(id);
         if (!desk) return;
-        if (tx instanceof Draft && this.#saw.get(token) === '') this.#saw.set(token, desk.owner);
+        if (isFirst) this.#saw.set(token, desk.owner);
         await desks.in(tx).delete(id);
         await removals.in(tx).put({ id: token, owner: desk.owner });
       },
@@ -71,8 +74,6 @@ export class Desks {
       }
       this.#saw.set(token, '');
       await remove({ id, token }).saved;
-      // A removal that has found no local row at first has seen none.
-      if (this.#saw.get(token) === '') this.#saw.delete(token);
       return desks.insert({ id, owner: token });
     };
     return {
