@@ -19,11 +19,11 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 272_000,
-  joined: 202_000,
-  joinedOthers: 230_000,
-  joinedSignaling: 256_000,
-  elements: 306_000,
+  library: 270_000,
+  joined: 201_000,
+  joinedOthers: 228_000,
+  joinedSignaling: 254_000,
+  elements: 305_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */
