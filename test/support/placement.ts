@@ -1,3 +1,4 @@
+import { seniorOf } from '../../src/core/replication/views/view.ts';
 import type { JoinOptions } from '../../src/index.ts';
 import { cellFaults, HEAL_MS_MAX, RestWatch, type Simulation } from '../../src/simulation/index.ts';
 
@@ -17,6 +18,21 @@ function unheardRoles({ members }: Simulation): string[] {
   );
 }
 
+/** A senior that has returned to a promise has the same owners chosen once more, so that it can use its half. */
+function dueRenewals({ members }: Simulation): string[] {
+  return members.flatMap(({ id, peer }) => {
+    const keeper = peer?.keeper;
+    if (!keeper?.placement.hasHalf) return [];
+    return [...keeper.slots()].flatMap(({ slot, view, cells }) => {
+      const epoch = keeper.parts.confirmations.firstEpoch(slot, view.owners);
+      const needsHalf = seniorOf(view) === id && cells.size < keeper.placement.majority;
+      return needsHalf && epoch > view.epoch && epoch < Infinity
+        ? `${id} has not renewed slot ${slot}`
+        : [];
+    });
+  });
+}
+
 /** Waits until all probations are over and the replicas are in place. Returns what is wrong then, or moves later. */
 export async function restFaults(sim: Simulation): Promise<string[]> {
   const faults = (): string[] => [
@@ -26,6 +42,7 @@ export async function restFaults(sim: Simulation): Promise<string[]> {
       )
       .map(({ id }) => `${id} is on probation`),
     ...unheardRoles(sim),
+    ...dueRenewals(sim),
     ...cellFaults(sim),
   ];
   for (let waitedMs = 0; faults().length > 0; waitedMs += 1_000) {
