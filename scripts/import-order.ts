@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import tsconfig from '../tsconfig.json' with { type: 'json' };
 import { ROOT } from './root.ts';
 
-/** The folders of `src`. Each imports only from those before it; docs/architecture.md has the same list. */
+/** The folders of `src`. Each imports only from those before it; docs/internals/architecture.md has the same list. */
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),

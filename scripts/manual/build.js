@@ -1,7 +1,7 @@
 // Builds the documentation site into dist/manual, or into the folder that the first argument names.
 import { execFileSync, execSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix, resolve } from 'node:path';
+import { dirname, join, posix, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const HERE = dirname(fileURLToPath(import.meta.url));
@@ -11,13 +11,15 @@ const PAGES = join(HERE, 'pages');
 
 /** The file of the repository for each page of the site. */
 const SOURCES = new Map([
-  ...readdirSync(join(ROOT, 'docs'))
+  ...readdirSync(join(ROOT, 'docs'), { recursive: true })
+    .map(name => name.replaceAll(sep, '/'))
     .filter(name => name.endsWith('.md'))
     .map(name => [`docs/${name}`, name]),
   ['docs/README.md', 'index.md'],
   ['README.md', 'overview.md'],
   ['CHANGELOG.md', 'changelog.md'],
   ['BENCHMARKS.md', 'benchmarks.md'],
+  ['CONTRIBUTING.md', 'contributing.md'],
   ['signaling/README.md', 'signaling.md'],
 ]);
 
@@ -36,12 +38,13 @@ function runTool(script, ...args) {
 function relink(source, image, text, target) {
   const [path, anchor] = target.split('#');
   const file = posix.join(posix.dirname(source), path);
-  if (image) return `![${text}](../../../${file})`;
+  const toPages = '../'.repeat(SOURCES.get(source).split('/').length - 1);
+  if (image) return `![${text}](${toPages}../../../${file})`;
   if (file === 'docs/README.md' && anchor === 'api-reference') {
-    return `[${text}](reference/index.md)`;
+    return `[${text}](/api/index.md)`;
   }
   const page = SOURCES.get(file);
-  return page ? `[${text}](${page}${anchor ? `#${anchor}` : ''})` : text;
+  return page ? `[${text}](/${page}${anchor ? `#${anchor}` : ''})` : text;
 }
 
 /** A sequence diagram as a table of its steps. Mermaid would be larger than the rest of the site's code. */
@@ -69,6 +72,7 @@ function copyPages() {
       .replaceAll(/(!?)\[([^\]\n]+)\]\((?!https?:|#)([^)\s]+)\)/g, (_, image, label, target) =>
         relink(source, image, label, target),
       );
+    mkdirSync(dirname(join(PAGES, page)), { recursive: true });
     writeFileSync(join(PAGES, page), text);
   }
 }
@@ -102,8 +106,8 @@ install();
 rmSync(PAGES, { recursive: true, force: true });
 mkdirSync(PAGES);
 try {
-  runTool('typedoc/bin/typedoc', '--out', join(PAGES, 'reference'), '--logLevel', 'Error');
-  tidyReference(join(PAGES, 'reference'));
+  runTool('typedoc/bin/typedoc', '--out', join(PAGES, 'api'), '--logLevel', 'Error');
+  tidyReference(join(PAGES, 'api'));
   copyPages();
   runTool('vitepress/bin/vitepress.js', 'build', '.', '--outDir', out);
 } finally {

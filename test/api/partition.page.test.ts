@@ -209,7 +209,7 @@ describe('partitions in one page', function () {
   });
 
   it('do what the example of their documentation says', async () => {
-    const page = await (await fetch('/docs/partitions.md')).text();
+    const page = await (await fetch('/docs/build/partitions.md')).text();
     const [, example = ''] = /```js\n([^]*?)```/.exec(page) ?? [];
     const expected = [...example.matchAll(/console\.log\(.*\); \/\/ (.*)/g)].map(
       ([, text]) => text,

@@ -6,7 +6,7 @@ import { readSources } from '../../scripts/import-order.ts';
 import { ROOT } from '../../scripts/root.ts';
 import { CodedError, isRetryable } from '../../src/index.ts';
 
-const SECTIONS = readFileSync(join(ROOT, 'docs/errors.md'), 'utf8').split(/^## /m);
+const SECTIONS = readFileSync(join(ROOT, 'docs/reference/errors.md'), 'utf8').split(/^## /m);
 
 const SOURCE = [...readSources()]
   .filter(([file]) => /^(src|signaling)\//.test(file))

@@ -128,8 +128,8 @@ describe('the import order', () => {
     assert.deepEqual(checkImports(readSources()), []);
   });
 
-  it('is that of docs/architecture.md', () => {
-    const page = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8');
+  it('is that of docs/internals/architecture.md', () => {
+    const page = readFileSync(join(ROOT, 'docs/internals/architecture.md'), 'utf8');
     const listed = Array.from(page.matchAll(/^\| `(src\/[^`]+)`/gm), ([, folder]) => folder);
     assert.deepEqual(listed, SOURCES);
   });

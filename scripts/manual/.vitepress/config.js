@@ -25,7 +25,7 @@ function sidebar() {
     .find(({ text }) => text === 'Start')
     ?.items.unshift({ text: 'Overview', link: '/overview.md' });
   const listed = new Set(groups.flatMap(({ items }) => items.map(({ link }) => link)));
-  const reference = pagesIn('reference/').toSorted((a, b) => a.text.localeCompare(b.text));
+  const reference = pagesIn('api/').toSorted((a, b) => a.text.localeCompare(b.text));
   return [
     ...groups,
     { text: 'More', items: pagesIn('').filter(({ link }) => !listed.has(link)) },
@@ -51,7 +51,7 @@ function withoutInterpolation(markdown) {
 
 /** The search finds the reference's exports and members by their names. */
 function renderForSearch(source, environment, markdown) {
-  const isReference = environment.relativePath.startsWith('reference/');
+  const isReference = environment.relativePath.startsWith('api/');
   const text = isReference
     ? source.replaceAll(/^(?!#{1,5} .*\{#|# ).*\n/gm, '').replaceAll('\n', '\n\nAPI reference\n\n')
     : source;
@@ -73,8 +73,8 @@ export default {
   },
   themeConfig: {
     nav: [
-      { text: 'Tutorial', link: '/tutorial' },
-      { text: 'Reference', link: '/reference/' },
+      { text: 'Tutorial', link: '/start/tutorial' },
+      { text: 'API reference', link: '/api/' },
     ],
     sidebar: sidebar(),
     outline: [2, 3],

@@ -13,7 +13,7 @@ import {
 import { findUses } from './find-uses.ts';
 
 /*
- * Goal: the minimum versions in docs/browsers.md are exactly those that the source needs. Method: find each use of a
+ * Goal: the minimum versions in docs/reference/browsers.md are exactly those that the source needs. Method: find each use of a
  * feature that MDN's data dates later than the ring's minimum, and follow the imports of each entry. This sees globals,
  * members, algorithms of WebCrypto, CSS and HTML. It does not see options, events, dependencies or the text of workers.
  */
@@ -57,7 +57,9 @@ const ENTRIES = new Map(
 
 /** The versions of each entry in the table. */
 function documented(): Map<string, Versions> {
-  const rows = read('docs/browsers.md').matchAll(/^\| (`tabring.*?)\|(.+?)\|(.+?)\|(.+?)\|/gm);
+  const rows = read('docs/reference/browsers.md').matchAll(
+    /^\| (`tabring.*?)\|(.+?)\|(.+?)\|(.+?)\|/gm,
+  );
   return new Map(
     [...rows].flatMap(([, names = '', ...versions]) =>
       Array.from(
@@ -111,7 +113,7 @@ describe('the minimum browser versions', () => {
           ({ file, feature, versions }) => `${file}: ${feature} needs ${showVersions(versions)}`,
         );
       const advice =
-        'Avoid it, add a fallback and list it in OPTIONAL, or raise the minimum in docs/browsers.md.';
+        'Avoid it, add a fallback and list it in OPTIONAL, or raise the minimum in docs/reference/browsers.md.';
       assert.deepEqual(tooNew, [], [...tooNew, advice].join('\n'));
       const least = base.map((version, i) =>
         Math.max(version, ...needs.map(({ versions }) => versions[i]!)),

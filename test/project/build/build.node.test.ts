@@ -176,7 +176,7 @@ describe('the build', () => {
         'dist/chunks.licenses.md',
         ...READY_FILES,
         ...['dist/tabring-elements.licenses.md', 'dist/tabring-streams.licenses.md'],
-        ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/api.md', 'signaling/README.md'],
+        ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/build/values.md', 'signaling/README.md'],
       ]);
     });
 

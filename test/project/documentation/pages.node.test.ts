@@ -4,13 +4,15 @@ import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { RELEASE } from '../../../src/core/kernel/release.ts';
 import { ROOT } from '../../support/runner/files.ts';
-import { BLOCKS, filesIn, isModule, PAGES, read } from './pages.ts';
+import { BLOCKS, filesIn, isModule, MANUAL, PAGES, read } from './pages.ts';
 
 /** Blocks that hold nothing to run: output, diagrams, grammars and data. */
 const LISTINGS = new Set(['', 'text', 'mermaid', 'sql', 'csv', 'json']);
 
 /** Files for other programs, which are the only blocks that may be excused from tests. */
 const CONFIGURATIONS = new Set(['ini', 'nginx']);
+
+const SOURCE_FOLDERS = ['src', 'member', 'signaling', 'demo', 'scripts', 'bench'];
 
 /** Where messages are defined. */
 const LAYERS = [
@@ -37,6 +39,13 @@ function anchors(page: string): string[] {
   );
 }
 
+/** Whether a file of the repository exists, and has the heading that follows a `#`. */
+function exists(target: string): boolean {
+  const [file = '', anchor] = target.split('#');
+  if (!existsSync(join(ROOT, file))) return false;
+  return anchor === undefined || anchors(read(file)).includes(anchor);
+}
+
 /** Types of messages as the tables name them; `.b` is short for that with the beginning of the one before. */
 function namedTypes(page: string): Set<string> {
   const types = new Set<string>();
@@ -52,15 +61,30 @@ function namedTypes(page: string): Set<string> {
 
 describe('the documentation', () => {
   it('has links that lead somewhere', () => {
-    for (const page of PAGES) {
-      for (const [, target = ''] of read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g)) {
-        const [path = '', anchor] = target.split('#');
-        const file = path === '' ? page : join(dirname(page), path);
-        assert.ok(existsSync(join(ROOT, file)), `${page}: ${target}`);
-        const isNamed = anchor === undefined || anchors(read(file)).includes(anchor);
-        assert.ok(isNamed, `${page}: ${target}`);
-      }
-    }
+    const broken = [...PAGES, 'examples/README.md'].flatMap(page =>
+      Array.from(read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g), ([, target = '']) => target)
+        .filter(
+          target => !exists(target.startsWith('#') ? page + target : join(dirname(page), target)),
+        )
+        .map(target => `${page}: ${target}`),
+    );
+    assert.deepEqual(broken, []);
+  });
+
+  it('has the pages and sections that error messages and comments name', () => {
+    const mentions = SOURCE_FOLDERS.flatMap(folder => filesIn(folder, { recursive: true }))
+      .filter(file => /\.[jt]sx?$/.test(file) && !file.includes('node_modules'))
+      .flatMap(file =>
+        Array.from(read(file).matchAll(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g), ([target]) => ({
+          file,
+          target,
+        })),
+      );
+    assert.ok(mentions.some(({ target }) => target.includes('#')));
+    assert.deepEqual(
+      mentions.filter(({ target }) => !exists(target)),
+      [],
+    );
   });
 
   it('and the library name the same release', () => {
@@ -70,7 +94,7 @@ describe('the documentation', () => {
 
   it('lists every page in its index', () => {
     const index = read('docs/README.md');
-    const names = filesIn('docs').map(page => page.slice('docs/'.length));
+    const names = MANUAL.map(page => page.slice('docs/'.length));
     const missing = names.filter(name => name !== 'README.md' && !index.includes(`](${name})`));
     assert.deepEqual(missing, []);
   });
@@ -119,7 +143,7 @@ describe('the documentation', () => {
   });
 
   it('names files that are there, in the order in which a value passes them', () => {
-    const walk = [...read('docs/architecture.md').matchAll(/^\d+\. `([^`]+)`/gm)];
+    const walk = [...read('docs/internals/architecture.md').matchAll(/^\d+\. `([^`]+)`/gm)];
     assert.ok(walk.length > 0 && walk.length <= 12);
     for (const [, file = ''] of walk) assert.ok(existsSync(join(ROOT, file)), file);
   });
@@ -136,7 +160,7 @@ describe('the documentation', () => {
     );
     // What has no dot, but for the first words on a link, is a part of a message.
     const expected = new Set(types.filter(type => /\.|^(hello|proof)$/.test(type)));
-    const named = namedTypes(read('docs/protocol.md'));
+    const named = namedTypes(read('docs/internals/protocol.md'));
     assert.deepEqual(
       [...named].filter(type => !expected.has(type)),
       [],

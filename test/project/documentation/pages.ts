@@ -7,12 +7,16 @@ export const read = (path: string): string => readFileSync(join(ROOT, path), 'ut
 export const filesIn = (folder: string, { recursive = false } = {}): string[] =>
   readdirSync(join(ROOT, folder), { recursive, encoding: 'utf8' }).map(name => `${folder}/${name}`);
 
+/** The pages of `docs/`. */
+export const MANUAL = filesIn('docs', { recursive: true }).filter(path => path.endsWith('.md'));
+
 export const PAGES = [
   'README.md',
   'BENCHMARKS.md',
   'CHANGELOG.md',
+  'CONTRIBUTING.md',
   'signaling/README.md',
-  ...filesIn('docs'),
+  ...MANUAL,
 ];
 
 /** A fenced code block of a page. */

@@ -55,8 +55,8 @@ describe('the documentation of collections', () => {
   ] as const) {
     it(`has examples that print what their comments say ${name}`, async () => {
       const found = [
-        ...(await examples('docs/collections.md')),
-        ...(await examples('docs/sql.md')),
+        ...(await examples('docs/build/collections.md')),
+        ...(await examples('docs/reference/sql.md')),
       ];
       expect(found).to.have.length(3);
       for (const { code, expected } of found) {

@@ -13,9 +13,10 @@ import { createProject } from './install-package.ts';
  * outside the checkout, which has installed the packed package.
  */
 
-const [db = '', rules = '', host = '', guest = '', day = ''] = blocksOf('docs/access.md');
-const [peer = '', commands = '', client = '', script = '', signIn = ''] =
-  blocksOf('docs/access-servers.md');
+const [db = '', rules = '', host = '', guest = '', day = ''] = blocksOf('docs/build/people.md');
+const [peer = '', commands = '', client = '', script = '', signIn = ''] = blocksOf(
+  'docs/build/people-servers.md',
+);
 
 const IN_TIME = { timeout: 120_000 };
 const SETTINGS =

@@ -10,7 +10,7 @@ import { startVite } from './served-project.ts';
 
 declare const rings: Tabring[];
 
-const TUTORIAL = readFileSync(join(ROOT, 'docs/tutorial.md'), 'utf8');
+const TUTORIAL = readFileSync(join(ROOT, 'docs/start/tutorial.md'), 'utf8');
 const REMEDY = /## Hot reloading[^]*?```js\n([^]*?)```/.exec(TUTORIAL)![1]!;
 const PLAIN = REMEDY.replaceAll(/^.*import\.meta.*$/gm, '');
 

@@ -13,7 +13,7 @@ import { createProject } from './install-package.ts';
 
 /*
  * Goal: browsers load the packed package as it is: `dist/browser` by relative paths, and the entries with nothing but
- * the resolution of names. The page of docs/lit.md works as printed, and docs/testing.md quotes tests that run.
+ * the resolution of names. The page of docs/build/no-build.md works as printed, and docs/build/testing.md quotes tests that run.
  */
 
 const { exports } = JSON.parse(read('package.json')) as {
@@ -40,7 +40,7 @@ describe('without a build step', () => {
   const pages = { '/blank.html': '<!doctype html><title>Blank</title>' };
 
   it("the guide's element shows and edits shared rows", async () => {
-    const [first = '', html = '', element = ''] = blocksOf('docs/lit.md');
+    const [first = '', html = '', element = ''] = blocksOf('docs/build/no-build.md');
     assert.equal(element, read('examples/lit/note-list.js'));
     cpSync(
       new URL('../../../examples/lit/note-list.js', import.meta.url),
@@ -133,7 +133,7 @@ describe('without a build step', () => {
       'plain-html/notes.test.js',
       'lit/note-list.test.js',
     ].map(name => read(`examples/${name}`));
-    const blocks = blocksOf('docs/testing.md');
+    const blocks = blocksOf('docs/build/testing.md');
     assert.equal(blocks.length, sources.length);
     for (const [index, block] of blocks.entries()) {
       assert.ok(sources[index]?.includes(block), block);

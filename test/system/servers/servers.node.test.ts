@@ -10,7 +10,7 @@ import { isLong, long } from '../../support/scale.ts';
 import { needs, withLoopback, type Loopback } from './loopback.ts';
 
 /*
- * Goal: the files in docs/networks.md and docs/deployment.md work with Debian's coturn and nginx. Method: run them with
+ * Goal: the files in docs/operate/networks.md and docs/operate/deployment.md work with Debian's coturn and nginx. Method: run them with
  * the users and limits of Debian's services, at their documented ports, in a network that has only loopback.
  */
 
@@ -45,10 +45,12 @@ function folderFor(group: string): string {
   return folder;
 }
 
-describe('the coturn files of docs/networks.md', () => {
+describe('the coturn files of docs/operate/networks.md', () => {
   const WITH_COTURN = needs('turnserver', 'turnutils_uclient');
-  const config = blockOf('docs/networks.md', 'use-auth-secret');
-  const urls = /TURN_URLS='(.+)'/.exec(blockOf('docs/networks.md', 'TURN_URLS'))![1]!.split(',');
+  const config = blockOf('docs/operate/networks.md', 'use-auth-secret');
+  const urls = /TURN_URLS='(.+)'/
+    .exec(blockOf('docs/operate/networks.md', 'TURN_URLS'))![1]!
+    .split(',');
   const onPort443 = (text: string): string => replaced(text, '5349', '443');
 
   function start(network: Loopback, text: string, capabilities: readonly string[] = []) {
@@ -102,7 +104,7 @@ describe('the coturn files of docs/networks.md', () => {
   it('relay on port 443 with the documented capability', WITH_COTURN, () =>
     withLoopback(async network => {
       const [, name = ''] = /^AmbientCapabilities=CAP_(\w+)$/m.exec(
-        blockOf('docs/networks.md', '[Service]'),
+        blockOf('docs/operate/networks.md', '[Service]'),
       )!;
       start(network, onPort443(config), [name.toLowerCase()]);
       await assertRelays(network, onPort443(urls.find(url => url.startsWith('turns:'))!));
@@ -119,7 +121,7 @@ describe('the coturn files of docs/networks.md', () => {
   );
 });
 
-describe('the nginx files of docs/deployment.md', () => {
+describe('the nginx files of docs/operate/deployment.md', () => {
   const WITH_NGINX = needs('nginx', 'prlimit');
 
   /** Starts one worker with Debian's `nginx.conf` and the documented site, and returns how many of the pages it admits. */
@@ -127,7 +129,7 @@ describe('the nginx files of docs/deployment.md', () => {
     return withLoopback(async network => {
       const folder = folderFor('root');
       writeFileSync(join(folder, 'index.html'), 'the application');
-      const site = blockOf('docs/deployment.md', 'proxy_pass');
+      const site = blockOf('docs/operate/deployment.md', 'proxy_pass');
       writeFileSync(
         join(folder, 'site'),
         replaced(site, /\/etc\/ssl\/example\.org|\/var\/www\/my-app/g, folder),
@@ -172,7 +174,7 @@ describe('the nginx files of docs/deployment.md', () => {
     `serve the application, and keep ${pageCount} tabs connected through one worker`,
     WITH_NGINX,
     async () => {
-      const limits = blockOf('docs/deployment.md', 'worker_connections');
+      const limits = blockOf('docs/operate/deployment.md', 'worker_connections');
       const change = (main: string): string => replaced(main, /^events \{[^}]*\}/gm, limits);
       assert.equal(await admitted(pageCount, change), pageCount);
     },

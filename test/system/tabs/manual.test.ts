@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { serveFolder } from '../../../scripts/lab/web-server.ts';
-import { filesIn } from '../../project/documentation/pages.ts';
+import { MANUAL } from '../../project/documentation/pages.ts';
 import { DIST } from '../../support/runner/package.ts';
 import { assertAccessible, LAPTOP } from './accessible.ts';
 import { TabBrowser } from './harness.ts';
@@ -18,7 +18,7 @@ describe('the documentation site', { skip }, () => {
   it('has every page in its navigation', () => {
     const [, navigation = ''] =
       /<aside class="VPSidebar"(.*?)<\/aside>/s.exec(read('manual/index.html')) ?? [];
-    const pages = filesIn('docs').map(path => path.slice('docs/'.length, -'.md'.length));
+    const pages = MANUAL.map(path => path.slice('docs/'.length, -'.md'.length));
     assert.deepEqual(
       pages.filter(page => !navigation.includes(`/manual/${page}.html`)),
       ['README'],
@@ -57,7 +57,7 @@ describe('the documentation site', { skip }, () => {
       await assertAccessible(page, 'the tutorial');
       await page.getByRole('button', { name: 'Search' }).click();
       await page.getByRole('searchbox').fill('DescribeAction');
-      await page.locator('a.result[href*="/reference/"][href$="#describeaction"]').click();
+      await page.locator('a.result[href*="/api/"][href$="#describeaction"]').click();
       await page.getByRole('heading', { name: /^DescribeAction/ }).waitFor();
       assert.match(await page.locator('main').innerText(), /Describes an action to the user/);
       await assertAccessible(page, 'the reference');

@@ -23,10 +23,12 @@ async function untilPictures(tab: Tab, tag = 'ring-watch'): Promise<void> {
   await tab.waitFor(count, { ...WAIT, arg: [tag, before + 10] as const });
 }
 
-describe('the two tags of docs/streams.md, with the built package', () => {
-  const { code } = BLOCKS.find(block => block.page === 'docs/streams.md' && block.testedBy)!;
+describe('the two tags of docs/services/streams.md, with the built package', () => {
+  const { code } = BLOCKS.find(
+    block => block.page === 'docs/services/streams.md' && block.testedBy,
+  )!;
   const policy = /```\n(default-src.*?); connect-src/.exec(
-    read('docs/content-security-policy.md'),
+    read('docs/operate/content-security-policy.md'),
   )![1]!;
 
   function withPage(scripts: string, test: (tab: Tab, browser: TabBrowser) => Promise<void>) {

@@ -4,7 +4,7 @@ import { contexts, environmentOfCollection } from '../support/backend.ts';
 
 /**
  * Runs a `SELECT` over the copies of its collections in this tab, and resolves to the rows that SQLite would return.
- * The first call loads the query engine and makes the copies. See docs/sql.md for the supported subset.
+ * The first call loads the query engine and makes the copies. See docs/reference/sql.md for the supported subset.
  *
  * ```ts
  * await sql`SELECT p.name, count(*) AS n FROM ${tasks} t JOIN ${people} p ON t.owner = p.id

@@ -1,7 +1,7 @@
 import type { Random } from '../../../../src/simulation/world/random.ts';
 
 /*
- * Generates tables, and queries over the subset of docs/sql.md. In the text of a query, `@name` stands for a
+ * Generates tables, and queries over the subset of docs/reference/sql.md. In the text of a query, `@name` stands for a
  * collection and `?0`, `?1`, … for values of the template.
  */
 

@@ -105,7 +105,7 @@ describe('the example at', () => {
 
 describe('the page without a build step', () => {
   it('draws its ring', () => {
-    const [page = ''] = blocksOf('docs/elements.md');
+    const [page = ''] = blocksOf('docs/reference/elements.md');
     return withLab({ folder: DIST, pages: { '/page.html': page } }, async lab => {
       const tab = await (await lab.launch()).openTab('/page.html');
       await tab.page.getByRole('option').waitFor();

@@ -14,7 +14,7 @@ import { startVite } from '../served-project.ts';
  */
 
 const project = createProject();
-const blocks = blocksOf('docs/tutorial.md');
+const blocks = blocksOf('docs/start/tutorial.md');
 assert.equal(blocks.length, 13); // hot-reload.node.test.ts runs the last one.
 const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;
 const [list = '', ownerHtml = '', ownerJs = '', clientHtml = '', clientJs = ''] = blocks.slice(5);

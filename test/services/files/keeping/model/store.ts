@@ -15,7 +15,7 @@ export interface Write {
   readonly value: Value | undefined;
 }
 
-/** The rows of one lineage, with the merge rules of docs/promises.md. */
+/** The rows of one lineage, with the merge rules of docs/reference/guarantees.md. */
 export class Store {
   readonly id: string;
   /** The lineages whose rows have all arrived here. */
