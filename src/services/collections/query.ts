@@ -7,7 +7,7 @@ import type { RowPage, RowWindow } from './model/queries/row-order.ts';
 import { isSameValue } from './model/values/same-value.ts';
 import { unlessOutdated } from './support/latest-version.ts';
 import { reportIfInside } from './support/outside-report.ts';
-import { readOrder, readSize, rowOrderOf } from './support/query-steps.ts';
+import { FIRST_SIZE, readOrder, readSize, rowOrderOf } from './support/query-steps.ts';
 import type {
   ObserveRowsOptions,
   OfflineReadOptions,
@@ -25,7 +25,7 @@ export interface QueryPorts extends ObservedRows {
 }
 
 /**
- * An immutable query on a collection. Creating it reads nothing; `page`, `all`, `count` and `observe` each read the
+ * An immutable query on a collection. Creating it reads nothing; `first`, `page`, `all`, `count` and `observe` each read the
  * current rows.
  */
 export class Query<Row> extends Handle {
@@ -69,6 +69,13 @@ export class Query<Row> extends Handle {
     if (after === null) return { rows: [], end: null };
     const { rows, end, isLocal } = await this.#find({ size, after }, options);
     return { rows: rows as readonly Row[], end, ...(isLocal && { isLocal }) };
+  }
+
+  /** Returns the first matching row, or undefined. */
+  async first(options: ReadOptions = {}): Promise<Row | undefined> {
+    reportIfInside(this.#ports.context, options);
+    const size = options.optimistic ? FIRST_SIZE : 1;
+    return (await this.#find({ size }, options)).rows[0] as Row | undefined;
   }
 
   /** Reads all matching rows. */

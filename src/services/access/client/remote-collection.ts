@@ -1,5 +1,5 @@
 import type { Value } from '../../../index.ts';
-import { isValue } from '../../../kit/codec.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
@@ -23,24 +23,14 @@ import {
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { AccessError, checks } from '../errors.ts';
-import { pack } from '../protocol/arguments.ts';
-import type { WireQuery } from '../protocol/frames.ts';
+import type { Answer, Call } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 import { LiveQuery } from './live-query.ts';
 import { RemoteCopy } from './remote-copy.ts';
 import type { RemoteSender } from './remote-sender.ts';
+import { about, checkCursor, oldGateway, unsupported } from './wire-query.ts';
 
-/** As the frames allow. A gateway closes the link of a client that sends more. */
-const NAME_LENGTH_MAX = 200;
-const FIELD_COUNT_MAX = 16;
-const TEXT_LENGTH_MAX = 2_048;
-
-export function unsupported(what: string): AccessError {
-  return new AccessError(
-    'unsupported',
-    `a client cannot use ${what}: define an action, which the gateway runs`,
-  );
-}
+export { unsupported };
 
 export function needsRing(
   what = 'this call, which needs a ring (search and SQL need offline: true)',
@@ -68,32 +58,24 @@ export class RemoteCollection implements Backend {
     { size, after }: RowWindow,
     options: StoreCallOptions,
   ): Promise<RowPage> {
-    if (
-      after !== undefined &&
-      !(typeof after === 'string' && after.length <= TEXT_LENGTH_MAX && after.isWellFormed())
-    ) {
-      throw checks.refusal('after', 'the end of a page of the same query', after);
-    }
     const call = {
-      ...this.#about(query),
+      ...about(this.#context, query),
       size: size === Infinity ? null : size,
-      after: after ?? null,
+      after: checkCursor(after),
     };
-    const { items, value } = await this.#connection.call(
-      { type: 'read', ...call },
-      checks.wait(options),
-    );
+    const { items, value } = await this.#ask({ type: 'read', ...call }, query, options);
     return { rows: items as StoredRow[], end: value as string | null };
   }
 
   async count(query: QueryOptions, options: StoreCallOptions): Promise<number> {
-    return (
-      await this.#connection.call({ type: 'count', ...this.#about(query) }, checks.wait(options))
-    ).value as number;
+    const call = { type: 'count', ...about(this.#context, query) } as const;
+    return (await this.#ask(call, query, options)).value as number;
   }
 
   observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {
-    return new LiveQuery(this.#connection, { type: 'query', ...this.#about(query), size }, sink);
+    const topic = { type: 'query', ...about(this.#context, query), size } as const;
+    const onError = (error: unknown): void => sink.onError(this.#explained(error, query));
+    return new LiveQuery(this.#connection, topic, { ...sink, onError });
   }
 
   source(ports: SourcePorts): RowSource {
@@ -134,6 +116,20 @@ export class RemoteCollection implements Backend {
     );
   }
 
+  #ask(call: Call, query: QueryOptions, options: StoreCallOptions): Promise<Answer> {
+    return this.#connection.call(call, checks.wait(options)).catch((error: unknown) => {
+      throw this.#explained(error, query);
+    });
+  }
+
+  /** An earlier release takes a list for a malformed range. */
+  #explained(error: unknown, { ranges }: QueryOptions): unknown {
+    const isUnknown = !this.#connection.offers('in') && [...ranges.values()].some(one => one.in);
+    return isUnknown && codeOf(error) === 'invalid-argument'
+      ? oldGateway('the condition in')
+      : error;
+  }
+
   async #commit(intent: Promise<Intent>, signal: AbortSignal): Promise<Value | undefined> {
     const [context, { results }] = [this.#context, this.#sender];
     const ticket = await withEngine(context.store, engine => engine.queue(intent));
@@ -168,31 +164,5 @@ export class RemoteCollection implements Backend {
       ({ rows }) => rows[0],
       () => undefined,
     );
-  }
-
-  #about({ equal, ranges, order, isReversed, isScanAllowed }: QueryOptions): {
-    collection: string;
-    query: WireQuery;
-  } {
-    checks.type('reverse', isReversed, 'boolean');
-    if (isScanAllowed) throw unsupported('scan');
-    const conditions = pack(Object.fromEntries<unknown>([...equal, ...ranges]));
-    const isSmall =
-      order.length <= FIELD_COUNT_MAX && order.every(field => field.length <= NAME_LENGTH_MAX);
-    if (
-      !isSmall ||
-      !isValue(conditions) ||
-      !isValue(order) ||
-      JSON.stringify(conditions).length > FIELD_COUNT_MAX * TEXT_LENGTH_MAX
-    ) {
-      throw new AccessError(
-        'invalid-argument',
-        'the conditions or the order of the query are too long, or not plain values',
-      );
-    }
-    return {
-      collection: this.#context.name,
-      query: { conditions, order: [...order], isReversed },
-    };
   }
 }

@@ -74,7 +74,7 @@ export class ScopedQuery {
     this.#isByKey = equal.size === 1 && equal.has(context.key) && ranges.size === 0;
     if (!list && !this.#isByKey) throw denied();
     let isEmpty = false;
-    // One row needs no index of the scope: `#visible` hides it.
+    // One row needs no index of the scope: `visible` hides it.
     for (const [field, value] of this.#isByKey ? [] : scope) {
       const only = <T>(all: ReadonlyMap<string, T>) =>
         new Map([...all].filter(([name]) => name === field));
@@ -92,11 +92,19 @@ export class ScopedQuery {
     this.#query = isEmpty ? null : ringQuery(context, this.#options);
     const conditions = [
       ...equal,
-      ...Array.from(ranges, ([field, { from, to, prefix }]) => [field, from, to, prefix] as const),
+      ...Array.from(
+        ranges,
+        ([field, one]) => [field, one.from, one.to, one.prefix, one.in] as const,
+      ),
     ].sort(([a], [b]) => (a < b ? -1 : 1));
     this.name = JSON.stringify(pack([context.name, conditions, order, isReversed, scope, isEmpty]));
     this.#scope = scope;
     this.#limits = limits;
+  }
+
+  /** What to read; null if the conditions contradict the scope. */
+  get options(): QueryOptions | null {
+    return this.#query && this.#options;
   }
 
   /** All rows of each query, as of one moment. None of them may contradict its scope. */
@@ -117,7 +125,7 @@ export class ScopedQuery {
       rows => checkSize((count += rows.length), (byteCount += sizeOf(rows)), limits),
     );
     return queries.map((query, at) => {
-      const rows = query.#visible(unlessOutdated(query.#context, query.#options, found[at] ?? []));
+      const rows = query.visible(unlessOutdated(query.#context, query.#options, found[at] ?? []));
       checkSize(rows.length, sizeOf(rows), query.#limits);
       return rows;
     });
@@ -139,7 +147,7 @@ export class ScopedQuery {
         signal,
       };
       const page = await this.#query.page(end === null ? options : { ...options, after: end });
-      const visible = this.#visible(page.rows);
+      const visible = this.visible(page.rows);
       rows.push(...visible);
       byteCount += sizeOf(visible);
       checkSize(rows.length, byteCount, this.#limits);
@@ -168,7 +176,7 @@ export class ScopedQuery {
       found: readonly StoredRow[],
       { hasMore }: { readonly hasMore: boolean },
     ): void => {
-      const rows = this.#visible(found);
+      const rows = this.visible(found);
       try {
         checkSize(rows.length, sizeOf(rows), this.#limits);
       } catch (error) {
@@ -180,7 +188,8 @@ export class ScopedQuery {
     return this.#query.observe(tell, { size, onError, watchHasMore: true });
   }
 
-  #visible(rows: readonly StoredRow[]): StoredRow[] {
+  /** The rows that the user may read. */
+  visible(rows: readonly StoredRow[]): StoredRow[] {
     return rows.filter(row => isInScope(row, this.#scope));
   }
 }

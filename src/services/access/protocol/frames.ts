@@ -8,7 +8,7 @@ import { LEVELS } from './levels.ts';
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = ['digests', 'pieces'];
+export const FEATURES: string[] = ['digests', 'pieces', 'in'];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;

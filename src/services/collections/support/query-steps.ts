@@ -1,7 +1,8 @@
 import type { Value } from '../../../index.ts';
 import { checks, CollectionError, invalid } from '../model/errors.ts';
 import { withFolded } from '../model/folded.ts';
-import { partOf, type StoredRow } from '../model/index-entry.ts';
+import { partOf, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { mergedPlace, spansAfter } from '../model/queries/merged-spans.ts';
 import {
   noIndex,
   orderOf,
@@ -20,6 +21,9 @@ import type { QueryOptions } from './query-types.ts';
 
 const PAGE_SIZE = 50;
 const PAGE_SIZES = [1, 1_000] as const;
+
+/** The rows to read for the first one, if pending writes may remove some. */
+export const FIRST_SIZE = 8;
 
 /** A stored row, and its sort key in the query's order. */
 export type Found = { readonly key: string; readonly row: StoredRow };
@@ -74,7 +78,7 @@ export function unusable(
 }
 
 /** The part of a plan's range that is behind the end of a page. */
-export function cut({ from, to }: Rest, after: string | undefined, reverse: boolean): Rest {
+function cut({ from, to }: Rest, after: string | undefined, reverse: boolean): Rest {
   if (after === undefined) return { from, to };
   if (typeof after !== 'string' || compareKeys(after, from) < 0 || compareKeys(after, to) > 0) {
     throw invalid('after must be the end of a page of the same query');
@@ -82,8 +86,47 @@ export function cut({ from, to }: Rest, after: string | undefined, reverse: bool
   return reverse ? { from, to: after } : { from: after, to };
 }
 
+/** The parts of its index that a plan reads. */
+export function spansOf(plan: Plan): readonly Rest[] {
+  return (
+    plan.merge?.branches.map(({ from, to }) => ({ from, to })) ?? [{ from: plan.from, to: plan.to }]
+  );
+}
+
+/** The rows of all spans of a plan, in ascending order. */
+export function merged({ merge }: Plan, found: readonly Found[]): readonly Found[] {
+  if (!merge) return found;
+  const idField = merge.order.at(-1) as string;
+  return found
+    .map(({ key, row }) => ({ key: mergedPlace(merge, key, row[idField] as RowId), row }))
+    .sort((a, b) => compareKeys(a.key, b.key));
+}
+
+/** One page of a plan's rows. `read` returns the first rows of a span, in the direction of the query. */
+export async function readPage(
+  plan: Plan,
+  { size, after, reverse, limit = size + 1 }: RowWindow & { reverse: boolean; limit?: number },
+  read: (
+    range: Rest & { readonly reverse: boolean; readonly limit: number },
+  ) => Promise<readonly Found[]>,
+): Promise<FoundPage> {
+  if (!plan.merge) {
+    return pageOf(await read({ ...cut(plan, after, reverse), reverse, limit }), size, reverse);
+  }
+  const spans = after === undefined ? spansOf(plan) : spansAfter(plan.merge, after, reverse);
+  const terms = { reverse, limit: after === undefined ? limit : limit + 1 };
+  const parts = await Promise.all(spans.map(span => read({ ...span, ...terms })));
+  return pageOf(behindCursor(merged(plan, parts.flat()), after, reverse), size, reverse);
+}
+
+function behindCursor(all: readonly Found[], after: string | undefined, reverse: boolean): Found[] {
+  return (reverse ? all.toReversed() : all).filter(
+    ({ key }) => after === undefined || compareKeys(key, after) * (reverse ? -1 : 1) > 0,
+  );
+}
+
 /** The page of the rows that were read from an index. One row more than `size` shows that there is another page. */
-export function pageOf(found: readonly Found[], size: number, reverse: boolean): FoundPage {
+function pageOf(found: readonly Found[], size: number, reverse: boolean): FoundPage {
   const shown = found.slice(0, size);
   const last = found.length > size ? shown.at(-1)?.key : undefined;
   return { found: shown, end: last === undefined ? null : reverse ? last : behind(last) };
@@ -126,9 +169,7 @@ export function scanPage(
   { size, after }: RowWindow,
   reverse: boolean,
 ): FoundPage {
-  const rest = (reverse ? all.toReversed() : all).filter(
-    ({ key }) => after === undefined || compareKeys(key, after) * (reverse ? -1 : 1) > 0,
-  );
+  const rest = behindCursor(all, after, reverse);
   const found = rest.slice(0, size);
   return { found, end: rest.length > size ? (found.at(-1)?.key ?? null) : null };
 }

@@ -1,14 +1,21 @@
 import type { Folded } from '../model/folded.ts';
 import type { RowId } from '../model/index-entry.ts';
-import type { QuerySpec, ValueRange } from '../model/queries/query-plan.ts';
+import type { OneOf, QuerySpec, ValueRange } from '../model/queries/query-plan.ts';
 import type { StoreReadOptions } from './store.ts';
 
-/** The conditions of a query: a value or a range for each field. */
+/** The conditions of a query: a value, a list or a range for each field. */
 export type Conditions<Row> = {
   readonly [Field in keyof Row & string]?:
     | Extract<Row[Field], string | number | boolean | null>
+    | OneOf<Extract<Row[Field], string | number | boolean | null>>
     | ValueRange;
-} & { readonly [Field in Folded<keyof Row & string>]?: string | null | ValueRange };
+} & {
+  readonly [Field in Folded<keyof Row & string>]?:
+    | string
+    | null
+    | OneOf<string | null>
+    | ValueRange;
+};
 
 /** Options of `Collection.where`. */
 export interface WhereOptions {

@@ -11,6 +11,10 @@ import {
   typeSpan,
   type KeyPart,
 } from '../sort-key.ts';
+import type { Branch, Merge, Span } from './merged-spans.ts';
+
+/** The combinations of the values of a query's lists. Each takes a read. */
+const BRANCH_COUNT_MAX = 1_000;
 
 /** A range condition. It matches values of one type only. If all its bounds are undefined, it is no condition. */
 export interface ValueRange {
@@ -22,18 +26,27 @@ export interface ValueRange {
   readonly prefix?: string | undefined;
 }
 
+/** A condition that matches any of several values. It needs the same index as a single value. */
+export interface OneOf<Value = KeyPart> {
+  /** At most 1,000 values; with several lists in one query, at most 1,000 combinations. An empty list matches no row. */
+  readonly in: readonly Value[];
+}
+
+/** Either bounds or a list. */
+export type Range = ValueRange & Partial<OneOf>;
+
 /** What a query asks for, by names of fields. */
 export interface QuerySpec {
   readonly equal: ReadonlyMap<string, KeyPart>;
-  readonly ranges: ReadonlyMap<string, ValueRange>;
+  readonly ranges: ReadonlyMap<string, Range>;
   readonly order: readonly string[];
 }
 
 /** How an index is read for a query: `index` is null for the rows themselves, by their keys. */
-export interface Plan {
+export interface Plan extends Span {
   readonly index: IndexDeclaration | null;
-  readonly from: string;
-  readonly to: string;
+  /** For a query with `in`. Its own span then has all keys. */
+  readonly merge?: Merge;
 }
 
 /** Reads the object that `where` is given. */
@@ -44,14 +57,16 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
     );
   }
   const equal = new Map<string, KeyPart>();
-  const ranges = new Map<string, ValueRange>();
+  const ranges = new Map<string, Range>();
   for (const [field, condition] of Object.entries(conditions) as [string, unknown][]) {
     if (condition === undefined) {
       throw invalid(
         `the condition for ${field} is undefined: omit it, or use null to match a missing field`,
       );
     }
-    if (typeof condition === 'object' && condition !== null) {
+    if (typeof condition === 'object' && condition !== null && 'in' in condition) {
+      ranges.set(field, checkList(field, condition));
+    } else if (typeof condition === 'object' && condition !== null) {
       const range = checkRange(field, condition);
       if (Object.keys(range).length === 0) continue; // A filter whose inputs are all left empty.
       const folded = Object.entries(range).map(([name, bound]) => [name, fold(bound)]);
@@ -61,7 +76,28 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
       equal.set(field, (isFolded(field) ? fold(condition) : condition) as KeyPart);
     }
   }
+  checkBranches(ranges);
   return { equal, ranges };
+}
+
+/** Returns each value once, in one order. */
+function checkList(field: string, given: { readonly in: unknown }): OneOf {
+  if (!Array.isArray(given.in) || Object.keys(given).length > 1) {
+    throw invalid(
+      `in for ${field} must be an array, and cannot be combined with from, to or prefix`,
+    );
+  }
+  const values = Array.from(given.in as KeyPart[], one => (isFolded(field) ? fold(one) : one));
+  const byKey = new Map(values.map(value => [encodeKey([value]), value]));
+  return { in: [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, value]) => value) };
+}
+
+function checkBranches(ranges: QuerySpec['ranges']): void {
+  const count = [...ranges.values()].reduce((all, one) => all * (one.in?.length ?? 1), 1);
+  if (count <= BRANCH_COUNT_MAX) return;
+  throw invalid(
+    `the in conditions of a query may have at most 1,000 values or combinations, got ${count}`,
+  );
 }
 
 /** Returns the bounds that are not undefined. */
@@ -69,7 +105,7 @@ function checkRange(field: string, given: object): ValueRange {
   const names = Object.keys(given);
   if (names.length === 0 || names.some(name => !['from', 'to', 'prefix'].includes(name))) {
     throw invalid(
-      `the condition for ${field} must be a value, or an object with from, to or prefix`,
+      `the condition for ${field} must be a value, or an object with in, from, to or prefix`,
     );
   }
   const bounds = Object.entries(given).filter(([, bound]) => bound !== undefined);
@@ -105,12 +141,38 @@ export function planQuery(
   indexes: readonly IndexDeclaration[],
   key: string,
 ): Plan | null {
-  if (serves([key], spec, key)) return { index: null, ...span([key], spec) };
-  for (const index of indexes) {
-    const fields = index.isUnique ? index.fields : [...index.fields, key];
-    if (serves(fields, spec, key)) return { index, ...span(fields, spec) };
+  // A listed field needs the same index as an equal one.
+  const [single] = branchesOf(spec, () => [null]) as [QuerySpec];
+  for (const index of [null, ...indexes]) {
+    const fields = index?.isUnique ? index.fields : [...(index?.fields ?? []), key];
+    if (!serves(fields, single, key)) continue;
+    if (single === spec) return { index, ...span(fields, spec) };
+    checkBranches(spec.ranges); // A gateway may have added a list.
+    const branches = branchesOf(spec, values => values).map((one): Branch => ({
+      ...span(fields, one),
+      fixed: one.equal,
+    }));
+    const all = [...new Set([...orderOf(spec), ...fields.slice(single.equal.size), key])];
+    const order = all.slice(0, all.indexOf(key) + 1);
+    return { index, from: KEY_START, to: KEY_END, merge: { branches, fields, order } };
   }
   return null;
+}
+
+/** A query without lists for each combination of the values that `choose` returns. */
+function branchesOf(spec: QuerySpec, choose: (values: OneOf['in']) => OneOf['in']): QuerySpec[] {
+  const ranges = new Map([...spec.ranges].filter(([, range]) => !range.in));
+  const lists = [...spec.ranges].flatMap(([field, range]) =>
+    range.in ? [{ field, values: choose(range.in) }] : [],
+  );
+  if (lists.some(({ values }) => values.length === 0)) return [];
+  let branches = [spec];
+  for (const { field, values } of lists) {
+    branches = branches.flatMap(({ equal, order }) =>
+      values.map(value => ({ equal: new Map(equal).set(field, value), ranges, order })),
+    );
+  }
+  return branches;
 }
 
 function serves(fields: readonly string[], spec: QuerySpec, key: string): boolean {
@@ -129,7 +191,7 @@ export function orderOf({ equal, order }: QuerySpec): readonly string[] {
   return order.filter(field => !equal.has(field));
 }
 
-function span(fields: readonly string[], { equal, ranges }: QuerySpec): Omit<Plan, 'index'> {
+function span(fields: readonly string[], { equal, ranges }: QuerySpec): Span {
   const beginning = encodeKey(fields.slice(0, equal.size).map(field => equal.get(field) ?? null));
   const [range] = ranges.values();
   if (range) {
@@ -141,12 +203,12 @@ function span(fields: readonly string[], { equal, ranges }: QuerySpec): Omit<Pla
 
 /** Says which index to declare. */
 export function noIndex(collection: string, spec: QuerySpec): CollectionError {
-  const fields = [...new Set([...spec.equal.keys(), ...spec.ranges.keys(), ...orderOf(spec)])];
+  const [{ equal, ranges }] = branchesOf(spec, () => [null]) as [QuerySpec];
+  const fields = [...new Set([...equal.keys(), ...ranges.keys(), ...orderOf(spec)])];
   const [first = '', ...others] = fields.map(sourceOf);
   const name = first + others.map(each => each.charAt(0).toUpperCase() + each.slice(1)).join('');
   const list = fields.map(field => `'${field}'`).join(', ');
-  const isEnough =
-    spec.ranges.size < 2 && planQuery(spec, [{ fields, isUnique: false }], '') !== null;
+  const isEnough = ranges.size < 2 && planQuery(spec, [{ fields, isUnique: false }], '') !== null;
   const advice = isEnough
     ? `declare indexes: { ${name}: [${list}] }, or pass { scan: true } to read all rows`
     : 'an index supports one range, on the first field of the order; pass { scan: true } to read all rows';

@@ -48,7 +48,10 @@ export class RowOrder {
   get name(): string {
     const { equal, ranges, order } = this.#spec;
     const values = Array.from(equal, ([field, value]) => [field, encodeKey([value])]);
-    const spans = Array.from(ranges, ([field, range]) => [field, intervalOf(range)]);
+    const spans = Array.from(ranges, ([field, range]) => [
+      field,
+      range.in ? [range.in] : intervalOf(range),
+    ]);
     const index = this.#plan && (this.#plan.index?.fields ?? []);
     return JSON.stringify([this.#key, values, spans, order, index, this.isReversed]);
   }
@@ -123,6 +126,8 @@ export class RowOrder {
     const row = withFolded(this.#fields, given);
     try {
       if (!meets(row, this.#spec)) return null;
+      const merged = this.#plan?.merge?.order;
+      if (merged) return encodeKey(merged.map(field => partOf(row, field)));
       if (this.#plan?.index) return indexKey(this.#plan.index, row, this.idOf(row));
       if (this.#plan) return rowKey(this.idOf(row));
       return encodeKey([...orderOf(this.#spec), this.#key].map(field => partOf(row, field)));
@@ -138,6 +143,8 @@ export function meets(row: StoredRow, { equal, ranges }: QuerySpec): boolean {
   for (const [field, range] of ranges) {
     const value = row[field] ?? null;
     if (typeof value === 'object' && value !== null) return false;
+    if (range.in?.includes(value)) continue;
+    if (range.in) return false;
     const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
     if (compareKeys(key, from) < 0 || compareKeys(key, to) >= 0) return false;
   }

@@ -127,12 +127,16 @@ export class LiveRows<Rows> {
       const [runs, backlog] = [new Set<string>(), new Set<string>()];
       this.#isStale = false;
       this.#mustRead = false;
+      let readCount = 0;
       const rows = await this.#ports.read(
-        ({ name }) => runs.add(name),
+        ({ name }) => {
+          runs.add(name);
+          readCount += 1;
+        },
         ({ name }) => backlog.add(name),
       );
       const known = before ?? this.#told;
-      const isSteady = runs.size <= 1 || (known !== undefined && isSameValue(rows, known));
+      const isSteady = readCount <= 1 || (known !== undefined && isSameValue(rows, known));
       if (isSteady || this.#lifetime.signal.aborted || count === READINGS_MAX) {
         return { rows, runs, backlog };
       }

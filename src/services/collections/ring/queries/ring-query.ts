@@ -10,11 +10,12 @@ import type { RowFeed, RowSink } from '../../support/backend.ts';
 import { unlessOutdated } from '../../support/latest-version.ts';
 import {
   comparable,
-  cut,
-  pageOf,
+  merged,
   planOf,
+  readPage,
   scan,
   scanPage,
+  spansOf,
   unusable,
   type Found,
   type FoundPage,
@@ -25,11 +26,20 @@ import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../..
 import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { observedEntries } from '../runs/observed-runs.ts';
-import { WHOLE, type MapEntry, type OnRun } from '../runs/sorted-map.ts';
+import {
+  WHOLE,
+  type MapEntry,
+  type MapRange,
+  type OnRun,
+  type SortedMap,
+} from '../runs/sorted-map.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { mapOf, rowsOf, type Source } from './index-reader.ts';
 import { LiveRows, type Derived } from './live-rows.ts';
 import { readWhole, type RowLimit, type WholeRange } from './whole-reads.ts';
+
+/** The spans of a list that are read at the same time, and the entries of each that such a read asks for. */
+const [SPANS_AT_ONCE, SPAN_LIMIT] = [64, 100];
 
 /** Hear of the runs that a reading depends on. */
 type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
@@ -66,14 +76,16 @@ export class RingQuery {
     limit?: RowLimit,
   ): Promise<(readonly Found[])[]> {
     const ranges = await Promise.all(queries.map(query => query.#rangeOf(call)));
+    const inOrder = (all: readonly (readonly Found[])[]): (readonly Found[])[] =>
+      queries.map((query, at) => merged(query.#plan as Plan, all[at] ?? []));
     for (const range of ranges) {
       const isOnly = ranges.length === 1;
       // A transaction keeps all that it reads in memory, so the limit is checked before.
       if (!limit && !(isOnly && range.runCount === 1)) continue;
       const { found, isOneRead } = await range.read(limit);
-      if (isOnly && isOneRead) return [found];
+      if (isOnly && isOneRead) return inOrder([found]);
     }
-    return readWhole(ranges, call);
+    return inOrder(await readWhole(ranges, call));
   }
 
   async read({ size, after }: RowWindow, call: StoreReadOptions): Promise<RowPage> {
@@ -92,7 +104,7 @@ export class RingQuery {
     if (this.#plan === null) return (await this.#scan(call)).length;
     const map = mapOf(await this.#open(this.#plan, call));
     let count = 0;
-    for await (const entries of map.pages(this.#plan, call)) count += entries.length;
+    for await (const entries of pagesOf(map, this.#plan, call)) count += entries.length;
     return count;
   }
 
@@ -115,7 +127,7 @@ export class RingQuery {
         return this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog }));
       },
       derive: async runs => {
-        const derived = await this.#derive(runs, size);
+        const derived = await this.#derive(runs, { size });
         // The application may change its rows, and all queries share the reported ones.
         return derived && { ...derived, rows: await this.#present(structuredClone(derived.rows)) };
       },
@@ -125,23 +137,27 @@ export class RingQuery {
     return { refresh: () => void live.refresh(), stop: live.start() };
   }
 
-  /** Computes the first page from the entries that the observations of its runs have reported; null if it has to be read. */
-  async #derive(runs: ReadonlySet<string>, size: number): Promise<Derived<FoundPage> | null> {
+  /** Computes a page from the entries that the observations of its runs have reported; null if it has to be read. */
+  async #derive(runs: ReadonlySet<string>, window: RowWindow): Promise<Derived<FoundPage> | null> {
     const [plan, reverse] = [this.#plan, this.#options.isReversed];
-    const range = plan ? { ...plan, reverse, limit: size + 1 } : { ...WHOLE, limit: Infinity };
-    const observed = observedEntries(this.#context.layout.store, runs, range);
-    if (!observed) return null;
-    const { entries, runCount } = observed;
-    if (!plan) {
-      const all = await scan(this.#context, this.#options, [entries]);
-      return { rows: scanPage(all, { size }, reverse), runCount };
-    }
-    const { index } = plan;
-    const found = index
-      ? await Promise.all(entries.map(entry => this.#reportedRow(index, entry)))
-      : entries.map(([key, row]) => ({ key, row: row as StoredRow }));
-    if (!found.every(each => each !== undefined)) return null;
-    return { rows: pageOf(found, size, reverse), runCount };
+    let [runCount, isComplete] = [0, true];
+    const read = async (range: MapRange): Promise<readonly Found[]> => {
+      const observed = observedEntries(this.#context.layout.store, runs, range);
+      const [entries, index] = [observed?.entries ?? [], plan?.index];
+      runCount += observed?.runCount ?? 0;
+      const found = index
+        ? await Promise.all(entries.map(entry => this.#reportedRow(index, entry)))
+        : entries.map(([key, row]) => ({ key, row: row as StoredRow }));
+      isComplete &&= observed !== null && !found.includes(undefined);
+      return found.filter(each => each !== undefined);
+    };
+    const scanned = async (): Promise<FoundPage> => {
+      const all = await read({ ...WHOLE, limit: Infinity });
+      const entries = all.map(({ key, row }) => [key, row] as const);
+      return scanPage(await scan(this.#context, this.#options, [entries]), window, reverse);
+    };
+    const rows = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
+    return isComplete ? { rows, runCount } : null;
   }
 
   /** Undefined if the row has moved since its entry was reported. */
@@ -173,24 +189,24 @@ export class RingQuery {
     }
     const parts: (readonly Found[])[] = [];
     for await (const found of this.#readAll(options)) parts.push(found);
-    return parts.flat();
+    return this.#plan ? merged(this.#plan, parts.flat()) : parts.flat();
   }
 
   async #rangeOf(options: StoreCallOptions): Promise<WholeRange> {
     const plan = this.#plan as Plan;
     const source = await this.#open(plan, options);
     const map = mapOf(source);
-    const range = { from: plan.from, to: plan.to };
-    const isEmpty = compareKeys(plan.from, plan.to) >= 0;
-    const runs = isEmpty ? [] : await map.runs(plan.from, plan.to, options);
+    const [range, spans] = [{ from: plan.from, to: plan.to }, spansOf(plan)];
+    const isListed = !plan.merge && compareKeys(plan.from, plan.to) < 0;
+    const runs = isListed ? await map.runs(plan.from, plan.to, options) : [];
     const read: WholeRange['read'] = async limit => {
       const parts: (readonly Found[])[] = [];
       let readCount = 0;
       const onRun = (): number => (readCount += 1);
       // `pages` would list the runs again.
       const pages =
-        runs.length > 1
-          ? map.pages(plan, options, onRun)
+        runs.length > 1 || plan.merge
+          ? pagesOf(map, plan, options, onRun)
           : [(await map.page({ ...range, limit: Infinity }, options, onRun)).entries];
       for await (const entries of pages) {
         // A large row takes a read of its own.
@@ -201,7 +217,7 @@ export class RingQuery {
       }
       return { found: parts.flat(), isOneRead: readCount <= 1 };
     };
-    return { source, range, runCount: Math.max(runs.length, 1), read };
+    return { source, spans, runCount: Math.max(runs.length, spans.length, 1), read };
   }
 
   async *#stored(options: StoreCallOptions): AsyncGenerator<readonly NewRow[]> {
@@ -258,15 +274,19 @@ export class RingQuery {
     const { isReversed: reverse } = this.#options;
     if (plan === null) return scanPage(await this.#scan(options, onRun), { size, after }, reverse);
     const map = mapOf(await this.#open(plan, options, onBacklog));
-    let rest: Rest | null = cut(plan, after, reverse);
-    const found: Found[] = [];
-    while (rest !== null && found.length <= size) {
-      const range = { from: rest.from, to: rest.to, reverse, limit: size + 1 - found.length };
-      const page = await map.page(range, options, onRun);
-      found.push(...(await this.#rowsOf(page.entries, options)));
-      rest = page.rest;
-    }
-    return pageOf(found, size, reverse);
+    return readPage(plan, { size, after, reverse }, async ({ limit, ...span }) => {
+      let found: readonly Found[] = [];
+      for (let rest: Rest | null = span; rest !== null && found.length < limit;) {
+        const page = await map.page(
+          { ...rest, reverse, limit: limit - found.length },
+          options,
+          onRun,
+        );
+        found = found.concat(await this.#rowsOf(page.entries, options));
+        rest = page.rest;
+      }
+      return found;
+    });
   }
 
   #rowsOf(entries: readonly MapEntry[], options: StoreCallOptions): Promise<readonly Found[]> {
@@ -281,7 +301,7 @@ export class RingQuery {
       return;
     }
     const map = mapOf(await this.#open(plan, options));
-    for await (const entries of map.pages(plan, options)) {
+    for await (const entries of pagesOf(map, plan, options)) {
       yield await this.#rowsOf(entries, options);
     }
   }
@@ -291,5 +311,24 @@ export class RingQuery {
     const { layout, open } = this.#context;
     await open(options);
     return scan(this.#context, this.#options, layout.rows.pages(WHOLE, options, onRun));
+  }
+}
+
+/** All entries of a plan, span by span. Most spans of a list are short, so their first entries are read together. */
+async function* pagesOf(
+  map: SortedMap,
+  plan: Plan,
+  options: StoreCallOptions,
+  onRun?: OnRun,
+): AsyncGenerator<readonly MapEntry[]> {
+  if (!plan.merge) return yield* map.pages(plan, options, onRun);
+  for (const spans = [...spansOf(plan)]; spans.length > 0;) {
+    const firsts = spans
+      .splice(0, SPANS_AT_ONCE)
+      .map(span => map.page({ ...span, limit: SPAN_LIMIT }, options, onRun));
+    for (const { entries, rest } of await Promise.all(firsts)) {
+      yield entries;
+      if (rest) yield* map.pages(rest, options, onRun);
+    }
   }
 }

@@ -4,7 +4,14 @@ import { rowKey, type RowId } from '../../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowStep, TransactionRows } from '../../support/backend.ts';
-import { cut, pageOf, planOf, scan, scanPage, type FoundPage } from '../../support/query-steps.ts';
+import {
+  planOf,
+  readPage,
+  scan,
+  scanPage,
+  spansOf,
+  type FoundPage,
+} from '../../support/query-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -12,7 +19,7 @@ import { WHOLE } from '../runs/sorted-map.ts';
 import { hearOfVersion } from '../schema/later-rows.ts';
 import { inRows } from '../writes/row-limit.ts';
 import { applySteps } from '../writes/row-operations.ts';
-import { entriesIn, mapOf, rowsIn } from './index-reader.ts';
+import { entriesIn, mapOf, rowsIn, type Source } from './index-reader.ts';
 import { openSource } from './open-source.ts';
 import type { WriteMode } from '../../model/constraints/constraint.ts';
 
@@ -53,11 +60,17 @@ export class RingTransaction implements TransactionRows {
   async count(query: QueryOptions): Promise<number> {
     const plan = planOf(this.#context, query);
     if (plan === null) return (await this.find(query, { size: Infinity }, Infinity)).rows.length;
-    const range = { from: plan.from, to: plan.to, limit: Infinity };
-    return this.#withinLimits(async () => {
-      const source = await openSource(this.#context, this.#tx, plan.index, range);
-      return (await entriesIn(this.#tx, mapOf(source), range)).length;
-    });
+    let opening: Promise<Source> | undefined;
+    const counts = await this.#withinLimits(() =>
+      Promise.all(
+        spansOf(plan).map(async span => {
+          const range = { ...span, limit: Infinity };
+          const source = await (opening ??= openSource(this.#context, this.#tx, plan.index, range));
+          return (await entriesIn(this.#tx, mapOf(source), range)).length;
+        }),
+      ),
+    );
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   async #read(query: QueryOptions, window: RowWindow, limit: number): Promise<FoundPage> {
@@ -68,9 +81,11 @@ export class RingTransaction implements TransactionRows {
       const entries = await entriesIn(tx, mapOf(await openSource(context, tx, null, whole)), whole);
       return scanPage(await scan(context, query, [entries]), window, reverse);
     }
-    const range = { ...cut(plan, window.after, reverse), reverse, limit };
-    const source = await openSource(context, tx, plan.index, range);
-    return pageOf(await rowsIn(tx, source, range), window.size, reverse);
+    // The first span opens the index alone, because that may rewrite rows.
+    let opening: Promise<Source> | undefined;
+    return readPage(plan, { ...window, reverse, limit }, async range =>
+      rowsIn(tx, await (opening ??= openSource(context, tx, plan.index, range)), range),
+    );
   }
 
   /** The ring names its limit in keys and ranges, which says little to the author of a query. */

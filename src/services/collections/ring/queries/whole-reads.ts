@@ -17,10 +17,10 @@ const READINGS_MAX = 4;
 /** Sees the rows of a reading as they arrive, and throws if they are too many. */
 export type RowLimit = (rows: readonly StoredRow[]) => void;
 
-/** A range of an index or of the rows. */
+/** The rows of one query, in an index or by their keys. */
 export interface WholeRange {
   readonly source: Source;
-  readonly range: Pick<MapRange, 'from' | 'to'>;
+  readonly spans: readonly Pick<MapRange, 'from' | 'to'>[];
   /** The number of its runs, as far as it is known. */
   readonly runCount: number;
   /** Reads its rows run by run. One read is atomic by itself. */
@@ -46,7 +46,10 @@ export async function readWhole(
     return await asService(first.source.layout.store).transaction(
       tx =>
         Promise.all(
-          ranges.map(({ source, range }) => rowsIn(tx, source, { ...range, limit: Infinity })),
+          ranges.map(async ({ source, spans }) => {
+            const parts = spans.map(span => rowsIn(tx, source, { ...span, limit: Infinity }));
+            return (await Promise.all(parts)).flat();
+          }),
         ),
       groupCount > 1 ? { ...call, timeoutMs } : call,
     );
