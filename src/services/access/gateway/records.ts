@@ -47,6 +47,8 @@ export type PersonRecord = {
   readonly name?: string;
   /** The id of the invitation that admitted the person. */
   readonly invitation: string;
+  /** Of a newcomer: the person of the network whose invitation, directly or not, has admitted it. */
+  readonly sponsor?: string;
   /** Grows when the person stops being an admin. */
   readonly term: number;
   /** Those of the latest calls of `setLevel`, so that a repeated one does not undo a later one. */
@@ -146,6 +148,17 @@ export async function personOf(
   const { id, isRemoved: isGone } = await readUser(tx, root, device, null);
   const person = id === null || isGone ? undefined : await readPerson(tx, root, id);
   return person && { ...person, device };
+}
+
+/** The person whose quotas this one draws on: itself, or the inviter of a newcomer. Undefined after a removal. */
+export async function sponsorOf(
+  from: Reader | Tabring,
+  root: Root,
+  id: string,
+): Promise<Pick<PersonRecord, 'id' | 'level'> | undefined> {
+  const person = await readPerson(from, root, id);
+  if (person?.level !== 'visitor' || person.sponsor === undefined) return person;
+  return (await readPerson(from, root, person.sponsor)) ?? { id: person.sponsor, level: 'visitor' };
 }
 
 export function isOpen(

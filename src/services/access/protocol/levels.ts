@@ -14,6 +14,11 @@ export type User = {
 
 export const VISITOR: User = { id: null, level: 'visitor', isRemoved: false };
 
+/** Whether the device belongs to a person. A newcomer is one, although its level is `visitor`. */
+export function isPerson(user: Pick<User, 'id' | 'isRemoved'>): boolean {
+  return user.id !== null && !user.isRemoved;
+}
+
 export function hasLevel(user: Pick<User, 'level'>, level: Level): boolean {
   return LEVELS.indexOf(user.level) >= LEVELS.indexOf(level);
 }
