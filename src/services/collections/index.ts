@@ -22,6 +22,7 @@ export {
 export type {
   ActionContext,
   ActionFunction,
+  ActionTransaction,
   OutboxState,
   OutboxStatus,
   PendingAction,

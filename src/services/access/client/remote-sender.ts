@@ -47,7 +47,7 @@ export class RemoteSender {
   }
 
   async send(
-    { browser, lineage, doubted, actions: all, failure: given }: Batch<Outgoing>,
+    { browser, lineage, doubted, settled = 0, actions: all, failure: given }: Batch<Outgoing>,
     signal: AbortSignal,
     beforeSending: (actions: readonly SavedAction[]) => Promise<void>,
   ): Promise<number> {
@@ -62,6 +62,7 @@ export class RemoteSender {
     const call = {
       browser,
       doubted,
+      settled,
       actions,
       failure,
       lineage: ringLineage(lineage),

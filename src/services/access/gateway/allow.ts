@@ -43,6 +43,11 @@ export interface ActionRules<Args> {
   readonly call: Permission<{ readonly args: Args }>;
   /** Validates the argument. The action and `call` get its output. */
   readonly accepts: StandardSchema<unknown, Args>;
+  /**
+   * Sends the action's result to its caller, whatever the read rules say. A result that is not plain data of at most
+   * 16 KiB rejects the action. Default false.
+   */
+  readonly returns?: boolean;
 }
 
 /** The result of `allow`. */
@@ -76,7 +81,8 @@ export function allow(target: object, rules: object): Rule {
       if (terms[name] !== undefined) checkPermission(name, terms[name], name === 'read');
     }
   } else if (definitions.has(target)) {
-    checkNames(terms, ['call', 'accepts']);
+    checkNames(terms, ['call', 'accepts', 'returns']);
+    checks.optional('boolean', { returns: terms['returns'] });
     checkPermission('call', terms['call'], false);
     const accepts = terms['accepts'] as Partial<StandardSchema> | undefined;
     if (typeof accepts?.['~standard']?.validate !== 'function') {

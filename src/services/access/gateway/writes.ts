@@ -13,9 +13,12 @@ import {
   cascadeOnlyAsDeclared,
   commitBatch,
   guarded,
+  packResult,
   readAhead,
   recordChanges,
+  RESULT_LIMIT,
   untrustedStep,
+  withIds,
   type RowChange,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError, Refusal } from '../errors.ts';
@@ -104,7 +107,7 @@ export class BatchWriter {
         if (user.level === 'visitor' || user.id === person) return user.level !== 'visitor';
         throw new AccessError('unreachable', 'the batch was sent for another user');
       },
-      run: (tx, action, { user }) => this.#run(tx, action, user),
+      run: (tx, action, { user }, keep) => this.#run(tx, action, user, keep),
       failureOf: error => {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
@@ -161,12 +164,18 @@ export class BatchWriter {
   }
 
   /** Returns whether a deleted row existed, or an updated row if the user may read it. */
-  async #run(tx: Transaction, action: WireAction, user: User): Promise<Value> {
+  async #run(
+    tx: Transaction,
+    action: WireAction,
+    user: User,
+    keep: (result: Value) => void,
+  ): Promise<Value> {
     const { rules } = this.#services;
     this.#called = null;
     // Awaited, so that the stack trace shows the transaction to a write that lacks `in(tx)`.
     if (action.kind === 'named') {
-      await this.#call(tx, action, user);
+      const result = await this.#call(tx, action, user);
+      if (result !== undefined) keep(result);
       return null;
     }
     const served = rules.collection(action.group);
@@ -183,9 +192,10 @@ export class BatchWriter {
       : null;
   }
 
-  async #call(tx: Transaction, action: WireAction, user: User): Promise<void> {
+  /** Returns the packed result, if the rule lets the caller have it. */
+  async #call(tx: Transaction, action: WireAction, user: User): Promise<Value | undefined> {
     const { rules } = this.#services;
-    const { call, accepts, run } = rules.action(action.group, action.name, action.version);
+    const { call, accepts, returns, run } = rules.action(action.group, action.name, action.version);
     if (!mayPass(call, user) || user.id === null) throw denied();
     const result = await accepts['~standard'].validate(unpack(action.args));
     if (result.issues) {
@@ -197,11 +207,18 @@ export class BatchWriter {
     rules.check(call, user, { args: result.value });
     const context = { user: { id: user.id, level: user.level } };
     this.#called = action;
-    await guarded(
+    const returned = await guarded(
       saved(action),
-      own => run(own, result.value, context),
+      own => run(withIds(own, saved(action), this.#caller.device), result.value, context),
       () => false,
     )(tx);
+    if (!returns || returned === undefined) return undefined;
+    const packed = packResult(returned);
+    if (packed !== undefined) return packed;
+    throw new AccessError(
+      'invalid-argument',
+      `the result of ${action.group}.${action.name} ${RESULT_LIMIT}`,
+    );
   }
 }
 

@@ -128,6 +128,8 @@ const callSchema = v.variant('type', [
     /** The person that the client believes to be. A batch that was sent as a visitor's never commits. */
     person: v.nullable(id),
     doubted: count,
+    /** The client has the results of the actions up to this position. */
+    settled: v.exactOptional(count),
     actions: v.pipe(list(actionSchema, BATCH_COUNT_MAX), v.minLength(1)),
     failure: v.nullable(failureSchema),
   }),

@@ -6,6 +6,7 @@ export { isReopened } from '../local/offline/drafting.ts';
 export { revivers } from '../local/offline/failures.ts';
 export { MemoryRecords, recordsDevice } from '../local/offline/memory-device.ts';
 export { withEngine } from '../local/offline/on-demand.ts';
+export { pack, unpack } from '../local/offline/packed.ts';
 export { Receipts } from '../local/offline/receipts.ts';
 export { idOf, type Failure, type Intent, type SavedAction } from '../local/offline/records.ts';
 export { REMOTE } from '../local/remote.ts';

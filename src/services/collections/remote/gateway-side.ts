@@ -5,6 +5,8 @@ export { ringContextOf, ringOf } from '../ring/ring-backend.ts';
 export type { OperationContext } from '../ring/operation-context.ts';
 export { commitBatch } from '../local/offline/batch.ts';
 export { rowKey } from '../model/index-entry.ts';
+export { withIds } from '../local/offline/action-ids.ts';
+export { packResult, RESULT_LIMIT } from '../local/offline/results.ts';
 export { definitions } from '../local/offline/actions.ts';
 export type { ActionWork } from '../local/offline/catalog.ts';
 export { guarded } from '../local/offline/dependencies.ts';

@@ -1,4 +1,3 @@
-import type { Transaction } from '../../../../index.ts';
 import { kindOf } from '../../../../kit/checks.ts';
 import { reportOutsideWrite } from '../../../../kit/transactions.ts';
 import { checks, invalid } from '../../model/errors.ts';
@@ -6,28 +5,32 @@ import { copyInput } from '../../model/input.ts';
 import type { RowChange } from '../../support/row-changes.ts';
 import { checkStore, type PartitionStore } from '../../support/store.ts';
 import type { ActionGroup } from './catalog.ts';
-import type { ActionFunction } from './contract.ts';
+import type { ActionFunction, ActionTransaction } from './contract.ts';
 import { isInDraft, isReopened } from './drafting.ts';
 import { reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */
-export interface ActionCall {
+// oxlint-disable-next-line typescript/no-explicit-any -- A call with any result must fit the plain `ActionCall`.
+export interface ActionCall<Result = any> {
   /** Resolves when the action is in the outbox on disk. If it rejects, the action will never run. */
   readonly saved: Promise<void>;
   /**
-   * Resolves when the action is committed, and rejects when it is rejected. You need not handle it: rejected actions
-   * are listed in the outbox, also after a reload.
+   * Resolves to what the committed run has returned, and rejects when the action is rejected. You need not handle it:
+   * rejected actions are listed in the outbox, also after a reload. A result is plain data of at most 16 KiB. A client
+   * gets undefined unless the gateway's rule has `returns: true`.
    */
-  readonly committed: Promise<void>;
+  readonly committed: Promise<Result>;
 }
 
 /** The callable form of action functions: without their transaction. */
 export type Actions<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (
-    tx: Transaction,
+    tx: ActionTransaction,
     ...args: infer Args
-  ) => unknown
-    ? (...args: Args extends [infer First, unknown] ? [args: First] : Args) => ActionCall
+  ) => infer Result
+    ? (
+        ...args: Args extends [infer First, unknown] ? [args: First] : Args
+      ) => ActionCall<Awaited<Result>>
     : never;
 };
 

@@ -1,10 +1,12 @@
-import type { Transaction } from '../../../../index.ts';
+import type { Transaction, Value } from '../../../../index.ts';
 import { asService } from '../../../../kit/transactions.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
 import { environmentOf } from '../../support/environment.ts';
 import type { PartitionStore, StorePage } from '../../support/store.ts';
 import { isDiskError, isTransient } from './failures.ts';
 import { Receipts, type Counted } from './receipts.ts';
-import type { Failure, Meta } from './records.ts';
+import { idOf, type Failure, type Meta } from './records.ts';
+import { BATCH_RESULT_BYTES, type Result as Returned } from './results.ts';
 import { checkedAtEnd } from '../../support/last-checks.ts';
 
 /** Actions run one after the other, each with reads of its own. */
@@ -27,6 +29,8 @@ export interface ReceiptsPlace {
 /** The first actions of an outbox. With `failure`, the first one is to be rejected without running. */
 export interface Batch<Item> extends Pick<Meta, 'browser' | 'doubted'> {
   readonly lineage: string;
+  /** See `Meta`. Without it, the receipt keeps no results. */
+  readonly settled?: number;
   readonly actions: readonly Item[];
   readonly failure: Failure | null;
 }
@@ -40,7 +44,13 @@ export interface BatchPorts<Item, Caller, Result> {
   begin(tx: Transaction, actions: readonly Item[]): Promise<Caller>;
   /** Called if there is something to decide. With false, nothing is written. */
   admits(caller: Caller): boolean;
-  run(tx: Transaction, action: Item, caller: Caller): Promise<Result>;
+  /** `keep` takes the packed result of a named action. */
+  run(
+    tx: Transaction,
+    action: Item,
+    caller: Caller,
+    keep: (result: Value) => void,
+  ): Promise<Result>;
   /** The last step of an attempt that decides these actions. */
   end?(actions: readonly Item[]): Promise<void>;
   /** The form in which an action's error is stored. */
@@ -61,7 +71,7 @@ export interface BatchOutcome<Caller, Result> {
  * Rejects only if nothing was decided, or the outcome is unknown.
  */
 export async function commitBatch<Item extends Counted, Caller, Result>(
-  { lineage, doubted, ...batch }: Batch<Item>,
+  { lineage, doubted, settled, ...batch }: Batch<Item>,
   ports: BatchPorts<Item, Caller, Result>,
 ): Promise<BatchOutcome<Caller, Result>> {
   let { actions, failure } = batch;
@@ -91,14 +101,17 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     if (isFirst) await ports.receipts.enroll?.(tx);
     partition.put(lineage, receipts.after(lineage, open, failure));
     const endMs = clock.now() + SLOW_MS;
+    const returned: Returned[] = [];
     for (const action of failure ? [] : open) {
+      const keep = (value: Value): void =>
+        void returned.push({ id: idOf(action), position: action.position, value });
       doneCount = results.length;
-      doneCount = results.push(await checkedAtEnd(tx, () => ports.run(tx, action, caller)));
-      if (clock.now() > endMs) break;
+      doneCount = results.push(await checkedAtEnd(tx, () => ports.run(tx, action, caller, keep)));
+      if (clock.now() > endMs || sizeOf(returned) > BATCH_RESULT_BYTES) break;
     }
     const decided = failure ? open : open.slice(0, results.length);
-    const receipt = receipts.after(lineage, decided, failure);
-    if (decided.length < open.length) partition.put(lineage, receipt);
+    const receipt = receipts.after(lineage, decided, failure, { results: returned, settled });
+    if (decided.length < open.length || receipt.results) partition.put(lineage, receipt);
     await ports.end?.(decided);
     const others = entries.filter(([key]) => key !== lineage);
     return { caller, isDenied, results, receipts: [...others, [lineage, receipt]] };

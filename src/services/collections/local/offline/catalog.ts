@@ -9,10 +9,11 @@ import {
   putValidStep,
   updateStep,
 } from '../../support/row-steps.ts';
+import { withIds } from './action-ids.ts';
 import type { ActionFunction, Caller } from './contract.ts';
 import { olderPatchStep, type Patch } from './older-edits.ts';
 import { keepingUndeclared } from './partial-put.ts';
-import type { Intent } from './records.ts';
+import type { Action, Intent } from './records.ts';
 import type { Table } from './table.ts';
 
 export interface ActionGroup {
@@ -39,8 +40,11 @@ export class Catalog {
   readonly #groups = new Map<string, ActionGroup>();
   readonly #defined = new WeakSet<ActionGroup>();
   readonly #caller: () => Caller;
+  readonly #device: string | undefined;
 
-  constructor(caller = (): Caller => PEER) {
+  /** `device` is the id of a client. */
+  constructor(caller = (): Caller => PEER, device?: string) {
+    this.#device = device;
     this.#caller = caller;
   }
 
@@ -53,7 +57,7 @@ export class Catalog {
   }
 
   /** Null if this page does not know the action. */
-  workOf(intent: Intent): ActionWork | null {
+  workOf(intent: Action): ActionWork | null {
     const { kind, group, name, version, args } = intent;
     if (kind === 'undo') {
       const changes = this.changesOf(args as readonly StoredChange[]);
@@ -65,7 +69,10 @@ export class Catalog {
     }
     const functions = this.#groups.get(groupKey(group, version))?.functions;
     if (!functions || !Object.hasOwn(functions, name)) return null;
-    return tx => functions[name]?.(tx, structuredClone(args) as never, { user: this.#caller() });
+    return tx =>
+      functions[name]?.(withIds(tx, intent, this.#device), structuredClone(args) as never, {
+        user: this.#caller(),
+      });
   }
 
   /** A page knows the writes of its own version of a collection, and of earlier ones. */

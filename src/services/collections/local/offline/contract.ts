@@ -16,9 +16,21 @@ export interface ActionContext {
   readonly user: Caller;
 }
 
-/** A transaction's function with one storable argument. It may run many times, in any tab of this browser. */
+/** The first argument of an action. */
+export interface ActionTransaction extends Transaction {
+  /**
+   * Returns a new id in the form of a UUID. Every run of one call gets the same ids in the same order, so a pending row
+   * keeps its key when it is committed. They are unique, but not secret.
+   */
+  id(): string;
+}
+
+/**
+ * A transaction's function with one storable argument. It may run many times, in any tab of this browser. `committed`
+ * resolves to what it returns.
+ */
 export type ActionFunction<Args = never> = (
-  tx: Transaction,
+  tx: ActionTransaction,
   args: Args,
   context: ActionContext,
 ) => unknown;

@@ -11,6 +11,7 @@ import {
   pagesSchema,
   parseRecord,
   rejectionSchema,
+  resultSchema,
   rowRecordSchema,
   tableSchema,
   type Action,
@@ -21,11 +22,14 @@ import {
   type SavedAction,
   type SavedPage,
 } from './records.ts';
+import type { Result } from './results.ts';
 
 /** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
 const LOG_LENGTH_MAX = 16;
 const LOG_KEYS_MAX = 200;
 const DISMISSED_COUNT_MAX = 256;
+/** A result waits for its tab, which may be frozen, while this many later actions are settled: a full outbox. */
+const RESULT_AGE_MAX = 10_000;
 
 /** The lineage of a copy that was deleted. Its record stays, so that other tabs see a new revision. */
 const DROPPED = '';
@@ -34,6 +38,7 @@ const META = 'meta';
 const padded = (position: number): string => String(position).padStart(16, '0');
 const actionKey = (position: number): string => `action/${padded(position)}`;
 const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
+const resultKey = (position: number): string => `result/${padded(position)}`;
 const tableKey = (name: string): string => `table/${name}`;
 const pagesKey = (name: string): string => `pages/${name}`;
 const rowPrefix = (name: string): string => `row/${JSON.stringify(name)}`;
@@ -66,6 +71,8 @@ export interface News {
   readonly actions: readonly SavedAction[];
   /** All rejections; the known array if they have not changed. */
   readonly rejected: readonly Rejection[];
+  /** Of the newly settled actions that another tab has sent. */
+  readonly results: readonly Result[];
   readonly tables: ReadonlyMap<string, TableNews>;
 }
 
@@ -76,6 +83,7 @@ export interface Settlement {
   /** The first actions of the outbox, which are committed or rejected. */
   readonly actions: readonly SavedAction[];
   readonly rejections: readonly Rejection[];
+  readonly results: readonly Result[];
   /** The changed rows of each table, and the revision that they follow. */
   readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
 }
@@ -103,6 +111,8 @@ export class Disk {
       const before = known.meta?.browser === meta.browser ? known.meta : null;
       const actions = await tx.list(actionKey((before?.last ?? 0) + 1), 'action0');
       const rejected = await readRejected(tx, meta, { ...known, meta: before });
+      const hasSettled = before && before.settled < meta.settled;
+      const results = hasSettled ? await listResults(tx, before.settled + 1, meta.settled + 1) : [];
       const tables = new Map<string, TableNews>();
       for (const [name, revision] of known.revisions) {
         const news = await readTable(tx, name, before ? revision : -1);
@@ -113,6 +123,7 @@ export class Disk {
         meta,
         actions: actions.map(action => parseRecord(actionSchema, action)),
         rejected,
+        results,
         tables,
       };
     });
@@ -193,12 +204,16 @@ export class Disk {
 
   /** Writes rows and removes the actions whose commits they include, so that no tab sees one without the other. */
   async settle(known: Meta, settlement: Settlement): Promise<void> {
-    const { actions, rejections, tables, lineage, contactMs } = settlement;
+    const { actions, rejections, results, tables, lineage, contactMs } = settlement;
     await this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
       for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
       for (const { position } of actions) tx.delete(actionKey(position));
       for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
+      const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
+      for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : [])
+        tx.delete(resultKey(old.position));
+      for (const result of results) tx.put(resultKey(result.position), result);
       const ids = new Set(actions.map(idOf));
       return {
         settled: actions.at(-1)?.position ?? meta.settled,
@@ -333,6 +348,11 @@ async function readRejected(
 async function listRejected(tx: DiskTransaction, from: number): Promise<Rejection[]> {
   const records = await tx.list(rejectedKey(from), 'rejected0');
   return records.map(record => parseRecord(rejectionSchema, record));
+}
+
+async function listResults(tx: DiskTransaction, from: number, to: number): Promise<Result[]> {
+  const records = await tx.list(resultKey(from), resultKey(to));
+  return records.map(record => parseRecord(resultSchema, record));
 }
 
 async function tableOf(tx: DiskTransaction, name: string) {

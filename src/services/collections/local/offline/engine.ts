@@ -28,8 +28,11 @@ import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
 import { Deletions } from './undone-deletions.ts';
 
-/** A `Tabring` has these, too; another store may lack them. */
-type Ring = PartitionStore & Partial<Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'>>;
+/** A `Tabring` or a client has these, too; another store may lack them. */
+type Ring = PartitionStore &
+  Partial<
+    Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'> & { readonly device: string }
+  >;
 
 /** The offline collections, the actions and the outbox of one ring in one tab. */
 export class Engine {
@@ -57,7 +60,7 @@ export class Engine {
   constructor(ring: Ring, onError: (error: unknown) => void) {
     const environment = environmentOf(ring);
     const remote = remoteOf(ring);
-    this.#catalog = new Catalog(remote && (() => remote.caller()));
+    this.#catalog = new Catalog(remote && (() => remote.caller()), ring.device);
     ring.enableOffline?.();
     const prefix = ring.storagePrefix;
     const device =

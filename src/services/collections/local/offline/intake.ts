@@ -11,6 +11,7 @@ import type { DraftRun } from './draft.ts';
 import { leftError, OutboxError } from './errors.ts';
 import { errorOf } from './failures.ts';
 import type { Mirror, Place } from './mirror.ts';
+import { unpack } from './packed.ts';
 import { measure } from './plain-data.ts';
 import { idOf, type Action, type Intent } from './records.ts';
 
@@ -31,7 +32,8 @@ export interface Ticket {
   readonly id: Promise<string>;
   /** Resolves to the action's first run on local rows. */
   readonly saved: Promise<DraftRun>;
-  readonly committed: Promise<void>;
+  /** Resolves to the result of a named action. */
+  readonly committed: Promise<unknown>;
 }
 
 export interface IntakePorts {
@@ -52,7 +54,7 @@ interface Terms {
 
 interface Waiter {
   readonly place: Place;
-  resolve(): void;
+  resolve(result: unknown): void;
   reject(error: unknown): void;
 }
 
@@ -221,7 +223,7 @@ export class Intake {
     return { actions, saved };
   }
 
-  #outcome(action: Action, place: Place): Promise<void> {
+  #outcome(action: Action, place: Place): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const waiter = { place, resolve, reject };
       if (this.#end) reject(this.#end);
@@ -231,7 +233,7 @@ export class Intake {
 
   /** Returns false while the action is pending. */
   #report(id: string, { place, resolve, reject }: Waiter): boolean {
-    const { meta, rejected } = this.#ports.mirror;
+    const { meta, rejected, results } = this.#ports.mirror;
     if (meta?.browser !== place.browser) {
       reject(
         new OutboxError('outcome-unknown', 'the outbox was deleted while the action was pending'),
@@ -241,7 +243,7 @@ export class Intake {
     if (place.position > meta.settled) return false;
     const rejection = rejected.findLast(({ action }) => action.position === place.position);
     if (rejection) reject(errorOf(rejection.failure));
-    else if (!meta.dismissed.includes(id)) resolve();
+    else if (!meta.dismissed.includes(id)) resolve(unpack(results.get(id)));
     else {
       reject(
         new OutboxError(
@@ -250,6 +252,7 @@ export class Intake {
         ),
       );
     }
+    results.delete(id);
     return true;
   }
 }

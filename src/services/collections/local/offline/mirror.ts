@@ -1,4 +1,4 @@
-import type { Environment } from '../../../../index.ts';
+import type { Environment, Value } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { Turns } from '../../support/turns.ts';
@@ -8,6 +8,7 @@ import type { DraftRun } from './draft.ts';
 import { baseOf } from './older-edits.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
+import type { Result } from './results.ts';
 import type { Table } from './table.ts';
 import { hashOfDeleted } from './undone-deletions.ts';
 
@@ -38,6 +39,10 @@ export class Mirror {
   rejected: readonly Rejection[] = [];
   /** This tab's actions that are shown, but were not read from disk yet; true once they are saved. */
   readonly fresh = new Map<Action, boolean>();
+  /** The packed results of this tab's settled actions, by their ids, until their callers get them. */
+  readonly results = new Map<string, Value>();
+  /** The writer ids of this tab's actions. */
+  readonly #writers = new Set<string | undefined>();
   readonly #ports: MirrorPorts;
   readonly #overlay: Overlay;
   readonly #diskTurns = new Turns();
@@ -107,6 +112,7 @@ export class Mirror {
   save(take: () => readonly Action[]): Promise<Meta> {
     return this.#diskTurns.take(async () => {
       const actions = take();
+      for (const { writer } of actions) this.#writers.add(writer);
       try {
         if (!this.meta) await this.#read();
         const meta = await this.#ports.disk.append(actions);
@@ -155,7 +161,8 @@ export class Mirror {
       const writes = due.map(
         ({ name, revision, unsaved }) => [name, { revision, rows: unsaved }] as const,
       );
-      await this.#ports.disk.settle(known, { ...outcome, tables: new Map(writes) });
+      const results = this.#keepOwn(outcome.results);
+      await this.#ports.disk.settle(known, { ...outcome, results, tables: new Map(writes) });
       for (const table of due) {
         table.unsaved.clear();
         table.lineage = lineage;
@@ -177,6 +184,13 @@ export class Mirror {
       await this.#ports.disk.drop(table.name);
       await this.#read();
     });
+  }
+
+  /** Returns the results of other tabs. */
+  #keepOwn(results: readonly Result[]): Result[] {
+    const isOwn = ({ id }: Result): boolean => this.#writers.has(id.split('-')[0]);
+    for (const { id, value } of results.filter(isOwn)) this.results.set(id, value);
+    return results.filter(result => !isOwn(result));
   }
 
   async #takeRows(tables: readonly Table[], included: readonly SavedAction[]): Promise<void> {
@@ -207,7 +221,7 @@ export class Mirror {
   }
 
   async #apply(
-    { meta, actions, rejected, tables: news }: News,
+    { meta, actions, rejected, results, tables: news }: News,
     tables: readonly Table[],
   ): Promise<void> {
     const isSameDisk = this.meta?.browser === meta.browser;
@@ -216,6 +230,7 @@ export class Mirror {
     if (actions.length > 0 || kept.length < this.actions.length) {
       this.actions = [...kept, ...actions];
     }
+    this.#keepOwn(results);
     this.meta = meta;
     if (rejected !== this.rejected) this.#rejectedIds = null;
     this.rejected = rejected;

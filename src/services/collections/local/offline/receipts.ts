@@ -2,7 +2,8 @@ import * as v from 'valibot';
 import type { StorePage } from '../../support/store.ts';
 import { OutboxError } from './errors.ts';
 import { failureOf } from './failures.ts';
-import { failureSchema, idOf, type Failure } from './records.ts';
+import { failureSchema, idOf, resultSchema, type Failure } from './records.ts';
+import { unsettled, type Result } from './results.ts';
 
 /** The writers that a receipt remembers. A transaction runs at most this many actions, so it never evicts its own. */
 export const WRITER_COUNT_MAX = 32;
@@ -22,6 +23,8 @@ const receiptSchema = v.object({
   /** The highest position and time of all counters that were evicted. */
   evicted: v.object({ position: v.number(), atMs: v.number() }),
   failures: v.array(v.object({ id: v.string(), failure: failureSchema })),
+  /** See `results.ts`. */
+  results: v.exactOptional(v.array(resultSchema)),
 });
 
 export type Receipt = v.InferOutput<typeof receiptSchema>;
@@ -65,6 +68,10 @@ export class Receipts {
     );
   }
 
+  get results(): readonly Result[] {
+    return [...this.#byLineage.values()].flatMap(({ results = [] }) => results);
+  }
+
   /** `doubted`: see `Meta`. */
   verdictOf(action: Counted, doubted: number): Verdict {
     const receipts = [...this.#byLineage.values()];
@@ -80,7 +87,15 @@ export class Receipts {
   }
 
   /** The receipt of this lineage after these actions are committed, or after the only one is rejected. */
-  after(lineage: string, actions: readonly Counted[], failure: Failure | null): Receipt {
+  after(
+    lineage: string,
+    actions: readonly Counted[],
+    failure: Failure | null,
+    {
+      results = [],
+      settled = Infinity,
+    }: { results?: readonly Result[]; settled?: number | undefined } = {},
+  ): Receipt {
     const before = this.#byLineage.get(lineage) ?? EMPTY;
     let { counters } = before;
     for (const { writer, number, position, atMs } of actions) {
@@ -90,7 +105,9 @@ export class Receipts {
     }
     const gone = [before.evicted, ...counters.slice(0, -WRITER_COUNT_MAX)];
     const added = failure ? actions.map(action => ({ id: idOf(action), failure })) : [];
+    const kept = unsettled([...(before.results ?? []), ...results], settled);
     return {
+      ...(kept.length > 0 && { results: kept }),
       counters: counters.slice(-WRITER_COUNT_MAX),
       evicted: {
         position: Math.max(...gone.map(({ position }) => position)),

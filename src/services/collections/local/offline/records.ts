@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { Value } from '../../../../index.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { OutboxError } from './errors.ts';
 
@@ -56,6 +57,10 @@ export const failureSchema = v.object({
 });
 
 export const rejectionSchema = v.object({ action: actionSchema, failure: failureSchema });
+
+const packedSchema: v.GenericSchema<unknown, Value> = v.custom<Value>(given => given !== undefined);
+
+export const resultSchema = v.object({ id: v.string(), position: count, value: packedSchema });
 
 export const metaSchema = v.object({
   /** A random id, which names this outbox's receipts in the ring. */

@@ -1,7 +1,8 @@
-import type { Environment } from '../../../../index.ts';
+import type { Environment, Value } from '../../../../index.ts';
+import { reportOnce } from '../../../../kit/transactions.ts';
 import { CollectionError, needsNewPage } from '../../model/errors.ts';
 import { recordChanges } from '../../support/row-changes.ts';
-import type { PartitionStore } from '../../support/store.ts';
+import type { PartitionStore, StorePage } from '../../support/store.ts';
 import { remoteOf, type Outgoing } from '../remote.ts';
 import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
 import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
@@ -13,6 +14,7 @@ import type { Mirror } from './mirror.ts';
 import { outgoing } from './outgoing.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from './records.ts';
+import { packResult, RESULT_LIMIT, type Result } from './results.ts';
 import type { Deletions } from './undone-deletions.ts';
 
 const FIRST_COUNT = 8;
@@ -37,6 +39,8 @@ export interface SenderPorts {
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
 export class Sender {
   readonly #ports: SenderPorts;
+  /** The results that receipts have listed, by the ids of their actions. */
+  readonly #results = new Map<string, Result>();
   #countMax = FIRST_COUNT;
   /** The action that this page is too old to commit. It stays in the outbox for a new page. */
   #held: { readonly id: string; readonly error: unknown } | null = null;
@@ -95,12 +99,33 @@ export class Sender {
     const { store, mirror } = this.#ports;
     const page = await (remoteOf(store)?.receipts(mirror.actions[0] ? browser : null, signal) ??
       store.partition(receiptsName(browser)).range({ limit: 1_000, signal }));
-    return new Receipts(page);
+    return this.#read(page);
+  }
+
+  /** What these decided actions have returned. */
+  resultsOf(actions: readonly SavedAction[]): Result[] {
+    return actions.flatMap(action => this.#results.get(idOf(action)) ?? []);
+  }
+
+  #read(page: StorePage): Receipts {
+    const [receipts, settled] = [new Receipts(page), this.#ports.mirror.meta?.settled ?? 0];
+    for (const result of receipts.results) this.#results.set(result.id, result);
+    for (const [id, { position }] of this.#results)
+      if (position <= settled) this.#results.delete(id);
+    return receipts;
+  }
+
+  /** Such an action still commits, because programs for earlier releases return anything. */
+  #pack({ group, name }: SavedAction, result: unknown): Value | undefined {
+    const packed = packResult(result);
+    const text = `committed resolves to undefined, because the result of ${group}.${name} ${RESULT_LIMIT}`;
+    if (packed === undefined) reportOnce(this, '', text);
+    return packed;
   }
 
   /** Only this browser knows which actions were cancelled, or have lost their row. */
   #batchOf(pending: readonly SavedAction[], meta: Round['meta']): Batch<SavedAction> {
-    const { browser, lineage, doubted, cancelled } = meta;
+    const { browser, lineage, doubted, settled, cancelled } = meta;
     const actions: SavedAction[] = [];
     for (const action of pending.slice(0, this.#countMax)) {
       if (!this.canSend(action, meta)) break;
@@ -108,11 +133,12 @@ export class Sender {
       const failure = cancelled.includes(idOf(action))
         ? CANCELLED
         : orphaned && failureOf(orphaned);
-      if (failure && !actions[0]) return { browser, lineage, doubted, actions: [action], failure };
+      if (failure && !actions[0])
+        return { browser, lineage, doubted, settled, actions: [action], failure };
       if (failure) break;
       actions.push(action);
     }
-    return { browser, lineage, doubted, actions, failure: null };
+    return { browser, lineage, doubted, settled, actions, failure: null };
   }
 
   /** Returns how many actions this call has committed. */
@@ -122,10 +148,14 @@ export class Sender {
     const sent = remote ? await this.#toSend(batch) : batch;
     const end = (actions: readonly SavedAction[]): Promise<void> =>
       disk.markTried(meta, actions, sent.failure !== null);
-    if (remote) return remote.send(sent, signal, end);
+    if (remote) {
+      const count = await remote.send(sent, signal, end);
+      this.#read(await remote.receipts(meta.browser, signal)); // They came with the answer.
+      return count;
+    }
     const { browser } = batch;
     const works = new Map(batch.actions.map(action => [action, this.#workOf(action, browser)]));
-    const { results } = await commitBatch(batch, {
+    const { results, receipts } = await commitBatch(batch, {
       ...{ store, signal, end },
       failureOf: error => {
         if (needsNewPage(error)) throw error;
@@ -137,12 +167,20 @@ export class Sender {
         checkLineage(store, batch.lineage);
         return true;
       },
-      run: async (tx, action) => {
+      run: async (tx, action, _, keep) => {
         const changes = action.deletes === undefined ? [] : recordChanges(tx);
-        await guarded(action, works.get(action) as ActionWork, mirror.isRejected)(tx);
+        const result = await guarded(
+          action,
+          works.get(action) as ActionWork,
+          mirror.isRejected,
+        )(tx);
+        const packed =
+          action.kind === 'named' && result !== undefined ? this.#pack(action, result) : undefined;
+        if (packed !== undefined) keep(packed);
         await deletions.keep(tx, action, changes, { browser, pending: mirror.actions });
       },
     });
+    this.#read({ entries: receipts, next: null });
     return results.length;
   }
 

@@ -183,7 +183,8 @@ export class Synchronizer {
     if ([...catalog.tables.values()].some(isLate)) return this.#exchange(signal);
     if (decided.actions.length > 0 && !isDiskError(problem)) problem = null; // The commit has succeeded after all.
     this.contactMs = environment.wallMs();
-    const outcome = { ...decided, lineage: meta.lineage, contactMs: this.contactMs };
+    const results = this.sender.resultsOf(decided.actions);
+    const outcome = { ...decided, results, lineage: meta.lineage, contactMs: this.contactMs };
     await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
     for (const [table, count] of userChanges) table.userChangeCount -= count;
     if (!signal.aborted) this.#setStatus('online', problem);
