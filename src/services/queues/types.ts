@@ -8,7 +8,7 @@ export interface QueueOptions {
    * created. Default: that of the existing queue, or 1.
    */
   readonly lanes?: number;
-  /** Size of a lane in bytes, 64 KiB to 8 MiB. Default: that of the existing queue, or 8 MiB. */
+  /** Size of a lane in bytes, 64 KiB to 8 MiB. Declaring another size changes it. Default: that of the existing queue, or 8 MiB. */
   readonly capacity?: number;
   /** Number of failed attempts after which a message becomes a dead letter. Default 5. */
   readonly attempts?: number;
@@ -96,6 +96,7 @@ export interface WorkOptions<T = Value> extends ConsumeOptions<T> {
 /**
  * A handler that is registered in this tab. After `close` it starts no message. Running handlers finish, and then the
  * lanes are released. `close` does not wait for a running handler, which may be its caller; `stopped` does.
+ * Registering the same handler again returns this consumer with its first options, and either `signal` closes it.
  */
 export interface Consumer extends Closable {
   /** The lanes that this tab consumes now, counted from 0. */
@@ -152,7 +153,7 @@ export interface QueueStats extends EndCounts {
   readonly lanes: readonly LaneStats[];
 }
 
-/** What a handler has thrown, as a plain object. It also has the error's own properties that are values. */
+/** What a handler has thrown, as a plain object. It also has the error's own properties that are values, up to 4 KiB. */
 export interface DeadLetterError {
   /** The name of the error; `'Error'` if it had none. */
   readonly name: string;
@@ -193,7 +194,10 @@ export interface DeadLetters<T = Value> {
   list(options?: ListOptions): Promise<DeadLetter<T>[]>;
   /** Moves a letter to the end of the queue, with new attempts. False if there is no such letter. */
   retry(id: string, options?: CallOptions): Promise<boolean>;
-  /** Retries all letters that exist now, oldest first, and resolves to their number. Repeat it after an error. */
+  /**
+   * Retries all letters that exist now, oldest first, and resolves to their number. A message that fails again stays
+   * dead. Without a `timeoutMs`, it rejects with `busy` after 10 s at a full lane. Repeat it after an error.
+   */
   retryAll(options?: CallOptions): Promise<number>;
   /** Removes a letter. False if there is no such letter. */
   discard(id: string, options?: CallOptions): Promise<boolean>;
@@ -207,7 +211,7 @@ export interface JobOptions<T = Value> extends CallOptions {
   readonly body: T;
   /** An IANA time zone, such as `'Europe/Berlin'`. Default `'UTC'`. */
   readonly timeZone?: string;
-  /** The key of each message. Default: the job's name, so that its messages are handled one at a time. */
+  /** The key of each message. Default: the job's name, so that its messages are handled one at a time; `''` is no key. */
   readonly key?: string;
   /** After a time without a consumer, this many of the latest occurrences are still sent: 0 to 100. Default 1. */
   readonly catchUp?: number;

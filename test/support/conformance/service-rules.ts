@@ -5,7 +5,7 @@ import * as react from '../../../src/react/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
 
 /*
- * The contract of docs/services/services.md, as rules that any service can be held to. A service describes itself as a
+ * The contract of docs/services/overview.md, as rules that any service can be held to. A service describes itself as a
  * `Subject`, and its `contract.test.ts` passes that to `describeService`.
  */
 

@@ -74,8 +74,8 @@ describe('files from the built package', () => {
   }
 
   before(async () => {
-    const [player = '', worker = '', plain = ''] = blocksOf('docs/services/playback.md');
-    const [tiles = '', route = ''] = blocksOf('docs/services/cache.md');
+    const [player = '', worker = '', plain = ''] = blocksOf('docs/services/files.md');
+    const [tiles = '', route = ''] = blocksOf('docs/services/file-apps.md');
     const page = (name: string): string =>
       `<input type="file"><video></video><button>Go</button><output></output><script type="module" src="${name}"></script>`;
     const sources = {

@@ -10,7 +10,7 @@ import { isLong, long } from '../../support/scale.ts';
 import { needs, withLoopback, type Loopback } from './loopback.ts';
 
 /*
- * Goal: the files in docs/operate/networks.md and docs/operate/deployment.md work with Debian's coturn and nginx. Method: run them with
+ * Goal: the files in docs/operate/deployment.md work with Debian's coturn and nginx. Method: run them with
  * the users and limits of Debian's services, at their documented ports, in a network that has only loopback.
  */
 
@@ -45,11 +45,11 @@ function folderFor(group: string): string {
   return folder;
 }
 
-describe('the coturn files of docs/operate/networks.md', () => {
+describe('the coturn files of docs/operate/deployment.md', () => {
   const WITH_COTURN = needs('turnserver', 'turnutils_uclient');
-  const config = blockOf('docs/operate/networks.md', 'use-auth-secret');
+  const config = blockOf('docs/operate/deployment.md', 'use-auth-secret');
   const urls = /TURN_URLS='(.+)'/
-    .exec(blockOf('docs/operate/networks.md', 'TURN_URLS'))![1]!
+    .exec(blockOf('docs/operate/deployment.md', 'TURN_URLS'))![1]!
     .split(',');
   const onPort443 = (text: string): string => replaced(text, '5349', '443');
 
@@ -104,7 +104,7 @@ describe('the coturn files of docs/operate/networks.md', () => {
   it('relay on port 443 with the documented capability', WITH_COTURN, () =>
     withLoopback(async network => {
       const [, name = ''] = /^AmbientCapabilities=CAP_(\w+)$/m.exec(
-        blockOf('docs/operate/networks.md', '[Service]'),
+        blockOf('docs/operate/deployment.md', '[Service]'),
       )!;
       start(network, onPort443(config), [name.toLowerCase()]);
       await assertRelays(network, onPort443(urls.find(url => url.startsWith('turns:'))!));

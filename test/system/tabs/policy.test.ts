@@ -18,7 +18,7 @@ const PAGE = `<!doctype html><title>policy</title>
 
 /** The policy that the documentation gives, for a signaling server of this machine. */
 function documentedPolicy(): string {
-  const page = readFileSync(join(ROOT, 'docs/operate/content-security-policy.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/operate/security.md'), 'utf8');
   const policy = /```\n(default-src[^\n]*)\n```/.exec(page)?.[1];
   assert.ok(policy, 'the page has a policy');
   return policy

@@ -21,7 +21,7 @@ import { Operator, PATIENCE_MS, type Run } from './operator.ts';
 import type {} from './pages/shop.ts';
 
 /*
- * Goal: each procedure of docs/operate/runbook.md works with the packed package. Method: one network goes through all of them in
+ * Goal: each procedure of docs/operate works with the packed package. Method: one network goes through all of them in
  * turn, while Ann, with today's release, and Bob, with 849a641, keep writing. Each test builds on the one before.
  */
 

@@ -27,9 +27,7 @@ describe('the two tags of docs/services/streams.md, with the built package', () 
   const { code } = BLOCKS.find(
     block => block.page === 'docs/services/streams.md' && block.testedBy,
   )!;
-  const policy = /```\n(default-src.*?); connect-src/.exec(
-    read('docs/operate/content-security-policy.md'),
-  )![1]!;
+  const policy = /```\n(default-src.*?); connect-src/.exec(read('docs/operate/security.md'))![1]!;
 
   function withPage(scripts: string, test: (tab: Tab, browser: TabBrowser) => Promise<void>) {
     buildPackage();

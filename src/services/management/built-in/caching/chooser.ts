@@ -10,10 +10,11 @@ const LOSS_FETCHES_MAX = 3;
 const REGRET_DECAY = 0.9;
 
 export interface ChooserSettings {
-  /** The strategies to choose from; the first is used until there is a trace. */
+  /** The strategies to choose from; the first is used until there is a trace. Default: all. */
   readonly strategies: readonly Strategy[];
+  /** The lengths of the traces to compare, in reads; multiples of 16. Default `[16, 64, 256, 1024]`. */
   readonly traceLengths: readonly number[];
-  /** The share of the cost that another strategy must save. */
+  /** The share of the cost that another strategy must save. Default 0.2. */
   readonly gainMin: number;
 }
 
