@@ -3,8 +3,8 @@ import { mutantsOf, type Area } from './mutant.ts';
 const mutants = mutantsOf({
   'src/core/replication/lineage/lineages.ts': {
     'serves-the-former-network-no-more': {
-      source: `if (keeper.awaited().share > 0) {`,
-      replacement: `if (false) {`,
+      source: `isBlocked: keeper.awaited().share > 0,`,
+      replacement: `isBlocked: false,`,
       why: 'The new network closes its slots for one that cannot take them: nobody serves them.',
     },
     'continued-network-is-outnumbered': {

@@ -5,9 +5,11 @@ import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
+import { ForeignPeers, READY_MS } from './foreign-peers.ts';
 import { Histories, mayStepAside, type Rollback } from './histories.ts';
 import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
+import type { LineageHost } from './lineage-host.ts';
 import type {
   Heir,
   LineageAsk,
@@ -23,6 +25,8 @@ import { lineageOf, replacedKey } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
 import { isRecovery } from './recovery.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
+import type { ReplicaKeeper } from '../replica-keeper.ts';
+import { rulingFor, Steadiness } from './ruling.ts';
 import { SettlePost } from './settle-post.ts';
 import { browserCount, hasAlwaysOn, isLarger } from './two-founders.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
@@ -34,9 +38,6 @@ const TICK_MS = 250;
 
 /** Interval between questions to the other network. */
 const ASK_MS = 1_000;
-
-/** How long an answer stays valid. */
-const READY_MS = 4_000;
 
 /** Interval at which a peer without a link to the other network looks for one. */
 const SEEK_MS = 3_000;
@@ -53,29 +54,13 @@ const HEIR_MS = 30_000;
 /** How long new peers are sent to the other network after it has asked this one, which could not decide. */
 const SEND_AWAY_MS = 5_000;
 
-/** How long an older network must keep its size before it gives way: tabs that return together need time to link. */
-const STEADY_MS = 5_000;
+/** A question of another network, and the network in which this peer had its place when it arrived. */
+type Question = { readonly from: PeerId; readonly ask: LineageAsk; readonly own: Lineage };
 
-/** Number of peers of other networks that are remembered. */
-const FOREIGN_COUNT_MAX = 64;
+/** A question, and the parts of a peer with replicas that decide it. */
+type Hearing = Question & { readonly keeper: ReplicaKeeper; readonly host: LineageHost };
 
-/** Number of peers of the asker's own network named in an answer. */
-const KIN_COUNT_MAX = 8;
-
-type Foreign = {
-  readonly lineage: Lineage;
-  /** When the peer last named its network, or was first known. */
-  heardMs: number;
-  askedMs: number;
-  /** When it last answered that its network is able to take our data, and that ours is not over. */
-  readyMs: number;
-  /** Whether its network stays, by its own word; null while unknown. */
-  isStaying: boolean | null;
-  /** The networks that its network continues. */
-  continues: readonly Lineage[];
-  /** Whether it has a place in its network. */
-  isPlaced: boolean;
-};
+type Answer = Pick<LineageAskOk, 'isOver' | 'isStaying' | 'isReplaced' | 'isRetired'>;
 
 /** How a network has ended. */
 type End = Pick<LineageMet, 'isRetired'>;
@@ -96,7 +81,8 @@ type Refused = { readonly contact: PeerId; readonly untilMs: number; kin: PeerId
  */
 export class Lineages {
   readonly #parts: LineageParts;
-  readonly #foreign = new Map<PeerId, Foreign>();
+  readonly #foreign: ForeignPeers;
+  readonly #steadiness = new Steadiness();
   readonly #post = new SettlePost();
   readonly #kin: KinFinder;
   readonly #mark: AlwaysOnMark;
@@ -113,13 +99,12 @@ export class Lineages {
   /** The network that has continued ours for good. */
   #replacement: Lineage | null = null;
   #nextNoticeMs = 0;
-  /** The size at which this network was last found outnumbered, and since when it has had it. */
-  #outnumbered: { readonly count: number; readonly sinceMs: number } | null = null;
   #isTicking = false;
   #isOver = false;
 
   constructor(parts: LineageParts) {
     this.#parts = parts;
+    this.#foreign = new ForeignPeers(parts);
     this.#kin = new KinFinder(parts);
     this.#mark = new AlwaysOnMark(parts);
     this.#histories = new Histories(parts);
@@ -136,15 +121,9 @@ export class Lineages {
     return terms && standing === 'member' ? lineageOf(terms) : null;
   }
 
-  /**
-   * Whether there is a link to a peer of another network, so that no more of them need to be looked for. A peer that
-   * cannot tell which network stays does not count: there may be a third one.
-   */
+  /** See `ForeignPeers.isMeeting`. */
   get isMeeting(): boolean {
-    for (const [peer, { askedMs, isStaying }] of this.#foreign) {
-      if (this.#isUsable(peer) && (isStaying !== null || askedMs === -Infinity)) return true;
-    }
-    return false;
+    return this.#foreign.isMeeting;
   }
 
   /** Whether the link to this peer is wanted. */
@@ -154,13 +133,13 @@ export class Lineages {
 
   /** A member of another network said hello. */
   onHello(peer: PeerId, terms: RingTerms, out: Out): void {
-    this.#meet(peer, lineageOf(terms), out.now);
+    this.#foreign.meet(peer, lineageOf(terms), out.now);
     this.#wake(out);
   }
 
   /** The member that was asked for a place is of another network than our store. */
   onRefused(contact: PeerId, terms: RingTerms, out: Out): void {
-    this.#meet(contact, lineageOf(terms), out.now);
+    this.#foreign.meet(contact, lineageOf(terms), out.now);
     this.#refused = { contact, untilMs: out.now + REFUSED_MS, kin: null };
     this.#wake(out);
   }
@@ -168,7 +147,9 @@ export class Lineages {
   onJoined(out: Out): void {
     this.#refused = null;
     this.#histories.start(out);
-    for (const peer of this.#foreign.keys()) if (this.#isUsable(peer)) this.#parts.greet(peer);
+    for (const peer of this.#foreign.keys()) {
+      if (this.#foreign.isUsable(peer)) this.#parts.greet(peer);
+    }
     this.#wake(out);
   }
 
@@ -261,26 +242,12 @@ export class Lineages {
     out.setTimer('lineage.tick', TICK_MS);
   }
 
-  #meet(peer: PeerId, lineage: Lineage, nowMs: number, isPlaced = true): void {
-    const known = this.#foreign.get(peer);
-    if (known && isSameLineage(known.lineage, lineage)) {
-      known.heardMs = nowMs;
-      known.isPlaced = isPlaced;
-      return;
-    }
-    const never = { askedMs: -Infinity, readyMs: -Infinity, isStaying: null };
-    this.#foreign.set(peer, { lineage, heardMs: nowMs, isPlaced, continues: [], ...never });
-    if (this.#foreign.size <= FOREIGN_COUNT_MAX) return;
-    const oldest = this.#foreign.keys().next().value;
-    if (oldest !== undefined) this.#foreign.delete(oldest);
-  }
-
   /** A peer without a place: asks for peers of its own network, or whether it may restart as a new peer. */
   #onWaiting({ contact, untilMs }: Refused, out: Out): void {
     const { ring } = this.#parts;
     const former = ring.former;
     if (!former) return; // Only peers with a former network are refused.
-    const isHopeless = !this.#isUsable(contact) || untilMs <= out.now;
+    const isHopeless = !this.#foreign.isUsable(contact) || untilMs <= out.now;
     if (!isHopeless) return this.#ask(contact, lineageOf(former), out);
     this.#refused = null;
     if (ring.standing === 'idle') this.#parts.foundAgain(former);
@@ -318,7 +285,7 @@ export class Lineages {
     let isOpen = false;
     for (const [peer, { lineage, isStaying }] of this.#foreign) {
       // Peers of a younger network ask us.
-      if (!this.#isUsable(peer) || compareLineages(lineage, own) >= 0) continue;
+      if (!this.#foreign.isUsable(peer) || compareLineages(lineage, own) >= 0) continue;
       if (isStaying) this.#consider(own, { lineage, contact: { peer, way: [peer] } }, out);
       if (isStaying !== null) continue;
       isOpen = true;
@@ -374,7 +341,7 @@ export class Lineages {
   #giveWay(own: Lineage, heir: Heir, out: Out): void {
     const { ring } = this.#parts;
     const keeper = this.#parts.keeper();
-    const contact = this.#contactOf(heir.lineage, out.now);
+    const contact = this.#foreign.contactOf(heir.lineage, out.now);
     const isReady =
       contact !== null && out.now - (this.#foreign.get(contact)?.readyMs ?? -Infinity) < READY_MS;
     keeper?.absences.onMerging(contact ?? heir.contact?.peer ?? null, isReady, out);
@@ -420,17 +387,6 @@ export class Lineages {
     return Boolean(keeper?.standby?.table) || [...(keeper?.parts.slots.parts() ?? [])].length > 0;
   }
 
-  /** A linked peer of that network: preferably one that has answered; never one that does not answer. */
-  #contactOf(lineage: Lineage, nowMs: number): PeerId | null {
-    let best: PeerId | null = null;
-    for (const [peer, foreign] of this.#foreign) {
-      if (!isSameLineage(foreign.lineage, lineage) || !this.#isUsable(peer)) continue;
-      if (nowMs - foreign.readyMs < READY_MS) return peer;
-      if (foreign.askedMs - foreign.heardMs < READY_MS) best ??= peer;
-    }
-    return best;
-  }
-
   /** No peer of the other network answers: looks for one through the peer that reported it, or by a first contact. */
   #seek(own: Lineage, { lineage, contact }: Heir, out: Out): void {
     if (out.now - this.#soughtMs < SEEK_MS) return;
@@ -441,11 +397,11 @@ export class Lineages {
       this.#parts.links.connect(contact.peer, whereabouts, out);
     } else if (contact && !this.#foreign.has(contact.peer)) {
       // The link is older than the peer's place there, so no hellos were exchanged.
-      this.#meet(contact.peer, lineage, out.now);
+      this.#foreign.meet(contact.peer, lineage, out.now);
     }
     for (const [peer, foreign] of this.#foreign) {
       const isOfIt = isSameLineage(foreign.lineage, lineage);
-      if (isOfIt && this.#isUsable(peer)) this.#ask(peer, own, out);
+      if (isOfIt && this.#foreign.isUsable(peer)) this.#ask(peer, own, out);
     }
     out.emit({ type: 'ring.probe', peers: [] });
   }
@@ -453,7 +409,7 @@ export class Lineages {
   #gate(contact: PeerId, lineage: Lineage, out: Out): Gate {
     return {
       settle: (of, items, onDone) => {
-        if (this.#isUsable(contact)) this.#post.send(contact, of, items, onDone, out);
+        if (this.#foreign.isUsable(contact)) this.#post.send(contact, of, items, onDone, out);
         else onDone(null);
       },
       lineage,
@@ -496,132 +452,134 @@ export class Lineages {
     const { own } = this;
     if (!own) return out.count('lineage.notMember');
     if (isSameLineage(message.of, own)) return this.#kin.onIntroduced(message, out);
-    this.#kin.passOn(message, this.#kinOf(message.of, message.peer), out);
+    this.#kin.passOn(message, this.#foreign.kinOf(message.of, message.peer), out);
   }
 
   /** A question from a peer of another network, which may merge into this one. */
   #onAsk(from: PeerId, ask: LineageAsk, out: Out): void {
-    const { of, size, isUnplaced } = ask;
+    const { of, isUnplaced } = ask;
     const { own } = this;
     if (!own) return out.count('lineage.notMember');
     if (isSameLineage(of, own)) return out.count('lineage.sameNetwork');
-    this.#meet(from, of, out.now, !isUnplaced);
+    this.#foreign.meet(from, of, out.now, !isUnplaced);
     this.#wake(out);
     if (!isUnplaced) {
-      this.#kin.introduce(from, of, [...this.#kinOf(of, from), ...this.#neighbours()], out);
+      this.#kin.introduce(from, of, [...this.#foreign.kinOf(of, from), ...this.#neighbours()], out);
     }
-    const answer = (
-      isOver: boolean | null,
-      isStaying: boolean | null,
-      more: Pick<LineageAskOk, 'isReplaced' | 'isRetired'> = {},
-    ): void => {
-      const { self, terms } = this.#parts.ring;
-      const next = this.#heir ?? (isStaying === null ? this.#another(of) : null);
-      const heir = next && {
-        lineage: next.lineage,
-        contact: prepend(self.peer, next.contact),
-      };
-      const kin = this.#kinOf(of, from);
-      const continues = terms?.continues?.map(lineageOf) ?? [];
-      out.send(from, {
-        type: 'lineage.askOk',
-        of,
-        own,
-        isOver,
-        isStaying,
-        heir,
-        kin,
-        continues,
-        ...more,
-      });
-    };
+    const question = { from, ask, own };
     const keeper = this.#parts.keeper();
-    if (!keeper) return answer(null, true);
+    if (!keeper) return this.#answer(question, { isOver: null, isStaying: true }, out);
     const host = keeper.upkeep.value?.host;
-    if (!host) {
-      return keeper.upkeep.run(() => this.#parts.links.isOpen(from) && this.#onAsk(from, ask, out));
-    }
-    // Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
-    // it would wait for those.
-    const answerAsStaying = (): void =>
-      host.isOver(
-        of,
-        (isOver, isRetired) => {
-          if (isOver !== false) return answer(isOver, isOver, { isRetired });
-          const onKnown = (isReplaced: boolean | null): void =>
-            answer(false, true, isReplaced ? { isReplaced } : {});
-          host.hasReplaced(of, onKnown, out);
-        },
-        out,
-      );
-    // The older network decides. It asks a younger one only after its decision.
-    if (compareLineages(of, own) < 0) return answerAsStaying();
-    // The network into which ours was to merge may have merged into another one, and be over.
-    const isFree = (): boolean =>
-      !this.#heir || this.#contactOf(this.#heir.lineage, out.now) === null;
-    const onDecided = (isStaying: boolean | null): void => {
-      if (isStaying) return answerAsStaying();
-      // A replaced network is no place for new peers, even while ours is blocked.
-      if (isStaying === null && (ask.isReplaced || keeper.items.get(replacedKey(of))?.value)) {
-        return answer(null, null, { isReplaced: true });
-      }
-      if (isStaying === false && isFree() && this.own) {
-        this.#goTo(own, { lineage: of, contact: { peer: from, way: [from] } }, out);
-      }
-      answer(null, isStaying);
-      if (isStaying !== null) return void (this.#parts.ring.sendsAwayUntilMs = 0);
-      // After a recovery, the asker is most likely a store of the replaced network, which also sends new peers away.
-      const isContinued = this.#foreign.get(from)?.continues.some(one => isSameLineage(one, own));
-      if (!isRecovery(own) || isContinued) {
-        this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
-        // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
-        this.#tellAway(own, out);
-        this.#leaveIfAstray(own, out);
-      }
-      // Too few of our peers are present to know: the others may have merged into that network while we were gone.
-      this.#ask(from, own, out);
-    };
-    // The record of the decision may be in a closed slot. Slots are only closed in a network that does not stay.
-    if (keeper.isClosing && isFree()) return onDecided(false);
-    // Slots closed there could not be put back here now, so their data would be served nowhere.
-    if (keeper.awaited().share > 0) {
-      this.#outnumbered = null;
-      return onDecided(null);
-    }
+    if (host) return this.#decide({ ...question, keeper, host }, out);
+    keeper.upkeep.run(() => this.#parts.links.isOpen(from) && this.#onAsk(from, ask, out));
+  }
+
+  #decide(hearing: Hearing, out: Out): void {
+    const { ask, own, keeper, host } = hearing;
     const { ring, roster } = this.#parts;
     const count = browserCount(ring, roster);
-    const isOutnumbered =
-      isLarger(size, count) && this.#parts.isSettled(of) && !hasAlwaysOn(roster);
+    const ruling = rulingFor({
+      isAskerOlder: compareLineages(ask.of, own) < 0,
+      hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
+      isBlocked: keeper.awaited().share > 0,
+      isOutnumbered:
+        isLarger(ask.size, count) && this.#parts.isSettled(ask.of) && !hasAlwaysOn(roster),
+    });
+    if (ruling === 'stays') return this.#answerAsStaying(hearing, out);
+    if (ruling === 'yields') return this.#yield(hearing, out);
+    if (ruling === 'unknown') {
+      this.#steadiness.reset();
+      return this.#answerAsBlocked(hearing, out);
+    }
     // The decision is final, and the asker repeats its question.
-    if (isOutnumbered && !this.#heir && !this.#isSteady(count, out.now)) return;
-    host.stays([own, of], !isOutnumbered, onDecided, out);
-  }
-
-  #isSteady(count: number, nowMs: number): boolean {
-    if (this.#outnumbered?.count !== count) this.#outnumbered = { count, sinceMs: nowMs };
-    return nowMs - this.#outnumbered.sinceMs >= STEADY_MS;
-  }
-
-  /** The oldest known network that is older than the asker's, which may know only ours. */
-  #another(of: Lineage): Heir | null {
-    let oldest: Heir | null = null;
-    for (const [peer, { lineage }] of this.#foreign) {
-      if (!this.#isUsable(peer) || compareLineages(lineage, oldest?.lineage ?? of) >= 0) continue;
-      oldest = { lineage, contact: { peer, way: [peer] } };
+    if (ruling === 'record-yields' && !this.#heir && !this.#steadiness.holds(count, out.now)) {
+      return;
     }
-    return oldest;
+    const onRecorded = (isStaying: boolean | null): void => {
+      if (isStaying === null) this.#answerAsBlocked(hearing, out);
+      else if (isStaying) this.#answerAsStaying(hearing, out);
+      else this.#yield(hearing, out);
+    };
+    host.stays([own, ask.of], ruling === 'record-stays', onRecorded, out);
   }
 
-  /** Other linked peers with a place in that network. */
-  #kinOf(of: Lineage, asker: PeerId): PeerId[] {
-    const kin: PeerId[] = [];
-    for (const [peer, { lineage, isPlaced }] of this.#foreign) {
-      if (kin.length === KIN_COUNT_MAX) break;
-      if (peer !== asker && isPlaced && isSameLineage(lineage, of) && this.#isUsable(peer)) {
-        kin.push(peer);
-      }
+  /** The network into which ours was to merge may have merged into another one, and be over. */
+  #isFree(nowMs: number): boolean {
+    return !this.#heir || this.#foreign.contactOf(this.#heir.lineage, nowMs) === null;
+  }
+
+  /**
+   * Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
+   * it would wait for those.
+   */
+  #answerAsStaying(hearing: Hearing, out: Out): void {
+    const { ask, host } = hearing;
+    const onKnown = (isReplaced: boolean | null): void =>
+      this.#answer(
+        hearing,
+        { isOver: false, isStaying: true, ...(isReplaced && { isReplaced }) },
+        out,
+      );
+    host.isOver(
+      ask.of,
+      (isOver, isRetired) => {
+        if (isOver === false) host.hasReplaced(ask.of, onKnown, out);
+        else this.#answer(hearing, { isOver, isStaying: isOver, isRetired }, out);
+      },
+      out,
+    );
+  }
+
+  #yield(question: Question, out: Out): void {
+    const { from, ask, own } = question;
+    if (this.#isFree(out.now) && this.own) {
+      this.#goTo(own, { lineage: ask.of, contact: { peer: from, way: [from] } }, out);
     }
-    return kin;
+    this.#answer(question, { isOver: null, isStaying: false }, out);
+    this.#parts.ring.sendsAwayUntilMs = 0;
+  }
+
+  #answerAsBlocked(hearing: Hearing, out: Out): void {
+    const { from, ask, own, keeper } = hearing;
+    const unknown = { isOver: null, isStaying: null };
+    // A replaced network is no place for new peers, even while ours is blocked.
+    if (ask.isReplaced || keeper.items.get(replacedKey(ask.of))?.value) {
+      return this.#answer(hearing, { ...unknown, isReplaced: true }, out);
+    }
+    this.#answer(hearing, unknown, out);
+    // After a recovery, the asker is most likely a store of the replaced network, which also sends new peers away.
+    const isContinued = this.#foreign.get(from)?.continues.some(one => isSameLineage(one, own));
+    if (!isRecovery(own) || isContinued) {
+      this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
+      // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
+      this.#tellAway(own, out);
+      this.#leaveIfAstray(own, out);
+    }
+    // Too few of our peers are present to know: the others may have merged into that network while we were gone.
+    this.#ask(from, own, out);
+  }
+
+  #answer(
+    { from, ask: { of }, own }: Question,
+    { isOver, isStaying, ...more }: Answer,
+    out: Out,
+  ): void {
+    const { self, terms } = this.#parts.ring;
+    const next = this.#heir ?? (isStaying === null ? this.#foreign.another(of) : null);
+    const heir = next && { lineage: next.lineage, contact: prepend(self.peer, next.contact) };
+    const kin = this.#foreign.kinOf(of, from);
+    const continues = terms?.continues?.map(lineageOf) ?? [];
+    out.send(from, {
+      type: 'lineage.askOk',
+      of,
+      own,
+      isOver,
+      isStaying,
+      heir,
+      kin,
+      continues,
+      ...more,
+    });
   }
 
   #onAskOk(from: PeerId, answer: LineageAskOk, out: Out): void {
@@ -630,7 +588,7 @@ export class Lineages {
     const ours = terms ?? former;
     const isOurs = ours !== null && isSameLineage(of, lineageOf(ours));
     if (!isOurs || isSameLineage(theirs, of)) return out.count('lineage.strangeAnswer');
-    this.#meet(from, theirs, out.now);
+    this.#foreign.meet(from, theirs, out.now);
     if (isOver) return this.#end(theirs, answer, out);
     if (this.#refused) return this.#seekKin(this.#refused, from, kin, out);
     if (!this.own) return;
@@ -712,10 +670,6 @@ export class Lineages {
       ...(end && of && { endNotice: { type: 'lineage.met', of, heir, isOver: true, ...end } }),
       ...(!isWiped && { isSetAside: true }),
     });
-  }
-
-  #isUsable(peer: PeerId): boolean {
-    return this.#parts.links.isOpen(peer) && !this.#parts.isSuspected(peer);
   }
 }
 
