@@ -25,6 +25,18 @@ async function rowCountOf(ring: Tabring): Promise<{ lane: number; archive: numbe
 describe('the id of a message', () => {
   const DUPLICATES = ['duplicate', 'duplicate'];
 
+  it('counts from the time of sending, if the tabs sleep before the message is stored', () =>
+    withTabs(2, async ([a, b], sim) => {
+      await consuming(sim, queue(a, 'jobs').work(ignore));
+      const jobs = queue(b, 'jobs');
+      await jobs.send(1, { id: 'once' });
+      await drained(sim, jobs);
+      const again = jobs.send(1, { id: 'once' });
+      await sim.sleep(0);
+      for (const ring of [a, b]) sim.setClockOffset(ring, HOUR_MS);
+      expect(await again).to.equal('duplicate');
+    }));
+
   it('is in use while the message waits: without a consumer, delayed, and behind a failure', () =>
     withTabs(2, async ([a, b], sim) => {
       const jobs = queue(a, 'jobs', { retryDelayMs: HOUR_MS });

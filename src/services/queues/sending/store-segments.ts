@@ -65,10 +65,10 @@ export async function storeSegments(
     const known = batch.assume?.(sequenceKey(lineage));
     return known ? new Sequence(ring, rows, lineage, known) : Sequence.read(ring, rows);
   };
-  const ids = batch.segments.flatMap(({ messages }) => messages.flatMap(({ id }) => id ?? []));
+  const offered = batch.segments.flatMap(({ messages }) => messages);
   const [sessions, usedIds, sequence] = await Promise.all([
     Promise.all(batch.segments.map(readSession)),
-    readUsedIds(rows, ids, time, batch),
+    readUsedIds(rows, offered, time, batch),
     batch.segments.some(({ isOrdered }) => isOrdered) ? readSequence(ring.lineage.id) : null,
   ]);
   const [first, added] = [sequence?.row, [] as Added[]];

@@ -128,7 +128,7 @@ export class TransactionSends {
       };
       const rows = this.#tx.partition(gauge.partition);
       const [used] = await Promise.all([
-        readUsedIds(rows, id === undefined ? [] : [id], time, {
+        readUsedIds(rows, [outgoing.message], time, {
           archive: gauge.archive,
           findWaiting,
         }),

@@ -6,7 +6,7 @@ import type { IdArchive } from '../id-archive.ts';
 import { ID_LIFETIME_MS } from '../limits.ts';
 import { Mirror } from '../mirror.ts';
 import { askHolder } from '../protocol.ts';
-import { ARCHIVED_KEY, UNLISTED_KEY } from '../rows.ts';
+import { ARCHIVED_KEY, UNLISTED_KEY, type StoredMessage } from '../rows.ts';
 import type { Gauge } from './gauge.ts';
 
 const ASK_MS = 1_000;
@@ -21,16 +21,20 @@ export interface IdSources {
 }
 
 /**
- * Those of the ids that make a new message a duplicate. A recent time in its `id/` row or in the archive decides by
+ * The ids that make new messages duplicates. A recent time in its `id/` row or in the archive decides by
  * itself. The lane's messages are searched only for an id whose time is old, or may have been removed. With any id, it
  * also waits for the shared time.
  */
 export async function readUsedIds(
   rows: TransactionPartition,
-  ids: readonly string[],
+  messages: readonly StoredMessage[],
   time: SharedTime,
   { archive, findWaiting }: IdSources,
 ): Promise<Set<string>> {
+  const sentMs = new Map(
+    messages.flatMap(({ id, atMs }) => (id === undefined ? [] : [[id, atMs] as const])),
+  );
+  const ids = [...sentMs.keys()];
   if (ids.length === 0) return new Set();
   const sortKeys = [UNLISTED_KEY, ARCHIVED_KEY, ...ids.map(id => `id/${id}`)];
   const [hasUnlisted, hasArchive, ...listed] = await Promise.all(
@@ -44,7 +48,9 @@ export async function readUsedIds(
   const [recent, doubtful]: [string[], string[]] = [[], []];
   ids.forEach((id, i) => {
     const atMs = times[i];
-    if (typeof atMs === 'number' && atMs > oldMs) recent.push(id);
+    // A message that was sent in time may be stored much later, as after an outage or a sleep.
+    const isSentInTime = Math.abs(Number(sentMs.get(id)) - Number(atMs)) < ID_LIFETIME_MS;
+    if (typeof atMs === 'number' && (atMs > oldMs || isSentInTime)) recent.push(id);
     else if (atMs !== undefined || hasUnlisted) doubtful.push(id);
   });
   return new Set([...recent, ...(doubtful.length > 0 ? await findWaiting(doubtful) : [])]);
