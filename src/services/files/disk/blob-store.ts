@@ -1,23 +1,6 @@
+import type { Answer, Request } from './blob-worker.ts';
 import { isNamed } from './disk-errors.ts';
 import { WORKER_SOURCE } from './worker-source.ts';
-
-type Request =
-  | { readonly type: 'list' }
-  | { readonly type: 'open' | 'flush' | 'remove'; readonly name: string }
-  | { readonly type: 'resize' | 'probe'; readonly name: string; readonly size: number }
-  | { readonly type: 'read'; readonly name: string; readonly at: number; readonly length: number }
-  | {
-      readonly type: 'write';
-      readonly name: string;
-      readonly at: number;
-      readonly bytes: Uint8Array;
-    };
-
-type Answer = {
-  readonly id: number;
-  readonly result?: unknown;
-  readonly error?: { readonly name: string; readonly message: string };
-};
 
 type Waiting = { resolve(result: unknown): void; reject(error: unknown): void };
 
