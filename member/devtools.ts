@@ -31,8 +31,23 @@ export class NoAnswer extends Error {}
 /** The browser's own session; each tab has another one. */
 export const BROWSER_SESSION = '';
 
+/** The format of `--remote-debugging-pipe` is JSON, with a zero byte after every message. */
+export function writeMessage(output: Writable, message: object): void {
+  output.write(`${JSON.stringify(message)}\0`);
+}
+
+export function readMessages(input: Readable, onMessage: (message: Message) => void): void {
+  let partial = '';
+  input.setEncoding('utf8').on('data', (chunk: string) => {
+    const parts = chunk.split('\0');
+    parts[0] = partial + parts[0];
+    partial = parts.pop() ?? '';
+    for (const text of parts) onMessage(JSON.parse(text) as Message);
+  });
+}
+
 /**
- * A client of the Chrome DevTools Protocol over `--remote-debugging-pipe`: JSON messages, each ended by a zero byte.
+ * A client of the Chrome DevTools Protocol over `--remote-debugging-pipe`.
  * An automation library would add many megabytes to every installation of the package. Unlike a port, the pipe is
  * closed to other users of the machine, and the browser exits when this process does.
  */
@@ -46,13 +61,7 @@ export class DevTools {
 
   constructor(input: Readable, output: Writable) {
     this.#output = output;
-    let partial = '';
-    input.setEncoding('utf8').on('data', (chunk: string) => {
-      const parts = chunk.split('\0');
-      parts[0] = partial + parts[0];
-      partial = parts.pop() ?? '';
-      for (const text of parts) this.#take(JSON.parse(text) as Message);
-    });
+    readMessages(input, message => this.#take(message));
     input.on('close', () => this.#close());
     for (const stream of [input, output]) stream.on('error', () => this.#close());
   }
@@ -67,7 +76,7 @@ export class DevTools {
     if (this.#isClosed) return Promise.reject(new Error(`${method}: the browser has ended`));
     const id = ++this.#lastId;
     const target = session === BROWSER_SESSION ? {} : { sessionId: session };
-    this.#output.write(`${JSON.stringify({ id, method, params, ...target })}\0`);
+    writeMessage(this.#output, { id, method, params, ...target });
     return new Promise<unknown>((resolve, reject) => {
       this.#pending.set(id, { method, session, resolve, reject, timeoutMs, waitedMs: 0 });
     }) as Promise<Result>;

@@ -9,4 +9,6 @@ export const LIBRARIES = [
   'snapshots',
   'gateway',
   'client',
+  'grants',
+  'time',
 ] as const;

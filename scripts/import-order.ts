@@ -40,6 +40,10 @@ const PUBLIC = new Set([
   'src/services/collections/remote/gateway-side.ts',
 ]);
 
+/** A client has no peer, so its channels are a driver of their own. They share these folders with that of peers. */
+const CHANNELS = 'src/services/access/channels/';
+const DRIVER = ['src/runtime/', 'src/api/platform/'];
+
 /** The other folders, and what each may import by path. The demo imports the package by name. */
 const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   signaling: [],
@@ -73,6 +77,7 @@ function objection(file: string, target: string): string | null {
     return file.startsWith(COLLECTIONS) ? objectionInCollections(file, target) : null;
   }
   if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
+  if (file.startsWith(CHANNELS) && DRIVER.some(folder => target.startsWith(folder))) return null;
   const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
   const isInner = rank < FIRST_ON_PUBLIC_API || rank >= FIRST_ON_STORED_ITEMS;
   return isInner || isPublic ? null : 'use a public entry, or the kit';

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { chromium, type Browser, type ConnectOverCDPTransport } from 'playwright-core';
+import { readMessages, writeMessage } from '../../member/devtools.ts';
 
 /** What Playwright would switch off to keep a browser from calling home or asking questions. */
 const QUIET_FLAGS = [
@@ -50,23 +51,12 @@ export async function launchForLifecycle(launch: LifecycleLaunch): Promise<Brows
   }
 }
 
-/** The protocol of `--remote-debugging-pipe`: JSON, with a zero byte after every message. */
 function pipeTransport(input: Writable, output: Readable): ConnectOverCDPTransport {
   const transport: ConnectOverCDPTransport = {
-    send: message => void input.write(`${JSON.stringify(message)}\0`),
+    send: message => writeMessage(input, message),
     close: () => void input.end(),
   };
-  let rest: Buffer[] = [];
-  output.on('data', (chunk: Buffer) => {
-    let from = 0;
-    for (let end = chunk.indexOf(0); end >= 0; end = chunk.indexOf(0, from)) {
-      const text = Buffer.concat([...rest, chunk.subarray(from, end)]).toString();
-      rest = [];
-      from = end + 1;
-      transport.onmessage?.(JSON.parse(text) as object);
-    }
-    rest.push(chunk.subarray(from));
-  });
+  readMessages(output, message => transport.onmessage?.(message));
   output.on('close', () => transport.onclose?.('the browser is gone'));
   // A message to a browser that is just being killed: its end is told by `close`.
   input.on('error', () => {});

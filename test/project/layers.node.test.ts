@@ -53,6 +53,12 @@ function expectRule(from: string, target: string, isAllowed: boolean): void {
 }
 
 describe('the import order', () => {
+  it('lets the channels of clients use the driver, but not the core', () => {
+    expectRule('src/services/access/channels', 'src/runtime/clock.ts', true);
+    expectRule('src/services/access/channels', 'src/core/peer/peer.ts', false);
+    expectRule('src/services/access/client', 'src/runtime/clock.ts', false);
+  });
+
   it('refuses every import against the layers, and no other', () => {
     for (const from of [...SOURCES, ...Object.keys(OUTSIDE)]) {
       const inner = OUTER.includes(from) ? ['src/kit'] : SOURCES.slice(0, SOURCES.indexOf(from));

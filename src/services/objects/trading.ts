@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { countSchema, peerSchema } from '../../kit/claims/index.ts';
 import type { CallOptions, Value } from '../../index.ts';
+import { Recent } from '../../kit/recent.ts';
 import { matches } from './arguments.ts';
-import { Recent } from './recent.ts';
 import type { Offer } from './space-types.ts';
 import type { Tab } from './tab.ts';
 import type { Where } from './types.ts';
@@ -33,7 +33,7 @@ type Cached = { readonly offers: Promise<Offer[]>; untilMs: number };
 export class Trading {
   readonly close: () => void;
   readonly #tab: Tab;
-  readonly #cache = new Recent<Cached>(100);
+  readonly #cache = new Recent<string, Cached>(100);
 
   constructor(tab: Tab, load: () => number) {
     this.#tab = tab;
@@ -75,12 +75,13 @@ export class Trading {
 
   #cached(type: string): Promise<Offer[]> {
     const { environment } = this.#tab;
-    const cached = this.#cache.get(type);
+    const cached = this.#cache.use(type);
     if (cached && environment.now() < cached.untilMs) return cached.offers;
     const offers = this.find(type, {}, {}).finally(
       () => (entry.untilMs = environment.now() + CACHE_MS),
     );
-    const entry: Cached = this.#cache.set(type, { offers, untilMs: Infinity });
+    const entry: Cached = { offers, untilMs: Infinity };
+    this.#cache.set(type, entry);
     return offers;
   }
 }

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { PAGE_ID_PATTERN } from '../../../kit/signaling.ts';
+import { PAGE_ID_PATTERN } from '../../../runtime/bootstrap/page-id.ts';
 
 /** A description of one data channel has about 500 characters, and a candidate about 200. */
 const SDP_CHARS_MAX = 16 * 1024;

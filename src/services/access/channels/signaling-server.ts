@@ -1,15 +1,12 @@
 import type { IceServersOption } from '../../../index.ts';
+import { checkIceServers, iceServersOf } from '../../../api/platform/ice-servers.ts';
 import { TabringError } from '../../../kit/errors.ts';
-import {
-  checkIceServers,
-  IceCache,
-  iceServersOf,
-  newPageId,
-  NotConnected,
-  pageClock,
-  parseSignalingAddress,
-  RendezvousClient,
-} from '../../../kit/signaling.ts';
+import { IceCache } from '../../../runtime/bootstrap/ice-cache.ts';
+import { newPageId } from '../../../runtime/bootstrap/page-id.ts';
+import { RendezvousClient } from '../../../runtime/bootstrap/rendezvous-client.ts';
+import { parseSignalingAddress } from '../../../runtime/bootstrap/signaling-address.ts';
+import { NotConnected } from '../../../runtime/bootstrap/signaling-answer.ts';
+import { pageClock } from '../../../runtime/clock.ts';
 import { Deferred, onAbort, unlessAborted } from '../../../kit/waiting.ts';
 import { parseServerMessage, type Signal } from './signal.ts';
 

@@ -1,4 +1,4 @@
-import { pageClock } from '../../../kit/signaling.ts';
+import { pageClock } from '../../../runtime/clock.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { Acceptor, Channel } from './channel.ts';
 import type { Signal } from './signal.ts';

@@ -1,10 +1,8 @@
 import { TabringError } from '../../../kit/errors.ts';
-import {
-  fingerprintsOf,
-  keepProcessForGoodbye,
-  pageClock,
-  watchPageLifecycle,
-} from '../../../kit/signaling.ts';
+import { pageClock } from '../../../runtime/clock.ts';
+import { keepProcessForGoodbye } from '../../../runtime/keep-process.ts';
+import { watchPageLifecycle } from '../../../runtime/lifecycle/page-lifecycle.ts';
+import { fingerprintsOf } from '../../../runtime/link/fingerprints.ts';
 import { Deferred } from '../../../kit/waiting.ts';
 import { BaseChannel, FRAME_BYTES_MAX, UNPROVED_FRAME_BYTES_MAX } from './base-channel.ts';
 import type { Signal } from './signal.ts';

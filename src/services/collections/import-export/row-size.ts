@@ -1,4 +1,5 @@
-import { utf8Length } from '../../../kit/bytes.ts';
+import type { Value } from '../../../index.ts';
+import { sizeOf } from '../../../kit/value-size.ts';
 import { FileError } from './file-error.ts';
 import type { Fields } from './row-reader.ts';
 
@@ -16,26 +17,19 @@ export function checkStorable(row: Fields, line: number): number {
     const refuse = (what: string): never => {
       throw new FileError(line, `${field} cannot be stored: it has ${what}`);
     };
-    bytes += sizeOf(field, 0, refuse) + sizeOf(value, 1, refuse);
+    checkValue(field, 0, refuse);
+    checkValue(value, 1, refuse);
+    bytes += sizeOf(field) + sizeOf(value as Value);
   }
   if (bytes <= ROW_BYTES_MAX) return bytes;
   throw new FileError(line, `the row is too large: ${bytes} bytes, and the limit is 1 MiB`);
 }
 
-/** The size in MessagePack. A coarser estimate would refuse large rows that fit. */
-function sizeOf(value: unknown, depth: number, refuse: (what: string) => never): number {
-  if (value === null || typeof value === 'boolean') return 1;
-  if (typeof value === 'number') {
-    if (!Number.isFinite(value)) refuse(`the value ${value}`);
-    if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 31) return 9;
-    return value < 0 ? headOf(-2 * value, 65) : headOf(value, 128);
-  }
-  if (typeof value === 'string') {
-    if (!value.isWellFormed()) refuse('a lone surrogate');
-    const length = utf8Length(value);
-    return headOf(length, 32) + length;
-  }
-  if (value instanceof Uint8Array) return headOf(value.length, 0) + value.length;
+function checkValue(value: unknown, depth: number, refuse: (what: string) => never): void {
+  if (typeof value === 'number' && !Number.isFinite(value)) refuse(`the value ${value}`);
+  if (typeof value === 'string' && !value.isWellFormed()) refuse('a lone surrogate');
+  if (['boolean', 'number', 'string'].includes(typeof value)) return;
+  if (value === null || value instanceof Uint8Array) return;
   if (typeof value !== 'object') return refuse(`a value of type ${typeof value}`);
   if (depth > DEPTH_MAX) refuse(`more than ${DEPTH_MAX} levels of nesting`);
   const isArray = Array.isArray(value);
@@ -44,10 +38,5 @@ function sizeOf(value: unknown, depth: number, refuse: (what: string) => never):
   }
   if (Object.hasOwn(value, '__proto__')) refuse('a property called __proto__');
   const parts: readonly unknown[] = isArray ? value : Object.entries(value).flat();
-  const head = parts.length < 16 ? 1 : 5;
-  return parts.reduce<number>((sum, part) => sum + sizeOf(part, depth + 1, refuse), head);
-}
-
-function headOf(count: number, inlineBelow: number): number {
-  return count < inlineBelow ? 1 : count < 2 ** 8 ? 2 : count < 2 ** 16 ? 3 : 5;
+  for (const part of parts) checkValue(part, depth + 1, refuse);
 }

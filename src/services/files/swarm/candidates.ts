@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../index.ts';
-import { Recent } from './recent.ts';
+import { Recent } from '../../../kit/recent.ts';
 import type { Failure } from './source.ts';
 
 /** The pause after a failure doubles between these bounds. */

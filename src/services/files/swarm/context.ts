@@ -1,9 +1,9 @@
 import type { Tabring } from '../../../index.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
+import type { Recent } from '../../../kit/recent.ts';
 import type { Disk } from '../disk/disk.ts';
 import type { Bytes } from '../manifest.ts';
 import type { SharingOptions } from '../types.ts';
-import type { Recent } from './recent.ts';
 
 /** The part of a ring that a swarm uses. */
 export type Network = Pick<Tabring, 'id' | 'environment' | 'accept' | 'connect'>;

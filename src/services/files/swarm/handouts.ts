@@ -1,4 +1,4 @@
-import { Recent } from './recent.ts';
+import { Recent } from '../../../kit/recent.ts';
 
 /** For this long, a seed expects the reader of a piece to pass it on. */
 const SPREAD_MS = 8_000;

@@ -1,8 +1,8 @@
 import type { PeerId, Pipe } from '../../../index.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { CHOKE_ROUND_MS, type ChokePolicy } from './choker.ts';
 import type { Context } from './context.ts';
 import { Neighbour, type NeighbourEvents } from './neighbour.ts';
-import { Recent } from './recent.ts';
 import { PIPE_NAME } from './wire.ts';
 
 /** The pipes that a tab uses for files. Other readers get fewer, so that the tab can always read too. */

@@ -1,11 +1,11 @@
 import type { PeerId } from '../../../index.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { MANIFEST_BYTES_MAX, type Bytes } from '../manifest.ts';
 import type { FileId } from '../types.ts';
 import { Bitmap } from './bitmap.ts';
 import type { Context } from './context.ts';
 import type { Incoming, Neighbour } from './neighbour.ts';
 import type { Supplier } from './picker.ts';
-import { Recent } from './recent.ts';
 import {
   DEFER_MS,
   MANIFEST_PART_BYTES,

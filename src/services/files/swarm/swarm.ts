@@ -1,5 +1,6 @@
 import type { PeerId } from '../../../index.ts';
 import { reporterOf } from '../../../kit/listeners.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { MemoryDisk, MemoryVolume } from '../disk/index.ts';
 import type { FilesError } from '../errors.ts';
 import type { FileId, FilesMetrics } from '../types.ts';
@@ -8,7 +9,6 @@ import type { Context } from './context.ts';
 import { Fetch, type FetchRequest } from './fetch.ts';
 import type { Neighbour } from './neighbour.ts';
 import { Neighbours } from './neighbours.ts';
-import { Recent } from './recent.ts';
 import { Share } from './share.ts';
 import { PIPE_NAME, REFERRAL_COUNT_MAX, type Message } from './wire.ts';
 

@@ -1,12 +1,12 @@
 import type { PeerId } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { FilesError } from '../errors.ts';
 import type { Context } from './context.ts';
 import type { Handouts, Taker } from './handouts.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Neighbour, Outgoing } from './neighbour.ts';
 import type { Neighbours } from './neighbours.ts';
-import { Recent } from './recent.ts';
 import {
   BLOCK_BYTES,
   BLOCKS_PER_PIECE,

@@ -3,11 +3,11 @@ import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { aborted, checkWait } from '../arguments.ts';
 import { checks, hasCode, ObjectsError } from '../errors.ts';
 import { renewLease } from '../operations.ts';
 import { methodProxy } from '../proxy.ts';
-import { Recent } from '../recent.ts';
 import { byName, checkName, keyOf, markProxy } from '../refs.ts';
 import type { Fault, ObjectCallOptions, WaitOptions, Watcher } from '../space-types.ts';
 import { checkReaches, reaches } from '../store/directory.ts';
@@ -27,15 +27,15 @@ const OBJECT_COUNT_MAX = 10_000;
 export class Callers {
   readonly #tab: Tab;
   readonly #network: Network;
-  readonly #links = new Recent<Link>(OBJECT_COUNT_MAX, link => link.isIdle);
-  readonly #proxies = new Recent<object>(OBJECT_COUNT_MAX);
+  readonly #links = new Recent<string, Link>(OBJECT_COUNT_MAX, link => link.isIdle);
+  readonly #proxies = new Recent<string, object>(OBJECT_COUNT_MAX);
   readonly #watches = new Map<string, Watch>();
 
   constructor(network: Network) {
     this.#tab = network.tab;
     this.#network = network;
     onAbort(this.#tab.signal, () => {
-      for (const link of this.#links.values()) link.close();
+      for (const link of [...this.#links.values()]) link.close();
       this.onCutOff();
     });
   }
@@ -43,7 +43,7 @@ export class Callers {
   /** Equal refs share a proxy, so that it is stable in dependency lists. */
   proxy(ref: Ref): object {
     const key = `${keyOf(ref)}\t${ref.birth ?? ''}`;
-    return this.#proxies.get(key) ?? this.#proxies.set(key, this.proxyWith(ref, {}));
+    return this.#proxies.useOrAdd(key, () => this.proxyWith(ref, {}));
   }
 
   proxyWith(ref: Ref, given: ObjectCallOptions): object {
@@ -143,9 +143,7 @@ export class Callers {
   #linkOf(ref: Ref): Link {
     const key = keyOf(ref);
     const onFault = (fault: Fault): void => this.#watches.get(key)?.setFault(fault);
-    return (
-      this.#links.get(key) ?? this.#links.set(key, new Link(this.#network, byName(ref), onFault))
-    );
+    return this.#links.useOrAdd(key, () => new Link(this.#network, byName(ref), onFault));
   }
 
   #call(

@@ -2,10 +2,10 @@ import { hasLeft, isTransient } from '../../../kit/errors.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { toErrorData } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { refusal, type Answer, type ClaimRequest, type Request } from '../messages.ts';
-import { Recent } from '../recent.ts';
 import { byName, keyOf, refOf } from '../refs.ts';
 import { locationOf, type Head } from '../rows.ts';
 import type { HostedObject } from '../space-types.ts';
@@ -38,7 +38,10 @@ export class Host {
   objectsPerCommit = 32;
   readonly #tab: Tab;
   readonly #activations: Activations;
-  readonly #all = new Recent<Hosted>(HOSTED_COUNT_MAX, one => one.isIdle && !one.head?.isStanding);
+  readonly #all = new Recent<string, Hosted>(
+    HOSTED_COUNT_MAX,
+    one => one.isIdle && !one.head?.isStanding,
+  );
   readonly #ready = new Set<Hosted>();
   #gatherMs = GATHER_MS_MIN;
   #isSharing = false;
@@ -77,7 +80,7 @@ export class Host {
   }
 
   list(): HostedObject[] {
-    return this.#all.values().flatMap(({ ref, head: last, waitingCalls: waiting, calls }) => {
+    return [...this.#all.values()].flatMap(({ ref, head: last, waitingCalls: waiting, calls }) => {
       const head = last && (this.#tab.copies.head(ref)?.head ?? last);
       if (!head || !isHost(this.#tab, head) || head.status === 'deleted') return [];
       const { epoch, isPinned } = head;
@@ -88,7 +91,7 @@ export class Host {
   /** Gives up the objects that this tab can no longer run, and restarts those of a replaced class. */
   async review(): Promise<void> {
     const tab = this.#tab;
-    const releases = this.#all.values().map(async hosted => {
+    const releases = [...this.#all.values()].map(async hosted => {
       const { ref, head } = hosted;
       if (!head) return;
       this.#activations.update(ref, head);
@@ -108,12 +111,12 @@ export class Host {
 
   async close(): Promise<void> {
     this.#activations.stopAll();
-    for (const hosted of this.#all.values()) this.#queue(hosted);
+    for (const hosted of [...this.#all.values()]) this.#queue(hosted);
     await this.review();
   }
 
   #hostedOf(ref: Ref): Hosted {
-    return this.#all.get(keyOf(ref)) ?? this.#all.set(keyOf(ref), new Hosted(ref));
+    return this.#all.useOrAdd(keyOf(ref), () => new Hosted(ref));
   }
 
   async #claim(ref: Ref, request: ClaimRequest): Promise<Answer> {
@@ -128,7 +131,7 @@ export class Host {
   /** Answers a wake without a turn if nothing is due, so that a tab at rest commits nothing. */
   async #ping(ref: Ref): Promise<Answer | null> {
     const tab = this.#tab;
-    const last = this.#all.get(keyOf(ref))?.head;
+    const last = this.#all.use(keyOf(ref))?.head;
     if (!last || isTimerDue(last, tab.time.now())) return null;
     const head = await findHead(tab, ref, rowsOf(tab, ref, { priority: 'background' }));
     if (head?.stamp !== last.stamp) return null;
@@ -147,7 +150,7 @@ export class Host {
 
   async #pauseForRival(ref: Ref): Promise<Answer> {
     const { environment, signal } = this.#tab;
-    const hosted = this.#all.get(keyOf(ref));
+    const hosted = this.#all.use(keyOf(ref));
     if (!hosted?.head) return refusal('moved');
     await new Promise<void>(resolve => {
       const cancel = environment.after(PAUSE_WAIT_MS_MAX, resolve);

@@ -1,8 +1,8 @@
 import { isTransient } from '../../../kit/errors.ts';
 import type { CallOptions, Tabring } from '../../../index.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { ObjectsError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
-import { Recent } from '../recent.ts';
 import { keyOf } from '../refs.ts';
 import { KEYS, parseRow, PLACES, type Notice } from '../rows.ts';
 import type { Ref } from '../types.ts';
@@ -39,7 +39,7 @@ type Entry = {
 export class Backlogs {
   readonly #ring: Tabring;
   readonly #report: (error: unknown) => void;
-  readonly #entries = new Recent<Entry>(1_000);
+  readonly #entries = new Recent<string, Entry>(1_000);
 
   constructor(ring: Tabring, report: (error: unknown) => void) {
     this.#ring = ring;
@@ -50,7 +50,7 @@ export class Backlogs {
   async admit(target: Ref, bytes: number): Promise<void> {
     const [key, nowMs] = [keyOf(target), this.#ring.environment.now()];
     const fresh = { count: 0, bytes: 0, isFull: false, atMs: -Infinity, reading: null };
-    const entry = this.#entries.get(key) ?? this.#entries.set(key, fresh);
+    const entry = this.#entries.useOrAdd(key, () => fresh);
     if (nowMs - entry.atMs >= INTERVAL_MS || (isOver(entry) && !entry.isFull)) {
       entry.reading ??= this.#read(target, entry);
       if (isOver(entry)) await entry.reading;

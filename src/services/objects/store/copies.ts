@@ -1,6 +1,6 @@
 import type { Known } from '../../../kit/claims/index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { Recent } from '../recent.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { keyOf } from '../refs.ts';
 import type { Head, StateRow } from '../rows.ts';
 import type { Ref } from '../types.ts';
@@ -11,11 +11,11 @@ const ENTRY_BYTES = 1_024;
 
 /** The heads and states that this tab has last read or committed. Any of them may be stale. */
 export class Copies {
-  readonly #heads = new Recent<Known<Head>>(HEAD_COUNT_MAX);
-  readonly #states = new Recent<StateRow>(STATE_BYTES_MAX);
+  readonly #heads = new Recent<string, Known<Head>>(HEAD_COUNT_MAX);
+  readonly #states = new Recent<string, StateRow>(STATE_BYTES_MAX);
 
   head(ref: Ref): Known<Head> | undefined {
-    return this.#heads.get(keyOf(ref));
+    return this.#heads.use(keyOf(ref));
   }
 
   /** Keeps the head, unless a later one is known. */
@@ -40,12 +40,12 @@ export class Copies {
 
   /** The state that belongs to this head, if it is known. */
   state(head: Head): StateRow | undefined {
-    const row = this.#states.get(head.birth);
+    const row = this.#states.use(head.birth);
     return row?.revision === head.stateAt ? row : undefined;
   }
 
   setState(birth: string, row: StateRow, bytes: number = sizeOf(row.value)): void {
-    if ((this.#states.get(birth)?.revision ?? 0) > row.revision) return;
+    if ((this.#states.use(birth)?.revision ?? 0) > row.revision) return;
     this.#states.set(birth, row, ENTRY_BYTES + bytes);
   }
 

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../index.ts';
-import { Recent } from '../recent.ts';
+import { Recent } from '../../../kit/recent.ts';
 import { byName, keyOf } from '../refs.ts';
 import type { Head } from '../rows.ts';
 import type { Tab } from '../tab.ts';
@@ -17,7 +17,7 @@ type Sighting = { readonly atMs: number; readonly turn: number; readonly busyHos
  */
 export class Rivalry {
   readonly #tab: Pick<Tab, 'environment' | 'send'>;
-  readonly #sightings = new Recent<Sighting>(1_000);
+  readonly #sightings = new Recent<string, Sighting>(1_000);
 
   constructor(tab: Pick<Tab, 'environment' | 'send'>) {
     this.#tab = tab;
@@ -44,7 +44,7 @@ export class Rivalry {
   }
 
   #recent(ref: Ref): Sighting | undefined {
-    const last = this.#sightings.get(keyOf(ref));
+    const last = this.#sightings.use(keyOf(ref));
     return last && this.#tab.environment.now() - last.atMs < MEMORY_MS ? last : undefined;
   }
 }

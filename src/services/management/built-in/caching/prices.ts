@@ -1,4 +1,5 @@
 import type { Value } from '../../../../index.ts';
+import { sizeOf } from '../../../../kit/value-size.ts';
 import type { Prices } from './replay.ts';
 
 /** The weights of the cost function. */
@@ -25,12 +26,4 @@ export function pricesOf(value: Value | undefined, delayMs: number, weights: Wei
     observingSecond: weights.byteWeight * OBSERVING_BYTES_PER_SECOND,
     stale: weights.staleWeight,
   };
-}
-
-/** An estimate of the encoded size. */
-function sizeOf(value: Value): number {
-  if (typeof value === 'string' || value instanceof Uint8Array) return 2 + value.length;
-  if (value === null || typeof value !== 'object') return 4;
-  const parts: readonly Value[] = Array.isArray(value) ? value : Object.entries(value).flat();
-  return parts.reduce<number>((sum, part) => sum + sizeOf(part), 2);
 }
