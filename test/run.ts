@@ -6,8 +6,9 @@ import { temporaryFolder } from './support/runner/built.ts';
 import { describeSlowest, saveDurations } from './support/runner/durations.ts';
 import { isSystemTest, ROOT, testFiles, type RunnerName } from './support/runner/files.ts';
 import { inWords, readResults, sum, type Results } from './support/runner/summary.ts';
+import { watchFolders } from './support/runner/watch.ts';
 
-const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [--save-durations] [FILTER …]
+const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [--watch] [--save-durations] [FILTER …]
 
 Runs the tests that need no page, those that run inside one, then those that run in Node, and adds up.
   FILTER        only test files with this text in their path, system tests too; several: with any of them
@@ -17,6 +18,7 @@ Runs the tests that need no page, those that run inside one, then those that run
   --system      the system tests instead: most simulations, several browsers, servers, commands, the package
   --long        all tests, with all seeds of every scenario and real tabs at full size: 1,000 keys,
                 a bank that is busy for two minutes
+  --watch       run the tests again whenever a file in src or test changes; end it with Ctrl+C
   --save-durations
                 write the durations of the files that passed to .ci/durations.json
   --help        this text
@@ -37,6 +39,7 @@ interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
   readonly isSystem: boolean;
+  readonly isWatching: boolean;
   readonly savesDurations: boolean;
   readonly runners: readonly RunnerName[];
   readonly filters: readonly string[];
@@ -49,6 +52,7 @@ function parseOptions(args: readonly string[]): Options {
       only: { type: 'string' },
       long: { type: 'boolean' },
       system: { type: 'boolean' },
+      watch: { type: 'boolean' },
       'save-durations': { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
@@ -59,7 +63,8 @@ function parseOptions(args: readonly string[]): Options {
   if (runners.length === 0) throw new UsageError(`--only is core, page or node, not "${only}"`);
   const savesDurations = values['save-durations'] === true;
   if (savesDurations && isLong) throw new UsageError('--save-durations cannot be used with --long');
-  return { help, isLong, isSystem, savesDurations, runners, filters: positionals };
+  const isWatching = values.watch === true;
+  return { help, isLong, isSystem, isWatching, savesDurations, runners, filters: positionals };
 }
 
 /** The runner that is at work, to be stopped with us. */
@@ -90,6 +95,18 @@ async function main({ isLong, isSystem, runners, filters }: Options): Promise<Re
     if (files.length > 0) Object.assign(results, await runRunner(runner, files, timeoutMs));
   }
   return results;
+}
+
+async function runAndReport(options: Options): Promise<void> {
+  const results = await main(options).catch((error: unknown) =>
+    failure(error instanceof Error ? error.message : String(error)),
+  );
+  if (options.savesDurations) saveDurations(results);
+  if (Object.keys(results).length > 1) console.log(`\n${describeSlowest(results)}`);
+  const total = sum(Object.values(results));
+  process.exitCode = total.failed > 0 || total.passed === 0 ? 1 : 0;
+  if (total.skipped > 0) console.log(`\n${inWords(total)}`);
+  console.log(`\n${total.passed} passed, ${total.failed} failed`);
 }
 
 async function runRunner(runner: RunnerName, files: string[], timeoutMs: number): Promise<Results> {
@@ -152,17 +169,8 @@ whenParentEnds(() => abort(143));
 try {
   const options = parseOptions(process.argv.slice(2));
   if (options.help) console.log(USAGE);
-  else {
-    const results = await main(options).catch((error: unknown) =>
-      failure(error instanceof Error ? error.message : String(error)),
-    );
-    if (options.savesDurations) saveDurations(results);
-    if (Object.keys(results).length > 1) console.log(`\n${describeSlowest(results)}`);
-    const total = sum(Object.values(results));
-    process.exitCode = total.failed > 0 || total.passed === 0 ? 1 : 0;
-    if (total.skipped > 0) console.log(`\n${inWords(total)}`);
-    console.log(`\n${total.passed} passed, ${total.failed} failed`);
-  }
+  else if (options.isWatching) await watchFolders(['src', 'test'], () => runAndReport(options));
+  else await runAndReport(options);
 } catch (error) {
   if (!(error instanceof UsageError)) throw error;
   console.error(`${error.message}\n\n${USAGE}`);

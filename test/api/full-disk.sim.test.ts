@@ -4,7 +4,7 @@ import type { Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import type { Item } from '../../src/core/replication/replica-message.ts';
 import { runOverlay, type Simulation } from '../../src/simulation/index.ts';
-import { seeds } from '../support/scale.ts';
+import { sample } from '../support/scale.ts';
 import { untilWhole, withRings } from '../support/world.ts';
 
 const large = (n: number): string => `${n}`.padEnd(20_000, '.');
@@ -133,7 +133,7 @@ describe('transactions on disks that run full in turn', function () {
     } as const;
     return turn < 2 ? [full] : [full, crash];
   });
-  for (const seed of seeds([1, 2, 3, 4])) {
+  for (const seed of sample([1, 2, 3, 4])) {
     it(`stay strictly serializable (seed ${seed})`, () => {
       const options = { nodes: 2, slotCount: 4, durationMs: 13_000, hasCodec: false };
       const { found, work } = runOverlay({ ...options, seed, plan, workload: 'append' });

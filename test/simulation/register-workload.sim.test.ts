@@ -9,7 +9,7 @@ import {
   type PeerMessage,
   type PeerResult,
 } from '../../src/simulation/index.ts';
-import { isLong, seeds } from '../support/scale.ts';
+import { isLong, sample } from '../support/scale.ts';
 import { anyone, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
 
 const RUN: OverlayRunOptions = {
@@ -60,7 +60,7 @@ describe('the register workload', function () {
   });
 
   for (const degree of [3, 4, 5]) {
-    for (const seed of seeds([1, 2])) {
+    for (const seed of sample([1, 2])) {
       it(`is a register in a storm of all faults (degree ${degree}, seed ${seed})`, () => {
         const report = runOverlay({ ...RUN, degree, seed, faults: ALL, durationMs: 20_000 });
         expect(report.found).to.deep.equal([]);

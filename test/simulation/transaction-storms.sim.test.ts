@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { runOverlay, type OverlayRunOptions } from '../../src/simulation/index.ts';
 import { runStorm } from '../core/transaction/storm.ts';
-import { seeds } from '../support/scale.ts';
+import { sample } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: lists under transactions in storms of all faults, with
@@ -29,7 +29,7 @@ function expectSound(options: Omit<OverlayRunOptions, 'durationMs'>): void {
 describe('storms over transactions', function () {
   this.timeout(120_000);
   for (const { degree, nodes, all } of STORMS) {
-    for (const seed of seeds(all)) {
+    for (const seed of all) {
       it(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
         expectSound({ nodes, seed, degree, faults: FAULTS, workload: 'append' });
       });
@@ -51,7 +51,7 @@ describe('storms over ranges', function () {
     [3, [1, 2, 3]],
     [4, [4, 5, 6]],
   ] as const) {
-    for (const seed of seeds(all)) {
+    for (const seed of sample(all)) {
       it(`let no phantom in, and lose no row, with ${degree} replicas (seed ${seed})`, () => {
         expectSound({ nodes: 6, seed, degree, faults: [...FAULTS, 'disk'], workload: 'range' });
       });

@@ -5,7 +5,7 @@ import {
   type ViewExploreOptions,
 } from '../../src/simulation/index.ts';
 import * as defects from './view-defects.ts';
-import { seeds } from '../support/scale.ts';
+import { sample } from '../support/scale.ts';
 
 const { VIEWS } = defects;
 
@@ -41,7 +41,7 @@ describe('the explorer of view changes', function () {
       { epochs: 2, atLeast: 30_000 },
     ],
   ];
-  for (const [name, options, { epochs, atLeast }] of seeds(worlds)) {
+  for (const [name, options, { epochs, atLeast }] of sample(worlds)) {
     it(`finds nothing wrong in ${name}`, () => {
       const report = exploreViews({ ...VIEWS, ...options });
       expect(report.found).to.deep.equal([]);

@@ -13,14 +13,14 @@ export function long<Declare extends { readonly skip: unknown }>(declare: Declar
 }
 
 /**
- * The seeds of a scenario: with `--long` all of them, else the first third, at most two. More of
- * them cost more than they find; `npm run sim` runs thousands.
+ * Arbitrary cases of a scenario: with `--long` all of them, else the first third, at most two. A seed that has found a
+ * fault belongs in a plain list, so that it always runs.
  */
-export function seeds<T>(all: readonly T[]): readonly T[] {
+export function sample<T>(all: readonly T[]): readonly T[] {
   return isLong ? all : all.slice(0, Math.min(2, Math.ceil(all.length / 3)));
 }
 
-/** The seeds 1 to `count` with `--long`, else the first. Seeds that have found a fault are listed for `seeds`. */
+/** The seeds 1 to `count` with `--long`, else the first. */
 export function seedsTo(count: number): readonly number[] {
   return isLong ? Array.from({ length: count }, (_, i) => i + 1) : [1];
 }

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Pipe, Tabring } from '../../../src/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
-import { isLong, seeds } from '../../support/scale.ts';
+import { isLong, sample } from '../../support/scale.ts';
 import { drain, flood, kbpsOf, openPipe, simulate, WHOLE } from './world.ts';
 
 async function floodedPipe(from: Tabring, to: Tabring): Promise<{ readonly bytes: number }> {
@@ -30,7 +30,7 @@ function roundTripOf(ring: Tabring): number {
 describe('the rates of pipes (simulated)', function () {
   this.timeout(60_000);
 
-  for (const [kbps, line] of seeds([
+  for (const [kbps, line] of sample([
     [300, 'downlinkKbps'],
     [2_000, 'uplinkKbps'],
   ] as const)) {
@@ -70,7 +70,7 @@ describe('the rates of pipes (simulated)', function () {
   });
 
   // Each seed fails if a pipe stops draining as soon as its own delay is low.
-  for (const seed of seeds([11, 12, 1, 24])) {
+  for (const seed of [11, 12, 1, 24]) {
     it(`are equal for pipes that share an uplink, whenever they began (seed ${seed})`, async () => {
       await simulate(
         4,

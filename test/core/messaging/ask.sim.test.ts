@@ -9,7 +9,7 @@ import type {
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { anyone, bytes, text } from '../scenario/helpers.ts';
-import { isLong, seeds, seedsTo } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, growBranched } from './helpers.ts';
 
 const OP = { type: 'ask', handler: 'who/1', payload: bytes('who is there?') } as const;
@@ -78,7 +78,7 @@ describe('questions to all (simulated)', function () {
     });
   }
 
-  for (const seed of seeds([6, 8, 11, 24])) {
+  for (const seed of [6, 8, 11, 24]) {
     it(`counts nobody in a branch twice (seed ${seed})`, () => {
       const sim = growBranched({ seed, config: MERGING }, 0.3);
       answer(sim);

@@ -3,7 +3,7 @@ import { toId } from '../../../src/core/kernel/identifier.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { OverlapCounter } from '../../../src/simulation/checkers/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { isLong, seeds, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import { anyone, bytes, expectAll, fill, grow, put, settle, SLOT_COUNT } from './helpers.ts';
 
 function hostOf(sim: Simulation, peer: PeerId): SimulatedPeer {
@@ -134,7 +134,7 @@ describe('adversity (simulated)', function () {
     });
   }
 
-  for (const degree of seeds([2, 7, 3, 5, 6, 8])) {
+  for (const degree of sample([2, 7, 3, 5, 6, 8])) {
     it(`keeps every value while peers join and leave, at degree ${degree}`, () => {
       const sim = new Simulation({ seed: degree, degree, slotCount: SLOT_COUNT });
       sim.addPeer();

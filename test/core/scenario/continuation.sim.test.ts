@@ -3,7 +3,7 @@ import type { PeerConfig } from '../../../src/core/peer/contract.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
 import { bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
-import { seeds } from '../../support/scale.ts';
+import { sample } from '../../support/scale.ts';
 
 /**
  * Goal: who is left without a majority goes on in a network of its own, and when the others are back
@@ -25,7 +25,7 @@ function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) 
 }
 
 describe('a network that goes on without its majority (simulated)', () => {
-  for (const seed of seeds([1, 2, 3])) {
+  for (const seed of sample([1, 2, 3])) {
     it(`has all values, and gives its own back when the others return (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 2);
       const expected = new Map<string, string | null>(fill(sim, 30));
@@ -81,7 +81,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
   });
 
-  for (const seed of seeds([5, 6, 7, 19])) {
+  for (const seed of [5, 6, 7, 19]) {
     it(`may be what each of those who are left does (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));
@@ -243,7 +243,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(partlyBlockedCount).to.be.above(0);
   });
 
-  for (const degree of seeds([4, 3, 5])) {
+  for (const degree of sample([4, 3, 5])) {
     it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
       const seeds = Array.from({ length: 8 }, (_, i) => i + 1);
       expect(seeds.filter(seed => storm(seed, degree)).length, 'storms').to.be.above(3);

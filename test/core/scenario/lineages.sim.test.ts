@@ -10,7 +10,7 @@ import {
 } from '../../../src/simulation/index.ts';
 import { conflictsOf, founders, goOn, untilOne, type Conflict } from './networks.ts';
 import { bytes, expectAll, get, put, text } from './helpers.ts';
-import { seeds } from '../../support/scale.ts';
+import { sample } from '../../support/scale.ts';
 
 /**
  * Goal: networks of one name that were founded apart become one, and no value that was acknowledged
@@ -126,7 +126,7 @@ function writtenKey(payload: Extract<PeerMessage, { type: 'route.forward' }>['pa
   return payload.type === 'transaction.decide' ? (payload.outcome.items[0]?.key ?? null) : null;
 }
 describe('networks of one name that were founded apart (simulated)', () => {
-  for (const [degree, seed] of seeds([
+  for (const [degree, seed] of sample([
     [4, 2],
     [3, 1],
     [5, 3],
@@ -141,14 +141,14 @@ describe('networks of one name that were founded apart (simulated)', () => {
     });
   }
 
-  for (const [degree, seed] of seeds([
+  for (const [degree, seed] of [
     [3, 11],
     [4, 12],
     [5, 13],
     [5, 24],
     [4, 15],
     [4, 38],
-  ] as const)) {
+  ] as const) {
     it(`become one while peers crash and come back (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [5, 5] });
       const { sim } = world;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Tabring } from '../../../src/index.ts';
-import { seeds } from '../../support/scale.ts';
+import { isLong } from '../../support/scale.ts';
 import { withRings } from '../../support/world.ts';
 
 const network = { latency: { type: 'uniform', minMs: 10, maxMs: 150 } } as const;
@@ -16,7 +16,7 @@ function bookIfFree(ring: Tabring): Promise<boolean> {
 
 describe('32 tabs that insert a row if a range is empty', () => {
   // In seeds 2 and 4 the first attempts have no winner.
-  for (const seed of seeds([2, 4, 1, 3, 5])) {
+  for (const seed of [2, 4, ...(isLong ? [1, 3, 5] : [])]) {
     it(`all finish, and one of them inserts (seed ${seed})`, () =>
       withRings({ seed, count: 32, network }, async rings => {
         const results = await Promise.all(rings.map(bookIfFree));

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { seeds, seedsTo } from '../../support/scale.ts';
+import { sample, seedsTo } from '../../support/scale.ts';
 import { SECOND_NETWORK } from './attendance.ts';
 import { runMeetings } from './meetings.ts';
 import { runMonth } from './storm.ts';
@@ -36,7 +36,7 @@ describe("a team's month", () => {
 /* More seeds: `npm run sim -- month --no-peer --count 200`. */
 describe('a month of meetings without an always-on peer', () => {
   // Seed 15 has tabs of an earlier release, and changes the placement.
-  for (const [seed, placement] of seeds([
+  for (const [seed, placement] of sample([
     [1, 'auto'],
     [15, 'auto'],
     [2, 'spread'],

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { isLong, seeds } from '../../../support/scale.ts';
+import { isLong, sample } from '../../../support/scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 
 /** A few runs of each kind; `npm run sim -- collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
-  for (const seed of seeds([9, 10, 8])) {
+  for (const seed of sample([9, 10, 8])) {
     it(`keep their indexes right in a storm (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       assert.deepEqual(report.violations, []);

@@ -7,7 +7,7 @@ import {
   type Space,
   type SpaceOptions,
 } from '../../../../src/services/objects/index.ts';
-import { seeds } from '../../../support/scale.ts';
+import { sample } from '../../../support/scale.ts';
 import { codeOf, scenario, type Scenario } from './world.ts';
 
 /* Goal: old code never runs a state that it does not know, and no upgrade loses a call. */
@@ -59,7 +59,7 @@ async function open(world: Scenario, version: Version, options: SpaceOptions = {
 }
 
 describe('tabs of three versions', () => {
-  for (const order of seeds(ORDERS)) {
+  for (const order of sample(ORDERS)) {
     it(`serve while a version is open that can run the object, closed in the order ${order.join(', ')}`, () =>
       scenario(async world => {
         const keeper = objects(await world.join(), { classes: [Version1], host: false });
