@@ -8,7 +8,7 @@ import { ROOT } from './root.ts';
 export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
-  ...inFolder('services', 'collections objects queues streams files management access'),
+  ...inFolder('services', 'files collections objects queues streams management access'),
   ...inFolder('apps', 'drive backup sites cache grants'),
   'src/react',
   'src/snapshots',
@@ -25,7 +25,7 @@ const COLLECTIONS_ORDER: readonly string[] =
   );
 
 /** From here on, a folder uses only the kit and the public entries of other folders. */
-const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/collections');
+const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/files');
 
 /** From here on, a folder works on the stored items of other layers, and may import their internals. */
 const FIRST_ON_STORED_ITEMS = ORDER.indexOf('src/snapshots');
@@ -38,6 +38,12 @@ const PUBLIC = new Set([
   'src/services/collections/remote/client-side.ts',
   'src/services/collections/remote/copy-side.ts',
   'src/services/collections/remote/gateway-side.ts',
+  // The ports of attachments, which load on demand.
+  'src/services/collections/remote/file-side.ts',
+  'src/services/collections/remote/ledger-side.ts',
+  'src/services/files/attachments/manifest-side.ts',
+  'src/services/files/attachments/pin-side.ts',
+  'src/services/files/attachments/service-side.ts',
 ]);
 
 /** A client has no peer, so its channels are a driver of their own. They share these folders with that of peers. */

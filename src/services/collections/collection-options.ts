@@ -59,6 +59,11 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
   readonly references?: {
     readonly [Field in FieldOf<OutputOf<Schema>>]?: Referenced | 'self' | ReferenceOptions;
   };
+  /**
+   * Fields that hold an `Attachment`, or null. Its file is kept for as long as a row has it, and `file` reads it. A peer
+   * that declares this opens `tabring/files`, and keeps files for others.
+   */
+  readonly files?: readonly FieldOf<OutputOf<Schema>>[];
   /** The version of the rows that this page stores, a non-negative integer. Default 0. */
   readonly version?: number;
   /**
@@ -92,6 +97,7 @@ export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly unique?: Readonly<Record<string, readonly string[]>>;
   readonly noOverlap?: unknown;
   readonly references?: unknown;
+  readonly files?: readonly string[];
   readonly search?: readonly string[];
   readonly offline?: boolean;
   readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
@@ -124,7 +130,7 @@ export function checkOptions(options: UntypedOptions): void {
   if (!isRecord(options)) {
     throw checks.refusal('options', 'an object such as { row: validator }', options);
   }
-  const { row, search = [], onConflict, offline } = options as UntypedOptions;
+  const { row, search = [], files = [], onConflict, offline } = options as UntypedOptions;
   // A validator in the wrong place would silently leave the rows unchecked.
   const isValidator = (value: unknown): boolean => '~standard' in Object(value);
   if (row === undefined && [options, ...Object.values(options)].some(isValidator)) {
@@ -132,6 +138,9 @@ export function checkOptions(options: UntypedOptions): void {
   }
   if (!Array.isArray(search)) {
     throw checks.refusal('search', "an array of fields such as ['title']", search);
+  }
+  if (!Array.isArray(files) || !files.every(field => typeof field === 'string')) {
+    throw checks.refusal('files', "an array of fields such as ['photo']", files);
   }
   checks.optional('function', { onConflict });
   checks.optional('boolean', { offline });

@@ -19,7 +19,7 @@ import { remoteOf } from './local/remote.ts';
 import { useRing } from './local/use-ring.ts';
 import { checks, CollectionError, invalid } from './model/errors.ts';
 import type { IndexField } from './model/folded.ts';
-import { rowKey, type RowId } from './model/index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from './model/index-entry.ts';
 import { copyInput } from './model/input.ts';
 import { ANY_ROW } from './model/schema/any-row.ts';
 import { checkId, RowValidator } from './model/schema/row-validator.ts';
@@ -34,6 +34,7 @@ import type { InsertAllOptions } from './ring/writes/insert-all.ts';
 import { RowOperations, type InOptions } from './row-operations.ts';
 import { LiveSearch } from './search/live-search.ts';
 import type { SearchIndex } from './search/search-index.ts';
+import type { FileOptions } from './support/attachments.ts';
 import {
   contexts,
   type Backend,
@@ -122,6 +123,7 @@ export class Collection<Row, Input = Row> extends Resource {
       environment: environmentOf(ring, options),
       validator: new RowValidator(row, key, options, () => latestVersion(ring, name)),
       indexes: withConstraints(declared, constraints),
+      files: [...(options.files ?? [])],
       isRemote: remote !== undefined,
       use: work => use(work),
       onChange: () => this.#searches.forEach(each => void each.refresh()),
@@ -151,6 +153,16 @@ export class Collection<Row, Input = Row> extends Resource {
     }
     const query = this.where({ [this.key]: id } as Conditions<Row>);
     return (await query.page({ ...options, size: 1, outside: true })).rows[0];
+  }
+
+  /**
+   * Reads the attachment in a field of a row, or a part of it. A client needs the right to read that row. Rejects with
+   * `not-found` if the row is missing or has no file there.
+   */
+  file(id: RowId, field: keyof Row & string, options: FileOptions = {}): Promise<Blob> {
+    const row = async (signal: AbortSignal) =>
+      (await this.get(id, { signal, optimistic: true, outside: true })) as StoredRow | undefined;
+    return this.#context.use(rows => rows.file({ id, field, options, row }));
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */
@@ -246,7 +258,7 @@ export class Collection<Row, Input = Row> extends Resource {
   /** Removes the conflicts of a row from the list, for all tabs, and returns whether it had any. The row is not changed. */
   async resolveConflict(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
     this.#checkOutside();
-    return this.#ring(ring => ring.conflicts.resolve(checkId(id, this.key), callOptions(options)));
+    return this.#ring(ring => ring.resolveConflict(checkId(id, this.key), callOptions(options)));
   }
 
   /**

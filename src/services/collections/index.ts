@@ -7,6 +7,8 @@ export type {
   SearchOptions,
   SearchResult,
 } from './collection-options.ts';
+export type { Attachment } from './model/attachment.ts';
+export type { FileOptions } from './support/attachments.ts';
 export type { Violation } from './ring/constraints/violations.ts';
 export type { BackgroundOptions } from './support/environment.ts';
 export { CollectionError, type CollectionErrorCode } from './model/errors.ts';

@@ -5,7 +5,7 @@ import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
 import { checkTiming, type KeepingTiming } from './keeping/timing.ts';
 import { SharedFiles, type Settings } from './shared-files.ts';
-import { TabFiles } from './tab-files.ts';
+import { TabFiles, type FilesParts } from './tab-files.ts';
 import type { Files, SharingOptions } from './types.ts';
 
 /** Options of `openFiles`. `signal` and `timeoutMs` apply only to the opening. */
@@ -20,15 +20,80 @@ export interface FilesOptions extends SharingOptions, WaitOptions {
   readonly timing?: Partial<KeepingTiming>;
 }
 
+/** A handle that the library holds for attachments, until the ring is left. */
+interface Borrowed {
+  readonly parts: FilesParts;
+  readonly files: Files;
+}
+
+const SHARED_NAMES = ['space', 'cacheBytes', 'confirmClose', 'timing', 'disk'] as const;
+
 const latest = new WeakMap<Tabring, SharedFiles>();
+const borrowed = new WeakMap<SharedFiles, Promise<Borrowed>>();
+/** The states that only attachments have opened. The application's first open may still choose the settings. */
+const provisional = new WeakSet<SharedFiles>();
 
 /** Opens the files of the ring's network. All opens of a ring share one state, which closes with the last handle. */
 export async function openFiles(ring: Tabring, options: FilesOptions = {}): Promise<Files> {
-  const { space = 1e9, copies = 3, cacheBytes = 2e9, uploadKbps, disk } = checks.wait(options);
+  const settings = settingsOf(options);
+  return withTimeout(checks.ring(ring).environment, options, FilesError, async signal => {
+    const running = runningOf(ring);
+    const differs = (name: keyof Settings): boolean =>
+      running !== undefined &&
+      options[name] !== undefined &&
+      shown(settings, name) !== shown(running.settings, name);
+    const isReplaced =
+      running && provisional.delete(running) && (SHARED_NAMES.some(differs) || differs('copies'));
+    const other = isReplaced ? undefined : SHARED_NAMES.find(differs);
+    if (other) {
+      const text = `the files of this ring are open with another ${other}: omit it, or close them first`;
+      throw new FilesError('invalid-argument', text);
+    }
+    if (options.uploadKbps !== undefined) ring.configure({ uploadKbps: options.uploadKbps });
+    const shared = running && !isReplaced ? running : begin(ring, settings);
+    const release = shared.acquire(options);
+    onAbort(signal, release);
+    const parts = await shared.parts;
+    signal.throwIfAborted();
+    return new TabFiles(parts, settings.copies, release);
+  });
+}
+
+/** The open files of a ring, for attachments. Call it for each use, because `openFiles` may replace them. */
+export async function borrowFiles(ring: Tabring): Promise<Borrowed> {
+  const running = runningOf(ring);
+  const shared = running ?? begin(ring, settingsOf({}));
+  if (!running) provisional.add(shared);
+  const borrow = async (): Promise<Borrowed> => {
+    const release = shared.acquire({});
+    const parts = await shared.parts;
+    return { parts, files: new TabFiles(parts, shared.settings.copies, release) };
+  };
+  const handle = borrowed.get(shared) ?? borrow();
+  borrowed.set(shared, handle);
+  return handle.catch((error: unknown) => {
+    if (latest.get(ring) === shared) throw error;
+    return borrowFiles(ring);
+  });
+}
+
+function runningOf(ring: Tabring): SharedFiles | undefined {
+  const shared = latest.get(ring);
+  return shared?.signal.aborted ? undefined : shared;
+}
+
+function begin(ring: Tabring, settings: Settings): SharedFiles {
+  const shared = new SharedFiles(ring, settings, latest.get(ring)?.close());
+  latest.set(ring, shared);
+  return shared;
+}
+
+function settingsOf(options: FilesOptions): Settings {
+  const { space = 1e9, copies = 3, cacheBytes = 2e9, disk } = checks.wait(options);
   const { authorize, prove, onError, confirmClose = true } = options;
   checks.optional('boolean', { confirmClose });
   checks.optional('function', { authorize, prove, onError });
-  const settings = {
+  return {
     space: checkBytes('space', space),
     copies: checkCopies(copies),
     cacheBytes: checkBytes('cacheBytes', cacheBytes),
@@ -36,28 +101,8 @@ export async function openFiles(ring: Tabring, options: FilesOptions = {}): Prom
     timing: checkTiming(options.timing),
     disk,
   };
-  return withTimeout(checks.ring(ring).environment, options, FilesError, async signal => {
-    const former = latest.get(ring);
-    const running = former?.signal.aborted ? undefined : former;
-    if (running) checkSame(running.settings, settings, options);
-    if (uploadKbps !== undefined) ring.configure({ uploadKbps });
-    const shared = running ?? new SharedFiles(ring, settings, former?.close());
-    latest.set(ring, shared);
-    const release = shared.acquire(options);
-    onAbort(signal, release);
-    const parts = await shared.parts;
-    signal.throwIfAborted();
-    return new TabFiles(parts, copies, release);
-  });
 }
 
-/** A later open may omit these settings, but it cannot change them. */
-function checkSame(used: Settings, wanted: Settings, options: FilesOptions): void {
-  for (const name of ['space', 'cacheBytes', 'confirmClose', 'timing', 'disk'] as const) {
-    const shown = (of: Settings): unknown =>
-      name === 'timing' ? JSON.stringify(of[name]) : of[name];
-    if (options[name] === undefined || shown(wanted) === shown(used)) continue;
-    const text = `the files of this ring are open with another ${name}: omit it, or close them first`;
-    throw new FilesError('invalid-argument', text);
-  }
+function shown(settings: Settings, name: keyof Settings): unknown {
+  return name === 'timing' ? JSON.stringify(settings[name]) : settings[name];
 }

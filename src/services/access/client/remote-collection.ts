@@ -82,6 +82,10 @@ export class RemoteCollection implements Backend {
     return new RemoteCopy(this.#connection, this.#context.name, ports);
   }
 
+  file(): never {
+    throw needsRing();
+  }
+
   copy(): never {
     throw needsRing();
   }

@@ -37,6 +37,10 @@ class Rate {
   spend(amount: number): void {
     this.#endMs = Math.max(this.#endMs, this.#clock.now()) + (1_000 * amount) / this.#perSecond;
   }
+
+  refund(amount: number): void {
+    this.#endMs -= (1_000 * amount) / this.#perSecond;
+  }
 }
 
 /** Counts all frames of one link, including those that a budget refuses. */
@@ -50,6 +54,11 @@ export class FloodWatch {
   isFlood(byteCount: number): boolean {
     this.#bytes.spend(Math.max(byteCount, FRAME_BYTES_MIN));
     return this.#bytes.debtMs > FLOOD_MS;
+  }
+
+  /** Takes back a frame that the gateway has asked for. */
+  excuse(byteCount: number): void {
+    this.#bytes.refund(Math.max(byteCount, FRAME_BYTES_MIN));
   }
 }
 

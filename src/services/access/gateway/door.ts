@@ -1,6 +1,7 @@
 import type { Channel } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
 import { encodeFrame, FEATURES, parseClientFrame, type ClientFrame } from '../protocol/frames.ts';
+import { isPerson } from '../protocol/levels.ts';
 import { CURVE, hashOf, sign, verify, type Transcript } from '../protocol/proof.ts';
 import { CACHE_MS, isAhead, type Reading } from './authority.ts';
 import { FloodWatch, Pool } from './budgets.ts';
@@ -170,13 +171,14 @@ export class Door {
     if (!this.#guests.has(guest)) return;
     const { channel } = guest;
     const { user } = standing;
-    this.#checkRoom(channel, user.level === 'visitor');
+    this.#checkRoom(channel, !isPerson(user));
     guest.cancelDeadline();
     channel.frameBytesMax = limits.frameBytes;
     const ports = { services, channel, device, reading: this.reading, standing };
     guest.link = new Link({
       ...ports,
       pools: this.#pools,
+      flood: guest.flood,
       end: error => this.#end(guest, error),
     });
     const { isContinuation } = ring.lineage;
@@ -212,7 +214,7 @@ export class Door {
     }
     if (
       isVisitor &&
-      this.#count(channel, ({ link }) => link?.user.level === 'visitor') >= visitorCountMax
+      this.#count(channel, ({ link }) => link !== null && !isPerson(link.user)) >= visitorCountMax
     ) {
       throw full(`${visitorCountMax} visitors`);
     }

@@ -22,6 +22,11 @@ const TEXTS = new Map<unknown, string>([
 
 /** The limits that an error may name. Its own text has sizes and fields, which may be those of hidden rows. */
 const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
+  [
+    /^the field (.{1,100}) must be null, or an attachment/,
+    'the field $1 must be null, or an attachment: { id, size } as files.add returns it',
+  ],
+  [/^the size of (an attachment) must be/, 'the size of $1 must be that of its file'],
   [/the limit is (1 MiB)$/, 'the row is too large: the limit is $1'],
   [
     /is too long for an index: \d+ bytes, and the limit is (\d+)$/,

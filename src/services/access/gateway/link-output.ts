@@ -11,6 +11,7 @@ import {
   type GatewayFrame,
 } from '../protocol/frames.ts';
 import { Pieces, SMALL_BYTES } from '../protocol/pieces.ts';
+import type { FloodWatch } from './budgets.ts';
 import { publicFailure } from './failures.ts';
 import type { Services } from './services.ts';
 
@@ -21,6 +22,7 @@ const DRAIN_MS = 20;
 export interface OutputPorts {
   readonly services: Services;
   readonly channel: Channel;
+  readonly flood: FloodWatch;
   /** Closes the channel, and tells the client why. */
   end(error: unknown): void;
 }
@@ -45,6 +47,8 @@ export class LinkOutput {
   ): { frame: ClientFrame; byteCount: number } | 'taken' | 'invalid' {
     if (frame.type !== 'piece' && frame.type !== 'got') return { frame, byteCount };
     this.#pieces ??= new Pieces(this.#ports.services.ring.environment, each => this.send(each));
+    const isExpected = frame.type === 'got' && this.#pieces.waitingMs < Infinity;
+    if (isExpected) this.#ports.flood.excuse(0);
     const bytes = this.#pieces.take(frame);
     if (typeof bytes === 'string') return bytes === 'more' ? 'taken' : bytes;
     const whole = parseClientFrame(bytes);
@@ -55,7 +59,10 @@ export class LinkOutput {
     this.#pieces?.stop();
   }
 
-  async answer(id: number, { items, value }: Answer): Promise<void> {
+  async answer(
+    id: number,
+    { items, value, isFile }: Answer & { readonly isFile?: boolean },
+  ): Promise<void> {
     let [part, byteCount, isAnnounced]: [Value[], number, boolean] = [[], 0, false];
     const send = (frame: GatewayFrame): Promise<void> => {
       const bytes = encodeFrame(frame);
@@ -64,7 +71,7 @@ export class LinkOutput {
       }
       if (!isAnnounced) this.send({ type: 'items', id, items: [] });
       isAnnounced = true;
-      return this.#pieces.send(bytes);
+      return this.#pieces.send(bytes, isFile);
     };
     for (const item of items) {
       part.push(item);

@@ -19,8 +19,8 @@ export class Pieces {
   waitingMs = Infinity;
   readonly #clock: Pick<Environment, 'now'>;
   readonly #send: (frame: PieceFrame) => void;
-  /** The frame that is being sent, and then the others from small to large. */
-  readonly #queue: { rest: Uint8Array; onSent(): void }[] = [];
+  /** The frame that is being sent, then the others from small to large, and then those of files. */
+  readonly #queue: { rest: Uint8Array; rank: number; onSent(): void }[] = [];
   #openCount = 0;
   #acknowledgedMs: number[] = [];
   #received: Uint8Array | null = null;
@@ -31,11 +31,12 @@ export class Pieces {
     this.#send = send;
   }
 
-  /** Resolves when the last piece is sent, or `stop` is called. */
-  send(frame: Uint8Array): Promise<void> {
+  /** Resolves when the last piece is sent, or `stop` is called. All other frames pass one that `isFile`. */
+  send(frame: Uint8Array, isFile = false): Promise<void> {
+    const rank = isFile ? Infinity : frame.length;
     return new Promise(onSent => {
-      const at = this.#queue.findIndex(({ rest }, i) => i > 0 && rest.length > frame.length);
-      this.#queue.splice(at < 0 ? Infinity : at, 0, { rest: frame, onSent });
+      const at = this.#queue.findIndex((other, i) => i > 0 && other.rank > rank);
+      this.#queue.splice(at < 0 ? Infinity : at, 0, { rest: frame, rank, onSent });
       this.#advance();
     });
   }

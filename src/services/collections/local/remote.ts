@@ -4,7 +4,7 @@ import type { PartitionStore, StoreCallOptions, StorePage } from '../support/sto
 import type { Batch } from './offline/batch.ts';
 import type { Caller } from './offline/contract.ts';
 import type { Device } from './offline/device.ts';
-import type { SavedAction } from './offline/records.ts';
+import type { Action, SavedAction } from './offline/records.ts';
 
 /** An action as a client sends it. */
 export type Outgoing = SavedAction & {
@@ -39,6 +39,13 @@ export interface Remote {
   ): Promise<(readonly StoredRow[])[] | null>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
+  /**
+   * Resolves to the step that sets `files` in a new action that has to wait. Undefined unless the page uses attachments,
+   * or `isNeeded`.
+   */
+  readonly waitingRoom?: (
+    isNeeded: boolean,
+  ) => Promise<((action: Action) => Promise<Action>) | undefined> | undefined;
   /** The user of an action's run on local rows. */
   caller(): Caller;
   /** The error for a call that needs a ring. */

@@ -52,6 +52,8 @@ export type SchemaRecord = {
   /** Where a deletion has to look for rows that refer to its row. The schema of that collection decides. */
   readonly referrers?: readonly Referrer[];
   readonly latest?: LatestVersion;
+  /** The fields that any page has declared as `files`. Every tab keeps their pins. */
+  readonly files?: readonly string[];
 };
 
 /** What a page's code wants of an index. */

@@ -20,6 +20,7 @@ const DROPPED_MAX = 32;
 export interface SchemaWishes {
   readonly key: string;
   indexes(schema: SchemaRecord): readonly IndexDeclaration[];
+  readonly files: readonly string[];
   readonly latest: LatestVersion | undefined;
   /** Whether its references replace the `onDelete` of the stored ones. */
   readonly mayReplace: boolean;
@@ -52,7 +53,13 @@ export function revised(
     return next;
   });
   const latest = withLatest(before.latest, wishes.latest);
-  const plain = { ...before, indexes: [...kept, ...declared], ...(latest && { latest }) };
+  const files = [...new Set([...(before.files ?? []), ...wishes.files])];
+  const plain = {
+    ...before,
+    indexes: [...kept, ...declared],
+    ...(latest && { latest }),
+    ...(files.length > 0 && { files }),
+  };
   const indexes = [...plain.indexes, ...added(plain, spanIndexesFor(plain))];
   const oldest = indexes.filter(({ wants }) => wants).slice(0, -BACKLOGS_MAX);
   const after = without(

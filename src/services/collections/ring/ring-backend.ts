@@ -1,9 +1,11 @@
 import { asService } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
+import type { RowId } from '../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../model/schema-record.ts';
 import { encodeKey, KEY_END, KEY_START } from '../model/sort-key.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
+import type { FileCall } from '../support/attachments.ts';
 import {
   contexts,
   type Backend,
@@ -29,6 +31,7 @@ import {
   type StoreTransaction,
 } from '../support/store.ts';
 import { inTime, unlessAborted } from '../support/waiting.ts';
+import { onDemand } from './attachments/on-demand.ts';
 import { ConstraintUpkeep } from './constraints/constraint-upkeep.ts';
 import { findViolations, type Violation } from './constraints/violations.ts';
 import { otherCollection } from './constraints/other-collections.ts';
@@ -47,6 +50,9 @@ import { TakeOver } from './schema/take-over.ts';
 import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
 import { applySteps } from './writes/row-operations.ts';
 import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
+
+const loadPeerFiles = /* @__PURE__ */ onDemand(() => import('./attachments/peer-files.ts'));
+const loadRecount = /* @__PURE__ */ onDemand(() => import('./attachments/recount.ts'));
 
 const backends = new WeakMap<RowContext, RingBackend>();
 /** A page may open one collection several times, and each of its caches must hear of all its writes. */
@@ -115,9 +121,16 @@ export class RingBackend implements Backend {
       this.#salvage.suspect();
       return this.#openMaps();
     });
-    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier, () =>
-      this.#rules.audit(),
-    );
+    this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier, async () => {
+      await this.#rules.audit();
+      await this.#recount(false);
+    });
+    // If the code fails to load, each read of a file says so.
+    if (declared.files[0])
+      loadPeerFiles(store).then(
+        ({ keepFiles }) => keepFiles(context),
+        () => {},
+      );
   }
 
   /** Any collection of the same ring, also one that this page does not declare. */
@@ -165,6 +178,10 @@ export class RingBackend implements Backend {
     return new RingTransaction(this.context, tx);
   }
 
+  async file(call: FileCall): Promise<Blob> {
+    return (await loadPeerFiles(this.#layout.store)).readFile(this.context, call);
+  }
+
   copy(): RowCopy {
     const { onChange, validator } = this.context;
     return (this.#copy ??= this.source({ onStale: onChange }, row => validator.read(row)));
@@ -205,6 +222,7 @@ export class RingBackend implements Backend {
     this.#barrier.suspect();
     await this.#barrier.finish();
     await this.#upkeep.ready();
+    await this.#recount(true);
     await this.#rules.checkExistingRows();
   }
 
@@ -217,6 +235,14 @@ export class RingBackend implements Backend {
     await this.#openMerged(options);
     await inTime(this.#layout.environment, this.#rules.audit(), options);
     return this.conflicts.list(options);
+  }
+
+  async resolveConflict(id: RowId, options: StoreCallOptions): Promise<boolean> {
+    const { files } = await this.#layout.schema(1, options);
+    const lost = files ? (await this.conflicts.list(options)).filter(one => one.id === id) : [];
+    const hadAny = await this.conflicts.resolve(id, options);
+    if (lost[0]) await (await loadRecount(this.#layout.store)).releaseLost(this.context, lost);
+    return hadAny;
   }
 
   async gaps(options: StoreCallOptions): Promise<readonly RowGap[]> {
@@ -235,6 +261,11 @@ export class RingBackend implements Backend {
     this.#opening = undefined;
     this.#copy?.stop();
     this.#copy = undefined;
+  }
+
+  async #recount(isForced: boolean): Promise<void> {
+    if (!(await this.#layout.schema(1)).files) return;
+    await (await loadRecount(this.#layout.store)).recount(this.context, this.conflicts, isForced);
   }
 
   /** Runs a write of many rows after this tab's earlier writes. */

@@ -5,6 +5,7 @@ import type { DeclaredOn, IndexDeclaration } from '../model/schema-record.ts';
 import type { RowValidator } from '../model/schema/row-validator.ts';
 import type { StandardSchema } from '../model/schema/standard-schema.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
+import type { FileCall } from './attachments.ts';
 import { environmentOf } from './environment.ts';
 import type { QueryOptions, ReadOptions } from './query-types.ts';
 import type { RowCopy, RowSource, SourcePorts } from './row-copy.ts';
@@ -28,6 +29,8 @@ export interface RowContext {
   /** The declared indexes, with their constraints. */
   readonly indexes: readonly IndexDeclaration[];
   readonly constraints: readonly DeclaredOn<RowContext>[];
+  /** The fields that hold attachments. */
+  readonly files: readonly string[];
   readonly onConflict: unknown;
   /** Whether a gateway plans its queries and validates its rows again. */
   readonly isRemote: boolean;
@@ -61,6 +64,7 @@ export interface Backend extends Rows {
   in(tx: StoreTransaction): TransactionRows;
   /** Follows the rows as they are stored, with their versions and creation ids. */
   source(ports: SourcePorts): RowSource;
+  file(call: FileCall): Promise<Blob>;
 }
 
 /** The rows of one collection in a transaction, or in an action's run on local rows. */

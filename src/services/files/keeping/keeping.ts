@@ -78,6 +78,11 @@ export class Keeping {
     this.#sole.delete(id);
   }
 
+  /** Like `kept`, but it also resolves when no present disk is left to ask. */
+  async spread(id: FileId): Promise<void> {
+    await this.#recruiter.repair(id, await readLiveRecord(this.#context.port, id));
+  }
+
   /** Drops those of the files that have no pin, and has their present holders delete them. */
   async free(ids: readonly FileId[], options: CallOptions = {}): Promise<void> {
     await freeFiles(this.#context, this.#roster, ids, options);

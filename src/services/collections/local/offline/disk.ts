@@ -23,6 +23,14 @@ import {
   type SavedPage,
 } from './records.ts';
 import type { Result } from './results.ts';
+import {
+  NONE_WAITING,
+  putWaiting,
+  readWaiting,
+  takeWaiting,
+  waitingList,
+  type Waiting,
+} from './waiting.ts';
 
 /** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
 const LOG_LENGTH_MAX = 16;
@@ -61,6 +69,7 @@ export interface TableNews {
 export interface Known {
   readonly meta: Meta | null;
   readonly rejected: readonly Rejection[];
+  readonly waiting: Waiting;
   /** The revision of each open table; -1 if it has not been read. */
   readonly revisions: ReadonlyMap<string, number>;
 }
@@ -71,6 +80,7 @@ export interface News {
   readonly actions: readonly SavedAction[];
   /** All rejections; the known array if they have not changed. */
   readonly rejected: readonly Rejection[];
+  readonly waiting: Waiting;
   /** Of the newly settled actions that another tab has sent. */
   readonly results: readonly Result[];
   readonly tables: ReadonlyMap<string, TableNews>;
@@ -123,6 +133,7 @@ export class Disk {
         meta,
         actions: actions.map(action => parseRecord(actionSchema, action)),
         rejected,
+        waiting: await readWaiting(tx, before ? known.waiting : NONE_WAITING),
         results,
         tables,
       };
@@ -164,9 +175,21 @@ export class Disk {
     });
   }
 
-  /** Returns the record that has the position of the last of them. */
+  /** Returns the record that has the position of the last of those that do not wait. */
   append(actions: readonly Action[]): Promise<Meta> {
-    return this.#change((tx, meta) => putActions(tx, meta, actions));
+    return this.#change((tx, meta) => putNew(tx, meta, actions));
+  }
+
+  /** Moves waiting actions to the end of the outbox. Returns how many of them no other tab has moved. */
+  async release(actions: readonly SavedAction[], { isCancelled = false } = {}): Promise<number> {
+    let count = 0;
+    await this.#change(async (tx, meta) => {
+      const taken = await takeWaiting(tx, actions);
+      const cancelled = [...meta.cancelled, ...(isCancelled ? taken.map(idOf) : [])];
+      count = taken.length;
+      return { ...putActions(tx, meta, taken), cancelled };
+    });
+    return count;
   }
 
   /**
@@ -257,7 +280,7 @@ export class Disk {
       const retries = select(await listRejected(tx, 0));
       const rejected = retries.map(retry => retry.rejected);
       const actions = retries.map(({ action }) => action);
-      return { ...deleteRejected(tx, meta, rejected), ...putActions(tx, meta, actions) };
+      return { ...deleteRejected(tx, meta, rejected), ...(await putNew(tx, meta, actions)) };
     });
   }
 
@@ -285,16 +308,33 @@ export function stampOf({ browser, last, settled, cancelled }: Meta, revision: n
   return JSON.stringify([browser, last, settled, cancelled, revision]);
 }
 
-/** The present stamp, and the pages that have it. Null if the database is empty. */
+/** The present stamp, and the pages that have it. Null if the database is empty, or if actions wait: no stamp names them. */
 async function pagesOf(tx: DiskTransaction, name: string): Promise<PagesRecord | null> {
-  const [meta, { revision }, record] = await Promise.all([
+  const [meta, { revision }, record, waiting] = await Promise.all([
     tx.get(META),
     tableOf(tx, name),
     tx.get(pagesKey(name)),
+    waitingList(tx),
   ]);
-  if (meta === undefined) return null;
+  if (meta === undefined || waiting.count > 0) return null;
   const stamp = stampOf(parseRecord(metaSchema, meta), revision);
   return v.is(pagesSchema, record) && record.stamp === stamp ? record : { stamp, pages: [] };
+}
+
+async function putNew(
+  tx: DiskTransaction,
+  meta: Meta,
+  actions: readonly Action[],
+): Promise<Partial<Meta>> {
+  await putWaiting(
+    tx,
+    actions.filter(({ files }) => files),
+  );
+  return putActions(
+    tx,
+    meta,
+    actions.filter(({ files }) => !files),
+  );
 }
 
 function putActions(

@@ -22,7 +22,7 @@ import { Mirror } from './mirror.ts';
 import { OfflineCollection, TIMEOUT_MS } from './offline-collection.ts';
 import { OutboxStates } from './outbox-states.ts';
 import { PageDevice } from './page-device.ts';
-import { idOf, type Intent } from './records.ts';
+import { idOf, type Intent, type Meta, type SavedAction } from './records.ts';
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { Table } from './table.ts';
@@ -33,6 +33,15 @@ type Ring = PartitionStore &
   Partial<
     Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'> & { readonly device: string }
   >;
+
+/** What the attachments of a client need of its outbox. */
+export interface WaitingPorts {
+  readonly device: Device;
+  readonly mirror: Mirror;
+  readonly listeners: Listeners;
+  /** The key field of a collection that the page has opened. */
+  readonly keyOf: (collection: string) => string | undefined;
+}
 
 /** The offline collections, the actions and the outbox of one ring in one tab. */
 export class Engine {
@@ -88,6 +97,7 @@ export class Engine {
       device,
       mirror,
       environment,
+      waitingRoom: remote?.waitingRoom,
       refresh: () => this.refresh(),
       onSaved: error => {
         this.#saveError = error;
@@ -102,6 +112,11 @@ export class Engine {
 
   get #hasLeft(): boolean {
     return this.#isStopped || this.#ring.status === 'left';
+  }
+
+  get waitingPorts(): WaitingPorts {
+    const keyOf = (name: string): string | undefined => this.#catalog.contextOf(name, 0)?.key;
+    return { device: this.#device, mirror: this.#mirror, listeners: this.listeners, keyOf };
   }
 
   get state(): OutboxState {
@@ -229,6 +244,7 @@ export class Engine {
   async flush(signal?: AbortSignal): Promise<void> {
     await this.#intake.saved();
     await this.#mirror.catchUp();
+    await this.#untilReleased(this.#mirror.waiting, signal);
     await this.#untilSettled(this.#mirror.meta?.last ?? 0, signal);
   }
 
@@ -244,12 +260,27 @@ export class Engine {
   }
 
   /** Resolves when the actions up to this position are committed or rejected. */
-  async #untilSettled(position: number, signal: AbortSignal | undefined): Promise<void> {
+  #untilSettled(position: number, signal: AbortSignal | undefined): Promise<void> {
+    return this.#until(({ settled }) => settled >= position, signal);
+  }
+
+  /** Resolves when these waiting actions have entered the outbox. */
+  async #untilReleased(
+    actions: readonly SavedAction[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const own = new Set(actions);
+    if (own.size > 0)
+      await this.#until(() => !this.#mirror.waiting.some(one => own.has(one)), signal);
+  }
+
+  /** Also resolves when the outbox has been deleted. */
+  async #until(isReached: (meta: Meta) => boolean, signal: AbortSignal | undefined): Promise<void> {
     const browser = this.#mirror.meta?.browser;
     const flushed = new Deferred<void>();
     const check = (): void => {
       const { meta } = this.#mirror;
-      if (!meta || meta.browser !== browser || meta.settled >= position) flushed.reach();
+      if (!meta || meta.browser !== browser || isReached(meta)) flushed.reach();
       else if (this.#hasLeft) flushed.fail(leftError());
     };
     check();
@@ -266,6 +297,8 @@ export class Engine {
   async cancel(id: string): Promise<boolean> {
     await this.#intake.saved();
     await this.#mirror.catchUp();
+    const waiting = this.#mirror.waiting.filter(each => idOf(each) === id);
+    if (waiting[0] && (await this.#mirror.release(waiting, { isCancelled: true })) > 0) return true;
     const action = this.#mirror.actions.find(each => idOf(each) === id);
     const isWithdrawn = action !== undefined && (await this.#disk.cancel(action));
     await this.#mirror.catchUp();
@@ -312,6 +345,11 @@ export class Engine {
     // While there is work, each round is followed by another.
     if (hasWork && !this.#hadWork) this.#synchronizer.wake();
     this.#hadWork = hasWork;
+    // This page need not declare `files`. If the code fails to load, the next write says so.
+    if (this.#mirror.waiting[0])
+      remoteOf(this.#ring)
+        ?.waitingRoom?.(true)
+        ?.catch(() => {});
     this.#intake.onChange();
     this.listeners.emit();
   }

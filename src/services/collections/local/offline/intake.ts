@@ -5,6 +5,7 @@ import { withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { Turns } from '../../support/turns.ts';
 import { unlessAborted } from '../../support/waiting.ts';
+import type { Remote } from '../remote.ts';
 import { retriesOf, toRetry } from './dependencies.ts';
 import type { Device } from './device.ts';
 import type { DraftRun } from './draft.ts';
@@ -13,7 +14,7 @@ import { errorOf } from './failures.ts';
 import type { Mirror, Place } from './mirror.ts';
 import { unpack } from './packed.ts';
 import { measure } from './plain-data.ts';
-import { idOf, type Action, type Intent } from './records.ts';
+import { idOf, type Action, type Intent, type Meta } from './records.ts';
 
 const PENDING_COUNT_MAX = 10_000;
 const PENDING_BYTES_MAX = 32_000_000;
@@ -44,12 +45,21 @@ export interface IntakePorts {
   /** The result of a write to disk: its error, or null. */
   onSaved(error: unknown): void;
   readonly device: Pick<Device, 'holdPage'>;
+  /** See `Remote`. */
+  readonly waitingRoom: Remote['waitingRoom'] | undefined;
 }
 
 interface Terms {
   /** Whether an action that fails on the local rows is refused instead of saved. */
   readonly mustSucceed: boolean;
   readonly signal?: AbortSignal;
+}
+
+interface Group {
+  readonly actions: Action[];
+  /** Those that enter the outbox at once. */
+  placedCount: number;
+  readonly saved: Promise<Meta>;
 }
 
 interface Waiter {
@@ -64,8 +74,10 @@ export class Intake {
   readonly #writer: string;
   readonly #turns = new Turns();
   readonly #waiters = new Map<string, Waiter>();
+  /** Those of the actions that wait for a file, and get their position later. */
+  readonly #unplaced = new Map<string, Waiter>();
   /** The actions that the next write to disk saves. */
-  #group: { readonly actions: Action[]; readonly saved: Promise<Place> } | null = null;
+  #group: Group | null = null;
   #lastSave: Promise<unknown> = Promise.resolve();
   #count = 0;
   #waitingCount = 0;
@@ -122,7 +134,7 @@ export class Intake {
 
   /** Moves a rejected action and its rejected dependents to the end of the outbox. */
   retry(id: string, signal: AbortSignal): Promise<void> {
-    const { mirror } = this.#ports;
+    const { mirror, environment } = this.#ports;
     // In a turn, because this writer's actions must be saved in the order of their numbers.
     return this.#turns.take(async () => {
       if (this.#end) throw this.#end;
@@ -130,7 +142,14 @@ export class Intake {
       await mirror.requeue(rejections => {
         const actions = toRetry(id, rejections);
         this.#checkRoom(bytesOf(actions), actions.length);
-        return retriesOf(actions, () => this.#newIdentity());
+        if (!actions.some(({ files }) => files))
+          return retriesOf(actions, () => this.#newIdentity());
+        // They wait for their files again, each with a writer of its own.
+        const own = () => ({ ...this.#newIdentity(), writer: randomHex(environment, 8) });
+        return retriesOf(actions, own).map(({ rejected, action: { refusal: _, ...action } }) => ({
+          rejected,
+          action: { files: [], ...action },
+        }));
       });
       await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
     });
@@ -154,12 +173,15 @@ export class Intake {
       if (!this.#report(id, waiter)) break;
       this.#waiters.delete(id);
     }
+    if (this.#unplaced.size > 0) this.#reportUnplaced();
   }
 
   stop(): void {
     this.#end = leftError();
-    for (const { reject } of this.#waiters.values()) reject(this.#end);
+    for (const { reject } of [...this.#waiters.values(), ...this.#unplaced.values()])
+      reject(this.#end);
     this.#waiters.clear();
+    this.#unplaced.clear();
   }
 
   async #admit(intent: Intent, { mustSucceed, signal }: Terms) {
@@ -167,6 +189,7 @@ export class Intake {
     if (this.#end) throw this.#end;
     const byteCount = measure(intent.args) + ('input' in intent ? measure(intent.input) : 0);
     if (!mirror.meta) await mirror.catchUp();
+    const finish = await this.#ports.waitingRoom?.(mirror.waiting.length > 0);
     signal?.throwIfAborted();
     this.#checkRoom(byteCount, 1);
     const called: Action = {
@@ -176,11 +199,15 @@ export class Intake {
       byteCount,
     };
     const isAllowed = ({ failure }: DraftRun): boolean => !(mustSucceed && failure);
-    let { run, action } = await mirror.add(called, first => isAllowed(first) && !first.isOutdated);
+    let { run, action } = await mirror.add(
+      called,
+      first => isAllowed(first) && !first.isOutdated,
+      finish,
+    );
     if (!action && (isAllowed(run) || DOUBTFUL_CODES.has(codeOf(run.failure?.error)))) {
       run.suspectRows();
       await unlessAborted(refresh(), signal);
-      ({ run, action } = await mirror.add(called, isAllowed));
+      ({ run, action } = await mirror.add(called, isAllowed, finish));
     }
     if (!action) throw run.failure?.error;
     if (this.#byteCount !== null) this.#byteCount += byteCount;
@@ -193,41 +220,56 @@ export class Intake {
   }
 
   #checkRoom(byteCount: number, count: number): void {
-    const { actions, fresh } = this.#ports.mirror;
-    this.#byteCount ??= bytesOf([...actions, ...fresh.keys()]);
-    const isFull = actions.length + fresh.size + count > PENDING_COUNT_MAX;
+    const { actions, waiting, fresh } = this.#ports.mirror;
+    this.#byteCount ??= bytesOf([...actions, ...waiting, ...fresh.keys()]);
+    const isFull = actions.length + waiting.length + fresh.size + count > PENDING_COUNT_MAX;
     if (!isFull && this.#byteCount + byteCount <= PENDING_BYTES_MAX) return;
     throw new OutboxError('busy', 'the outbox is full: it holds at most 10,000 actions and 32 MB');
   }
 
   async #save(action: Action): Promise<Place> {
-    this.#group ??= this.#openGroup();
-    const { actions, saved } = this.#group;
-    const offset = actions.push(action) - 1;
-    const first = await saved;
-    return { ...first, position: first.position + offset };
+    const group = (this.#group ??= this.#openGroup());
+    group.actions.push(action);
+    const count = action.files ? 0 : ++group.placedCount;
+    const { browser, last } = await group.saved;
+    return { browser, position: last - group.placedCount + count };
   }
 
-  #openGroup(): { readonly actions: Action[]; readonly saved: Promise<Place> } {
+  #openGroup(): Group {
     const { mirror, onSaved } = this.#ports;
     const actions: Action[] = [];
     const take = (): readonly Action[] => {
       this.#group = null;
       return actions;
     };
-    const saved = mirror.save(take).then(async ({ browser, last }) => {
+    const saved = mirror.save(take).then(async meta => {
       await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
-      return { browser, position: last - actions.length + 1 };
+      return meta;
     });
     this.#lastSave = saved.then(() => onSaved(null), onSaved);
-    return { actions, saved };
+    return { actions, placedCount: 0, saved };
+  }
+
+  /** Another tab may have moved and settled such an action, so this tab need never see its position. */
+  #reportUnplaced(): void {
+    const { actions, waiting, fresh, rejected } = this.#ports.mirror;
+    const pending = new Set([...actions, ...waiting, ...fresh.keys()].map(idOf));
+    for (const [id, waiter] of this.#unplaced) {
+      if (pending.has(id)) continue;
+      const position = rejected.findLast(({ action }) => idOf(action) === id)?.action.position ?? 0;
+      this.#report(id, { ...waiter, place: { ...waiter.place, position } });
+      this.#unplaced.delete(id);
+    }
   }
 
   #outcome(action: Action, place: Place): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const waiter = { place, resolve, reject };
       if (this.#end) reject(this.#end);
-      else if (!this.#report(idOf(action), waiter)) this.#waiters.set(idOf(action), waiter);
+      else if (action.files) {
+        this.#unplaced.set(idOf(action), waiter);
+        this.#reportUnplaced();
+      } else if (!this.#report(idOf(action), waiter)) this.#waiters.set(idOf(action), waiter);
     });
   }
 

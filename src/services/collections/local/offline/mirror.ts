@@ -11,6 +11,7 @@ import { idOf, type Action, type Meta, type Rejection, type SavedAction } from '
 import type { Result } from './results.ts';
 import type { Table } from './table.ts';
 import { hashOfDeleted } from './undone-deletions.ts';
+import { NONE_WAITING } from './waiting.ts';
 
 /** Without other changes, the time of the last contact is written this often. */
 const CONTACT_WRITE_MS = 60_000;
@@ -52,10 +53,16 @@ export class Mirror {
   /** The ids of the rejected actions; null after a change, until they are needed. */
   #rejectedIds: ReadonlySet<string> | null = null;
   #nextRead: Promise<void> | undefined;
+  #waiting = NONE_WAITING;
 
   constructor(ports: MirrorPorts) {
     this.#ports = ports;
     this.#overlay = new Overlay(ports.catalog, ports.environment, this.isRejected);
+  }
+
+  /** The actions on disk that wait for a file, in order. They are shown on top of the others. */
+  get waiting(): readonly SavedAction[] {
+    return this.#waiting.actions;
   }
 
   /** Whether the action is listed as rejected, or was until recently. */
@@ -81,22 +88,24 @@ export class Mirror {
 
   /**
    * Runs a new action on the local rows. If `accepts` the run, shows it, and returns the action with the rows that it
-   * has seen. Publishes nothing.
+   * has seen, as `finish` has completed it. Publishes nothing.
    */
   add(
     called: Action,
     accepts: (run: DraftRun) => boolean,
+    finish?: (action: Action) => Promise<Action>,
   ): Promise<{ readonly run: DraftRun; readonly action: Action | null }> {
     return this.#viewTurns.take(async () => {
       const run = await this.#overlay.run(called);
       if (!accepts(run)) return { run, action: null };
       const seen = await this.#overlay.seenBy(called, run);
-      const action = {
+      const first = {
         ...called,
         ...(seen.length > 0 && { seen }),
         ...baseOf(called, run.written),
         ...(called.kind === 'named' && run.changes[0] && { deletes: hashOfDeleted(run.changes) }),
       };
+      const action = finish ? await finish(first) : first;
       this.fresh.set(action, false);
       this.#overlay.show(action, run);
       return { run, action };
@@ -131,6 +140,15 @@ export class Mirror {
   /** See `Disk.requeue`. */
   requeue(select: Parameters<Disk['requeue']>[0]): Promise<void> {
     return this.#diskTurns.take(() => this.#ports.disk.requeue(select));
+  }
+
+  /** See `Disk.release`. */
+  release(...call: Parameters<Disk['release']>): Promise<number> {
+    return this.#diskTurns.take(async () => {
+      const count = await this.#ports.disk.release(...call);
+      await this.#read();
+      return count;
+    });
   }
 
   /** Reads what has changed on disk. Calls share a read that has not begun yet. */
@@ -214,14 +232,14 @@ export class Mirror {
     const tables = [...this.#ports.catalog.tables.values()];
     const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
     const { meta, rejected } = this;
-    const news = await this.#ports.disk.read({ meta, rejected, revisions });
+    const news = await this.#ports.disk.read({ meta, rejected, revisions, waiting: this.#waiting });
     if (news) return this.#viewTurns.take(() => this.#apply(news, tables));
     await this.#ports.disk.create(randomHex(this.#ports.environment, 12));
     return this.#read();
   }
 
   async #apply(
-    { meta, actions, rejected, results, tables: news }: News,
+    { meta, actions, rejected, waiting, results, tables: news }: News,
     tables: readonly Table[],
   ): Promise<void> {
     const isSameDisk = this.meta?.browser === meta.browser;
@@ -232,6 +250,7 @@ export class Mirror {
     }
     this.#keepOwn(results);
     this.meta = meta;
+    this.#waiting = waiting;
     if (rejected !== this.rejected) this.#rejectedIds = null;
     this.rejected = rejected;
     for (const [action, isSaved] of this.fresh) if (isSaved) this.fresh.delete(action);
@@ -249,7 +268,7 @@ export class Mirror {
       action =>
         action.position > this.#included && !(cancelled.size > 0 && cancelled.has(idOf(action))),
     );
-    await this.#overlay.rebase([...saved, ...this.fresh.keys()], changed);
+    await this.#overlay.rebase([...saved, ...this.waiting, ...this.fresh.keys()], changed);
     this.#publish();
   }
 

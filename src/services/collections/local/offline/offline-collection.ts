@@ -203,7 +203,7 @@ export class OfflineCollection implements Rows {
   ): Promise<boolean> {
     const { environment, intake, mirror, synchronizer } = this.#ports;
     const table = this.#table;
-    if (mirror.actions.length + mirror.fresh.size === 0) return true;
+    if (mirror.actions.length + mirror.waiting.length + mirror.fresh.size === 0) return true;
     const keys = onlyKey === null ? [...table.keys()] : [onlyKey];
     if (!keys.some(key => table.isPending(key))) return true;
     const ended = new Deferred<void>();
@@ -223,7 +223,7 @@ export class OfflineCollection implements Rows {
     await within(environment, ended.reached, patienceMs, signal).finally(() =>
       table.listeners.delete(check),
     );
-    return isDone();
+    return isDone() && !(mirror.waiting[0] && keys.some(key => table.isPending(key)));
   }
 
   async #ready(): Promise<void> {

@@ -13,11 +13,11 @@ export class OutboxStates {
   #last: OutboxState | undefined;
 
   of(
-    { actions, fresh, rejected }: Mirror,
+    { actions, waiting, fresh, rejected }: Mirror,
     others: Omit<OutboxState, 'pending' | 'rejected'>,
   ): OutboxState {
     const last = this.#last;
-    const pending = [...actions, ...fresh.keys()].map(action => this.#describe(action));
+    const pending = [...actions, ...waiting, ...fresh.keys()].map(action => this.#describe(action));
     const isSame =
       last?.pending.length === pending.length &&
       pending.every((each, at) => each === last.pending[at]);

@@ -18,6 +18,13 @@ const seenRowSchema = v.object({
   by: v.exactOptional(v.string()),
 });
 
+export const failureSchema = v.object({
+  name: v.string(),
+  message: v.string(),
+  code: v.nullable(v.string()),
+  dependsOn: v.exactOptional(v.string()),
+});
+
 export const actionSchema = v.object({
   /** A random id of the page load that has called the action. A copy of the browser's profile never draws it again. */
   writer: v.string(),
@@ -45,15 +52,12 @@ export const actionSchema = v.object({
   deletes: v.exactOptional(v.number()),
   /** For the first undo of an action: its id, and the undo of its first run if `args` differs from that. */
   undoes: v.exactOptional(v.object({ id: v.string(), seen: v.exactOptional(v.unknown()) })),
+  /** Set if it first waits beside the outbox: the saved files that it names. See `waiting.ts`. */
+  files: v.exactOptional(v.array(v.string())),
+  /** Why one of its files cannot be uploaded. It is rejected with this, without running. */
+  refusal: v.exactOptional(failureSchema),
   /** Counts the actions of all tabs, from 1. */
   position: count,
-});
-
-export const failureSchema = v.object({
-  name: v.string(),
-  message: v.string(),
-  code: v.nullable(v.string()),
-  dependsOn: v.exactOptional(v.string()),
 });
 
 export const rejectionSchema = v.object({ action: actionSchema, failure: failureSchema });

@@ -132,7 +132,7 @@ export class Sender {
       const orphaned = orphanError(action, this.#ports.mirror.isRejected);
       const failure = cancelled.includes(idOf(action))
         ? CANCELLED
-        : orphaned && failureOf(orphaned);
+        : (action.refusal ?? (orphaned && failureOf(orphaned)));
       if (failure && !actions[0])
         return { browser, lineage, doubted, settled, actions: [action], failure };
       if (failure) break;

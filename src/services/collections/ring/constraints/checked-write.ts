@@ -1,7 +1,9 @@
 import { codeOf } from '../../../../kit/errors.ts';
+import { checkAttachment } from '../../model/attachment.ts';
 import { constraintCount, type WriteMode } from '../../model/constraints/constraint.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { checkWritable } from '../../model/schema/versions.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { Turns } from '../../support/turns.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -66,7 +68,11 @@ export async function writeChecked(
   };
   const informed: RowChange = async before => {
     await hearOfVersion(context, before);
-    return change(before);
+    const after = await change(before);
+    for (const field of context.files) {
+      if (!isSameValue(after?.[field], before?.[field])) checkAttachment(field, after?.[field]);
+    }
+    return after;
   };
   return writeRow(context.layout, tx, id, informed, { gate, checking: deferred ? 'later' : 'now' });
 }

@@ -38,6 +38,7 @@ function undeclared(known: OperationContext, name: string): OperationContext {
     environment: known.environment,
     rowSchema: ANY_ROW,
     constraints: [],
+    files: [],
     onConflict: undefined,
     isRemote: false,
     use: async work => work(known.ringOf(context)), // For the undo of a cascade.

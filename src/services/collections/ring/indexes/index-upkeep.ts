@@ -101,9 +101,9 @@ export class IndexUpkeep {
     const declared = [...this.#context.indexes, ...(this.#backlog ? [this.#backlog] : [])];
     const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
       declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
-    const { layout, key } = this.#context;
+    const { layout, key, files } = this.#context;
     const [latest, mayReplace] = [await latestOf(this.#context), !this.#hasDeclared];
-    const schema = await layout.declare({ key, indexes: wanted, latest, mayReplace });
+    const schema = await layout.declare({ key, indexes: wanted, files, latest, mayReplace });
     this.#hasDeclared = true;
     for (const each of declared) {
       const id = findIndex(schema, each)?.id;

@@ -58,13 +58,14 @@ export async function deleteInBatches(
     const keysPerRow =
       (layout.rows.journal?.isActive ? 3 : 2) +
       schema.indexes.reduce((sum, { span }) => sum + (span ? 4 : 2), 0) +
-      KEYS_PER_CHECK * referrersOf(context, schema).length;
+      KEYS_PER_CHECK * (referrersOf(context, schema).length + (schema.files?.length ?? 0));
     const size = Math.max(1, Math.floor(KEYS_MAX / keysPerRow));
     for (let at = 0; at < units.length; at += size) {
       const batch = units.slice(at, at + size);
       const keys = batch.flat().map(({ id }) => rowKey(id));
       await batches.add(keys, () => remove(batch));
-      if (ownFields(context, schema).length > 0) await batches.end();
+      // Rows with attachments share the counters of their quotas.
+      if (schema.files || ownFields(context, schema).length > 0) await batches.end();
     }
   } finally {
     await batches.end();

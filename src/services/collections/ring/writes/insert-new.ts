@@ -81,7 +81,7 @@ export async function insertIfNew(
     isOld(context, schema) &&
     (schema.latest !== undefined || schema.indexes.some(one => one.isUnique));
   const hasChecks = constraintCount(schema.indexes) > 0 || schema.indexes.some(({ span }) => span);
-  if (hasChecks || isOutdated || !isEnforced(schema)) return false;
+  if (hasChecks || schema.files || isOutdated || !isEnforced(schema)) return false;
   const insertRun = async (
     tx: StoreTransaction,
     entries: readonly Entry[],

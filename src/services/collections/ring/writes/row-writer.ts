@@ -13,6 +13,7 @@ import {
 import { isSameValue } from '../../model/values/same-value.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { leftSignal, type StoreTransaction } from '../../support/store.ts';
+import { loadLedger } from '../attachments/on-demand.ts';
 import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { allOf, blaming, planEntry, type Checking } from './entry-writer.ts';
 import { makeRoomForAll, planRow } from './planned-row.ts';
@@ -124,6 +125,12 @@ export async function writeRow(
     if (journal?.isActive && !isSameValue(before, after)) {
       writes.push(await journal.prepare(tx, place, key, after));
     }
+    if (schema.files) {
+      const { planAttachments } = await loadLedger(layout.store);
+      const holder = { collection: layout.name.slice('collection/'.length), row: id };
+      const terms = { fields: schema.files, isChecked: checking !== 'never' };
+      writes.push(await planAttachments(tx, holder, { before, after }, terms));
+    }
     const planned = { schema, id, before, after };
     const isWritten = await gate(planned, () => {
       if (!takeTurn([`${layout.rows.name} ${key}`, ...uniques])) return false;
@@ -132,7 +139,7 @@ export async function writeRow(
       try {
         for (const write of writes) write();
       } catch (error) {
-        tx.abort(inRows(tx, error)); // The transaction is full, and must not commit the row without its entries.
+        tx.abort(inRows(tx, error)); // The transaction is full, or a quota is. It must not commit the row without the rest.
       }
       countRow(tx);
       return true;

@@ -1,0 +1,46 @@
+import { sha256 } from '@noble/hashes/sha2.js';
+import { toHex } from '../../../kit/bytes.ts';
+import type { RowTransaction } from '../keeping/port.ts';
+import { revived } from '../keeping/record.ts';
+import { FileRows } from '../keeping/rows.ts';
+import type { FileId } from '../types.ts';
+
+/* The pins of attachments, for a tab that need not have the files open. Not part of the package's API. */
+
+/** A pin that has been read for, so that writing it takes no further await. */
+export interface PlannedPin {
+  /** Null if the file was never added, or has been dropped. */
+  readonly size: number | null;
+  write(): void;
+}
+
+/** The key of a row can be longer than the name of a pin. */
+export function rowPinName(collection: string, row: string | number): string {
+  const hash = sha256(new TextEncoder().encode(JSON.stringify([collection, row])));
+  return `tabring/row/${toHex(hash.subarray(0, 16))}`;
+}
+
+/** The temporary pin that a person's complete upload sets. It is also the proof of that upload. */
+export function uploadPinName(person: string): string {
+  return `tabring/upload/${person}`;
+}
+
+export async function planPin(tx: object, id: FileId, name: string): Promise<PlannedPin> {
+  const rows = new FileRows(tx as RowTransaction, id);
+  const record = await rows.currentRecord();
+  const live = record?.droppedAt === null ? record : null;
+  const write = (): void => {
+    if (live && live.releasedAt !== null) rows.putRecord(revived(live));
+    rows.putPin(name);
+  };
+  return { size: live?.size ?? null, write };
+}
+
+export function deletePin(tx: object, id: FileId, name: string): void {
+  new FileRows(tx as RowTransaction, id).deletePin(name);
+}
+
+/** When a temporary pin ends, in shared time; null if there is none. */
+export function endOfPin(tx: object, id: FileId, name: string): Promise<number | null> {
+  return new FileRows(tx as RowTransaction, id).endOfPin(name);
+}
