@@ -209,8 +209,8 @@ describe('partitions in one page', function () {
   });
 
   it('do what the example of their documentation says', async () => {
-    const page = await (await fetch('/docs/build/partitions.md')).text();
-    const [, example = ''] = /```js\n([^]*?)```/.exec(page) ?? [];
+    const page = await (await fetch('/docs/build/values.md')).text();
+    const [, example = ''] = /## Partitions[^]*?```js\n([^]*?)```/.exec(page) ?? [];
     const expected = [...example.matchAll(/console\.log\(.*\); \/\/ (.*)/g)].map(
       ([, text]) => text,
     );

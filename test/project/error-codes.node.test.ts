@@ -39,17 +39,20 @@ describe('the manual', () => {
     const expected = [...classes].flatMap(([, name, type = '']) =>
       [...declared(type)].map(code => `${name} ${code}`),
     );
-    const listed = rows.flatMap(([code, names = '']) =>
-      names.split(', ').map(name => `${name} ${code}`),
+    const listed = rows.flatMap(([codes = '', names = '']) =>
+      codes.split(', ').flatMap(code => names.split(', ').map(name => `${name} ${code}`)),
     );
     assert.ok(expected.length > 100);
     assert.deepEqual(new Set(listed), new Set(expected));
   });
 
   it('says of each code what `isRetryable` says', () => {
-    for (const [code = '', , retry] of rows) {
-      assert.equal(retry, isRetryable(new CodedError(code, '')) ? 'yes' : 'no', code);
-    }
+    const [, sentence = ''] = /It is true for (.+)/.exec(SECTIONS.join('')) ?? [];
+    const codes = rows.flatMap(([names = '']) => names.split(', '));
+    assert.deepEqual(
+      new Set(sentence.match(/(?<=`)[\w-]+(?=`)/g)),
+      new Set(codes.filter(code => isRetryable(new CodedError(code, '')))),
+    );
   });
 
   it('has a row for every refusal of the signaling server, and for no other', () => {

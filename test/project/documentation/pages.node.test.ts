@@ -68,7 +68,7 @@ describe('the documentation', () => {
         )
         .map(target => `${page}: ${target}`),
     );
-    assert.deepEqual(broken, []);
+    assert.ok(broken.length === 0, broken.join('\n'));
   });
 
   it('has the pages and sections that error messages and comments name', () => {
@@ -97,6 +97,22 @@ describe('the documentation', () => {
     const names = MANUAL.map(page => page.slice('docs/'.length));
     const missing = names.filter(name => name !== 'README.md' && !index.includes(`](${name})`));
     assert.deepEqual(missing, []);
+  });
+
+  it('has at most 50,000 words outside its internals', () => {
+    const pages = MANUAL.filter(page => !page.startsWith('docs/internals/'));
+    const wordCount = pages.flatMap(page => read(page).match(/\S+/g) ?? []).length;
+    assert.ok(wordCount <= 50_000, `it has ${wordCount}`);
+  });
+
+  it('explains starting and building without the terms of the protocols', () => {
+    const uses = MANUAL.filter(page => /^docs\/(start|build)\//.test(page)).flatMap(page =>
+      Array.from(
+        read(page).matchAll(/\b(cell|slot|senior|lineage)s?\b/gi),
+        ([word]) => `${page}: ${word}`,
+      ),
+    );
+    assert.deepEqual(uses, []);
   });
 
   it('names the package file of this release', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { serveFolder } from '../../../scripts/lab/web-server.ts';
@@ -25,21 +25,39 @@ const PAGE = `<!doctype html><link rel="icon" href="data:,"><body><script type="
   }
 </script>`;
 
-it('the recipe for a service worker opens a page and its ring after the server has stopped', async () => {
+it('the recipe for a service worker opens a page and its ring after the server has stopped, and takes a new build at once', async () => {
   buildPackage();
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'dist/assets'), { recursive: true });
   copyFileSync(join(DIST, 'tabring-elements.js'), join(folder, 'dist/assets/tabring-elements.js'));
   writeFileSync(join(folder, 'dist/index.html'), PAGE);
   writeFileSync(join(folder, 'write-worker.mjs'), writeWorker);
-  execFileSync(process.execPath, ['write-worker.mjs'], { cwd: folder });
+  const build = (file: string): void => {
+    writeFileSync(join(folder, 'dist', file), file);
+    execFileSync(process.execPath, ['write-worker.mjs'], { cwd: folder });
+  };
+  build('first.txt');
   const server = await serveFolder(join(folder, 'dist'), '127.0.0.1');
   const browser = await TabBrowser.launch(server.url);
   try {
     const { page } = await browser.openTab('/');
     await page.getByText('installed').waitFor();
+    await page.reload();
+    rmSync(join(folder, 'dist/first.txt'));
+    build('second.txt');
+    await page.evaluate(async () => {
+      const { serviceWorker } = navigator;
+      const changed = new Promise(resolve =>
+        serviceWorker.addEventListener('controllerchange', resolve),
+      );
+      await (await serviceWorker.ready).update();
+      await changed;
+    });
     await server.close();
     await assert.rejects(fetch(server.url));
+    for (const file of ['first.txt', 'second.txt']) {
+      assert.equal(await page.evaluate(async url => (await fetch(url)).text(), file), file);
+    }
     await page.goto(`${server.url}?again`);
     await page.getByText('stored hello').waitFor();
   } finally {

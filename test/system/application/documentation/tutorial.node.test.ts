@@ -16,9 +16,10 @@ import { startVite } from '../served-project.ts';
 const project = createProject();
 const blocks = blocksOf('docs/start/tutorial.md');
 assert.equal(blocks.length, 13); // hot-reload.node.test.ts runs the last one.
-const [html = '', main = '', proxy = '', options = '', https = ''] = blocks;
-const [list = '', ownerHtml = '', ownerJs = '', clientHtml = '', clientJs = ''] = blocks.slice(5);
+const [html = '', list = '', main = '', proxy = '', options = '', https = ''] = blocks;
+const [ownerHtml = '', ownerJs = '', clientHtml = '', clientJs = ''] = blocks.slice(6);
 const [backupHtml = '', backupJs = ''] = blocks.slice(10);
+const listWithSignaling = list.replace(/^export const options = .*\n/m, options);
 
 const press = ({ page }: Tab, name: string): Promise<void> =>
   page.getByRole('button', { name }).click();
@@ -64,6 +65,7 @@ describe('the tutorial', () => {
 
   it('shares a list between tabs, between browsers, and over https', async () => {
     write('index.html', html);
+    write('list.js', list);
     write('main.js', main);
     await withVite(async url => {
       const [first, second] = [await browser.openTab(url), await browser.openTab(url)];
@@ -74,7 +76,7 @@ describe('the tutorial', () => {
       await Promise.all([first.close(), second.close()]);
     });
 
-    write('main.js', main.replace(/^const options = .*\n/m, options));
+    write('list.js', listWithSignaling);
     for (const config of [proxy, https]) {
       write('vite.config.mjs', config);
       await withVite(async url => {
@@ -83,7 +85,7 @@ describe('the tutorial', () => {
         const second = await openElsewhere(url);
         await shows(second, 'tea');
         await add(second, 'jam');
-        await shows(first, 'tea,jam');
+        await shows(first, 'jam,tea');
         await Promise.all([first.close(), second.close()]);
       });
     }
@@ -91,7 +93,7 @@ describe('the tutorial', () => {
 
   it('admits one person by invitation, and restores the list and the person from a backup', () => {
     write('vite.config.mjs', https);
-    write('list.js', list);
+    write('list.js', listWithSignaling);
     write('owner.html', html.replace(/<script.*/, ownerHtml).replace('<script', `${backupHtml}$&`));
     write('owner.js', ownerJs + backupJs);
     write('index.html', html.replace(/<ring-status.*/, clientHtml));
@@ -109,7 +111,7 @@ describe('the tutorial', () => {
 
       const stranger = await openElsewhere(link);
       await press(stranger, 'Accept the invitation');
-      await stranger.page.getByRole('alert').getByText('invitation').waitFor();
+      await stranger.page.getByRole('alert').getByText('used up').waitFor();
       await stranger.close();
 
       const [file] = await Promise.all([
