@@ -11,16 +11,17 @@ import { CodedError } from '../../kit/errors.ts';
  * - `invalid-argument`: an option or an argument is not valid.
  * - `invalid-invitation`: the invitation is unknown, used up, expired or revoked.
  * - `invalid-proof`: the other end of a link does not have the key of the address.
- * - `not-found`: there is no such person or device, or the network has no address yet.
+ * - `last-admin`: a group would have members, but no admin.
+ * - `not-found`: there is no such person, device, group or member, or the network has no address yet.
  * - `not-serving`: the gateway has old rules, or waits for `resume`.
  * - `outdated`: the gateway no longer defines this version of the action.
  * - `store-failed`: the browser cannot keep the device's key.
  * - `timeout`: the deadline has passed.
  * - `too-large`: a query has more than 10,000 rows or 32 MiB, an offline copy more than 100,000 rows or 128 MiB, or a
- *   person too many devices or invitations.
+ *   person too many devices, invitations or groups.
  * - `unreachable`: no gateway answers.
  * - `unsent`: `forget` with `force: false` would discard edits.
- * - `unsupported`: only a peer can make this call, or the page has no WebCrypto.
+ * - `unsupported`: only a peer can make this call, the gateway lacks the feature, or the page has no WebCrypto.
  */
 export type AccessErrorCode =
   | 'aborted'
@@ -31,6 +32,7 @@ export type AccessErrorCode =
   | 'invalid-argument'
   | 'invalid-invitation'
   | 'invalid-proof'
+  | 'last-admin'
   | 'not-found'
   | 'not-serving'
   | 'outdated'

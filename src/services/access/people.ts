@@ -8,6 +8,7 @@ import type { Level } from './protocol/levels.ts';
 /** A person who is not removed. */
 export type Person = {
   readonly id: string;
+  /** `visitor` for a newcomer, who has rights only in groups. */
   readonly level: Level;
   /** The label of the invitation that admitted the person. */
   readonly label: string;
@@ -53,7 +54,7 @@ export interface InviteOptions extends WaitOptions {
   readonly expiresInMs?: number | null | undefined;
 }
 
-const WEEK_MS = 7 * 24 * 3_600_000;
+export const WEEK_MS = 7 * 24 * 3_600_000;
 
 /** The people of a network. Peers and admins manage everyone; other people see and manage only their own devices. */
 export class People {

@@ -104,7 +104,12 @@ for (const offline of [false, true]) {
         await post.db.notes.insert(text('late', ann.id));
         await club.sim.sleep(5_000);
         expect(seen).to.deep.equal(['denied', [], ['mine'], 'denied']);
-        expect(ann.client.user).to.deep.equal({ id: ann.id, level: 'visitor', isRemoved: true });
+        expect(ann.client.user).to.deep.equal({
+          id: ann.id,
+          level: 'visitor',
+          isRemoved: true,
+          groups: {},
+        });
         expect(outbox(ann.client).state).to.include({ status: 'online', error: null });
         expect(await codeOf(ann.db.club.book(wish('a', 1, 2)).committed)).to.equal('denied');
       }));

@@ -48,15 +48,30 @@ const CALLS = [
   { type: 'invite', level: 'reader', person: null, label: 'Ann', uses: 1, expiresInMs: 5 },
   { type: 'sync', subscription: 1, keys: ['a'] },
   { type: 'hasMerged', lineage: '1/a' },
+  ...[
+    { type: 'create', label: 'Choir' },
+    { type: 'list', all: false },
+    { type: 'members', group: BROWSER },
+    { type: 'invite', group: BROWSER, level: 'admin', label: '', uses: 2, expiresInMs: null },
+    { type: 'invitations', group: BROWSER },
+    { type: 'revoke', group: BROWSER, id: BROWSER },
+    { type: 'setLevel', group: BROWSER, person: BROWSER, level: 'reader' },
+    { type: 'remove', group: BROWSER, person: BROWSER },
+    { type: 'leave', group: BROWSER },
+  ].map(call => ({ type: 'groups', call, nonce: 'c'.repeat(32) })),
 ];
 const PIECES = [{ type: 'piece', bytes: new Uint8Array(3), restCount: 5 }, { type: 'got' }];
 const GATEWAY_FRAMES: readonly object[] = [
   ...PIECES,
   { type: 'moment', isBehind: true },
+  {
+    type: 'user',
+    user: { id: BROWSER, level: 'visitor', isRemoved: false, groups: { [BROWSER]: 'admin' } },
+  },
   { type: 'items', id: 1, items: [[0, null]] },
   {
     type: 'welcome',
-    user: { id: null, level: 'visitor', isRemoved: false },
+    user: { id: null, level: 'visitor', isRemoved: false, groups: {} },
     version: 0,
     lineage: '1/a',
     isContinuation: false,
@@ -172,7 +187,7 @@ describe('the parser of frames', () => {
         if (frame) parsedCount += 1;
       }
     };
-    fc.assert(fc.property(inputs, check), SEEDED);
+    fc.assert(fc.property(inputs, check), { ...SEEDED, numRuns: 3_000 });
     expect(parsedCount).to.be.within(50, 900);
   });
 
@@ -202,26 +217,29 @@ describe('the parser of frames', () => {
   });
 
   it('passes on only calls that the gateway answers without an error of its own', () =>
-    Club.run(async (club, post) => {
-      const raw = await RawClient.open(club, post, 'admin');
-      const calls = [
-        ...CALLS,
-        raw.batch('comments', 'put', text('a', raw.id)),
-        raw.batch('comments', 'update', { id: 'a', changes: { text: 'b' } }),
-      ];
-      const parsed = fc
-        .sample(changed(calls, 2), { ...SEEDED, numRuns: 1_500 })
-        .filter(call => parseClientFrame(encode({ type: 'call', id: 1, call } as Value)));
-      expect(parsed.length).to.be.above(100);
-      for (const [at, call] of parsed.entries()) {
-        const actions = (call as { actions?: object[] }).actions?.map(action => ({
-          ...action,
-          number: at + 1,
-        }));
-        expect(
-          (await raw.call({ ...(call as object), actions: actions ?? null })).code,
-          JSON.stringify(call),
-        ).not.to.be.oneOf(['failed', 'closed']);
-      }
-    }));
+    Club.run(
+      async (club, post) => {
+        const raw = await RawClient.open(club, post, 'admin');
+        const calls = [
+          ...CALLS,
+          raw.batch('comments', 'put', text('a', raw.id)),
+          raw.batch('comments', 'update', { id: 'a', changes: { text: 'b' } }),
+        ];
+        const parsed = fc
+          .sample(changed(calls, 2), { ...SEEDED, numRuns: 1_500 })
+          .filter(call => parseClientFrame(encode({ type: 'call', id: 1, call } as Value)));
+        expect(parsed.length).to.be.above(100);
+        for (const [at, call] of parsed.entries()) {
+          const actions = (call as { actions?: object[] }).actions?.map(action => ({
+            ...action,
+            number: at + 1,
+          }));
+          expect(
+            (await raw.call({ ...(call as object), actions: actions ?? null })).code,
+            JSON.stringify(call),
+          ).not.to.be.oneOf(['failed', 'closed']);
+        }
+      },
+      { groups: {} },
+    ));
 });

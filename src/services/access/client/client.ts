@@ -15,6 +15,7 @@ import {
 } from '../../collections/remote/client-side.ts';
 import type { Dialer } from '../channels/channel.ts';
 import { AccessError, checks } from '../errors.ts';
+import { Groups } from '../groups.ts';
 import { People } from '../people.ts';
 import { VISITOR, type User } from '../protocol/levels.ts';
 import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
@@ -80,7 +81,12 @@ export async function openClient(options: DeviceOptions, parts: ClientParts): Pr
     const id = await environment.external(hashOf(deviceKey));
     const dialer = await parts.dialer(environment.reportError);
     const credentials = { ...parts, environment, deviceKey, privateKey: identity.keys.privateKey };
-    const connection = new Connection(credentials, dialer, identity.user ?? VISITOR, environment);
+    const connection = new Connection(
+      credentials,
+      dialer,
+      { ...VISITOR, ...identity.user },
+      environment,
+    );
     const client = new Client(parts, connection, identity, id);
     // `status` and `error` tell the outcome.
     const first = () =>
@@ -99,6 +105,8 @@ export class Client extends Resource {
   readonly device: string;
   /** The people of the network, as far as the user may see them. */
   readonly people: People;
+  /** The groups that the user is in, or manages. */
+  readonly groups: Groups;
   /** The clock and randomness that collections use. */
   readonly environment: Environment;
   /** Begins the names of this device's databases. Null if it keeps nothing in the browser. */
@@ -128,6 +136,9 @@ export class Client extends Resource {
         options,
       );
     });
+    this.groups = new Groups((call, options) =>
+      connection.call({ type: 'groups', call, nonce: randomHex(environment, 16) }, options),
+    );
     this.#parts = parts;
     this.#connection = connection;
     this.#identity = identity;
@@ -184,7 +195,7 @@ export class Client extends Resource {
   }
 
   /**
-   * Makes this device one of the invited person, and returns the user. Call it from a button, never on page load: a
+   * Makes this device one of the invited person, or its person a member of a group, and returns the user. Call it from a button, never on page load: a
    * link could otherwise make a visitor work under another person's id.
    */
   async accept(
@@ -287,7 +298,11 @@ export class Client extends Resource {
       receipts: (browser, signal) => sender.receipts(browser, signal),
       wholeRows: (...call) => wholeRows(connection, ...call),
       room: name => new RemoteRoom(connection, name, this.device),
-      caller: () => ({ id: this.#user.id ?? '', level: this.#user.level }),
+      caller: () => ({
+        id: this.#user.id ?? '',
+        level: this.#user.level,
+        groups: this.#user.groups,
+      }),
       watch: (onChange, onClose) => {
         const tell = (): void =>
           void (connection.signal.aborted || onChange(connection.status === 'online'));

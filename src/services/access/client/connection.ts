@@ -236,7 +236,12 @@ export class Connection {
   /** Only a call may be passed by later frames. */
   #request(entry: Entry): void {
     if (!this.#link) return;
-    const bytes = encodeFrame(entry.frame());
+    const frame = entry.frame();
+    // A gateway closes the link at a call that it does not know.
+    if (frame.type === 'call' && frame.call.type === 'groups' && !this.offers('groups')) {
+      return entry.onError(new AccessError('unsupported', "the gateway's release has no groups"));
+    }
+    const bytes = encodeFrame(frame);
     if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES) {
       return this.#link.channel.send(bytes);
     }

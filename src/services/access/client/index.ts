@@ -3,8 +3,16 @@
  */
 
 export { AccessError, Refusal, type AccessErrorCode } from '../errors.ts';
+export type {
+  CreateGroupOptions,
+  GroupInfo,
+  GroupInviteOptions,
+  GroupMember,
+  Groups,
+  ListGroupsOptions,
+} from '../groups.ts';
 export type { Invitation, InviteOptions, NewInvitation, People, Person } from '../people.ts';
-export type { Level, User } from '../protocol/levels.ts';
+export type { GroupLevel, Level, User } from '../protocol/levels.ts';
 export type { AcceptOptions, Client, DeviceOptions, ForgetOptions } from './client.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type { ClientStatus } from './connection.ts';

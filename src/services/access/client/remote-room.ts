@@ -12,6 +12,7 @@ import { Entries } from './entries.ts';
 
 const INTERVAL_MS = 40;
 const DEPTH_MAX = 32;
+const GROUP_ID = /\b[0-9a-f]{24}\b/;
 
 type Entry = { readonly user: string | null; readonly state: Value; readonly pointer: Value };
 
@@ -75,8 +76,11 @@ export class RemoteRoom {
         onError: error => {
           this.#clear();
           // A visitor's page is usually open before the invitation is accepted, and the gateway then admits it.
-          const isExpected =
-            codeOf(error) === 'denied' && this.#connection.user.level === 'visitor';
+          // So is the page of a group that the user has just left.
+          const { level, groups } = this.#connection.user;
+          const group = GROUP_ID.exec(this.#name)?.[0];
+          const isOutside = group !== undefined && !groups[group];
+          const isExpected = codeOf(error) === 'denied' && (isOutside || level === 'visitor');
           if (!isExpected) this.#environment.reportError(error);
         },
       },

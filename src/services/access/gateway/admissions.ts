@@ -5,18 +5,18 @@ import { Deferred } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import { Rounds } from '../rounds.ts';
 import type { CallOf } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { groupOfSecret, isPerson, type User } from '../protocol/levels.ts';
 import type { Authority, Reading } from './authority.ts';
+import { invalidInvitation, join, readApplication, type Attempt } from './group-invitations.ts';
+import { noGroups } from './group-registry.ts';
 import {
   GAINS_KEY,
-  NO_CHANGES,
   readUser,
-  withChange,
-  type Changes,
   invitationId,
   isOpen,
-  isRemoved,
+  mayStillInvite,
   namesOf,
+  noteChange,
   personOf,
   readPerson,
   type DeviceRecord,
@@ -24,6 +24,8 @@ import {
   type PersonRecord,
   type Root,
 } from './records.ts';
+import { membershipsOf } from './rosters.ts';
+import type { Rules } from './rules.ts';
 
 const DEVICE_COUNT_MAX = 10;
 /** Each request uses up to ten keys, and one transaction must have room for all of them. */
@@ -40,6 +42,8 @@ interface Applicant {
 interface Request {
   /** The id of the invitation. */
   readonly id: string;
+  /** The group that it leads to; null for the network. */
+  readonly group: string | null;
   readonly name: string | undefined;
   readonly device: string;
   readonly signal: AbortSignal;
@@ -53,22 +57,26 @@ interface Request {
 export class Admissions {
   readonly #ring: Tabring;
   readonly #authority: Authority;
+  readonly #rules: Rules;
   readonly #waiting: Request[] = [];
   readonly #rounds = new Rounds(() => this.#admitWaiting());
 
-  constructor(ring: Tabring, authority: Authority) {
+  constructor(ring: Tabring, authority: Authority, rules: Rules) {
     this.#ring = ring;
     this.#authority = authority;
+    this.#rules = rules;
   }
 
-  /** Adds the device to a person. Repeating this costs no use. */
+  /** Adds the device to a person, or its person to a group. Repeating this costs no use. */
   async accept({ secret, name }: CallOf<'accept'>, caller: Applicant): Promise<void> {
     const { device, signal } = caller;
     const id = await invitationId(this.#ring, secret);
-    if (!(await this.#isWorthAPlace(id, caller))) return;
+    const group = groupOfSecret(secret);
+    const isWorth = group ? this.#mayJoin(id, group, caller) : this.#isWorthAPlace(id, caller);
+    if (!(await isWorth)) return;
     await sharedTime(this.#ring).ready();
     const done = new Deferred<void>();
-    this.#waiting.push({ id, name, device, signal, done });
+    this.#waiting.push({ id, group, name, device, signal, done });
     void this.#rounds.next();
     return done.reached;
   }
@@ -91,6 +99,19 @@ export class Admissions {
     return false;
   }
 
+  /** The same for an invitation to a group. */
+  async #mayJoin(id: string, group: string, applicant: Applicant): Promise<boolean> {
+    const [ring, { device, signal, reading }] = [this.#ring, applicant];
+    const { root } = reading;
+    if (!this.#rules.hasGroups) throw noGroups();
+    if (await ring.partition(namesOf(root).groupInvitations(group)).get(id, { signal }))
+      return true;
+    const user = await readUser(ring, root, device, applicant.user.id);
+    const own = isPerson(user) && (await membershipsOf(ring, root, String(user.id))).get(group);
+    if (own && own.invitation === id) return false;
+    throw invalidInvitation();
+  }
+
   async #admitWaiting(): Promise<void> {
     const batch = this.#waiting.splice(0, BATCH_COUNT_MAX);
     if (this.#waiting.length > 0) void this.#rounds.next();
@@ -108,7 +129,13 @@ export class Admissions {
   async #admitAll(tx: Transaction, batch: readonly Request[]): Promise<Map<Request, AccessError>> {
     const root = await this.#authority.rootIn(tx);
     // The transaction keeps what it has read, so the loop takes no further round trips.
-    await Promise.all([tx.get(GAINS_KEY), ...batch.map(request => this.#read(tx, root, request))]);
+    const read = async (request: Request): Promise<unknown> => {
+      const { id, group, device } = request;
+      if (!group) return this.#read(tx, root, request);
+      const person = await personOf(tx, root, device);
+      return readApplication(this.#attempt(tx, root), { id, group, person });
+    };
+    await Promise.all([tx.get(GAINS_KEY), ...batch.map(read)]);
     const refusals = new Map<Request, AccessError>();
     for (const request of batch) {
       const refusal = await this.#admit(tx, request);
@@ -132,9 +159,10 @@ export class Admissions {
 
   /** Writes nothing if it returns a refusal. */
   async #admit(tx: Transaction, request: Request): Promise<AccessError | null> {
-    const { id, name, device, signal } = request;
+    const { id, group, signal } = request;
     if (signal.aborted) return new AccessError('aborted', 'the link is closed');
     const root = await this.#authority.rootIn(tx);
+    if (group) return this.#join(this.#attempt(tx, root), request, group);
     const { known, invitation, person } = await this.#read(tx, root, request);
     if (known) return known.invitation === id && person ? null : alreadyAdmitted();
     if (!invitation || !person) return invalidInvitation();
@@ -142,20 +170,46 @@ export class Admissions {
       const text = `a person has at most ${DEVICE_COUNT_MAX} devices: remove one first`;
       return new AccessError('too-large', text);
     }
+    const open = tx.partition<InvitationRecord>(namesOf(root).invitations);
+    if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
+    else open.delete(id);
+    await this.#addDevice(this.#attempt(tx, root), request, person, invitation.label);
+    return null;
+  }
+
+  async #join(attempt: Attempt, request: Request, group: string): Promise<AccessError | null> {
+    const [{ tx, root }, { id, device }] = [attempt, request];
+    const [known, before] = await Promise.all([
+      tx.get(namesOf(root).device(device)),
+      personOf(tx, root, device),
+    ]);
+    if (known && !before) return alreadyAdmitted();
+    const person = await join(attempt, { id, group, person: before }, this.#rules.takesNewcomers);
+    if (person instanceof AccessError) return person;
+    if (!before) await this.#addDevice(attempt, request, person, person.label);
+    return null;
+  }
+
+  #attempt(tx: Transaction, root: Root): Attempt {
+    return { tx, root, nowMs: sharedTime(this.#ring).now(), environment: this.#ring.environment };
+  }
+
+  async #addDevice(
+    { tx, root, nowMs }: Attempt,
+    { id, group, name, device }: Request,
+    person: PersonRecord,
+    label: string,
+  ): Promise<void> {
     const names = namesOf(root);
-    const addedAtMs = sharedTime(this.#ring).now();
-    const devices = [...person.devices, { id: device, label: invitation.label, addedAtMs }];
+    const devices = [...person.devices, { id: device, label, addedAtMs: nowMs }];
     tx.partition<PersonRecord>(names.people).put(person.id, {
       ...person,
       ...(name && { name }),
       devices,
     });
-    tx.put(names.device(device), { person: person.id, invitation: id } satisfies DeviceRecord);
-    const open = tx.partition<InvitationRecord>(names.invitations);
-    if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
-    else open.delete(id);
-    tx.put(GAINS_KEY, withChange((await tx.get<Changes>(GAINS_KEY)) ?? NO_CHANGES, device));
-    return null;
+    const record: DeviceRecord = { person: person.id, invitation: id, ...(group && { group }) };
+    tx.put(names.device(device), record);
+    await noteChange(tx, device);
   }
 
   /** Undefined if the invitation is no longer valid. */
@@ -173,30 +227,6 @@ export class Admissions {
     const id = randomHex(this.#ring.environment, 16);
     return { id, level, label, invitation: invitation.id, term: 0, devices: [] };
   }
-}
-
-async function mayStillInvite(
-  tx: Transaction,
-  root: Root,
-  { device, term }: InvitationRecord,
-): Promise<boolean> {
-  if (device === null) return true;
-  const [record, isGone] = await Promise.all([
-    tx.get<DeviceRecord>(namesOf(root).device(device)),
-    isRemoved(tx, root, device),
-  ]);
-  if (!record || (isGone && !record.hasSignedOut)) return false;
-  const issuer = await readPerson(tx, root, record.person);
-  return (
-    issuer !== undefined && (term === null || (issuer.level === 'admin' && issuer.term === term))
-  );
-}
-
-function invalidInvitation(): AccessError {
-  return new AccessError(
-    'invalid-invitation',
-    'the invitation is unknown, used up, expired or revoked',
-  );
 }
 
 function alreadyAdmitted(): AccessError {

@@ -1,12 +1,20 @@
 import type { ActionCall, Collection, StandardSchema } from '../../collections/index.ts';
-import { contexts, definitions } from '../../collections/remote/gateway-side.ts';
+import type { StoredRow } from '../../collections/remote/client-side.ts';
+import {
+  contexts,
+  definitions,
+  type OperationContext,
+} from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
-import { LEVELS, type Level } from '../protocol/levels.ts';
+import { LEVELS, type Level, type User } from '../protocol/levels.ts';
 
-/** The user that a rule is asked about. Functions are never called for visitors. */
+/** The user that a rule is asked about. Functions are called for people of the network, and in a rule with `group` for members. */
 export interface RuleUser {
   readonly id: string;
+  /** The level in the network. It is `visitor` for a newcomer. */
   readonly level: Level;
+  /** The ids of the user's groups, with its level in each. */
+  readonly groups: User['groups'];
 }
 
 /** A minimum level, or a synchronous function that returns exactly `true` to allow the call. */
@@ -28,6 +36,12 @@ export interface RowWrite<Before, After> {
 
 /** What clients may do with a collection. What is not listed is refused. */
 export interface CollectionRules<Row> {
+  /**
+   * The field that has the id of a row's group. Only members reach the row, and levels are those in its group. An index
+   * must begin with the field, and unique indexes must include it. Moving a row needs `delete` in its group, and
+   * `insert` in the other one.
+   */
+  readonly group?: keyof Row & string;
   readonly read?: Level | ((call: { readonly user: RuleUser }) => boolean | Scope<Row>);
   /** With false, clients can read a row only by its key. Default true. */
   readonly list?: boolean;
@@ -38,8 +52,16 @@ export interface CollectionRules<Row> {
   readonly delete?: Permission<RowWrite<Row, undefined>>;
 }
 
+/** A collection with its rules, as a gateway keeps it. */
+export type ServedCollection = CollectionRules<StoredRow> & {
+  readonly context: OperationContext;
+  readonly collection: Collection<StoredRow, StoredRow>;
+};
+
 /** Who may call an action, and with which argument. */
 export interface ActionRules<Args> {
+  /** The field of the argument that has the id of a group. Only members may call, and `call` is a level in that group. */
+  readonly group?: string;
   readonly call: Permission<{ readonly args: Args }>;
   /** Validates the argument. The action and `call` get its output. */
   readonly accepts: StandardSchema<unknown, Args>;
@@ -48,6 +70,14 @@ export interface ActionRules<Args> {
    * 16 KiB rejects the action. Default false.
    */
   readonly returns?: boolean;
+}
+
+/** The option `groups` of `serve`. */
+export interface GroupOptions {
+  /** Who may create a group. Default `'admin'`. */
+  readonly create?: Permission<unknown> | undefined;
+  /** Whether an invitation to a group admits a device that belongs to no person yet. Default false. */
+  readonly newcomers?: boolean | undefined;
 }
 
 /** The result of `allow`. */
@@ -73,15 +103,17 @@ export function allow<Args>(
 ): Rule;
 export function allow(target: object, rules: object): Rule {
   const terms = checks.object('the rules', rules) as Record<string, unknown>;
+  checks.optional('string', { group: terms['group'] });
   if (contexts.has(target)) {
-    checkNames(terms, ['read', 'list', 'author', 'insert', 'update', 'delete']);
+    checkNames(terms, ['group', 'read', 'list', 'author', 'insert', 'update', 'delete']);
     checks.optional('boolean', { list: terms['list'] });
     checks.optional('string', { author: terms['author'] });
     for (const name of ['read', 'insert', 'update', 'delete']) {
-      if (terms[name] !== undefined) checkPermission(name, terms[name], name === 'read');
+      const isForVisitors = name === 'read' && terms['group'] === undefined;
+      if (terms[name] !== undefined) checkPermission(name, terms[name], isForVisitors);
     }
   } else if (definitions.has(target)) {
-    checkNames(terms, ['call', 'accepts', 'returns']);
+    checkNames(terms, ['group', 'call', 'accepts', 'returns']);
     checks.optional('boolean', { returns: terms['returns'] });
     checkPermission('call', terms['call'], false);
     const accepts = terms['accepts'] as Partial<StandardSchema> | undefined;
@@ -103,7 +135,7 @@ export function checkPermission(name: string, given: unknown, isForVisitors: boo
 }
 
 /** A mistyped `author` or `list` would allow more than was meant. */
-function checkNames(terms: object, known: readonly string[]): void {
+export function checkNames(terms: object, known: readonly string[]): void {
   const unknown = Object.keys(terms).find(name => !known.includes(name));
   if (unknown === undefined) return;
   throw new AccessError('invalid-argument', `${unknown} is no rule: expected ${known.join(', ')}`);

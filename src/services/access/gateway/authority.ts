@@ -14,8 +14,10 @@ import {
   readUser,
   ROOT_KEY,
   type Changes,
+  type Reader,
   type Root,
 } from './records.ts';
+import { levelsOf, membershipsOf } from './rosters.ts';
 
 /** Why a gateway that reads the root record serves or not. */
 export type Verdict = 'serving' | 'no-address' | 'outdated' | 'needs-review';
@@ -58,12 +60,13 @@ const REASONS: Record<Exclude<Verdict, 'serving'>, string> = {
 /**
  * Reads the root record, and decides from it whether this gateway may serve, and who a device is.
  *
- * 1. A write reads the root record and the person in its own transaction, and only reads them.
+ * 1. A write reads the root record, the person and its memberships in its own transaction, and only reads them.
  * 2. Data leaves the gateway only after a reading of the root record and the gains that began after the data was read.
  */
 export class Authority {
   readonly #ring: Tabring;
   readonly #version: number;
+  readonly #hasGroups: boolean;
   readonly #onVerdict: (verdict: Verdict | 'no-majority', reading: Reading | null) => void;
   readonly #readings = new Rounds(() => this.#read(), READING_COUNT_MAX);
   #reviewed = { key: '', atMs: -Infinity };
@@ -74,9 +77,11 @@ export class Authority {
     ring: Tabring,
     version: number,
     onVerdict: (verdict: Verdict | 'no-majority', reading: Reading | null) => void,
+    { hasGroups = false } = {},
   ) {
     this.#ring = ring;
     this.#version = version;
+    this.#hasGroups = hasGroups;
     this.#onVerdict = onVerdict;
   }
 
@@ -100,7 +105,7 @@ export class Authority {
       return { ...known, ...revisions };
     }
     const readAtMs = this.#ring.environment.now();
-    const user = await readUser(this.#ring, reading.root, device, known?.user.id ?? null);
+    const user = await this.#readUser(this.#ring, reading.root, device, known?.user.id ?? null);
     return { user, ...revisions, readAtMs };
   }
 
@@ -113,7 +118,7 @@ export class Authority {
   ): Promise<User> {
     const [root, user] = await Promise.all([
       this.rootIn(tx),
-      readUser(tx, known.root, device, guess),
+      this.#readUser(tx, known.root, device, guess),
     ]);
     if (root.address === known.root.address && this.#ring.lineage.id === known.lineage) return user;
     throw new AccessError('unreachable', 'the gateway has moved to another address or lineage');
@@ -161,6 +166,12 @@ export class Authority {
       tx.put(ROOT_KEY, root);
       return root.address;
     }, wait);
+  }
+
+  /** Without groups, a write takes no read for them. */
+  #readUser(from: Reader, root: Root, device: string, guess: string | null): Promise<User> {
+    const groupsOf = async (person: string) => levelsOf(await membershipsOf(from, root, person));
+    return readUser(from, root, device, guess, this.#hasGroups ? groupsOf : undefined);
   }
 
   async #acknowledge(tx: Transaction): Promise<Pick<Root, 'lineage' | 'recoveries' | 'epoch'>> {

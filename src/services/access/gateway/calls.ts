@@ -1,5 +1,6 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
 import type { Answer, Call, CallOf, Decision } from '../protocol/frames.ts';
+import { isPerson } from '../protocol/levels.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied } from './failures.ts';
 import { mayAsk } from './registry.ts';
@@ -58,7 +59,7 @@ export class Calls {
   }
 
   async #answer(call: Exclude<Call, RowCall>): Promise<Answer> {
-    const { ring, registry, admissions } = this.#services;
+    const { ring, registry, groups, admissions } = this.#services;
     const caller = this.#caller;
     const { device, signal } = caller;
     switch (call.type) {
@@ -80,6 +81,15 @@ export class Calls {
         await admissions.accept(call, caller);
         await caller.confirm(); // Tells the client its user.
         return DONE;
+      case 'groups': {
+        const { nonce, call: own } = call;
+        if (!groups.mayAsk(own, caller.user) && !groups.mayAsk(own, await caller.confirm())) {
+          throw denied();
+        }
+        const answer = await groups.run(own, { device, nonce }, { signal });
+        await caller.confirm(); // The call may have changed the caller's groups.
+        return answer;
+      }
       default: {
         if (isOwnRemoval(call, caller)) return DONE;
         // A call that is denied anyway begins no transaction.
@@ -93,7 +103,7 @@ export class Calls {
 
   /** A visitor has no write that could be held up. */
   #forOutbox<T>(read: () => Promise<T>): Promise<T> {
-    return this.#caller.user.level === 'visitor' ? this.#caller.inTurn(read) : read();
+    return isPerson(this.#caller.user) ? read() : this.#caller.inTurn(read);
   }
 
   async #send(call: CallOf<'send'>): Promise<Answer> {

@@ -18,7 +18,7 @@ import { AccessError } from '../errors.ts';
 import { Rounds } from '../rounds.ts';
 import type { Limits } from './limits.ts';
 import { RETRY_MS } from './query-source.ts';
-import type { Fixed } from './rules.ts';
+import type { ScopePart } from './rules.ts';
 import { Shared } from './source.ts';
 
 /** Finding out that a scope is too large can mean reading it up to the limit. */
@@ -40,6 +40,8 @@ export function checkCopySize(rowCount: number, byteCount: number, limits: Limit
 export class Sections {
   /** The sections that are loaded. One that is loading, or has failed, does not hold back the others. */
   readonly followed = new Set<Section>();
+  /** Called after a reading with its sections, whose rows have only whole commits at that moment. */
+  readonly listeners = new Set<(read: ReadonlySet<Section>) => void>();
   readonly readings: Rounds<void> = new Rounds(() => this.#read());
   readonly #shared = new Shared<Section>();
   readonly #environment: Environment;
@@ -52,7 +54,7 @@ export class Sections {
   /** Without an index that begins with the fields of the scope, the section is the whole collection. */
   take(
     context: OperationContext,
-    scope: Fixed,
+    scope: ScopePart,
     limits: Limits,
   ): { readonly value: Section; release(): void } {
     const own = planOfScope(context, scope);
@@ -79,13 +81,15 @@ export class Sections {
     );
     this.#nextMs = this.#environment.now() + (distinct.size - FEW_RUNS_COUNT) * RUN_PAUSE_MS;
     for (const section of sections) section.publish();
+    const read = new Set(sections);
+    for (const listener of this.listeners) listener(read);
   }
 }
 
 /** The rows of one scope or collection, by their keys. */
 export class Section {
-  /** Called with the keys of changed rows, at a moment when the rows have only whole commits, and after an error. */
-  readonly listeners = new Set<(touched: Iterable<string>) => void>();
+  /** Called with the keys of changed rows after each reading, and after an error. */
+  readonly listeners = new Set<(section: Section, touched: Iterable<string>) => void>();
   error: unknown = null;
   readonly #sections: Sections;
   readonly #context: OperationContext;
@@ -195,7 +199,7 @@ export class Section {
   }
 
   #tell(touched: Iterable<string>): void {
-    for (const listener of this.listeners) listener(touched);
+    for (const listener of this.listeners) listener(this, touched);
   }
 
   #close(): void {

@@ -1,4 +1,5 @@
 import type { Tabring } from '../../../index.ts';
+import { randomHex } from '../../../kit/bytes.ts';
 import { closing, onLeave, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
@@ -11,10 +12,12 @@ import { localChannels } from '../channels/local.ts';
 import { openClient, type Client, type DeviceOptions } from '../client/client.ts';
 import type { Identity } from '../client/identity.ts';
 import { AccessError, checks } from '../errors.ts';
+import { Groups } from '../groups.ts';
 import { People, type InviteOptions, type NewInvitation } from '../people.ts';
 import { Admissions } from './admissions.ts';
 import type { Authority, Reading, Verdict } from './authority.ts';
 import { Door } from './door.ts';
+import { GroupRegistry } from './group-registry.ts';
 import { createKeys } from './keys.ts';
 import { GAINS_KEY, ROOT_KEY } from './records.ts';
 import { Registry } from './registry.ts';
@@ -50,6 +53,8 @@ const TIMEOUT_MS = 10_000;
 export class Gateway extends Resource {
   /** The people of the network. A peer may do all that an admin may, also while it does not serve. */
   readonly people: People;
+  /** The groups of the network. A peer manages all of them, also while it does not serve. */
+  readonly groups: Groups;
   readonly #parts: GatewayParts;
   readonly #services: Services;
   readonly #listeners: Listeners;
@@ -65,23 +70,32 @@ export class Gateway extends Resource {
   /** Use `serve` to create a gateway. */
   constructor(parts: GatewayParts, onReady: () => void) {
     super();
-    const { ring, version, reporter } = parts;
-    const authority = new parts.Authority(ring, version, (verdict, reading) =>
-      this.#onVerdict(verdict, reading),
+    const { ring, version, rules, reporter } = parts;
+    const authority = new parts.Authority(
+      ring,
+      version,
+      (verdict, reading) => this.#onVerdict(verdict, reading),
+      rules,
     );
     const registry = new Registry(ring, authority);
+    const groups = new GroupRegistry(ring, authority, rules);
     this.#parts = parts;
     this.#services = {
       ...parts,
       authority,
       registry,
-      admissions: new Admissions(ring, authority),
+      groups,
+      admissions: new Admissions(ring, authority, rules),
       ...sharedRows(ring),
     };
     this.#listeners = new Listeners(reporter);
     this.people = new People((call, options) =>
       this.#call(options, wait => registry.run(call, null, wait)),
     );
+    this.groups = new Groups((call, options) => {
+      const nonce = randomHex(ring.environment, 16);
+      return this.#call(options, wait => groups.run(call, { device: null, nonce }, wait));
+    });
     const check = (): void => void this.#check();
     this.#stops = [
       ring.observe(ROOT_KEY, check),

@@ -4,12 +4,21 @@
 
 export type { Client, DeviceOptions } from '../client/client.ts';
 export { AccessError, Refusal, type AccessErrorCode } from '../errors.ts';
+export type {
+  CreateGroupOptions,
+  GroupInfo,
+  GroupInviteOptions,
+  GroupMember,
+  Groups,
+  ListGroupsOptions,
+} from '../groups.ts';
 export type { Invitation, InviteOptions, NewInvitation, People, Person } from '../people.ts';
-export type { Level, User } from '../protocol/levels.ts';
+export type { GroupLevel, Level, User } from '../protocol/levels.ts';
 export {
   allow,
   type ActionRules,
   type CollectionRules,
+  type GroupOptions,
   type Permission,
   type RowWrite,
   type Rule,

@@ -9,7 +9,7 @@ import {
   type GatewayFrame,
   type Topic,
 } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
 import { isAhead, type Reading, type Standing } from './authority.ts';
 import { Budget, type Pool } from './budgets.ts';
 import { Calls, isForWrites } from './calls.ts';
@@ -63,7 +63,7 @@ export class Link implements Caller {
   }
 
   get #pool(): Pool {
-    return this.#ports.pools[this.user.level === 'visitor' ? 'visitors' : 'people'];
+    return this.#ports.pools[isPerson(this.user) ? 'people' : 'visitors'];
   }
 
   /** Returns false for a frame that the protocol does not allow now. */

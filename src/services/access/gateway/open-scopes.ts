@@ -31,7 +31,8 @@ function ownerField(
   level: 'reader' | 'writer',
 ): string | undefined {
   try {
-    const scope: unknown = typeof read === 'function' && read({ user: { id: SAMPLE_ID, level } });
+    const scope: unknown =
+      typeof read === 'function' && read({ user: { id: SAMPLE_ID, level, groups: {} } });
     if (scope instanceof Promise) scope.catch(() => {}); // The first real call reports it.
     return Object.entries(isRecord(scope) ? scope : {}).find(([, value]) =>
       String(value).includes(SAMPLE_ID),

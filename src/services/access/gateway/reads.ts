@@ -74,16 +74,23 @@ export class ScopedQuery {
     this.#isByKey = equal.size === 1 && equal.has(context.key) && ranges.size === 0;
     if (!list && !this.#isByKey) throw denied();
     let isEmpty = false;
+    const narrowed = new Map(scope);
     // One row needs no index of the scope: `visible` hides it.
     for (const [field, value] of this.#isByKey ? [] : scope) {
       const only = <T>(all: ReadonlyMap<string, T>) =>
         new Map([...all].filter(([name]) => name === field));
-      isEmpty ||= !meets(
-        { [field]: value },
-        { equal: only(equal), ranges: only(ranges), order: [] },
-      );
-      ranges.delete(field);
-      equal.set(field, value);
+      const own = { equal: only(equal), ranges: only(ranges), order: [] };
+      const values = [value].flat().filter(one => meets({ [field]: one }, own));
+      if (typeof value === 'object') {
+        // So all members share a query that names their group, whatever other groups they have.
+        narrowed.set(field, values as string[]);
+        // Also for one group, so that a cursor stays valid when the user joins a second one.
+        if (!equal.has(field)) ranges.set(field, { in: values });
+      } else {
+        ranges.delete(field);
+        equal.set(field, value);
+      }
+      isEmpty ||= values.length === 0 && equal.has(field);
     }
     const { order, isReversed } = wire;
     this.#context = context;
@@ -97,8 +104,9 @@ export class ScopedQuery {
         ([field, one]) => [field, one.from, one.to, one.prefix, one.in] as const,
       ),
     ].sort(([a], [b]) => (a < b ? -1 : 1));
-    this.name = JSON.stringify(pack([context.name, conditions, order, isReversed, scope, isEmpty]));
-    this.#scope = scope;
+    this.#scope = [...narrowed];
+    const terms = [context.name, conditions, order, isReversed, this.#scope, isEmpty];
+    this.name = JSON.stringify(pack(terms));
     this.#limits = limits;
   }
 

@@ -7,7 +7,7 @@ import { hashOf } from '../protocol/proof.ts';
 
 export const ROOT_KEY = 'tabring/access/root';
 
-/** Has the `Changes` that only add rights. Writes do not read it, so an admission conflicts with none. */
+/** Has the `Changes` of admissions and of groups. Writes do not read it, so these conflict only with the person's own. */
 export const GAINS_KEY = 'tabring/access/gains';
 
 /** The changes that a record lists. */
@@ -22,7 +22,7 @@ export type Changes = {
 
 export const NO_CHANGES: Changes = { revision: 0, changed: [] };
 
-/** Its `Changes` are those that may take rights away. Gateways of earlier releases know no others. */
+/** Its `Changes` are those that may take away rights in the network. Gateways of earlier releases know no others. */
 export type Root = Changes & {
   readonly address: string;
   readonly publicKey: Uint8Array;
@@ -64,6 +64,8 @@ export type PersonRecord = {
 export type DeviceRecord = {
   readonly person: string;
   readonly invitation: string;
+  /** The group of that invitation, if it has admitted a newcomer. */
+  readonly group?: string;
   /** Whether only the device itself has asked for its removal. Its invitations then stay valid. */
   readonly hasSignedOut?: boolean;
 };
@@ -77,7 +79,8 @@ export type InvitationRecord = Invitation & {
 };
 
 /** The reads that a ring and a transaction have in common. */
-type Reader = Pick<Transaction, 'get'> & {
+export type Reader = Reads | Tabring;
+type Reads = Pick<Transaction, 'get'> & {
   partition<T>(name: string): Pick<ReturnType<typeof partitionOf<T>>, 'get' | 'range'>;
 };
 const partitionOf = <T>(tx: Transaction, name: string) => tx.partition<T>(name);
@@ -91,6 +94,13 @@ export function namesOf({ space }: Pick<Root, 'space'>) {
     device: (id: string): string => `${prefix}/device/${id}`,
     /** Removals have rows of their own, so a merge cannot undo them. Sixteen partitions hold them. */
     removals: (id: string): string => `${prefix}/removals/${id.charAt(0)}`,
+    /** Sixteen partitions hold the groups. */
+    groups: (id: string): string => `${prefix}/groups/${id.charAt(0)}`,
+    members: (group: string): string => `${prefix}/group/${group}/members`,
+    groupInvitations: (group: string): string => `${prefix}/group/${group}/invitations`,
+    memberships: (person: string): string => `${prefix}/person/${person}/groups`,
+    createdCount: (person: string): string => `${prefix}/person/${person}/created`,
+    newcomerCount: (person: string): string => `${prefix}/person/${person}/newcomers`,
   };
 }
 
@@ -103,40 +113,46 @@ export function withChange<Record extends Changes>(record: Record, id: string): 
   };
 }
 
-export async function isRemoved(from: Reader | Tabring, root: Root, id: string): Promise<boolean> {
-  return (await (from as Reader).partition<true>(namesOf(root).removals(id)).get(id)) === true;
+/** Has all gateways read the user of this person or device again before they send it more. */
+export async function noteChange(tx: Transaction, id: string): Promise<void> {
+  tx.put(GAINS_KEY, withChange((await tx.get<Changes>(GAINS_KEY)) ?? NO_CHANGES, id));
+}
+
+export async function isRemoved(from: Reader, root: Root, id: string): Promise<boolean> {
+  return (await (from as Reads).partition<true>(namesOf(root).removals(id)).get(id)) === true;
 }
 
 /** Undefined if the person is unknown or removed. */
 export async function readPerson(
-  from: Reader | Tabring,
+  from: Reader,
   root: Root,
   id: string,
 ): Promise<PersonRecord | undefined> {
-  const people = (from as Reader).partition<PersonRecord>(namesOf(root).people);
+  const people = (from as Reads).partition<PersonRecord>(namesOf(root).people);
   const [person, isGone] = await Promise.all([people.get(id), isRemoved(from, root, id)]);
   return isGone ? undefined : person;
 }
 
-/** The user of a device. `guess` is the person that it probably has, and saves a round trip. */
+/** The user of a device. `guess` is the person that it probably has, and saves a round trip. Groups need `groupsOf`. */
 export async function readUser(
-  from: Reader | Tabring,
+  from: Reader,
   root: Root,
   device: string,
   guess: string | null,
+  groupsOf?: (person: string) => Promise<User['groups']>,
 ): Promise<User> {
   const standingOf = (id: string) =>
-    Promise.all([readPerson(from, root, id), isRemoved(from, root, device)]);
+    Promise.all([readPerson(from, root, id), isRemoved(from, root, device), groupsOf?.(id)]);
   const [record, guessed] = await Promise.all([
-    (from as Reader).get<DeviceRecord>(namesOf(root).device(device)),
+    (from as Reads).get<DeviceRecord>(namesOf(root).device(device)),
     guess === null ? null : standingOf(guess),
   ]);
   if (!record) return VISITOR;
   const id = record.person;
-  const [person, isGone] = guessed && id === guess ? guessed : await standingOf(id);
+  const [person, isGone, groups = {}] = guessed && id === guess ? guessed : await standingOf(id);
   return person && !isGone
-    ? { id, level: person.level, isRemoved: false }
-    : { id, level: 'visitor', isRemoved: true };
+    ? { id, level: person.level, isRemoved: false, groups }
+    : { id, level: 'visitor', isRemoved: true, groups: {} };
 }
 
 /** Undefined for a visitor, and after a removal. */
@@ -152,7 +168,7 @@ export async function personOf(
 
 /** The person whose quotas this one draws on: itself, or the inviter of a newcomer. Undefined after a removal. */
 export async function sponsorOf(
-  from: Reader | Tabring,
+  from: Reader,
   root: Root,
   id: string,
 ): Promise<Pick<PersonRecord, 'id' | 'level'> | undefined> {
@@ -169,14 +185,38 @@ export function isOpen(
   return epoch === root.epoch && (expiresAtMs === null || nowMs < expiresAtMs);
 }
 
+/** Whether the issuer and its device still have the standing in the network that the invitation needed. */
+export async function mayStillInvite(
+  tx: Transaction,
+  root: Root,
+  { device, term }: InvitationRecord,
+): Promise<boolean> {
+  if (device === null) return true;
+  const [record, isGone] = await Promise.all([
+    tx.get<DeviceRecord>(namesOf(root).device(device)),
+    isRemoved(tx, root, device),
+  ]);
+  if (!record || (isGone && !record.hasSignedOut)) return false;
+  const issuer = await readPerson(tx, root, record.person);
+  return (
+    issuer !== undefined && (term === null || (issuer.level === 'admin' && issuer.term === term))
+  );
+}
+
+/** What a caller may know of an invitation. */
+export function publicInvitation(record: InvitationRecord): Invitation {
+  const { id, level, person, label, uses, expiresAtMs, issuer } = record;
+  return { id, level, person, label, uses, expiresAtMs, issuer };
+}
+
 export function invitationId({ environment }: Tabring, secret: string): Promise<string> {
   return environment.external(hashOf(new TextEncoder().encode(secret)));
 }
 
-export async function readAll<T>(from: Reader | Tabring, name: string): Promise<Map<string, T>> {
+export async function readAll<T>(from: Reader, name: string): Promise<Map<string, T>> {
   const rows = new Map<string, T>();
   for (let after: string | null | undefined; after !== null;) {
-    const page = await (from as Reader)
+    const page = await (from as Reads)
       .partition<T>(name)
       .range({ limit: 1_000, ...(after && { after }) });
     for (const [key, row] of page.entries) rows.set(key, row);

@@ -5,7 +5,7 @@ import type { Wait } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
 import type { Invitation, Person } from '../people.ts';
 import type { Answer, CallOf, PeopleCall } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
 import type { Authority } from './authority.ts';
 import { denied } from './failures.ts';
 import {
@@ -14,6 +14,7 @@ import {
   isRemoved,
   namesOf,
   personOf,
+  publicInvitation,
   readAll,
   readPerson,
   ROOT_KEY,
@@ -23,6 +24,7 @@ import {
   type PersonRecord,
   type Root,
 } from './records.ts';
+import { dropMemberships } from './rosters.ts';
 
 const OPEN_COUNT_MAX = { person: 20, admin: 1_000 };
 /** One transaction deletes at most this many dead invitations. `accept` refuses the others all the same. */
@@ -42,9 +44,9 @@ interface Step {
 const DONE: Answer = { items: [], value: null };
 
 /** Whether the user's level allows the call. The records that it names may still refuse it. */
-export function mayAsk(call: PeopleCall, { id, level }: Pick<User, 'id' | 'level'>): boolean {
-  if (level === 'admin' || level === 'visitor') return level === 'admin';
-  if (call.type === 'invite') return call.person === id;
+export function mayAsk(call: PeopleCall, user: Omit<User, 'groups'>): boolean {
+  if (user.level === 'admin' || !isPerson(user)) return user.level === 'admin';
+  if (call.type === 'invite') return call.person === user.id;
   return call.type !== 'setLevel' && call.type !== 'remove';
 }
 
@@ -68,7 +70,8 @@ export class Registry {
     return this.#authority.change(async tx => {
       const root = await this.#authority.rootIn(tx, { isPeer: device === null });
       const actor = device === null ? null : await personOf(tx, root, device);
-      if (actor === undefined || (actor && !mayAsk(call, actor))) throw denied();
+      if (actor === undefined) throw denied();
+      if (actor && !mayAsk(call, { ...actor, isRemoved: false })) throw denied();
       const step: Step = {
         tx,
         root,
@@ -172,15 +175,7 @@ async function invitations(step: Step): Promise<Invitation[]> {
   const all = [...(await readAll<InvitationRecord>(tx, namesOf(root).invitations)).values()];
   return all
     .filter(each => isOpen(each, root, nowMs) && mayManage(step, each))
-    .map(({ id, level, person, label, uses, expiresAtMs, issuer }) => ({
-      id,
-      level,
-      person,
-      label,
-      uses,
-      expiresAtMs,
-      issuer,
-    }));
+    .map(publicInvitation);
 }
 
 function mayManage({ actor, isAdmin }: Step, { person }: Invitation): boolean {
@@ -216,6 +211,7 @@ async function remove(step: Step, id: string): Promise<void> {
   const [person] = await Promise.all([
     readPerson(tx, root, id),
     purge(step, each => each.issuer === id || each.person === id),
+    dropMemberships(tx, root, id),
   ]);
   if (!person && (await isRemoved(tx, root, id))) return;
   if (!person) throw unknown('person');
@@ -246,8 +242,10 @@ async function removeDevice(step: Step, id: string): Promise<void> {
 }
 
 /** The device's holder could come back with that invitation. */
-async function revokeAdmitting(step: Step, { invitation: id }: DeviceRecord): Promise<void> {
-  const open = step.tx.partition<InvitationRecord>(namesOf(step.root).invitations);
+async function revokeAdmitting(step: Step, { invitation: id, group }: DeviceRecord): Promise<void> {
+  const names = namesOf(step.root);
+  const name = group === undefined ? names.invitations : names.groupInvitations(group);
+  const open = step.tx.partition<InvitationRecord>(name);
   const invitation = await open.get(id);
   if (invitation && mayManage(step, invitation)) open.delete(id);
 }

@@ -5,7 +5,7 @@ import { rowKey, type RowChange } from '../../collections/remote/gateway-side.ts
 import { AccessError } from '../errors.ts';
 import { hashOfRows } from '../protocol/digests.ts';
 import type { Answer, CallOf, WireQuery } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
 import { SMALL_BYTES } from '../protocol/pieces.ts';
 import { copyDeliveries } from './deliveries.ts';
 import type { Limits } from './limits.ts';
@@ -88,7 +88,7 @@ export class RowCalls {
         served => new ScopedQuery(served, wire, scopeOf(rules, served, user), limits),
       );
       // People do not wait for the turn of a visitor.
-      const terms = [{ ...call, query: null }, limits.rowCount, user.level === 'visitor'];
+      const terms = [{ ...call, query: null }, limits.rowCount, isPerson(user)];
       const name = JSON.stringify([terms, queries.map(query => query.name)]);
       return reads.read(name, this.#caller, signal => answerOf(call, queries, signal));
     };

@@ -7,52 +7,105 @@ import {
   isSameValue,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
-import {
-  definitions,
-  ringContextOf,
-  type OperationContext,
-} from '../../collections/remote/gateway-side.ts';
+import { definitions, ringContextOf } from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { hasLevel, type Level, type User } from '../protocol/levels.ts';
 import {
+  checkNames,
   checkPermission,
   Rule,
   type ActionRules,
-  type CollectionRules,
+  type GroupOptions,
   type Permission,
+  type RuleUser,
+  type ServedCollection,
 } from './allow.ts';
 import type { RowRule } from './checked-work.ts';
 import { denied } from './failures.ts';
+import {
+  checkGroupField,
+  groupIn,
+  GroupReferences,
+  highestGroupLevel,
+  isGroupPattern,
+  levelIn,
+} from './group-rules.ts';
 import { warnOfOpenScope } from './open-scopes.ts';
 
-/** The values that a user's rows must have; empty if the user may read all rows. */
-export type Fixed = readonly (readonly [field: string, value: string | number | boolean])[];
+type Scalar = string | number | boolean;
 
-export type ServedCollection = CollectionRules<StoredRow> & { readonly context: OperationContext };
+/** The values that a user's rows must have; empty if the user may read all rows. The group field has a list of them. */
+export type Fixed = readonly (readonly [field: string, value: Scalar | readonly string[]])[];
+
+/** A scope with one group at most. */
+export type ScopePart = readonly (readonly [field: string, value: Scalar])[];
+
+export type { ServedCollection };
 export type ServedAction = ActionRules<unknown> & { readonly run: ActionFunction<unknown> };
-export type PresenceRules = Readonly<Record<string, Permission<unknown>>>;
+export type PresenceRules = Readonly<Record<string, Permission<{ readonly group?: string }>>>;
+
+/** The options of `serve` that say what is allowed. */
+interface Terms {
+  readonly rules: readonly Rule[];
+  readonly presence: PresenceRules;
+  readonly groups: GroupOptions | undefined;
+}
 
 type AnyPermission = Level | ((call: never) => unknown) | undefined;
 
 export function isInScope(row: StoredRow, scope: Fixed): boolean {
-  return scope.every(([field, value]) => row[field] === value);
+  return scope.every(([field, value]) =>
+    typeof value === 'object' ? value.includes(row[field] as string) : row[field] === value,
+  );
+}
+
+export function partsOf(scope: Fixed): ScopePart[] {
+  const listed = scope.find(([, value]) => typeof value === 'object');
+  if (!listed) return [scope as ScopePart];
+  const [field, groups] = listed as readonly [string, readonly string[]];
+  const others = scope.filter(one => one !== listed) as ScopePart;
+  return groups.map(group => [...others, [field, group]]);
+}
+
+/** What the application's code gets. Its `groups` inherit nothing, so that no text of a client finds a level there. */
+export function ruleUser({ id, level, groups }: User): RuleUser {
+  const own = Object.assign(Object.create(null) as User['groups'], groups);
+  return { id: id ?? '', level, groups: own };
 }
 
 /** The rules of one gateway. Whatever goes wrong in a rule, the answer is no. */
 export class Rules {
+  /** Whether any option names groups. Otherwise, users have none. */
+  readonly hasGroups: boolean;
+  readonly takesNewcomers: boolean;
+  readonly references: GroupReferences;
+  readonly #create: Permission<unknown>;
   readonly #collections = new Map<string, ServedCollection>();
   readonly #actions = new Map<string, Map<number, ServedAction>>();
-  readonly #presence: ReadonlyMap<string, Permission<unknown>>;
+  readonly #presence: ReadonlyMap<string, PresenceRules[string]>;
   readonly #reporter: Reporter;
 
-  constructor(ring: Tabring, rules: readonly Rule[], presence: PresenceRules, reporter: Reporter) {
+  constructor(ring: Tabring, { rules, presence, groups }: Terms, reporter: Reporter) {
     if (!Array.isArray(rules) || !rules.every(rule => rule instanceof Rule)) {
       throw checks.refusal('rules', 'an array of the results of allow', rules);
     }
     for (const rule of rules) this.#add(ring, rule);
     this.#presence = new Map(Object.entries(checks.object('presence', presence)));
-    for (const [name, rule] of this.#presence) checkPermission(`presence.${name}`, rule, true);
+    for (const [name, rule] of this.#presence)
+      checkPermission(`presence.${name}`, rule, !isGroupPattern(name));
+    const { create = 'admin', newcomers = false } =
+      groups === undefined ? {} : checks.object('groups', groups);
+    checkNames(groups ?? {}, ['create', 'newcomers']);
+    checkPermission('groups.create', create, false);
+    this.#create = create;
+    this.takesNewcomers = checks.type('groups.newcomers', newcomers, 'boolean');
+    this.hasGroups =
+      groups !== undefined ||
+      rules.some(({ terms }) => 'group' in terms && terms.group !== undefined) ||
+      [...this.#presence.keys()].some(isGroupPattern);
+    this.references = new GroupReferences(this.#collections);
     this.#reporter = reporter;
+    for (const served of this.#collections.values()) checkGroupField(served);
     for (const served of this.#collections.values()) warnOfOpenScope(served.context, served);
   }
 
@@ -75,9 +128,20 @@ export class Rules {
     );
   }
 
-  /** Null if the user may read no row. */
-  scope({ read, context }: ServedCollection, user: User): Fixed | null {
-    const result = this.#ask(read, user, {});
+  /** Null if the user may read no row. A user without groups has a scope without rows, so that a copy is emptied. */
+  scope(served: ServedCollection, user: User): Fixed | null {
+    const { read, group } = served;
+    if (group === undefined || read === undefined) return this.#fields(served, user, user.level);
+    const own = Object.keys(user.groups).filter(id => passes(read, levelIn(user, id)));
+    const fields = own.length > 0 ? this.#fields(served, user, highestGroupLevel(user)) : [];
+    if (!fields) return null;
+    const named = fields.filter(([field]) => field === group);
+    const ids = own.filter(id => isInScope({ [group]: id }, named));
+    return [...fields.filter(([field]) => field !== group), [group, ids.sort()]];
+  }
+
+  #fields({ read, context }: ServedCollection, user: User, level: Level): Fixed | null {
+    const result = this.#ask(read, user, {}, level);
     if (typeof result === 'boolean') return result ? [] : null;
     const fields =
       isRecord(result) && Object.getPrototypeOf(result) === Object.prototype
@@ -91,20 +155,43 @@ export class Rules {
     return null;
   }
 
-  /** Throws `denied` unless the rule returns true. */
-  check(rule: AnyPermission, user: User, call: object): void {
-    if (this.#ask(rule, user, call) !== true) throw denied();
+  /** Throws `denied` unless the rule returns true. `level` is the one that counts for it. */
+  check(rule: AnyPermission, user: User, call: object, level = user.level): void {
+    if (this.#ask(rule, user, call, level) !== true) throw denied();
+  }
+
+  checkCall(
+    { call, group }: { call: AnyPermission; group: string | undefined },
+    user: User,
+    args: unknown,
+  ): void {
+    this.check(call, user, { args }, levelFor(user, group, args));
+  }
+
+  mayCreateGroup(user: User): boolean {
+    return this.#ask(this.#create, user, {}, user.level) === true;
   }
 
   checkPresence(name: string, user: User): void {
-    this.check(this.#presence.get(name), user, {});
+    if (this.#presence.has(name) && !isGroupPattern(name)) {
+      return this.check(this.#presence.get(name), user, {});
+    }
+    for (const [pattern, rule] of this.#presence) {
+      const group = groupIn(name, pattern);
+      if (group !== null) return this.check(rule, user, { group }, levelIn(user, group));
+    }
+    throw denied();
   }
 
   /** Throws `denied` at once if no row could make the write allowed. */
   rowRule(served: ServedCollection, write: string, user: User): RowRule {
-    const { insert, update, delete: remove, author } = served;
+    const { insert, update, delete: remove, author, group } = served;
     if (!mayWrite(served, write, user)) throw denied();
     const scope = this.scope(served, user);
+    const check = (rule: AnyPermission, before?: StoredRow, after?: StoredRow): void => {
+      const changed = changedFields(before, after);
+      this.check(rule, user, { before, after, changed }, levelFor(user, group, before ?? after));
+    };
     return {
       isVisible: row => scope !== null && isInScope(row, scope),
       taken: () => new CollectionError('duplicate', 'a hidden row has this key'),
@@ -116,20 +203,22 @@ export class Rules {
         ) {
           throw denied();
         }
-        const changed = Object.keys({ ...before, ...after }).filter(
-          field => !isSameValue(before?.[field], after?.[field]),
-        );
-        this.check(before ? (after ? update : remove) : insert, user, { before, after, changed });
+        if (!before || !after) return check(before ? remove : insert, before, after);
+        if (group === undefined || before[group] === after[group])
+          return check(update, before, after);
+        check(remove, before, undefined);
+        check(insert, undefined, after);
+        // A move keeps the author, so it must not change more than an update could.
+        if (changedFields(before, after).length > 1) check(update, before, after);
       },
     };
   }
 
-  #ask(rule: AnyPermission, user: User, call: object): unknown {
-    if (!mayPass(rule, user)) return false;
+  #ask(rule: AnyPermission, user: User, call: object, level: Level): unknown {
+    if (!passes(rule, level)) return false;
     if (typeof rule !== 'function') return true;
     try {
-      const { id, level } = user;
-      const result = rule(frozen(structuredClone({ ...call, user: { id, level } })) as never);
+      const result = rule(frozen({ ...structuredClone(call), user: ruleUser(user) }) as never);
       if (!(result instanceof Promise)) return result;
       result.catch((error: unknown) => this.#reporter.reportError(error));
       throw new AccessError(
@@ -152,7 +241,11 @@ export class Rules {
     }
     if (context) {
       if (this.#collections.has(title)) throw refusal('has two rules: combine them');
-      this.#collections.set(title, { ...terms, context });
+      this.#collections.set(title, {
+        ...terms,
+        context,
+        collection: target as ServedCollection['collection'],
+      });
     } else if (action) {
       const { group, name } = action;
       const key = JSON.stringify([group.name, name]);
@@ -167,9 +260,19 @@ export class Rules {
   }
 }
 
-/** Whether the level of the user leaves a chance. */
-export function mayPass(rule: AnyPermission, user: User): boolean {
-  return rule !== undefined && hasLevel(user, typeof rule === 'function' ? 'reader' : rule);
+function passes(rule: AnyPermission, level: Level): boolean {
+  return rule !== undefined && hasLevel({ level }, typeof rule === 'function' ? 'reader' : rule);
+}
+
+/** The level that counts for a row or an argument, under a rule with this `group`. */
+function levelFor(user: User, group: string | undefined, subject: unknown): Level {
+  if (group === undefined) return user.level;
+  return levelIn(user, isRecord(subject) ? subject[group] : undefined);
+}
+
+/** Whether the levels of the user leave a chance, under a rule with this `group`. */
+export function mayPass(rule: AnyPermission, user: User, group?: string): boolean {
+  return passes(rule, group === undefined ? user.level : highestGroupLevel(user));
 }
 
 /** Whether the level of the user leaves a chance for a write with this name. */
@@ -177,7 +280,16 @@ export function mayWrite(served: ServedCollection, write: string, user: User): b
   const names = (['insert', 'update', 'delete'] as const).filter(
     name => name === write || (write === 'put' && name !== 'delete'),
   );
-  return names.some(name => mayPass(served[name], user));
+  const may = (name: (typeof names)[number]): boolean => mayPass(served[name], user, served.group);
+  const mayMove =
+    served.group !== undefined && write === 'update' && may('delete') && may('insert');
+  return mayMove || names.some(may);
+}
+
+function changedFields(before: StoredRow | undefined, after: StoredRow | undefined): string[] {
+  return Object.keys({ ...before, ...after }).filter(
+    field => !isSameValue(before?.[field], after?.[field]),
+  );
 }
 
 function isScalar(value: unknown): boolean {

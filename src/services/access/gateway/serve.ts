@@ -6,7 +6,7 @@ import { ringAcceptor } from '../channels/ring-acceptor.ts';
 import { simulatedAcceptor } from '../channels/simulated-acceptor.ts';
 import { AccessError, checks } from '../errors.ts';
 import { checkCrypto } from '../protocol/proof.ts';
-import type { Permission, Rule } from './allow.ts';
+import type { GroupOptions, Permission, Rule } from './allow.ts';
 import { Authority } from './authority.ts';
 import { Gateway, type GatewayParts } from './gateway.ts';
 import { LIMITS } from './limits.ts';
@@ -18,8 +18,10 @@ export interface ServeOptions extends WaitOptions {
   readonly rules: readonly Rule[];
   /** Raise it with every change of rules or actions. Gateways with a lower one then stop serving. Default 0. */
   readonly version?: number | undefined;
-  /** Who may take part in the presence of each name. */
-  readonly presence?: Readonly<Record<string, Permission<unknown>>> | undefined;
+  /** Who may take part in the presence of each name. `:group` in a name stands for the id of a group, and makes the level that in the group. */
+  readonly presence?: Readonly<Record<string, Permission<{ readonly group?: string }>>> | undefined;
+  /** Who may create groups, and whom their invitations admit. */
+  readonly groups?: GroupOptions | undefined;
   /** Gets the errors of rules, actions and listeners, whose texts clients do not see. Default: `reportError`. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -36,7 +38,7 @@ export async function serveWith(
   others: Partial<GatewayParts>,
 ): Promise<Gateway> {
   checks.ring(ring);
-  const { rules, version = 0, presence = {}, onError } = checks.wait(options);
+  const { rules, version = 0, presence = {}, groups, onError } = checks.wait(options);
   checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
   checks.optional('function', { onError });
   checkCrypto();
@@ -52,7 +54,7 @@ export async function serveWith(
     ring,
     version,
     reporter,
-    rules: new Rules(ring, rules, presence, reporter),
+    rules: new Rules(ring, { rules, presence, groups }, reporter),
     limits: LIMITS,
     Authority,
     acceptor: address =>

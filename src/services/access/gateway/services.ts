@@ -5,6 +5,7 @@ import type { User } from '../protocol/levels.ts';
 import type { Admissions } from './admissions.ts';
 import type { Authority, Reading } from './authority.ts';
 import { Sections } from './copy-sections.ts';
+import type { GroupRegistry } from './group-registry.ts';
 import type { Limits } from './limits.ts';
 import type { Registry } from './registry.ts';
 import type { Rules } from './rules.ts';
@@ -21,6 +22,7 @@ export interface Services {
   readonly authority: Authority;
   readonly admissions: Admissions;
   readonly registry: Registry;
+  readonly groups: GroupRegistry;
   readonly sources: Shared<Source>;
   readonly sections: Sections;
   readonly reads: SharedReads;

@@ -1,11 +1,14 @@
 import type { Value } from '../../../index.ts';
 import { isSameValue } from '../../collections/remote/client-side.ts';
 
+/** Keys that have changed, with their former entries. */
+export type Replaced = ReadonlyMap<string, Value | undefined>;
+
 /** Entries that change, for all subscriptions with the same topic and scope. It holds only what these may see. */
 export abstract class Source {
   readonly entries = new Map<string, Value>();
   /** Called with the keys that have changed; with none if only `head` or `error` has. */
-  readonly listeners = new Set<(keys: readonly string[]) => void>();
+  readonly listeners = new Set<(replaced: Replaced) => void>();
   head: Value = null;
   /** Why the entries are not valid; null if they are. */
   error: unknown = null;
@@ -21,17 +24,17 @@ export abstract class Source {
     head = this.head,
     error: unknown = null,
   ): void {
-    const keys: string[] = [];
+    const replaced = new Map<string, Value | undefined>();
     for (const [key, entry] of changes) {
       if (isSameValue(entry, this.entries.get(key))) continue;
-      keys.push(key);
+      if (!replaced.has(key)) replaced.set(key, this.entries.get(key));
       if (entry === undefined) this.entries.delete(key);
       else this.entries.set(key, entry);
     }
-    if (keys.length === 0 && error === this.error && isSameValue(head, this.head)) return;
+    if (replaced.size === 0 && error === this.error && isSameValue(head, this.head)) return;
     this.head = head;
     this.error = error;
-    for (const listener of this.listeners) listener(keys);
+    for (const listener of this.listeners) listener(replaced);
   }
 
   protected fail(error: unknown): void {

@@ -8,7 +8,8 @@ import {
   type Update,
   type UpdateItem,
 } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
+import { ClientRows } from './client-rows.ts';
 import { CopySource } from './copy-source.ts';
 import { copyDeliveries, Deliveries, type Member } from './deliveries.ts';
 import { itemsSince, keyEdit } from './differences.ts';
@@ -17,7 +18,7 @@ import { PresenceSource } from './presence-source.ts';
 import { QuerySource } from './query-source.ts';
 import { ScopedQuery, scopeOf } from './reads.ts';
 import type { Caller, Services } from './services.ts';
-import type { Source } from './source.ts';
+import type { Replaced, Source } from './source.ts';
 
 /** What a user gets of a topic. Equal keys share a source; an empty one means `error`. */
 type Grant = {
@@ -38,8 +39,7 @@ export class Subscription implements Member {
   #held: { readonly key: string; readonly value: Source; release(): void } | null = null;
   /** Resolves when the source is up to date; null if it is. */
   #opening: Promise<void> | null = null;
-  /** The keys that the client lacks; null if that is not known. */
-  #dirty: Set<string> | null = null;
+  readonly #rows = new ClientRows();
   /** Those of the client's rows, until it is sent others. */
   #digests: Uint8Array | null;
   /** The order of a query's rows that the client was sent last. */
@@ -67,12 +67,12 @@ export class Subscription implements Member {
   }
 
   get isStarting(): boolean {
-    return this.#opening !== null || (this.#dirty === null && this.#toldCode === null);
+    return this.#opening !== null || (this.#rows.isNew && this.#toldCode === null);
   }
 
   get isPaced(): boolean {
-    const mayWait = this.topic.type === 'query' || this.#caller.user.level === 'visitor';
-    return mayWait && this.#isDue && this.#dirty !== null;
+    const mayWait = this.topic.type === 'query' || !isPerson(this.#caller.user);
+    return mayWait && this.#isDue && !this.#rows.isNew;
   }
 
   wake(): void {
@@ -106,10 +106,10 @@ export class Subscription implements Member {
     const source = this.#held?.value;
     const error = source ? source.error : grant.error;
     const code = codeOf(error) ?? error;
-    const isNews = code !== this.#toldCode || (error === null && (this.#isDue || !this.#dirty));
+    const isNews = code !== this.#toldCode || (error === null && (this.#isDue || this.#rows.isNew));
     if (!isNews && !(source && this.#own)) return null;
     const update = source && error === null ? this.#updateOf(source) : null;
-    if (update) [this.#dirty, this.#isDue] = [new Set(), false];
+    if (update) this.#isDue = false;
     return async user => {
       const held = this.#held;
       if (this.#follow(user).key !== grant.key || held?.value !== source || this.#isStopped) return;
@@ -117,21 +117,23 @@ export class Subscription implements Member {
       if (!isNews) return;
       this.#toldCode = code;
       if (update || endsRows(code)) this.#digests = null;
+      if (endsRows(code)) this.#rows.forget();
+      if (update) this.#rows.onSent();
       if (update) return this.#caller.answer(this.#id, this.#withKeyEdit(update));
       return this.#caller.refuse(this.#id, error);
     };
   }
 
-  readonly #onChange = (keys: readonly string[]): void => {
+  readonly #onChange = (replaced: Replaced): void => {
     // The client drops its rows after such an error, and needs all of them afterwards.
-    if (endsRows(codeOf(this.#held?.value.error))) this.#dirty = null;
-    for (const key of keys) this.#dirty?.add(key);
+    if (endsRows(codeOf(this.#held?.value.error))) this.#rows.forget();
+    this.#rows.onChange(replaced);
     this.#isDue = true;
     this.wake();
   };
 
   #updateOf({ entries, head }: Source): Answer & { readonly value: Update } {
-    const dirty = this.#dirty;
+    const dirty = this.#rows.draft(entries);
     if (!dirty && 'digests' in this.topic) {
       return { items: itemsSince(this.#digests, entries), value: { isWhole: false, head } };
     }
@@ -155,9 +157,13 @@ export class Subscription implements Member {
     const grant = grantOf(this.#services, this.topic, user);
     const { key, open } = grant;
     if (this.#isStopped || key === (this.#held?.key ?? '')) return grant;
+    // First, so that the rows that both sources need stay loaded.
+    const held = open && { key, ...this.#services.sources.take(key, open) };
+    // After a change of the user's groups, a copy gets only the rows that differ.
+    if (this.topic.type === 'copy' && this.#held) this.#rows.leave(this.#held.value.entries);
+    else this.#rows.forget();
     this.#release();
-    this.#dirty = null;
-    const held = (this.#held = open && { key, ...this.#services.sources.take(key, open) });
+    this.#held = held;
     held?.value.listeners.add(this.#onChange);
     // A shared source may be behind what this client has read elsewhere.
     const opening: Promise<void> = Promise.resolve(held?.value.sync(null)).then(() => {

@@ -25,10 +25,10 @@ import { AccessError, Refusal } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
 import { checkedWork } from './checked-work.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied, publicFailure, UnknownField } from './failures.ts';
-import { mayPass, mayWrite } from './rules.ts';
+import { mayPass, mayWrite, ruleUser } from './rules.ts';
 import type { Caller, Services } from './services.ts';
 
 /** The collections for which a dropped field was reported. A client must not be able to flood the log. */
@@ -66,7 +66,7 @@ export class BatchWriter {
       throw new AccessError('unreachable', 'the gateway is in another lineage');
     }
     const receipts = new DeviceReceipts(device, this.#batch);
-    if (user.level === 'visitor' && (await this.#caller.confirm()).level === 'visitor') {
+    if (!isPerson(user) && !isPerson(await this.#caller.confirm())) {
       return this.#deny(receipts);
     }
     return this.#commit(receipts).catch((error: unknown) => {
@@ -104,10 +104,16 @@ export class BatchWriter {
         return { user, changes: recordChanges(tx) };
       },
       admits: ({ user }) => {
-        if (user.level === 'visitor' || user.id === person) return user.level !== 'visitor';
+        if (!isPerson(user) || user.id === person) return isPerson(user);
         throw new AccessError('unreachable', 'the batch was sent for another user');
       },
-      run: (tx, action, { user }, keep) => this.#run(tx, action, user, keep),
+      run: async (tx, action, { user, changes }, keep) => {
+        const count = changes.length;
+        const result = await this.#run(tx, action, user, keep);
+        const writer = action.kind === 'row' ? user : null;
+        await this.#services.rules.references.check(tx, changes.slice(count), writer);
+        return result;
+      },
       failureOf: error => {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
@@ -195,8 +201,12 @@ export class BatchWriter {
   /** Returns the packed result, if the rule lets the caller have it. */
   async #call(tx: Transaction, action: WireAction, user: User): Promise<Value | undefined> {
     const { rules } = this.#services;
-    const { call, accepts, returns, run } = rules.action(action.group, action.name, action.version);
-    if (!mayPass(call, user) || user.id === null) throw denied();
+    const { group, call, accepts, returns, run } = rules.action(
+      action.group,
+      action.name,
+      action.version,
+    );
+    if (!mayPass(call, user, group) || user.id === null) throw denied();
     const result = await accepts['~standard'].validate(unpack(action.args));
     if (result.issues) {
       throw new AccessError(
@@ -204,8 +214,8 @@ export class BatchWriter {
         "the gateway's validator has refused the argument of the action",
       );
     }
-    rules.check(call, user, { args: result.value });
-    const context = { user: { id: user.id, level: user.level } };
+    rules.checkCall({ call, group }, user, result.value);
+    const context = { user: ruleUser(user) };
     this.#called = action;
     const returned = await guarded(
       saved(action),

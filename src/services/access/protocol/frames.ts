@@ -8,7 +8,7 @@ import { LEVELS } from './levels.ts';
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = ['digests', 'pieces', 'in'];
+export const FEATURES: string[] = ['digests', 'pieces', 'in', 'groups'];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
@@ -85,15 +85,19 @@ const actionSchema = v.object({
 });
 
 /** Random, and the same when a client repeats the call after a break. */
-const nonce = v.exactOptional(matching(/^[0-9a-f]{32}$/, '32 hexadecimal digits'));
+const anyNonce = matching(/^[0-9a-f]{32}$/, '32 hexadecimal digits');
+const nonce = v.exactOptional(anyNonce);
+const invitationTerms = {
+  label,
+  uses: integer(1, 10_000, 'an integer from 1 to 10000'),
+  expiresInMs: v.nullable(integer(1, 2 ** 48, 'a positive integer or null')),
+};
 
 export const peopleCallSchema = v.variant('type', [
   kind('invite', {
     level: v.nullable(memberLevel),
     person: v.nullable(id),
-    label,
-    uses: integer(1, 10_000, 'an integer from 1 to 10000'),
-    expiresInMs: v.nullable(integer(1, 2 ** 48, 'a positive integer or null')),
+    ...invitationTerms,
     nonce,
   }),
   kind('list', {}),
@@ -104,8 +108,22 @@ export const peopleCallSchema = v.variant('type', [
   kind('removeDevice', { id }),
 ]);
 
+export const groupCallSchema = v.variant('type', [
+  kind('create', { label }),
+  kind('list', { all: v.boolean('a boolean') }),
+  kind('members', { group: id }),
+  kind('invite', { group: id, level: memberLevel, ...invitationTerms }),
+  kind('invitations', { group: id }),
+  kind('revoke', { group: id, id }),
+  kind('setLevel', { group: id, person: id, level: memberLevel }),
+  kind('remove', { group: id, person: id }),
+  kind('leave', { group: id }),
+]);
+
 const callSchema = v.variant('type', [
   ...peopleCallSchema.options,
+  /** Only if the gateway offers `groups`. */
+  kind('groups', { call: groupCallSchema, nonce: anyNonce }),
   kind('accept', { secret: id, name: v.exactOptional(label) }),
   /** A size of null asks for all rows. */
   kind('read', {
@@ -181,6 +199,8 @@ const userSchema = v.object({
   id: v.nullable(id),
   level: v.picklist(LEVELS),
   isRemoved: v.boolean(),
+  /** A gateway of an earlier release sends none. */
+  groups: v.optional(v.record(id, memberLevel), () => ({})),
 });
 
 const gatewayFrameSchema = v.variant('type', [
@@ -216,6 +236,7 @@ export type PieceFrame = Extract<ClientFrame, { type: 'piece' | 'got' }>;
 export type Call = v.InferOutput<typeof callSchema>;
 export type CallOf<Type extends Call['type']> = Extract<Call, { type: Type }>;
 export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
+export type GroupCall = v.InferOutput<typeof groupCallSchema>;
 export type Topic = v.InferOutput<typeof topicSchema>;
 export type WireQuery = v.InferOutput<typeof querySchema>;
 export type WireAction = v.InferOutput<typeof actionSchema>;

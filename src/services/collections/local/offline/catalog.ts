@@ -30,7 +30,7 @@ export type StoredChange = Omit<RowChange, 'context'> & {
   readonly version: number;
 };
 
-const PEER: Caller = { id: 'peer', level: 'admin' };
+const PEER: Caller = { id: 'peer', level: 'admin', groups: {} };
 
 /** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
 export class Catalog {

@@ -9,6 +9,8 @@ export interface Caller {
   /** `'peer'` if a peer has called the action. */
   readonly id: string;
   readonly level: 'visitor' | 'reader' | 'writer' | 'admin';
+  /** The ids of the caller's groups, with its level in each. A peer has none. */
+  readonly groups: Readonly<Record<string, 'reader' | 'writer' | 'admin'>>;
 }
 
 /** The third argument of an action. */
