@@ -17,6 +17,7 @@ const PREBUNDLED = [
   'react/jsx-runtime',
   'react/jsx-dev-runtime',
   'react-dom/client',
+  'vue',
 ];
 
 /** The demo imports the package by name, as an application does; here the names lead to the sources. */

@@ -11,6 +11,7 @@ export const ORDER: readonly string[] = [
   ...inFolder('services', 'files collections objects queues streams management access'),
   ...inFolder('apps', 'drive backup sites cache grants'),
   'src/react',
+  'src/vue',
   'src/snapshots',
   'src/data-browser',
   'src/testing',
@@ -20,7 +21,7 @@ const COLLECTIONS = 'src/services/collections/';
 
 /** The same inside collections. `.` stands for the public classes, which are the files beside `index.ts`. */
 const COLLECTIONS_ORDER: readonly string[] =
-  'model support ring local search . bindings sql import-export undo presence remote index.ts elements'.split(
+  'model support ring local search live . bindings sql import-export undo presence remote index.ts elements'.split(
     ' ',
   );
 

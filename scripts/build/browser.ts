@@ -23,7 +23,7 @@ export async function buildForBrowsers(outDir: string): Promise<void> {
         chunkSizeWarningLimit: Infinity,
         rolldownOptions: {
           input: Object.fromEntries(inputs),
-          external: ['react'], // Hooks must use the page's own copy.
+          external: ['react', 'vue'], // Hooks must use the page's own copy.
           preserveEntrySignatures: 'strict',
           output: { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name]-[hash].js' },
         },

@@ -9,6 +9,7 @@ export const ENTRIES = {
   'collections-elements': 'src/services/collections/elements/index.ts',
   'ring-data': 'src/data-browser/index.ts',
   react: 'src/react/index.ts',
+  vue: 'src/vue/index.ts',
   objects: 'src/services/objects/index.ts',
   queues: 'src/services/queues/index.ts',
   streams: 'src/services/streams/index.ts',

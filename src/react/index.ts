@@ -3,6 +3,7 @@
 export { useClient, useGateway, type ClientState, type GatewayState } from './use-access.ts';
 export { useBackup, useDrive, useFiles, useSites, useWebCache } from './use-files.ts';
 export { useGrants } from './use-grants.ts';
+export { useLive } from './use-live.ts';
 export { useManager } from './use-manager.ts';
 export { useObject } from './use-object.ts';
 export { useOutbox } from './use-outbox.ts';

@@ -19,6 +19,7 @@ const OUTER = [
   ...inSource('services', 'collections objects queues streams files management access'),
   ...inSource('apps', 'drive backup sites cache grants'),
   'src/react',
+  'src/vue',
 ];
 
 /** These may import any file of those before them. */

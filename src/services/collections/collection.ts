@@ -12,7 +12,7 @@ import {
   type SearchResult,
   type UntypedOptions,
 } from './collection-options.ts';
-import { isInDraft } from './local/offline/drafting.ts';
+import { isInDraft, isInLive } from './local/offline/drafting.ts';
 import { OfflineLink } from './local/offline/on-demand.ts';
 import { pendingOf } from './local/pending-writes.ts';
 import { remoteOf } from './local/remote.ts';
@@ -53,6 +53,7 @@ import {
   checkName,
   checkStore,
   untilLeft,
+  type LiveTransaction,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
@@ -144,7 +145,11 @@ export class Collection<Row, Input = Row> extends Resource {
   /** Returns the row with this key, or undefined. */
   async get(id: RowId, options: ReadOptions = {}): Promise<Row | undefined> {
     rowKey(checkId(id, this.key));
-    if (!this.#hasWarned && !options.outside && this.#context.store.isInTransaction) {
+    if (
+      !this.#hasWarned &&
+      !options.outside &&
+      (this.#context.store.isInTransaction || isInLive())
+    ) {
       this.#hasWarned = true;
       // oxlint-disable-next-line no-console -- The read itself does no harm, so it is not refused.
       console.warn(
@@ -212,7 +217,10 @@ export class Collection<Row, Input = Row> extends Resource {
     return this.#maintain(options, ring => ring.dropIndex(index));
   }
 
+  /** Returns the reads for a live function: `live(ring, tx => tasks.in(tx).get(id))`. */
+  in(transaction: LiveTransaction): Pick<RowOperations<Row, Input>, 'get' | 'where'>;
   /** Returns the row operations and queries for a transaction: `ring.transaction(tx => tasks.in(tx).insert(row))`. */
+  in(transaction: StoreTransaction, options?: InOptions): RowOperations<Row, Input>;
   in(transaction: StoreTransaction, options: InOptions = {}): RowOperations<Row, Input> {
     if (typeof transaction?.partition !== 'function') {
       throw invalid(

@@ -50,7 +50,12 @@ export type { RowOperations } from './row-operations.ts';
 export type { RowUpdate } from './support/row-steps.ts';
 export { decodeKey, encodeKey, type KeyPart } from './model/sort-key.ts';
 export type { InputOf, OutputOf, StandardSchema } from './model/schema/standard-schema.ts';
-export type { PartitionStore, StoreCallOptions, StoreTransaction } from './support/store.ts';
+export type {
+  LiveTransaction,
+  PartitionStore,
+  StoreCallOptions,
+  StoreTransaction,
+} from './support/store.ts';
 export { sql } from './sql/sql.ts';
 export { exportFile, importFile } from './import-export/on-demand.ts';
 export type { FileError } from './import-export/file-error.ts';
@@ -62,6 +67,8 @@ export type {
   ImportFileOptions,
 } from './import-export/options.ts';
 export type { InsertAllOptions } from './ring/writes/insert-all.ts';
+export { live, Live, type LiveFunction, type LiveState } from './live/live.ts';
+export { LiveController } from './bindings/live-controller.ts';
 export { RowsController } from './bindings/rows-controller.ts';
 export { RowsSource, type RowsState } from './bindings/rows-source.ts';
 export type { Member, Point } from './presence/members.ts';

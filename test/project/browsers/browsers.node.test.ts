@@ -80,13 +80,17 @@ describe('the minimum browser versions', () => {
   const requiredBy = (file: string): string[] =>
     [...uses.get(file)!.features].filter(feature => !isOptional(feature, file));
 
-  /** A bundler drops the hooks that a page does not use, so those of React count without their services. */
+  /** A bundler drops the hooks that a page does not use, so those of React and Vue count without their services. */
   function filesOf(entry: string): Set<string> {
     const files = new Set([ENTRIES.get(entry)!, ...(SCRIPTS[entry] ?? [])]);
     for (const file of files) {
       for (const path of uses.get(file)!.imports) {
         const target = posix.join(file, '..', path);
-        if (entry !== 'tabring/react' || target.startsWith('src/react/')) files.add(target);
+        if (
+          !/^tabring\/(react|vue)$/.test(entry) ||
+          /^src\/(react\/|vue\/|kit\/memberships)/.test(target)
+        )
+          files.add(target);
       }
     }
     return files;

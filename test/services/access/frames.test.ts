@@ -27,7 +27,15 @@ const ACTION = {
   args: text('a', 'b'),
   seen: [{ collection: 'comments', id: 'a', creation: null }],
 };
+const READ = {
+  id: 0,
+  collection: 'notes',
+  query: queryOf({ id: { in: [0, 'a'] } }),
+  size: null,
+  after: null,
+};
 const CALLS = [
+  { type: 'edit', subscription: 1, add: [READ], drop: [1], isFresh: true },
   {
     type: 'read',
     collection: 'comments',
@@ -109,6 +117,7 @@ const FRAMES: readonly object[] = [
     },
   },
   ...PIECES,
+  { type: 'subscribe', id: 1, topic: { type: 'reads', reads: [READ], digests: new Uint8Array(6) } },
   { type: 'present', id: 1, state: { a: [1] }, pointer: null },
   ...CALLS.map(call => ({ type: 'call', id: 1, call })),
 ];

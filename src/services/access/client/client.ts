@@ -296,6 +296,10 @@ export class Client extends Resource {
       },
       send: (...call) => sender.send(...call),
       receipts: (browser, signal) => sender.receipts(browser, signal),
+      watchReads: async onStale => {
+        const { RemoteWatch } = await this.environment.external(import('./remote-watch.ts'));
+        return new RemoteWatch(connection, onStale);
+      },
       wholeRows: (...call) => wholeRows(connection, ...call),
       room: name => new RemoteRoom(connection, name, this.device),
       caller: () => ({

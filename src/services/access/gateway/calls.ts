@@ -12,10 +12,10 @@ import { BatchWriter } from './writes.ts';
 const PEOPLE_CALLS_AT_ONCE = 4;
 const DONE: Answer = { items: [], value: null };
 
-type RowCall = CallOf<'read' | 'count' | 'whole' | 'sync'>;
+type RowCall = CallOf<'read' | 'count' | 'whole' | 'sync' | 'edit'>;
 
 function isRowCall(call: Call): call is RowCall {
-  return ['read', 'count', 'whole', 'sync'].includes(call.type);
+  return ['read', 'count', 'whole', 'sync', 'edit'].includes(call.type);
 }
 
 /** Whether the caller repeats its own removal, whose answer was lost. */

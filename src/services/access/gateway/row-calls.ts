@@ -10,6 +10,7 @@ import { SMALL_BYTES } from '../protocol/pieces.ts';
 import { copyDeliveries } from './deliveries.ts';
 import type { Limits } from './limits.ts';
 import { ScopedQuery, scopeOf } from './reads.ts';
+import { editReads } from './reads-source.ts';
 import type { Caller, Services } from './services.ts';
 import type { Subscription } from './subscription.ts';
 
@@ -39,8 +40,16 @@ export class RowCalls {
   }
 
   /** Resolves when the call is answered. A read gives up its place before its rows travel. */
-  async run(id: number, call: ReadCall | CallOf<'sync'>): Promise<void> {
+  async run(id: number, call: ReadCall | CallOf<'sync' | 'edit'>): Promise<void> {
     const caller = this.#caller;
+    if (call.type === 'edit') {
+      editReads(this.#subscriptions.get(call.subscription)?.topic, call);
+      return this.run(id, {
+        type: 'sync',
+        subscription: call.subscription,
+        keys: call.isFresh ? null : [],
+      });
+    }
     if (call.type === 'sync') return caller.answer(id, await this.#sync(call));
     const tryOnce = (): Promise<{ readonly sent: Promise<void> } | null> =>
       this.#reads.run(async () => this.#trySending(id, await this.#read(call)), caller.signal);

@@ -17,6 +17,7 @@ import { denied } from './failures.ts';
 import { PresenceSource } from './presence-source.ts';
 import { QuerySource } from './query-source.ts';
 import { ScopedQuery, scopeOf } from './reads.ts';
+import { ReadsSource, sourceKey } from './reads-source.ts';
 import type { Caller, Services } from './services.ts';
 import type { Replaced, Source } from './source.ts';
 
@@ -71,7 +72,7 @@ export class Subscription implements Member {
   }
 
   get isPaced(): boolean {
-    const mayWait = this.topic.type === 'query' || !isPerson(this.#caller.user);
+    const mayWait = ['query', 'reads'].includes(this.topic.type) || !isPerson(this.#caller.user);
     return mayWait && this.#isDue && !this.#rows.isNew;
   }
 
@@ -201,6 +202,9 @@ export function grantOf(services: Services, topic: Topic, user: User): Grant {
         [topic.type, topic.name],
         () => new PresenceSource(ring, topic.name, reporter),
       );
+    }
+    if (topic.type === 'reads') {
+      return granted(sourceKey(topic, user), () => new ReadsSource(services, topic, user));
     }
     const served = rules.collection(topic.collection);
     const { context, list = true } = served;

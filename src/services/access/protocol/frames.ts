@@ -8,11 +8,14 @@ import { LEVELS } from './levels.ts';
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = ['digests', 'pieces', 'in', 'groups'];
+export const FEATURES: string[] = ['digests', 'pieces', 'in', 'live', 'groups'];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
 export const IGNORED_COUNT_MAX = 256;
+/** The reads of one live function. They fit a frame together with their digests. */
+export const READS_BYTES_MAX = 1.75 * 2 ** 20;
+const READ_COUNT_MAX = 20_000;
 export const BUCKET_COUNT_MAX = 16_384;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -46,6 +49,15 @@ const label = v.custom<string>(
 );
 
 const querySchema = v.object({ conditions: value, order: list(name, 16), isReversed: v.boolean() });
+
+/** One read of a live function. A size of null asks for all rows. */
+const readSchema = v.object({
+  id: count,
+  collection: name,
+  query: querySchema,
+  size: v.nullable(integer(1, 5_000, 'a size')),
+  after: v.nullable(text(2_048)),
+});
 
 const failureSchema = v.object({
   name: text(300),
@@ -154,6 +166,13 @@ const callSchema = v.variant('type', [
   kind('receipts', { browser: id }),
   /** Answered when the subscription has been sent a reading that began after this call. */
   kind('sync', { subscription: count, keys: v.nullable(list(text(1_024), 200)) }),
+  /** Changes the reads of a live function, and is answered as `sync` is. Without `isFresh`, only new reads must be fresh. */
+  kind('edit', {
+    subscription: count,
+    add: list(readSchema, READ_COUNT_MAX),
+    drop: list(count, READ_COUNT_MAX),
+    isFresh: v.boolean(),
+  }),
   kind('hasMerged', { lineage: name }),
 ]);
 
@@ -173,6 +192,8 @@ const topicSchema = v.variant('type', [
     size: integer(1, 1_000, 'a size'),
     digests,
   }),
+  /** All reads of a live function, as of one moment. Only if the gateway offers `live`. */
+  kind('reads', { reads: list(readSchema, READ_COUNT_MAX), digests }),
   kind('copy', { collection: name, digests }),
   /** `member` names the subscriber's own entry. */
   kind('presence', { name, member: id }),
@@ -239,6 +260,7 @@ export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
 export type GroupCall = v.InferOutput<typeof groupCallSchema>;
 export type Topic = v.InferOutput<typeof topicSchema>;
 export type WireQuery = v.InferOutput<typeof querySchema>;
+export type WireRead = v.InferOutput<typeof readSchema>;
 export type WireAction = v.InferOutput<typeof actionSchema>;
 export type Welcome = Extract<GatewayFrame, { type: 'welcome' }>;
 
@@ -258,6 +280,14 @@ export type QueryHead<Key = KeyPart> = {
   readonly keys: readonly Key[];
   readonly end: string | null;
 };
+
+/** The entry of a live function's read, under the read's id. */
+export type ReadHead =
+  | { readonly end: string | null }
+  | { readonly failure: v.InferOutput<typeof failureSchema> };
+
+/** The entry of one of its rows, under that id, a space, and the row's key. */
+export type ReadRow = readonly [place: string, row: Value];
 
 /** Whether a client drops the rows of a subscription after an error with this code. */
 export function endsRows(code: unknown): boolean {

@@ -12,7 +12,7 @@ import { Turns } from '../support/turns.ts';
 const SYNCHRONOUS_COUNT_MAX = 100;
 
 /** One of this tab's writes, as views show it before its commit. */
-interface PendingWrite {
+export interface PendingWrite {
   /** Missing until a new row is validated. */
   id?: RowId;
   /** The row as another view showed it before the write, for views that the write moves it into. */
@@ -184,8 +184,8 @@ export class PendingView {
     };
   }
 
-  /** The page with the pending writes on top. */
-  draw(page: RowPage): RowPage {
+  /** The page with the pending writes on top, and then the others. */
+  draw(page: RowPage, others: Iterable<PendingWrite> = []): RowPage {
     const order = this.#order;
     const read = new Map(page.rows.map(row => [order.idOf(row), row]));
     const changed = new Map<RowId, StoredRow | undefined>();
@@ -195,7 +195,7 @@ export class PendingView {
       // Rows that were not read may come before a row that lies behind the page.
       return place !== null && (page.end === null || order.compare(place, page.end) <= 0);
     };
-    for (const { id, base, apply } of this.writes) {
+    for (const { id, base, apply } of [...this.writes, ...others]) {
       if (id === undefined) continue;
       // A row that the page lacks, although it would belong there, has been deleted or changed since.
       const outside = base && !isInside(base) ? base : undefined;

@@ -1,6 +1,7 @@
 import type { StoredRow } from '../model/values/stored-row.ts';
 import type { Backend, RowContext, Use } from '../support/backend.ts';
 import type { PartitionStore, StoreCallOptions, StorePage } from '../support/store.ts';
+import type { Watch } from '../support/watch.ts';
 import type { Batch } from './offline/batch.ts';
 import type { Caller } from './offline/contract.ts';
 import type { Device } from './offline/device.ts';
@@ -37,6 +38,8 @@ export interface Remote {
     copies: readonly (readonly StoredRow[])[],
     options: StoreCallOptions,
   ): Promise<(readonly StoredRow[])[] | null>;
+  /** Follows the reads of a live function. */
+  watchReads(onStale: () => void): Promise<Watch>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
   /**

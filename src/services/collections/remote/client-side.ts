@@ -37,3 +37,5 @@ export { changedFields, type Fields } from '../model/schema/update-fields.ts';
 export { hashOf } from '../model/values/hash-value.ts';
 export { latestVersion } from '../support/latest-version.ts';
 export type { Outgoing } from '../local/remote.ts';
+export { compareKeys } from '../model/sort-key.ts';
+export type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';

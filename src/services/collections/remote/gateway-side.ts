@@ -21,3 +21,5 @@ export { cascadeOnlyAsDeclared } from '../ring/constraints/deletion.ts';
 export { checkReadable, fieldsOf, fieldsOfQuery } from '../model/schema/versions.ts';
 export { RingQuery } from '../ring/queries/ring-query.ts';
 export { unlessOutdated } from '../support/latest-version.ts';
+export { RingWatch } from '../ring/queries/ring-watch.ts';
+export { rowOrderOf } from '../support/query-steps.ts';

@@ -54,7 +54,7 @@ export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
 }
 
 /** Whether these runs have now reported all earlier commits. */
-export async function catchUp(runs: readonly CachedRun[]): Promise<boolean> {
+export async function catchUp(runs: readonly Pick<CachedRun, 'observed'>[]): Promise<boolean> {
   const checks = [...new Set(runs.map(({ observed }) => observed.catchUp))];
   const results: boolean[] = [];
   while (checks.length > 0) {

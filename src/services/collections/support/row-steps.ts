@@ -81,7 +81,7 @@ export async function deleteStep({ key }: RowContext, id: RowId): Promise<RowSte
   return { id: checkId(id, key), change: async () => undefined };
 }
 
-/** Stands in for a transaction while an action runs against local rows. */
+/** Stands in for a transaction while an action runs against local rows, or a live function runs. */
 export class Draft {
   readonly rowsOf: (context: RowContext) => TransactionRows;
 

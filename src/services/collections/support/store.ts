@@ -103,6 +103,14 @@ export interface StoreTransaction {
   abort(reason: unknown): never;
 }
 
+declare const READS_ONLY: unique symbol;
+
+/** The argument of a live function. Pass it to `in` of a collection. */
+export interface LiveTransaction extends StoreTransaction {
+  /** Marks the type; there is no such property. */
+  readonly [READS_ONLY]: true;
+}
+
 /** The part of a `Tabring` that collections use: ordered partitions and serializable transactions. */
 export interface PartitionStore {
   /** The clock and randomness to use. Default: the global ones. */

@@ -2,6 +2,7 @@ import { Scope } from '../../../../kit/transactions.ts';
 import { perStore, type PartitionStore } from '../../support/store.ts';
 
 const drafts = /* @__PURE__ */ new Scope(null);
+const lives = /* @__PURE__ */ new Scope(null);
 const openCounts = /* @__PURE__ */ perStore<{ count: number }>();
 /** Unlike `isInDraft`, it needs no stack traces. */
 let runningCount = 0;
@@ -26,7 +27,16 @@ export function isReopened(store: PartitionStore, traits: readonly unknown[]): b
   );
 }
 
-/** Like `Tabring.isInTransaction`, but only for such a run. */
+/** Runs a live function. As in a draft, its writes are refused. */
+export function runAsLive<T>(work: () => T | Promise<T>): Promise<T> {
+  return lives.run(work);
+}
+
+/** Like `Tabring.isInTransaction`, but only for a draft or a live function. */
 export function isInDraft(): boolean {
-  return drafts.isAround;
+  return drafts.isAround || lives.isAround;
+}
+
+export function isInLive(): boolean {
+  return lives.isAround;
 }

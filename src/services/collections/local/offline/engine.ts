@@ -134,6 +134,23 @@ export class Engine {
     });
   }
 
+  /** The offline copies, by the names of their collections. */
+  get tables(): ReadonlyMap<string, Table> {
+    return this.#catalog.tables;
+  }
+
+  /** Why the last exchange with the ring has failed; null if it has not. */
+  get roundError(): unknown {
+    return this.#synchronizer.error;
+  }
+
+  /** Calls `read` when the copies are read from disk, agree with each other, and have this tab's earlier calls. */
+  async view<T>(read: () => T): Promise<T> {
+    if ([...this.tables.values()].some(({ revision }) => revision < 0)) await this.#catchUp();
+    await this.#intake.admitted();
+    return this.#mirror.view(read);
+  }
+
   /** Objects of one collection share a table, which follows the latest declaration. */
   attach(context: RowContext): OfflineCollection {
     const known = this.#catalog.tables.get(context.name);

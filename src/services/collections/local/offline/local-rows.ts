@@ -31,7 +31,7 @@ function* rowsOf(
   }
 }
 
-function copyOf(row: StoredRow): StoredRow {
+export function copyOf(row: StoredRow): StoredRow {
   const isFlat = Object.values(row).every(value => typeof value !== 'object' || value === null);
   return isFlat ? { ...row } : structuredClone(row);
 }

@@ -71,7 +71,10 @@ export class OfflineLink {
   ): Promise<T> => {
     // The call would wait for the run that makes it.
     if (isInDraft()) {
-      throw new CollectionError('incomplete', 'an action reads local rows only with in(tx)');
+      throw new CollectionError(
+        'incomplete',
+        'an action or a live function reads local rows only with in(tx)',
+      );
     }
     const isInside = isInTransaction();
     return this.#attach(rows => work(rows, isInside));

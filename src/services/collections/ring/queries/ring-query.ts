@@ -4,7 +4,7 @@ import type { Plan } from '../../model/queries/query-plan.ts';
 import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../model/schema-record.ts';
 import { fieldsOfQuery } from '../../model/schema/versions.ts';
-import { compareKeys } from '../../model/sort-key.ts';
+import { behind, compareKeys } from '../../model/sort-key.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowFeed, RowSink } from '../../support/backend.ts';
 import { unlessOutdated } from '../../support/latest-version.ts';
@@ -43,6 +43,15 @@ const [SPANS_AT_ONCE, SPAN_LIMIT] = [64, 100];
 
 /** Hear of the runs that a reading depends on. */
 type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
+
+/** A page that was computed from reported entries. */
+interface DerivedPage extends Derived<RowPage> {
+  readonly runs: ReadonlySet<string>;
+  /** Only a change in these parts of the runs can change it. */
+  readonly spans: readonly Rest[];
+  /** False if a large row had to be read, which may be newer than its entry. */
+  readonly isReported: boolean;
+}
 
 /** Runs one query on the ring, outside a transaction. */
 export class RingQuery {
@@ -126,25 +135,49 @@ export class RingQuery {
         tell = sink.beginReading();
         return this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog }));
       },
-      derive: async runs => {
-        const derived = await this.#derive(runs, { size });
-        // The application may change its rows, and all queries share the reported ones.
-        return derived && { ...derived, rows: await this.#present(structuredClone(derived.rows)) };
-      },
+      // The application may change its rows, and all queries share the reported ones.
+      derive: runs => this.derive(runs, { size }, structuredClone),
       tell: (page, isRead) => (isRead ? tell(page) : sink.show(page)),
       onError: error => sink.onError(error),
     });
     return { refresh: () => void live.refresh(), stop: live.start() };
   }
 
+  /** Names the runs that a page needs. A guess reads no rows, and names only the first run of each span. */
+  async findRuns(
+    { size, after }: RowWindow,
+    isGuess: boolean,
+    watch: Required<Watch>,
+  ): Promise<void> {
+    if (!isGuess) return void (await this.#read(size, after, {}, watch));
+    const plan = this.#plan ?? { index: null, ...WHOLE };
+    const map = mapOf(await this.#open(plan, {}, watch.onBacklog));
+    for (const run of await Promise.all(spansOf(plan).map(({ from }) => map.knownRunOf(from))))
+      watch.onRun(run);
+  }
+
   /** Computes a page from the entries that the observations of its runs have reported; null if it has to be read. */
-  async #derive(runs: ReadonlySet<string>, window: RowWindow): Promise<Derived<FoundPage> | null> {
+  async derive(
+    names: Iterable<string>,
+    window: RowWindow,
+    copy = (page: FoundPage): FoundPage => page,
+  ): Promise<DerivedPage | null> {
     const [plan, reverse] = [this.#plan, this.#options.isReversed];
-    let [runCount, isComplete] = [0, true];
+    const [runs, spans] = [new Set<string>(), [] as Rest[]];
+    let [isComplete, isReported] = [true, true];
     const read = async (range: MapRange): Promise<readonly Found[]> => {
-      const observed = observedEntries(this.#context.layout.store, runs, range);
+      const observed = observedEntries(this.#context.layout.store, names, range);
       const [entries, index] = [observed?.entries ?? [], plan?.index];
-      runCount += observed?.runCount ?? 0;
+      for (const run of observed?.runs ?? []) runs.add(run);
+      const [last] = entries[range.limit - 1] ?? [];
+      spans.push(
+        last === undefined
+          ? range
+          : { ...range, ...(reverse ? { from: last } : { to: behind(last) }) },
+      );
+      const isRead = ([, entry]: MapEntry) =>
+        !('row' in (entry as IndexEntry) || this.#reported.has(entry as IndexEntry));
+      if (index && entries.some(isRead)) isReported = false;
       const found = index
         ? await Promise.all(entries.map(entry => this.#reportedRow(index, entry)))
         : entries.map(([key, row]) => ({ key, row: row as StoredRow }));
@@ -156,8 +189,9 @@ export class RingQuery {
       const entries = all.map(({ key, row }) => [key, row] as const);
       return scanPage(await scan(this.#context, this.#options, [entries]), window, reverse);
     };
-    const rows = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
-    return isComplete ? { rows, runCount } : null;
+    const page = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
+    if (!isComplete) return null;
+    return { rows: await this.#present(copy(page)), runCount: runs.size, runs, spans, isReported };
   }
 
   /** Undefined if the row has moved since its entry was reported. */

@@ -90,20 +90,20 @@ export function isPlain({ sortKey, isGap }: StoreChange): boolean {
 }
 
 /**
- * The first entries of a range, as the observations of these runs have reported them, and the number of runs that they
+ * The first entries of a range, as the observations of these runs have reported them, and the runs that they
  * span. Null if the range continues in another run. All queries share the values, so they must not be changed.
  */
 export function observedEntries(
   store: PartitionStore,
   names: Iterable<string>,
   { from, to, reverse = false, limit }: MapRange,
-): { readonly entries: readonly MapEntry[]; readonly runCount: number } | null {
+): { readonly entries: readonly MapEntry[]; readonly runs: readonly string[] } | null {
   const runs = [...names].flatMap(name => {
     const content = observed.get(store)?.get(name)?.content;
     const bounds = asBounds(content?.get(BOUNDS));
-    return content && bounds ? [{ content, bounds }] : [];
+    return content && bounds ? [{ name, content, bounds }] : [];
   });
-  const parts: MapEntry[][] = [];
+  const [parts, used]: [MapEntry[][], string[]] = [[], []];
   let count = 0;
   for (let rest = { low: from, high: to }; count < limit && compareKeys(rest.low, rest.high) < 0;) {
     const start = reverse ? rest.high : rest.low;
@@ -112,8 +112,9 @@ export function observedEntries(
     const { content, bounds } = run;
     const part = [...content].filter(([key]) => isWithin(key, rest) && isWithin(key, bounds));
     parts.push(part.sort(([a], [b]) => compareKeys(a, b) * (reverse ? -1 : 1)));
+    used.push(run.name);
     count += part.length;
     rest = reverse ? { ...rest, high: bounds.low } : { ...rest, low: bounds.high };
   }
-  return { entries: parts.flat().slice(0, limit), runCount: parts.length };
+  return { entries: parts.flat().slice(0, limit), runs: used };
 }

@@ -1,0 +1,187 @@
+import { codeOf, hasLeft, isRetryable, messageOf } from '../../../kit/errors.ts';
+import { Listeners } from '../../../kit/listeners.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
+import { loadedEngine, reportOutbox, withEngine } from '../local/offline/on-demand.ts';
+import { PendingView } from '../local/pending-writes.ts';
+import { remoteOf } from '../local/remote.ts';
+import { invalid } from '../model/errors.ts';
+import type { RowPage } from '../model/queries/row-order.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { RowContext } from '../support/backend.ts';
+import { environmentOf } from '../support/environment.ts';
+import { rowOrderOf } from '../support/query-steps.ts';
+import type { PartitionStore } from '../support/store.ts';
+import type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';
+import { TableWatch, type OrderedRead } from './table-watch.ts';
+
+/** The pause after a failure that may pass by itself, and after any other. */
+const [RETRY_MS, LATE_RETRY_MS] = [1_000, 30_000];
+
+type Entry = OrderedRead & { readonly view: PendingView };
+
+/** The reads of one live function, and their latest outcomes with this tab's pending writes. */
+export class LiveReads {
+  /** An unchanged outcome keeps its identity. */
+  snapshot: Snapshot = new Map();
+  /** Why the last attempt to get a snapshot has failed; null if it has not. */
+  failure: unknown = null;
+  /** Called when these two may have changed. */
+  readonly listeners: Listeners;
+  readonly #store: PartitionStore;
+  readonly #entries = new Map<string, Entry>();
+  readonly #contextIds = new Map<RowContext, number>();
+  #taken: Snapshot = new Map();
+  /** Whether offline copies have answered the last attempt, so that the outcomes have the pending actions. */
+  #isLocal = false;
+  #watch: Watch | undefined;
+  #tables: TableWatch | undefined;
+  #isStale = false;
+  #mustBeFresh = false;
+  #isPulling = false;
+  #isDrawDue = false;
+  #isStopped = false;
+  #cancelRetry = (): void => {};
+
+  constructor(store: PartitionStore) {
+    this.#store = store;
+    this.listeners = new Listeners(environmentOf(store));
+  }
+
+  /** Returns the same object for equal reads, and follows it until `retain` leaves it out. */
+  add({ context, query, window }: Read): OrderedRead {
+    if (context.store !== this.#store) {
+      throw invalid(`${context.name} must be opened on the ring or client that was passed to live`);
+    }
+    const order = rowOrderOf(context, query);
+    const id = this.#contextIds.get(context) ?? this.#contextIds.size;
+    this.#contextIds.set(context, id);
+    const name = `${id} ${query.isScanAllowed} ${window.size} ${order.name} ${window.after ?? ''}`;
+    const known = this.#entries.get(name);
+    if (known) return known;
+    const ports = { redraw: () => this.#drawSoon(), reread: () => this.#pull(true) };
+    const view = new PendingView(context, order, { size: window.size }, ports);
+    const entry = { context, query, window, order, view };
+    this.#entries.set(name, entry);
+    this.failure = null;
+    this.#pull(false);
+    return entry;
+  }
+
+  retain(isUsed: (read: Read) => boolean): void {
+    for (const [name, entry] of this.#entries) {
+      if (isUsed(entry)) continue;
+      entry.view.close();
+      this.#entries.delete(name);
+      this.#pull(false);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.retain(() => false);
+    this.#cancelRetry();
+    this.#watch?.stop();
+    this.#tables?.stop();
+  }
+
+  #pull(isFresh: boolean): void {
+    this.#isStale = true;
+    this.#mustBeFresh ||= isFresh;
+    if (this.#isPulling) return;
+    this.#isPulling = true;
+    // Later, so that it is no part of the function, and has the other reads of this task.
+    inMicrotask(() => void this.#pullAll());
+  }
+
+  async #pullAll(): Promise<void> {
+    const environment = environmentOf(this.#store);
+    while (this.#isStale && !this.#isStopped) {
+      this.#cancelRetry();
+      try {
+        await this.#take();
+        this.failure = null;
+      } catch (error) {
+        [this.failure, this.#mustBeFresh] = [error, true];
+        if (this.#isStopped) break;
+        const pauseMs = isRetryable(error) ? RETRY_MS : LATE_RETRY_MS;
+        const isFinal = hasLeft(error) || (codeOf(error) === 'aborted' && remoteOf(this.#store));
+        if (!isFinal) this.#cancelRetry = environment.after(pauseMs, () => this.#pull(true));
+      }
+      this.#draw();
+    }
+    this.#isPulling = false;
+    if (this.#isStopped) this.stop(); // A watch may have been opened meanwhile.
+  }
+
+  async #take(): Promise<void> {
+    const store = this.#store;
+    const onStale = (): void => this.#pull(false);
+    const onPending = (isSettled: boolean): void =>
+      isSettled ? this.#pull(true) : this.#drawSoon();
+    if (!this.#tables && (loadedEngine(store) || reportOutbox(store).status === 'connecting')) {
+      this.#tables = await withEngine(
+        store,
+        engine => new TableWatch(engine, { onStale, onPending }),
+      );
+    }
+    const [entries, isFresh] = [[...this.#entries.values()], this.#mustBeFresh];
+    this.#isStale = this.#mustBeFresh = false;
+    const ends = isFresh ? entries.map(({ view }) => view.beginReading()) : [];
+    if (isFresh && this.#tables) ends.push(this.#tables.beginReading());
+    const local = entries.length === 0 ? new Map() : await this.#tables?.take(entries);
+    this.#isLocal = !!local;
+    if (local) this.#watch?.stop();
+    else this.#watch ??= await this.#openWatch(onStale);
+    if (this.#isStopped) return;
+    this.#taken = local ?? (await (this.#watch as Watch).take(entries, isFresh));
+    for (const end of ends) end();
+  }
+
+  /** Their code is loaded only by pages that need it. */
+  async #openWatch(onStale: () => void): Promise<Watch> {
+    const [store, remote] = [this.#store, remoteOf(this.#store)];
+    if (remote) return remote.watchReads(onStale);
+    const loading = environmentOf(store).external(import('../ring/queries/ring-watch.ts'));
+    return new (await loading).RingWatch(store, onStale);
+  }
+
+  #drawSoon(): void {
+    if (this.#isDrawDue) return;
+    this.#isDrawDue = true;
+    inMicrotask(() => this.#draw());
+  }
+
+  #draw(): void {
+    this.#isDrawDue = false;
+    if (this.#isStopped) return;
+    const snapshot = new Map<Read, Outcome>();
+    for (const entry of this.#entries.values()) {
+      const [taken, former] = [this.#taken.get(entry), this.snapshot.get(entry)];
+      if (!taken) continue;
+      const outcome = 'page' in taken ? { page: this.#drawn(entry, taken.page) } : taken;
+      snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
+    }
+    this.snapshot = snapshot;
+    this.listeners.emit();
+  }
+
+  /** A gateway's cursors belong to its own index, so the page's first and last row limit the pending ones. */
+  #drawn({ context, window, order, view }: Entry, page: RowPage): RowPage {
+    if (this.#isLocal) return page;
+    const [first, last] = [page.rows[0], page.rows.at(-1)].map(row => row && order.placeOf(row));
+    const own = { rows: page.rows, end: page.end === null ? null : (last ?? null) };
+    const drawn = view.draw(own, this.#tables?.pendingOf(context.name));
+    if (drawn === own) return page;
+    const rows = drawn.rows.filter(
+      row =>
+        window.after === undefined ||
+        (first && order.compare(order.placeOf(row) ?? '', first) >= 0),
+    );
+    return { rows, end: page.end };
+  }
+}
+
+function isSame(a: Outcome, b: Outcome): boolean {
+  if ('page' in a && 'page' in b) return isSameValue(a.page, b.page);
+  return 'error' in a && 'error' in b && messageOf(a.error) === messageOf(b.error);
+}

@@ -1,0 +1,120 @@
+import { Deferred } from '../../../kit/waiting.ts';
+import { copyOf } from '../local/offline/local-rows.ts';
+import { CollectionError, invalid } from '../model/errors.ts';
+import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
+import type { RowContext, TransactionRows } from '../support/backend.ts';
+import { FIRST_SIZE, readWhere } from '../support/query-steps.ts';
+import type { QueryOptions } from '../support/query-types.ts';
+import { Draft } from '../support/row-steps.ts';
+import type { StoreTransaction } from '../support/store.ts';
+import type { Outcome, Read, Snapshot } from '../support/watch.ts';
+import type { LiveReads } from './live-reads.ts';
+import type { OrderedRead } from './table-watch.ts';
+
+const READ_COUNT_MAX = 5_000;
+const ALL: RowWindow = { size: Infinity };
+
+/**
+ * One run of a live function. It reads one snapshot, and moves on to a later one only for a read that its own lacks. If
+ * that has changed an earlier read, the run is torn, and its result must not be shown.
+ */
+export class LiveRun {
+  readonly tx: StoreTransaction;
+  /** Undefined for a read that has not been answered. */
+  readonly used = new Map<Read, Outcome | undefined>();
+  /** The collections for which it has needed a later snapshot, or all rows. */
+  readonly missed = new Set<RowContext>();
+  isTorn = false;
+  readonly #reads: LiveReads;
+  readonly #wide: ReadonlyMap<RowContext, Read>;
+  #snapshot: Snapshot;
+  #news: Deferred<void> | undefined;
+  #isOver = false;
+
+  /** `wide` has reads of whole collections, which answer other reads without a later snapshot. */
+  constructor(reads: LiveReads, wide: ReadonlyMap<RowContext, Read>) {
+    this.#reads = reads;
+    this.#wide = wide;
+    this.#snapshot = reads.snapshot;
+    const abort = (reason: unknown): never => {
+      throw reason;
+    };
+    const partition = (): never => abort(invalid('a live function reads only collections'));
+    this.tx = Object.assign(new Draft(context => this.#rowsOf(context)), { partition, abort });
+  }
+
+  /** Whether another run would read something else. */
+  get isOutdated(): boolean {
+    return [...this.used].some(([read, outcome]) => outcome !== this.#reads.snapshot.get(read));
+  }
+
+  /** The snapshot or the failure may have changed. */
+  onNews(): void {
+    this.#news?.reach();
+    this.#news = undefined;
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.onNews();
+  }
+
+  #rowsOf(context: RowContext): TransactionRows {
+    const find = async (query: QueryOptions, window: RowWindow, limit = 0): Promise<RowPage> => {
+      const isFirst = limit === 1;
+      const own = { context, query, window: isFirst ? { size: FIRST_SIZE } : window };
+      const { rows, end } = await this.#read(own, isFirst || window.size === Infinity);
+      return { rows: rows.map(copyOf), end }; // The function may change them.
+    };
+    return {
+      find,
+      get: async id => (await find(readWhere({ [context.key]: id }, false), ALL)).rows[0],
+      // Only the rows show what pending writes do to their number.
+      count: async query => (await this.#read({ context, query, window: ALL }, true)).rows.length,
+      apply: () =>
+        Promise.reject(invalid(`a live function cannot write to ${context.name}: it only reads`)),
+    };
+  }
+
+  async #read(wanted: Read, needsNoCursor: boolean): Promise<RowPage> {
+    if (this.#isOver) throw invalid('a live function must await its reads before it returns');
+    const read = this.#reads.add(wanted);
+    if (this.used.size >= READ_COUNT_MAX && !this.used.has(read)) {
+      throw invalid(
+        'a live function may make at most 5,000 different reads: use one query for many rows',
+      );
+    }
+    if (!this.#snapshot.has(read)) {
+      this.missed.add(read.context);
+      this.used.set(read, undefined);
+      const page = needsNoCursor && this.#fromWide(read);
+      if (page) return page;
+      await this.#arrival(read);
+    }
+    const outcome = this.#snapshot.get(read) as Outcome;
+    this.used.set(read, outcome);
+    if ('error' in outcome) throw outcome.error;
+    return outcome.page;
+  }
+
+  #fromWide({ context, order, window }: OrderedRead): RowPage | undefined {
+    const wide = this.#wide.get(context);
+    const outcome = wide && this.#snapshot.get(wide);
+    if (!outcome || 'error' in outcome || outcome.page.end !== null) return undefined;
+    this.used.set(wide, outcome);
+    return order.page(outcome.page.rows, window);
+  }
+
+  async #arrival(read: Read): Promise<void> {
+    const reads = this.#reads;
+    while (!reads.snapshot.has(read)) {
+      if (reads.failure !== null) throw reads.failure;
+      if (this.#isOver) throw new CollectionError('aborted', 'the live function has ended');
+      await (this.#news ??= new Deferred()).reached;
+    }
+    if (this.#snapshot === reads.snapshot) return;
+    this.#snapshot = reads.snapshot;
+    for (const [one, outcome] of this.used)
+      this.isTorn ||= !!outcome && outcome !== reads.snapshot.get(one);
+  }
+}

@@ -1,0 +1,187 @@
+import { Handle } from '../../../kit/closing.ts';
+import { codeOf, messageOf } from '../../../kit/errors.ts';
+import { Listeners } from '../../../kit/listeners.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
+import { runAsLive } from '../local/offline/drafting.ts';
+import { checks } from '../model/errors.ts';
+import type { RowContext } from '../support/backend.ts';
+import { environmentOf, observeState } from '../support/environment.ts';
+import { readWhere } from '../support/query-steps.ts';
+import {
+  checkStore,
+  untilLeft,
+  type LiveTransaction,
+  type PartitionStore,
+} from '../support/store.ts';
+import type { Read } from '../support/watch.ts';
+import { LiveReads } from './live-reads.ts';
+import { LiveRun } from './live-run.ts';
+import { shareParts } from './share-parts.ts';
+
+/**
+ * If each change makes the function read other rows, and changes come faster than these arrive, every run is torn. After
+ * this many, it follows the collections of those rows whole, if they are small, until it has not needed that for a while.
+ */
+const TORN_COUNT_MAX = 3;
+const [WIDE_SIZE, WIDE_MS] = [5_000, 30_000];
+
+/** Reads collections with `in(tx)`, and returns any value. It runs often, so it must have no other effect. */
+export type LiveFunction<Value> = (tx: LiveTransaction) => Value | Promise<Value>;
+
+/** An immutable snapshot of a live function's result. */
+export interface LiveState<Value> {
+  /** The latest result; undefined before the first. It stays after an error, unless that is `denied`. */
+  readonly value: Value | undefined;
+  /** What the last run has thrown, or why the rows cannot be read now; null otherwise. */
+  readonly error: unknown;
+  /** True until the first run has returned or thrown. */
+  readonly isLoading: boolean;
+}
+
+/**
+ * Runs a function that reads collections, and runs it again when something that it has read changes. Each result has
+ * this tab's pending edits, and all of each commit or none of it. Unchanged parts of the result keep their identity.
+ * Nothing is read before the first `subscribe`.
+ *
+ * ```ts
+ * const board = live(ring, async tx => {
+ *   const today = await shifts.in(tx).where({ day }).all();
+ *   return Promise.all(today.map(async shift => ({ ...shift, lead: await people.in(tx).get(shift.leadId) })));
+ * });
+ * const stop = board.subscribe(({ value }) => draw(value));
+ * ```
+ */
+export function live<Value>(ring: PartitionStore, read: LiveFunction<Value>): Live<Value> {
+  return new Live(checkStore(ring), checks.type('the second argument of live', read, 'function'));
+}
+
+/** The results of a live function, which runs while it has a subscriber. It is a Svelte store. Created by `live`. */
+export class Live<Value> extends Handle {
+  /** The state before the first result. */
+  static readonly LOADING: LiveState<never> = { value: undefined, error: null, isLoading: true };
+
+  readonly #store: PartitionStore;
+  readonly #read: LiveFunction<Value>;
+  readonly #listeners: Listeners;
+  #state: LiveState<Value> = Live.LOADING;
+  #stop: (() => void) | undefined;
+
+  /** Use `live` to create this object. */
+  constructor(store: PartitionStore, read: LiveFunction<Value>) {
+    super();
+    this.#store = store;
+    this.#read = read;
+    this.#listeners = new Listeners(environmentOf(store));
+  }
+
+  /** The current snapshot. Each change creates a new object. */
+  get state(): LiveState<Value> {
+    return this.#state;
+  }
+
+  /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
+  readonly subscribe = (subscriber: (state: LiveState<Value>) => void): (() => void) =>
+    observeState(this, environmentOf(this.#store), subscriber, () => this.#state);
+
+  /** Like `subscribe`, but without the first call and without an argument. */
+  listen(listener: () => void): () => void {
+    const remove = this.#listeners.add(checks.type('listener', listener, 'function'));
+    this.#stop ??= this.#start();
+    return () => {
+      remove();
+      if (this.#listeners.size > 0) return;
+      this.#stop?.();
+      this.#stop = undefined;
+    };
+  }
+
+  #start(): () => void {
+    const runner = new Runner(this.#store, this.#read, (result, keys) => this.#show(result, keys));
+    return untilLeft(this.#store, () => runner.stop());
+  }
+
+  #show({ error, ...result }: Result<Value>, keys: readonly string[]): void {
+    const former = this.#state;
+    const kept = codeOf(error) === 'denied' ? undefined : former.value;
+    const value = 'value' in result ? shareParts(former.value, result.value, keys) : kept;
+    // Each attempt fails with a new object.
+    const isSameError =
+      error && former.error ? messageOf(error) === messageOf(former.error) : error === former.error;
+    if (Object.is(value, former.value) && isSameError && !former.isLoading) return;
+    this.#state = { value, error, isLoading: false };
+    this.#listeners.emit();
+  }
+}
+
+type Result<Value> = { readonly value?: Value; readonly error: unknown };
+
+/** Runs the function, one run at a time, whenever the last run is outdated. */
+class Runner<Value> {
+  readonly #store: PartitionStore;
+  readonly #read: LiveFunction<Value>;
+  readonly #show: (result: Result<Value>, keys: readonly string[]) => void;
+  readonly #reads: LiveReads;
+  readonly #wide = new Map<RowContext, Read>();
+  #wideUntilMs = 0;
+  #run: LiveRun | undefined;
+  /** The last run that was not torn, and what it has thrown. */
+  #shown: { readonly run: LiveRun; readonly error: unknown } | undefined;
+  #isRunning = true;
+  #isStopped = false;
+
+  constructor(
+    store: PartitionStore,
+    read: LiveFunction<Value>,
+    show: (result: Result<Value>, keys: readonly string[]) => void,
+  ) {
+    [this.#store, this.#read, this.#show] = [store, read, show];
+    this.#reads = new LiveReads(store);
+    this.#reads.listeners.add(() => {
+      if (this.#isRunning) this.#run?.onNews();
+      else if (this.#run?.isOutdated) void this.#runAll();
+      else show({ error: this.#shown?.error ?? this.#reads.failure }, []);
+    });
+    inMicrotask(() => void this.#runAll());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#reads.stop();
+    this.#run?.end();
+  }
+
+  async #runAll(): Promise<void> {
+    const reads = this.#reads;
+    this.#isRunning = true;
+    for (let tornCount = 0; !this.#isStopped;) {
+      const run = (this.#run = new LiveRun(reads, this.#wide));
+      const result = await runAsLive(() => this.#read(run.tx as LiveTransaction)).then(
+        (value): Result<Value> => ({ value: value as Value, error: null }),
+        (error: unknown): Result<Value> => ({ error }),
+      );
+      run.end();
+      if (this.#isStopped) return;
+      tornCount = run.isTorn ? tornCount + 1 : 0;
+      if (!run.isTorn) this.#shown = { run, error: result.error };
+      this.#widen(run, tornCount >= TORN_COUNT_MAX);
+      const kept = [run.used, this.#shown?.run.used, new Set(this.#wide.values())];
+      reads.retain(read => kept.some(some => some?.has(read)));
+      if (run.isTorn) continue;
+      const keys = new Set(Array.from(run.used.keys(), ({ context }) => context.key));
+      this.#show({ ...result, error: result.error ?? reads.failure }, [...keys]);
+      if (!run.isOutdated) break;
+    }
+    this.#isRunning = false;
+  }
+
+  #widen({ missed }: LiveRun, isStarving: boolean): void {
+    const nowMs = environmentOf(this.#store).now();
+    if (nowMs > this.#wideUntilMs) this.#wide.clear();
+    for (const context of missed) {
+      if (!isStarving && !this.#wide.has(context)) continue;
+      const all = { context, query: readWhere({}, false), window: { size: WIDE_SIZE } };
+      this.#wide.set(context, this.#reads.add(all));
+      this.#wideUntilMs = nowMs + WIDE_MS;
+    }
+  }
+}

@@ -1,0 +1,166 @@
+import { codeOf } from '../../../kit/errors.ts';
+import type { Engine } from '../local/offline/engine.ts';
+import type { Table, TableListener } from '../local/offline/table.ts';
+import type { PendingWrite } from '../local/pending-writes.ts';
+import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
+import type { RowOrder, RowPage } from '../model/queries/row-order.ts';
+import { decodeKey } from '../model/sort-key.ts';
+import type { Outcome, Read, Snapshot } from '../support/watch.ts';
+
+export type OrderedRead = Read & { readonly order: RowOrder };
+
+export interface TablePorts {
+  /** `take` may have something new. */
+  onStale(): void;
+  /** Other rows are pending. With `isSettled`, an action has left the outbox. */
+  onPending(isSettled: boolean): void;
+}
+
+interface Followed {
+  readonly table: Table;
+  readonly listener: TableListener;
+  /** The pages that are up to date, with the keys of their rows. */
+  readonly pages: Map<OrderedRead, { readonly page: RowPage; readonly keys: Set<string> }>;
+  /** The rows that the outbox has changed, until a reading of the committed rows includes them. */
+  readonly held: Map<string, PendingWrite & { readonly isSettled: boolean }>;
+}
+
+/**
+ * Follows reads in the offline copies, which have whole commits and the pending actions. If a function also reads
+ * other collections, all its committed rows come from one `Watch`, and this adds only the pending ones.
+ */
+export class TableWatch {
+  readonly #engine: Engine;
+  readonly #ports: TablePorts;
+  readonly #followed = new Map<string, Followed>();
+  readonly #stopListening: () => void;
+  #names: readonly string[] = [];
+  #status = '';
+  #isLocal = false;
+
+  constructor(engine: Engine, ports: TablePorts) {
+    this.#engine = engine;
+    this.#ports = ports;
+    this.#stopListening = engine.listeners.add(() => {
+      if (this.#status !== this.#statusNow()) ports.onStale();
+    });
+  }
+
+  /** Null unless copies can answer all reads. It lacks those whose copy is about to arrive. */
+  async take(reads: readonly OrderedRead[]): Promise<Snapshot | null> {
+    const engine = this.#engine;
+    this.#names = [...new Set(reads.map(({ context }) => context.name))];
+    const tables = (): (Table | undefined)[] => this.#names.map(name => engine.tables.get(name));
+    // The copy of a collection that was opened just now may lack commits that the others have.
+    const isLate = (table?: Table) =>
+      table && !this.#followed.has(table.name) && !table.ring.isRead;
+    if (this.#names.length > 1 && tables().some(isLate)) await engine.refresh();
+    return engine.view(() => {
+      this.#follow(tables());
+      this.#status = this.#statusNow();
+      // A new action is published only after the last call of its task.
+      for (const { table } of this.#followed.values()) table.publish();
+      const wasLocal = this.#isLocal;
+      this.#isLocal = tables().every(table => table && !table.isTooLarge);
+      const wanted = new Set(this.#isLocal ? reads : []);
+      for (const { pages, held } of this.#followed.values()) {
+        for (const read of pages.keys()) if (!wanted.has(read)) pages.delete(read);
+        for (const [key, { isSettled }] of held) if (isSettled && wasLocal) held.delete(key);
+      }
+      if (!this.#isLocal) return null;
+      const outcomes = reads.map(read => [read, this.#outcomeOf(read)] as const);
+      return new Map(outcomes.filter((entry): entry is [OrderedRead, Outcome] => !!entry[1]));
+    });
+  }
+
+  /** What to draw on committed rows of a collection. */
+  pendingOf(name: string): Iterable<PendingWrite> {
+    return this.#followed.get(name)?.held.values() ?? [];
+  }
+
+  /** Called before a fresh reading of the committed rows. The result is called when that reading is about to be drawn. */
+  beginReading(): () => void {
+    const all = Array.from(this.#followed.values(), ({ held }) => [held, [...held]] as const);
+    return () => {
+      for (const [held, before] of all) {
+        for (const [key, write] of before)
+          if (write.isSettled && held.get(key) === write) held.delete(key);
+      }
+    };
+  }
+
+  stop(): void {
+    this.#stopListening();
+    this.#names = [];
+    this.#follow([]);
+  }
+
+  #statusNow(): string {
+    const { tables, roundError } = this.#engine;
+    const statusOf = (table?: Table) =>
+      table && [
+        table.hasCopy || codeOf(roundError),
+        codeOf(table.failure),
+        this.#followed.get(table.name)?.table === table,
+      ];
+    return JSON.stringify(this.#names.map(name => statusOf(tables.get(name))));
+  }
+
+  #follow(tables: readonly (Table | undefined)[]): void {
+    for (const [name, { table, listener }] of this.#followed) {
+      if (tables.includes(table)) continue;
+      table.listeners.delete(listener);
+      this.#followed.delete(name);
+    }
+    for (const table of tables) {
+      if (!table || this.#followed.has(table.name)) continue;
+      const listener: TableListener = keys => this.#onChange(own, keys);
+      const own: Followed = { table, listener, pages: new Map(), held: new Map() };
+      this.#followed.set(table.name, own);
+      table.listeners.add(listener);
+      listener(new Set([...table.keys()].filter(key => table.isPending(key))));
+    }
+  }
+
+  #onChange({ table, pages, held }: Followed, changed: ReadonlySet<string>): void {
+    const [keys, count] = [[...changed], pages.size];
+    const edited = keys.filter(key => table.isPending(key) || held.get(key)?.isSettled === false);
+    for (const key of edited) {
+      const [id, row] = [decodeKey(key)[0] as RowId, table.row(key, true)];
+      held.set(key, { id, apply: () => row, isSettled: !table.isPending(key) });
+    }
+    for (const [read, { page, keys: shown }] of keys.length > 0 ? pages : []) {
+      const { order } = read;
+      const mayChange = (key: string): boolean => {
+        const row = table.row(key, true);
+        // The row may have been the only one behind the page.
+        return shown.has(key) || page.end !== null || (row !== undefined && order.meets(row));
+      };
+      if (order.onlyKey === null ? keys.some(mayChange) : changed.has(order.onlyKey))
+        pages.delete(read);
+    }
+    if (pages.size < count || (!table.hasCopy && keys.length > 0)) this.#ports.onStale();
+    if (!this.#isLocal && edited.length > 0)
+      this.#ports.onPending(edited.some(key => !table.isPending(key)));
+  }
+
+  #outcomeOf(read: OrderedRead): Outcome | undefined {
+    const { order, window } = read;
+    const { table, pages, held } = this.#followed.get(read.context.name) as Followed;
+    const error = table.failure ?? (table.hasCopy ? null : this.#engine.roundError);
+    // Without a copy, no rows would mean that there are none. Pending rows show once the others cannot be read.
+    if (error === null && !table.hasCopy) return undefined;
+    if (error !== null && (table.failure !== null || held.size === 0)) return { error };
+    const known = pages.get(read);
+    if (known) return known;
+    const rows: StoredRow[] = [];
+    for (const key of order.onlyKey === null ? table.keys() : [order.onlyKey]) {
+      const row = table.row(key, true);
+      if (row && order.meets(row)) rows.push(row);
+    }
+    const page = order.page(rows, window);
+    const outcome = { page, keys: new Set(page.rows.map(row => rowKey(order.idOf(row)))) };
+    pages.set(read, outcome);
+    return outcome;
+  }
+}

@@ -1,0 +1,229 @@
+import { codeOf, retryReasonOf } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { CollectionError } from '../../model/errors.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { environmentOf } from '../../support/environment.ts';
+import type { Rest } from '../../support/query-steps.ts';
+import type { PartitionStore, StoreChange } from '../../support/store.ts';
+import { PATIENCE_MS, within } from '../../support/waiting.ts';
+import type { Outcome, Read, Snapshot, Watch } from '../../support/watch.ts';
+import { ringOf } from '../ring-backend.ts';
+import { isPlain, observeRun, type ObservedRun } from '../runs/observed-runs.ts';
+import { isWithin } from '../runs/run-directory.ts';
+import { catchUp } from '../whole-commits.ts';
+import { RingQuery } from './ring-query.ts';
+
+/** After this long without a quiet moment, a transaction reads the rows. */
+const QUIET_WAIT_MS = 500;
+
+/** Stands among the changed runs for anything but a plain change of one run. */
+const OTHER = '';
+
+interface Reader {
+  readonly read: Read;
+  query?: RingQuery;
+  /** `lost`: its runs have to be found. */
+  state: 'lost' | 'changed' | 'current';
+  /** The partitions that it follows; true for one with its entries, false for the schema or a backlog. */
+  runs: ReadonlyMap<string, boolean>;
+  /** The parts of these runs that its outcome depends on; null for all. */
+  spans: readonly Rest[] | null;
+  outcome?: Outcome;
+}
+
+type Followed = ObservedRun & { readonly readers: Set<Reader>; ready?: Promise<unknown> };
+
+/**
+ * Follows reads in the ring. Their rows are derived from what the observations of their runs have reported, so a change
+ * costs no reading. Each run reports by itself, so derived rows count only after a check:
+ *
+ * 1. All runs catch up with a majority. If none reports a change of the rows meanwhile, these are the rows at the start
+ *    of the check.
+ * 2. If only one run has changed since such a moment, each of its states is a committed one, and only the others are
+ *    checked.
+ * 3. Beside constant writers of several runs, a transaction reads the rows, because it gets its turn.
+ */
+export class RingWatch implements Watch {
+  readonly #store: PartitionStore;
+  readonly #onStale: () => void;
+  readonly #readers = new Map<Read, Reader>();
+  readonly #followed = new Map<string, Followed>();
+  /** The runs that have changed rows since these were derived. */
+  #changed = new Set<string>();
+  /** Whether the last snapshot was derived. See 2. */
+  #isInStep = false;
+  #isTaking = false;
+
+  constructor(store: PartitionStore, onStale: () => void) {
+    this.#store = store;
+    this.#onStale = onStale;
+  }
+
+  async take(reads: readonly Read[], isFresh: boolean): Promise<Snapshot> {
+    this.#select(reads);
+    if (isFresh) this.#changed.add(OTHER);
+    this.#isTaking = true;
+    try {
+      const snapshot = await this.#take();
+      if (this.#changed.size > 0) this.#onStale();
+      return snapshot;
+    } finally {
+      this.#isTaking = false;
+    }
+  }
+
+  stop(): void {
+    this.#select([]);
+  }
+
+  #select(reads: readonly Read[]): void {
+    const wanted = new Set(reads);
+    for (const [read, reader] of this.#readers) {
+      if (wanted.delete(read)) continue;
+      this.#follow(reader, new Map());
+      this.#readers.delete(read);
+    }
+    for (const read of wanted) {
+      this.#readers.set(read, { read, state: 'lost', runs: new Map(), spans: null });
+      this.#changed.add(OTHER);
+    }
+  }
+
+  async #take(): Promise<Snapshot> {
+    const [clock, readers] = [environmentOf(this.#store), [...this.#readers.values()]];
+    const derived = (): Snapshot => new Map(readers.map(one => [one.read, one.outcome as Outcome]));
+    if (this.#isInStep && this.#changed.size === 0) return derived();
+    const endMs = clock.now() + QUIET_WAIT_MS;
+    for (let count = 1; ; count++) {
+      let [only = OTHER] = this.#isInStep && this.#changed.size === 1 ? this.#changed : [];
+      [this.#changed, this.#isInStep] = [new Set(), false];
+      const updates = readers.filter(one => one.state !== 'current').map(one => this.#update(one));
+      await Promise.allSettled(updates); // None may go on during the next call.
+      if ((await Promise.all(updates)).includes(false)) only = OTHER;
+      const isQuiet = (): boolean => [...this.#changed].every(run => run === only && run !== OTHER);
+      // Without a reported change, a reader is not current only if its rows cannot be derived.
+      const isStuck = isQuiet() && only === OTHER && readers.some(one => one.state !== 'current');
+      const isChecked = !isStuck && (!isQuiet() || (await this.#catchUp(only)));
+      this.#isInStep = isChecked && isQuiet();
+      if (this.#isInStep) return derived();
+      if (isChecked && (count < 2 || clock.now() < endMs)) continue;
+      if (isStuck && count < 2 && (await this.#catchUp(OTHER))) continue;
+      try {
+        return await this.#readAtOnce(readers);
+      } catch (error) {
+        // The reads are too many for a transaction, so only a quiet moment can help.
+        if (!isChecked || codeOf(error) !== 'invalid-argument') throw error;
+      }
+    }
+  }
+
+  #catchUp(except: string): Promise<boolean> {
+    const names = new Set<string>();
+    for (const { runs } of this.#readers.values()) {
+      for (const [name, hasRows] of runs) if (hasRows && name !== except) names.add(name);
+    }
+    return catchUp(Array.from(names, name => ({ observed: this.#followed.get(name) as Followed })));
+  }
+
+  #readAtOnce(readers: readonly Reader[]): Promise<Snapshot> {
+    return asService(this.#store).transaction(async tx => {
+      const outcomes = readers.map(async ({ read, outcome, state }): Promise<[Read, Outcome]> => {
+        if (state === 'current' && outcome && 'error' in outcome) return [read, outcome];
+        const rows = ringOf(read.context).in(tx);
+        return [read, { page: await rows.find(read.query, read.window, read.window.size + 1) }];
+      });
+      return new Map(await Promise.all(outcomes));
+    });
+  }
+
+  /** Returns whether the outcome comes only from what was reported when this call began. */
+  async #update(reader: Reader): Promise<boolean> {
+    const { context, query: options, window } = reader.read;
+    try {
+      const query = (reader.query ??= new RingQuery(ringOf(context).context, options));
+      const first = reader.state === 'changed' ? await this.#derive(reader, query) : null;
+      if (first) return first.isReported;
+      for (const isGuess of [true, false]) {
+        reader.state = 'lost';
+        const runs = new Map([[context.name, false]]);
+        await query.findRuns(window, isGuess, {
+          onRun: ({ name }) => runs.set(name, true),
+          onBacklog: ({ name }) => runs.set(name, false),
+        });
+        await this.#untilBegun(this.#follow(reader, runs));
+        if (await this.#derive(reader, query)) break;
+      }
+    } catch (error) {
+      reader.state = 'lost';
+      if (retryReasonOf(codeOf(error)) !== undefined) throw error;
+      this.#follow(reader, new Map([...reader.runs, [context.name, false]]));
+      Object.assign(reader, { state: 'current', spans: null, outcome: { error } });
+    }
+    return false;
+  }
+
+  async #derive(reader: Reader, query: RingQuery): Promise<{ isReported: boolean } | null> {
+    [reader.state, reader.spans] = ['current', null];
+    const names = [...reader.runs].flatMap(([name, hasRows]) => (hasRows ? name : []));
+    const derived = await query.derive(names, reader.read.window);
+    if (!derived) {
+      if (reader.state === 'current') reader.state = 'changed';
+      return null;
+    }
+    const isUsed = ([name, hasRows]: [string, boolean]) => !hasRows || derived.runs.has(name);
+    if (reader.state === 'current') this.#follow(reader, new Map([...reader.runs].filter(isUsed)));
+    reader.spans = derived.spans;
+    const outcome = { page: derived.rows };
+    if (!isSameValue(outcome, reader.outcome)) reader.outcome = outcome;
+    return derived;
+  }
+
+  #untilBegun(runs: readonly Followed[]): Promise<unknown> {
+    const environment = environmentOf(this.#store);
+    return Promise.all(
+      runs.map(run => (run.ready ??= within(environment, run.begun.reached, PATIENCE_MS))),
+    );
+  }
+
+  #follow(reader: Reader, runs: Reader['runs']): Followed[] {
+    if (this.#readers.get(reader.read) !== reader) {
+      throw new CollectionError('aborted', 'the live function was stopped');
+    }
+    const former = reader.runs;
+    reader.runs = new Map([...former, ...runs]); // So that `stop` finds all if an observation is refused.
+    const followed = Array.from(runs.keys(), name => {
+      const run = this.#followed.get(name) ?? this.#observe(name);
+      run.readers.add(reader);
+      return run;
+    });
+    reader.runs = runs;
+    for (const name of former.keys()) {
+      const run = this.#followed.get(name);
+      if (!run || runs.has(name) || (run.readers.delete(reader), run.readers.size > 0)) continue;
+      this.#followed.delete(name);
+      run.stop();
+    }
+    return followed;
+  }
+
+  #observe(name: string): Followed {
+    const readers = new Set<Reader>();
+    const onChanges = (changes: readonly StoreChange[]): void => {
+      const isUsual = changes.every(isPlain);
+      const isChanged = ({ from: low, to: high }: Rest): boolean =>
+        changes.some(({ sortKey }) => isWithin(sortKey, { low, high }));
+      for (const reader of readers) {
+        const hasRows = reader.runs.get(name);
+        // A reader that is looking for its runs derives its rows later.
+        if (reader.state === 'lost' && hasRows) continue;
+        if (hasRows && isUsual && reader.spans?.some(isChanged) === false) continue;
+        if (reader.state !== 'lost') reader.state = hasRows ? 'changed' : 'lost';
+        this.#changed.add(hasRows && isUsual ? name : OTHER);
+      }
+      if (!this.#isTaking && this.#changed.size > 0) this.#onStale();
+    };
+    const run = { ...observeRun(this.#store, name, onChanges), readers };
+    this.#followed.set(name, run);
+    return run;
+  }
+}

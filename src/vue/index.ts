@@ -1,0 +1,3 @@
+export { useClient, type ClientOptions, type ClientRefs } from './use-client.ts';
+export { useLive, type LiveRefs } from './use-live.ts';
+export { useRing, type RingRefs } from './use-ring.ts';

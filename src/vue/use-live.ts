@@ -1,0 +1,71 @@
+import {
+  computed,
+  shallowRef,
+  toValue,
+  triggerRef,
+  watchEffect,
+  watchSyncEffect,
+  type MaybeRefOrGetter,
+  type Ref,
+} from 'vue';
+import {
+  live,
+  Live,
+  type LiveFunction,
+  type LiveState,
+  type PartitionStore,
+} from '../services/collections/index.ts';
+
+/** The result of `useLive`. */
+export interface LiveRefs<Value> {
+  /** The latest result; undefined before the first. */
+  readonly value: Readonly<Ref<Value | undefined>>;
+  /** What the last run has thrown, or why the rows cannot be read now; null otherwise. */
+  readonly error: Readonly<Ref<unknown>>;
+  /** True until the first run has returned or thrown. */
+  readonly isLoading: Readonly<Ref<boolean>>;
+}
+
+/**
+ * The result of a live function, while the component or effect scope is active. It begins anew when the ring changes, or
+ * reactive state that the function reads before its first `await`. List what it reads later in `dependencies`.
+ *
+ * ```ts
+ * const { value: today } = useLive(client, tx => shifts.in(tx).where({ day: day.value }).all());
+ * ```
+ */
+export function useLive<Value>(
+  ring: MaybeRefOrGetter<PartitionStore | null | undefined>,
+  read: LiveFunction<Value>,
+  dependencies: readonly MaybeRefOrGetter<unknown>[] = [],
+): LiveRefs<Value> {
+  const state = shallowRef<LiveState<Value>>(Live.LOADING);
+  const restart = shallowRef();
+  watchEffect(onCleanup => {
+    const [store] = [toValue(ring), restart.value, ...dependencies.map(one => toValue(one))];
+    state.value = Live.LOADING;
+    if (!store) return;
+    let stopTracking = (): void => {};
+    // The function runs later and often, so each run has an effect of its own, which only notes what the run reads.
+    const tracked: LiveFunction<Value> = tx => {
+      let result: Promise<Value> | undefined;
+      stopTracking();
+      stopTracking = watchSyncEffect(() => {
+        if (result) triggerRef(restart);
+        else result = (async () => await read(tx))();
+      });
+      return result as Promise<Value>;
+    };
+    const source = live(store, tracked);
+    const stop = source.listen(() => (state.value = source.state));
+    onCleanup(() => {
+      stop();
+      stopTracking();
+    });
+  });
+  return {
+    value: computed(() => state.value.value),
+    error: computed(() => state.value.error),
+    isLoading: computed(() => state.value.isLoading),
+  };
+}

@@ -1,0 +1,29 @@
+import { computed, shallowRef, toValue, watchEffect, type MaybeRefOrGetter, type Ref } from 'vue';
+import type { JoinOptions, Tabring } from '../index.ts';
+import { enter, JOINING, keyOf, memberships } from '../kit/memberships.ts';
+
+/** The result of `useRing`. */
+export interface RingRefs {
+  /** The ring; null until the tab has joined. */
+  readonly ring: Readonly<Ref<Tabring | null>>;
+  /** Why the tab could not join; null otherwise. Components that are mounted later try again. */
+  readonly error: Readonly<Ref<unknown>>;
+}
+
+/**
+ * Joins a network, and leaves it after the last component that uses it is unmounted. Components with equal options share
+ * one ring; other options give another ring. Pass null while the options are not known.
+ */
+export function useRing(options: MaybeRefOrGetter<JoinOptions | null | undefined>): RingRefs {
+  const state = shallowRef(JOINING);
+  watchEffect(onCleanup => {
+    const given = toValue(options);
+    state.value = JOINING;
+    if (!given) return;
+    const key = keyOf(given);
+    const show = (): void => void (state.value = memberships.get(key)?.state ?? JOINING);
+    onCleanup(enter(key, { ...given }, show));
+    show();
+  });
+  return { ring: computed(() => state.value.ring), error: computed(() => state.value.error) };
+}

@@ -1,0 +1,247 @@
+import { expect } from 'chai';
+import { allow } from '../../../../src/services/access/gateway/index.ts';
+import { FEATURES } from '../../../../src/services/access/protocol/frames.ts';
+import {
+  live,
+  Live,
+  outbox,
+  type PartitionStore,
+} from '../../../../src/services/collections/index.ts';
+import { shareParts } from '../../../../src/services/collections/live/share-parts.ts';
+import { codeOf } from '../../../../src/kit/errors.ts';
+import { errorOf } from '../../../support/errors.ts';
+import { Club } from '../../access/club.ts';
+import { describeInLabs } from '../labs.ts';
+import { until } from '../tasks.ts';
+import { fill, MODES, open, openRules, statesOf } from './planner.ts';
+
+const SERVED = { rules: (_: unknown, ring: Parameters<typeof openRules>[0]) => openRules(ring) };
+
+for (const { isClient, copies, name } of MODES) {
+  describe(`a live join of ${name}`, () => {
+    const storeOf = async (club: Club): Promise<PartitionStore> =>
+      isClient ? (await club.admit('writer')).client : club.join();
+
+    it('follows what it has read, and only that, and keeps unchanged rows', () =>
+      Club.run(async (club, post) => {
+        const theirs = open(post.ring);
+        await fill(theirs, 3);
+        const store = await storeOf(club);
+        const { board } = open(store, copies);
+        let runCount = 0;
+        const source = live(store, tx => (runCount++, board(tx)));
+        const states = statesOf(source);
+        const names = (): string =>
+          source.state.value?.map(({ lead }) => lead?.name.at(-1)).join('') ?? '';
+        await club.until(() => names() === '012');
+        const [first, second] = source.state.value!;
+        await theirs.people.update(0, { name: 'x' });
+        await club.until(() => names() === 'x12');
+        await theirs.shifts.insert({ id: -1, day: 'mon', leadId: 3, round: 0 });
+        await club.until(() => names() === '3x12');
+        expect(source.state.value![2]).to.equal(second);
+        expect(source.state.value![1]).not.to.equal(first);
+        await theirs.shifts.update(2, { day: 'tue' });
+        await club.until(() => names() === '3x1');
+        const before = runCount;
+        await theirs.people.update(2, { name: 'unread' });
+        await theirs.shifts.update(2, { round: 1 });
+        await club.sim.sleep(2_000);
+        expect([runCount, states.length]).to.deep.equal([before, 4]);
+      }, SERVED));
+
+    it('shows pending edits at once and without a gap, and takes back a refused one', () =>
+      Club.run(async (club, post) => {
+        await fill(open(post.ring), 2);
+        const store = await storeOf(club);
+        const { shifts, people, board } = open(store, copies);
+        const states = statesOf(
+          live(store, async tx => {
+            const today = shifts.in(tx).where({ day: 'mon' });
+            const names = (await board(tx)).map(({ lead }) => lead?.name.at(-1)).join('');
+            return `${names} ${await today.count()} ${(await today.first())?.id}`;
+          }),
+        );
+        await club.until(() => states.length > 0);
+        const edits = [
+          () => people.update(0, { name: 'x' }),
+          () => shifts.insert({ id: 5, day: 'mon', leadId: 0, round: 0 }),
+          () => shifts.delete(0),
+        ];
+        for (const [at, edit] of edits.entries()) {
+          const written = edit();
+          await club.sim.sleep(1);
+          expect(states).to.have.length(at + 2);
+          await written;
+          await club.sim.sleep(2_000);
+        }
+        await errorOf(shifts.insert({ id: 6, day: 'mon', leadId: 1, round: NaN }));
+        await club.sim.sleep(2_000);
+        const shown = states.map(({ value }) => value).filter(value => value !== '1x1 3 1');
+        expect(shown.slice(0, 4)).to.deep.equal(['01 2 0', 'x1 2 0', 'x1x 3 0', '1x 2 1']);
+        expect(states.at(-1)?.value).to.equal('1x 2 1');
+      }, SERVED));
+  });
+}
+
+describeInLabs('a live function', (it, lab) => {
+  it('is a Svelte store, which runs only while it has a subscriber', async () => {
+    const store = await lab.openTab();
+    const { people } = open(store);
+    let runCount = 0;
+    const { subscribe } = live(store, async tx => (runCount++, (await people.in(tx).get(1))?.name));
+    const seen: unknown[] = [];
+    const stop = subscribe(state => seen.push(state));
+    expect(seen).to.deep.equal([Live.LOADING]);
+    await until(() => seen.length === 2);
+    expect(seen[1]).to.deep.equal({ value: undefined, error: null, isLoading: false });
+    stop();
+    await people.insert({ id: 1, name: 'Ann', round: 0 });
+    expect(runCount).to.equal(1);
+    let name: unknown;
+    const again = subscribe(({ value }) => (name = value));
+    await until(() => name === 'Ann');
+    again();
+  });
+
+  it('reports what it throws, keeps its value, and recovers', async () => {
+    const store = await lab.openTab();
+    const { people } = open(store);
+    await people.insert({ id: 1, name: 'Ann', round: 0 });
+    const source = live(store, async tx => {
+      const person = (await people.in(tx).get(1))!;
+      if (person.round === 1) throw new Error('odd');
+      person.name += '!'; // Its own copy.
+      return person.name;
+    });
+    const states = statesOf(source);
+    for (const round of [1, 2, 3]) {
+      await until(() => states.length === round);
+      if (round < 3) await people.update(1, { round });
+    }
+    expect(states.map(({ value, error }) => `${value} ${String(error)}`)).to.deep.equal([
+      'Ann! null',
+      'Ann! Error: odd',
+      'Ann! null',
+    ]);
+  });
+
+  it('refuses writes, foreign collections, and queries without an index', async () => {
+    const [store, other] = [await lab.openTab(), await lab.openTab()];
+    const [{ people }, foreign] = [open(store), open(other)];
+    const all = [
+      // @ts-expect-error -- Its type has no writes either.
+      live(store, tx => people.in(tx).delete(1) as Promise<unknown>),
+      live(store, () => people.delete(1)),
+      live(store, tx => foreign.people.in(tx).get(1)),
+      live(store, tx => people.in(tx).where({ name: 'Ann' }).all()),
+    ].map(source => statesOf<unknown>(source));
+    await until(() => all.every(states => states.length > 0));
+    expect(all.map(([state]) => codeOf(state?.error))).to.deep.equal([
+      ...Array(3).fill('invalid-argument'),
+      'no-index',
+    ]);
+  });
+});
+
+describe('a live function of a client', () => {
+  it('gets only the rows of its scope, and loses them with its rights', () =>
+    Club.run(
+      async (club, post) => {
+        const theirs = open(post.ring);
+        await fill(theirs, 2);
+        await theirs.people.update(1, { round: 1 });
+        const { client, id } = await club.admit('reader');
+        const { board, people } = open(client);
+        const [source, listing] = [
+          live(client, board),
+          live(client, tx => people.in(tx).where({}).all()),
+        ];
+        const [states, refused] = [statesOf(source), statesOf(listing)];
+        await club.until(() => states.length > 0 && refused.length > 0);
+        expect(source.state.value?.map(({ lead }) => lead?.id)).to.deep.equal([0, undefined]);
+        expect(codeOf(listing.state.error)).to.equal('denied');
+        await post.gateway.people.remove(id);
+        await club.until(() => codeOf(source.state.error) === 'denied');
+        expect(source.state.value).to.equal(undefined);
+      },
+      {
+        rules: (_, ring) => {
+          const { shifts, people } = open(ring);
+          return [
+            allow(shifts, { read: 'reader' }),
+            allow(people, { read: () => ({ round: 0 }), list: false }),
+          ];
+        },
+      },
+    ));
+
+  it('keeps its value and shows edits without a link, and then catches up', () =>
+    Club.run(async (club, post) => {
+      const theirs = open(post.ring);
+      await fill(theirs, 2);
+      const { client } = await club.admit('writer');
+      const { board, people } = open(client);
+      const source = live(client, async tx =>
+        (await board(tx)).map(({ lead }) => lead?.name).join(),
+      );
+      statesOf(source);
+      await club.until(() => !source.state.isLoading);
+      post.door.isDown = true;
+      await club.until(() => client.status === 'offline');
+      await theirs.shifts.update(1, { leadId: 2 });
+      void people.update(0, { name: 'Ann' });
+      await club.until(() => source.state.value === 'Ann,person 1');
+      expect(source.state.error).to.equal(null);
+      post.door.isDown = false;
+      await outbox(client).flush();
+      await club.until(() => source.state.value === 'Ann,person 2' && source.state.error === null);
+    }, SERVED));
+
+  it('is refused, like in, by a gateway of an earlier release, whose link stays open', async () => {
+    const all = FEATURES.splice(0, Infinity, 'digests', 'pieces');
+    await Club.run(async club => {
+      const { client } = await club.admit('writer');
+      const { people, board } = open(client);
+      const states = statesOf(live(client, board));
+      await club.until(() => states.length > 0);
+      // This release refuses the list as an earlier one refuses any.
+      const list = people.where({ id: { in: [1] } }).page({ after: 'x' });
+      const codes = [states[0]?.error, await errorOf(list)].map(codeOf);
+      expect([...codes, client.status]).to.deep.equal(['unsupported', 'unsupported', 'online']);
+    }, SERVED).finally(() => FEATURES.splice(0, Infinity, ...all));
+  });
+
+  it('is refused beyond the budget of queries', () =>
+    Club.run(async club => {
+      const { client } = await club.admit('writer');
+      const { shifts } = open(client);
+      const days = Array.from({ length: 2_001 }, (_, day) => String(day));
+      const states = statesOf(
+        live(client, tx => Promise.all(days.map(day => shifts.in(tx).where({ day }).all()))),
+      );
+      await club.until(() => states.length > 0);
+      expect(codeOf(states[0]?.error)).to.equal('too-large');
+    }, SERVED));
+});
+
+describe('the parts of a result', () => {
+  it('are kept in pairs, maps and moved rows, and a cycle stays whole', () => {
+    const make = (ids: number[]) => ({
+      pairs: ids.map(id => ({ shift: { id, at: new Date(id) } })),
+      byId: new Map(ids.map(id => [id, { bytes: Uint8Array.of(id) }])),
+    });
+    const former = make([1, 2]);
+    expect(shareParts(former, make([1, 2]), ['id'])).to.equal(former);
+    const next = shareParts(former, make([3, 2, 1]), ['id']);
+    expect(next).to.deep.equal(make([3, 2, 1]));
+    expect(next.pairs[2]).to.equal(former.pairs[0]);
+    expect(next.byId.get(1)).to.equal(former.byId.get(1));
+    const loop = (): { own?: unknown; row: object } => {
+      const node = { row: { id: 1 } };
+      return Object.assign(node, { own: node });
+    };
+    const shared = shareParts(loop(), loop(), ['id']);
+    expect(shared.own).to.equal(shared);
+  });
+});
