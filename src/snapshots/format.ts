@@ -8,7 +8,7 @@ import { ringTerms } from '../core/ring/ring-message.ts';
 import { fileIdSchema } from '../services/files/keeping/record.ts';
 import { parseLineage } from './lineage-id.ts';
 
-/* The snapshot file. It is a stored format, which docs/operate/backups.md describes: later releases must keep reading it. */
+/* The snapshot file. It is a stored format, which docs/internals/snapshots.md describes: later releases must keep reading it. */
 
 /** Like PNG's signature: programs do not mistake the file for text, and a conversion of line ends is detected. */
 export const MAGIC = Uint8Array.of(0x89, ...utf8ToBytes('tabsnap'), 0x0d, 0x0a, 0x1a, 0x0a);

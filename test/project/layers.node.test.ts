@@ -16,7 +16,7 @@ const INNER = [
 
 /** These may import only the kit, and the public entries of those before them. */
 const OUTER = [
-  ...inSource('services', 'collections objects queues streams files management access'),
+  ...inSource('services', 'files collections objects queues streams management access'),
   ...inSource('apps', 'drive backup sites cache grants'),
   'src/react',
   'src/vue',

@@ -12,13 +12,15 @@ import { CodedError } from '../../kit/errors.ts';
  * - `invalid-invitation`: the invitation is unknown, used up, expired or revoked.
  * - `invalid-proof`: the other end of a link does not have the key of the address.
  * - `last-admin`: a group would have members, but no admin.
- * - `not-found`: there is no such person, device, group or member, or the network has no address yet.
+ * - `no-space`: the gateway's disk, or the network, has no room for an attachment.
+ * - `not-found`: there is no such person, device, group, member or file, or the network has no address yet.
  * - `not-serving`: the gateway has old rules, or waits for `resume`.
  * - `outdated`: the gateway no longer defines this version of the action.
+ * - `over-quota`: an attachment does not fit into the `fileBytes` of its person.
  * - `store-failed`: the browser cannot keep the device's key.
  * - `timeout`: the deadline has passed.
- * - `too-large`: a query has more than 10,000 rows or 32 MiB, an offline copy more than 100,000 rows or 128 MiB, or a
- *   person too many devices, invitations or groups.
+ * - `too-large`: a query has more than 10,000 rows or 32 MiB, an offline copy more than 100,000 rows or 128 MiB, a
+ *   file more than 8 GiB, or a person too many devices, invitations or groups.
  * - `unreachable`: no gateway answers.
  * - `unsent`: `forget` with `force: false` would discard edits.
  * - `unsupported`: only a peer can make this call, the gateway lacks the feature, or the page has no WebCrypto.
@@ -33,9 +35,11 @@ export type AccessErrorCode =
   | 'invalid-invitation'
   | 'invalid-proof'
   | 'last-admin'
+  | 'no-space'
   | 'not-found'
   | 'not-serving'
   | 'outdated'
+  | 'over-quota'
   | 'store-failed'
   | 'timeout'
   | 'too-large'

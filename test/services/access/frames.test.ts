@@ -56,6 +56,17 @@ const CALLS = [
   { type: 'invite', level: 'reader', person: null, label: 'Ann', uses: 1, expiresInMs: 5 },
   { type: 'sync', subscription: 1, keys: ['a'] },
   { type: 'hasMerged', lineage: '1/a' },
+  { type: 'upload', manifest: new Uint8Array(8) },
+  { type: 'uploadPiece', file: 'f'.repeat(64), index: 0, bytes: new Uint8Array(3) },
+  {
+    type: 'download',
+    collection: 'notes',
+    row: 'a',
+    field: 'text',
+    file: 'f'.repeat(64),
+    from: 0,
+    to: 3,
+  },
   ...[
     { type: 'create', label: 'Choir' },
     { type: 'list', all: false },

@@ -19,6 +19,7 @@ import { Groups } from '../groups.ts';
 import { People } from '../people.ts';
 import { VISITOR, type User } from '../protocol/levels.ts';
 import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
+import { FilesOnDemand, type ClientFiles } from './client-files.ts';
 import { Connection, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
 import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
@@ -107,6 +108,8 @@ export class Client extends Resource {
   readonly people: People;
   /** The groups that the user is in, or manages. */
   readonly groups: Groups;
+  /** Saves the files of attachments, and reports their uploads. */
+  readonly files: ClientFiles;
   /** The clock and randomness that collections use. */
   readonly environment: Environment;
   /** Begins the names of this device's databases. Null if it keeps nothing in the browser. */
@@ -114,6 +117,7 @@ export class Client extends Resource {
   readonly #parts: ClientParts;
   readonly #connection: Connection;
   readonly #identity: Identity;
+  readonly #files: FilesOnDemand;
   readonly #listeners: Readonly<Record<EventType, Listeners>>;
   readonly #stops: (() => unknown)[] = [];
   #told: { status: ClientStatus; message: string | undefined; isOutdated: boolean };
@@ -139,6 +143,8 @@ export class Client extends Resource {
     this.groups = new Groups((call, options) =>
       connection.call({ type: 'groups', call, nonce: randomHex(environment, 16) }, options),
     );
+    this.#files = new FilesOnDemand(this, connection);
+    this.files = this.#files.calls;
     this.#parts = parts;
     this.#connection = connection;
     this.#identity = identity;
@@ -223,8 +229,8 @@ export class Client extends Resource {
   }
 
   /**
-   * Tries to send the pending edits. Then it closes the client, and deletes this device's key, outbox and offline
-   * copies. Resolves to the edits that were not committed. The person is not changed.
+   * Tries to send the pending edits. Then it closes the client, and deletes this device's key, outbox, saved files and
+   * offline copies. Resolves to the edits that were not committed. The person is not changed.
    */
   async forget(options: ForgetOptions = {}): Promise<readonly PendingAction[]> {
     const { force = true, timeoutMs = Infinity } = checks.wait(options);
@@ -291,7 +297,7 @@ export class Client extends Resource {
       needsRing,
       device: records && recordsDevice(records, this.environment),
       open: context => {
-        const backend = new RemoteCollection(connection, sender, context);
+        const backend = new RemoteCollection(connection, sender, this.#files, context);
         return async work => work(backend);
       },
       send: (...call) => sender.send(...call),
@@ -301,6 +307,7 @@ export class Client extends Resource {
         return new RemoteWatch(connection, onStale);
       },
       wholeRows: (...call) => wholeRows(connection, ...call),
+      waitingRoom: isNeeded => this.#files.waitingRoom(isNeeded),
       room: name => new RemoteRoom(connection, name, this.device),
       caller: () => ({
         id: this.#user.id ?? '',

@@ -13,6 +13,7 @@ import type { Dialer } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
 import {
   encodeFrame,
+  isFileCall,
   parseGatewayFrame,
   type Answer,
   type Call,
@@ -238,14 +239,16 @@ export class Connection {
     if (!this.#link) return;
     const frame = entry.frame();
     // A gateway closes the link at a call that it does not know.
-    if (frame.type === 'call' && frame.call.type === 'groups' && !this.offers('groups')) {
-      return entry.onError(new AccessError('unsupported', "the gateway's release has no groups"));
+    const feature = frame.type === 'call' && (isFileCall(frame.call) ? 'files' : frame.call.type);
+    if ((feature === 'groups' || feature === 'files') && !this.offers(feature)) {
+      const text = `the gateway's release has no ${feature === 'files' ? 'attachments' : feature}`;
+      return entry.onError(new AccessError('unsupported', text));
     }
     const bytes = encodeFrame(frame);
     if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES) {
       return this.#link.channel.send(bytes);
     }
-    entry.onSending(this.#pieces.send(bytes));
+    entry.onSending(this.#pieces.send(bytes, feature === 'files'));
   }
 
   async #run(): Promise<void> {

@@ -14,5 +14,7 @@ export type {
 export type { Invitation, InviteOptions, NewInvitation, People, Person } from '../people.ts';
 export type { GroupLevel, Level, User } from '../protocol/levels.ts';
 export type { AcceptOptions, Client, DeviceOptions, ForgetOptions } from './client.ts';
+export type { Upload } from './attachments/transfers.ts';
+export type { ClientFiles } from './client-files.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type { ClientStatus } from './connection.ts';

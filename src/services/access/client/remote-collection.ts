@@ -22,8 +22,10 @@ import {
   type SourcePorts,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
+import type { FileCall } from '../../collections/remote/file-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import type { Answer, Call } from '../protocol/frames.ts';
+import type { FilesOnDemand } from './client-files.ts';
 import type { Connection } from './connection.ts';
 import { LiveQuery } from './live-query.ts';
 import { RemoteCopy } from './remote-copy.ts';
@@ -42,12 +44,21 @@ export function needsRing(
 export class RemoteCollection implements Backend {
   readonly #connection: Connection;
   readonly #sender: RemoteSender;
+  readonly #files: FilesOnDemand;
   readonly #context: RowContext;
 
-  constructor(connection: Connection, sender: RemoteSender, context: RowContext) {
+  constructor(
+    connection: Connection,
+    sender: RemoteSender,
+    files: FilesOnDemand,
+    context: RowContext,
+  ) {
     this.#connection = connection;
     this.#sender = sender;
+    this.#files = files;
     this.#context = context;
+    // Now, so that attachments work when the page is offline later. Each use reports a failure.
+    if (context.files[0]) files.load().catch(() => {});
     if (isReopened(context.store, ['remote', context.name, context.validator.version])) return;
     // At once, so that this page sends the writes of earlier visits. If the code fails to load, each write says so.
     withEngine(context.store, engine => engine.declare(context)).catch(() => {});
@@ -82,8 +93,8 @@ export class RemoteCollection implements Backend {
     return new RemoteCopy(this.#connection, this.#context.name, ports);
   }
 
-  file(): never {
-    throw needsRing();
+  async file(call: FileCall): Promise<Blob> {
+    return (await this.#files.load()).read(this.#context, call);
   }
 
   copy(): never {

@@ -1,6 +1,15 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
-import type { Answer, Call, CallOf, Decision } from '../protocol/frames.ts';
+import {
+  isFileCall,
+  type Answer,
+  type Call,
+  type CallOf,
+  type Decision,
+  type FileCall,
+} from '../protocol/frames.ts';
 import { isPerson } from '../protocol/levels.ts';
+import type { FileCalls } from './attachments/file-calls.ts';
+import { loadFileCalls } from './attachments/on-demand.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied } from './failures.ts';
 import { mayAsk } from './registry.ts';
@@ -35,6 +44,7 @@ export class Calls {
   readonly #rows: RowCalls;
   readonly #people = new Semaphore(PEOPLE_CALLS_AT_ONCE);
   readonly #writes = new Semaphore(1);
+  #files: FileCalls | undefined;
 
   constructor(
     services: Services,
@@ -51,6 +61,10 @@ export class Calls {
     const caller = this.#caller;
     try {
       if (isRowCall(call)) return await this.#rows.run(id, call);
+      if (isFileCall(call)) {
+        const { FileCalls } = await loadFileCalls(this.#services.ring);
+        return await (this.#files ??= new FileCalls(this.#services, caller)).run(id, call);
+      }
       const line = isForWrites(call) ? this.#writes : this.#people;
       await line.run(async () => caller.answer(id, await this.#answer(call)), caller.signal);
     } catch (error) {
@@ -58,7 +72,7 @@ export class Calls {
     }
   }
 
-  async #answer(call: Exclude<Call, RowCall>): Promise<Answer> {
+  async #answer(call: Exclude<Call, RowCall | FileCall>): Promise<Answer> {
     const { ring, registry, groups, admissions } = this.#services;
     const caller = this.#caller;
     const { device, signal } = caller;

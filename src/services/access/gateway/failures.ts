@@ -63,6 +63,21 @@ export function denied(): AccessError {
   return new AccessError('denied', 'no rule of the gateway allows this for this user');
 }
 
+/** Whether the ring has refused a write because a partition or its tabs are full. */
+export function isStoreFull(error: unknown): boolean {
+  return codeOf(error) === 'busy' && messageOf(error).includes('the partition is full');
+}
+
+/** An action cannot know whether its caller may attach a file, so this is no mistake of the action. */
+export function isRefusedFile(error: unknown): boolean {
+  return error instanceof AccessError && ['denied', 'no-space', 'over-quota'].includes(error.code);
+}
+
+export function noRoom(): AccessError {
+  const limit = 'it has at most 160,000 records of files, and 10,000 rows with one file';
+  return new AccessError('no-space', `the network has no room for a further attachment: ${limit}`);
+}
+
 /** What a client may know of an error. An error that the gateway cannot name is reported. */
 export function publicFailure(error: unknown, reporter: Reporter): Failure {
   // No text of these two classes contains stored data, unless the application has put it there.

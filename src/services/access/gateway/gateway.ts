@@ -41,7 +41,7 @@ export type GatewayStatus =
 
 export interface GatewayParts extends Pick<
   Services,
-  'ring' | 'version' | 'rules' | 'limits' | 'reporter'
+  'ring' | 'version' | 'rules' | 'fileBytes' | 'limits' | 'reporter'
 > {
   readonly Authority: typeof Authority;
   acceptor(address: string): Acceptor;

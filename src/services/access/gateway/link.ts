@@ -38,6 +38,8 @@ export class Link implements Caller {
   readonly #reads: Budget;
   /** An outbox waits for its offline copies, so these count as writes. */
   readonly #writes: Budget;
+  /** For the pieces of uploads. Their quota bounds them, instead of a rate. */
+  readonly #pieces: Budget;
   /** Each function takes a subscription out of its pool. */
   readonly #charges = new Map<number, () => void>();
   #standing: Standing;
@@ -51,6 +53,8 @@ export class Link implements Caller {
     const { ring, limits } = ports.services;
     this.#reads = new Budget(ring.environment, limits);
     this.#writes = new Budget(ring.environment, limits);
+    const noRates = { callsPerSecond: Infinity, bytesPerSecond: Infinity };
+    this.#pieces = new Budget(ring.environment, { ...limits, ...noRates });
     this.#calls = new Calls(ports.services, this, this.#subscriptions);
   }
 
@@ -138,6 +142,10 @@ export class Link implements Caller {
     this.output.send(frame);
   }
 
+  excuse(byteCount: number): void {
+    this.#ports.flood.excuse(byteCount);
+  }
+
   pace(): Promise<void> {
     return this.#pool.pace();
   }
@@ -158,7 +166,8 @@ export class Link implements Caller {
     const { openCalls } = this.#ports.services.limits;
     const topic =
       call.type === 'sync' ? this.#subscriptions.get(call.subscription)?.topic : undefined;
-    const budget = isForWrites(call) ? this.#writes : this.#budgetOf(topic);
+    const other = call.type === 'uploadPiece' ? this.#pieces : this.#budgetOf(topic);
+    const budget = isForWrites(call) ? this.#writes : other;
     if (budget.callCount >= openCalls) return `a client has at most ${openCalls} open calls`;
     const refusal = budget.take(byteCount);
     if (refusal) return refusal;

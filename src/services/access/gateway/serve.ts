@@ -6,7 +6,7 @@ import { ringAcceptor } from '../channels/ring-acceptor.ts';
 import { simulatedAcceptor } from '../channels/simulated-acceptor.ts';
 import { AccessError, checks } from '../errors.ts';
 import { checkCrypto } from '../protocol/proof.ts';
-import type { GroupOptions, Permission, Rule } from './allow.ts';
+import type { GroupOptions, Permission, Rule, RuleUser } from './allow.ts';
 import { Authority } from './authority.ts';
 import { Gateway, type GatewayParts } from './gateway.ts';
 import { LIMITS } from './limits.ts';
@@ -22,6 +22,11 @@ export interface ServeOptions extends WaitOptions {
   readonly presence?: Readonly<Record<string, Permission<{ readonly group?: string }>>> | undefined;
   /** Who may create groups, and whom their invitations admit. */
   readonly groups?: GroupOptions | undefined;
+  /**
+   * The bytes of attachments that each person may have: a number, or a synchronous function. For a newcomer it is asked
+   * about the inviter, whose quota they share. Default 1 GiB.
+   */
+  readonly fileBytes?: number | ((call: { readonly user: RuleUser }) => number) | undefined;
   /** Gets the errors of rules, actions and listeners, whose texts clients do not see. Default: `reportError`. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -38,7 +43,17 @@ export async function serveWith(
   others: Partial<GatewayParts>,
 ): Promise<Gateway> {
   checks.ring(ring);
-  const { rules, version = 0, presence = {}, groups, onError } = checks.wait(options);
+  const {
+    rules,
+    version = 0,
+    presence = {},
+    groups,
+    fileBytes = 2 ** 30,
+    onError,
+  } = checks.wait(options);
+  if (typeof fileBytes !== 'function' && !(typeof fileBytes === 'number' && fileBytes >= 0)) {
+    throw checks.refusal('fileBytes', 'a number of bytes or a function', fileBytes);
+  }
   checks.integer('version', version, [0, Number.MAX_SAFE_INTEGER]);
   checks.optional('function', { onError });
   checkCrypto();
@@ -55,6 +70,7 @@ export async function serveWith(
     version,
     reporter,
     rules: new Rules(ring, { rules, presence, groups }, reporter),
+    fileBytes,
     limits: LIMITS,
     Authority,
     acceptor: address =>

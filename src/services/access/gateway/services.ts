@@ -3,6 +3,7 @@ import type { Reporter } from '../../../kit/listeners.ts';
 import type { Answer, GatewayFrame } from '../protocol/frames.ts';
 import type { User } from '../protocol/levels.ts';
 import type { Admissions } from './admissions.ts';
+import type { RuleUser } from './allow.ts';
 import type { Authority, Reading } from './authority.ts';
 import { Sections } from './copy-sections.ts';
 import type { GroupRegistry } from './group-registry.ts';
@@ -17,6 +18,7 @@ export interface Services {
   readonly ring: Tabring;
   readonly version: number;
   readonly rules: Rules;
+  readonly fileBytes: number | ((call: { readonly user: RuleUser }) => number);
   readonly limits: Limits;
   readonly reporter: Reporter;
   readonly authority: Authority;
@@ -52,8 +54,10 @@ export interface Caller {
   pace(): Promise<void>;
   /** Runs an allowed read of the ring, when the gateway has room for it. */
   inTurn<T>(read: () => Promise<T>): Promise<T>;
+  /** So many bytes that the client has sent were asked for, and are no flood. */
+  excuse(byteCount: number): void;
   send(frame: GatewayFrame): void;
-  /** Resolves when the channel has taken all frames. Smaller answers may pass them. */
-  answer(id: number, answer: Answer): Promise<void>;
+  /** Resolves when the channel has taken all frames. Smaller answers may pass them, and all pass one that `isFile`. */
+  answer(id: number, answer: Answer & { readonly isFile?: boolean }): Promise<void>;
   refuse(id: number, error: unknown): Promise<void>;
 }

@@ -24,10 +24,11 @@ import {
 import { AccessError, Refusal } from '../errors.ts';
 import { unpack } from '../protocol/arguments.ts';
 import type { CallOf, Decision, WireAction } from '../protocol/frames.ts';
+import { guardAttachments } from './attachments/on-demand.ts';
 import { checkedWork } from './checked-work.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
 import { DeviceReceipts } from './device-receipts.ts';
-import { denied, publicFailure, UnknownField } from './failures.ts';
+import { denied, isRefusedFile, isStoreFull, publicFailure, UnknownField } from './failures.ts';
 import { mayPass, mayWrite, ruleUser } from './rules.ts';
 import type { Caller, Services } from './services.ts';
 
@@ -69,10 +70,14 @@ export class BatchWriter {
     if (!isPerson(user) && !isPerson(await this.#caller.confirm())) {
       return this.#deny(receipts);
     }
-    return this.#commit(receipts).catch((error: unknown) => {
-      this.#reportStall(error);
-      throw error;
-    });
+    const again = (error: unknown): Promise<Outcome> =>
+      isStoreFull(error) ? this.#commit(receipts, true) : Promise.reject(error);
+    return this.#commit(receipts)
+      .catch(again)
+      .catch((error: unknown) => {
+        this.#reportStall(error);
+        throw error;
+      });
   }
 
   /** Needs no transaction: the device was never admitted, or its removal has made its receipts final. */
@@ -86,7 +91,7 @@ export class BatchWriter {
     return { isDenied: verdict === 'open', receipts: entries, results: [], changes: [] };
   }
 
-  async #commit(receipts: DeviceReceipts): Promise<Outcome> {
+  async #commit(receipts: DeviceReceipts, isFull = false): Promise<Outcome> {
     const { ring, authority, reporter } = this.#services;
     const { device, reading, signal } = this.#caller;
     const { person } = this.#batch;
@@ -101,6 +106,7 @@ export class BatchWriter {
           authority.userIn(tx, reading, device, this.#caller.user.id),
           this.#readAhead(tx, actions),
         ]);
+        guardAttachments(this.#services, this.#caller, { tx, user, isFull });
         return { user, changes: recordChanges(tx) };
       },
       admits: ({ user }) => {
@@ -121,7 +127,7 @@ export class BatchWriter {
         // Neither a refusal nor a row that was replaced since its author saw it is a mistake of the action.
         const isMistake =
           this.#called !== null &&
-          !(error instanceof Refusal) &&
+          !(error instanceof Refusal || isRefusedFile(error)) &&
           codeOf(error) !== 'depends-on-rejected';
         if (isMistake) reporter.reportError(error);
         return publicFailure(error, isMistake ? { reportError: () => {} } : reporter);

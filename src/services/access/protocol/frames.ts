@@ -8,7 +8,7 @@ import { LEVELS } from './levels.ts';
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = ['digests', 'pieces', 'in', 'live', 'groups'];
+export const FEATURES: string[] = ['digests', 'pieces', 'in', 'live', 'groups', 'files'];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
@@ -16,6 +16,8 @@ export const IGNORED_COUNT_MAX = 256;
 /** The reads of one live function. They fit a frame together with their digests. */
 export const READS_BYTES_MAX = 1.75 * 2 ** 20;
 const READ_COUNT_MAX = 20_000;
+/** The gateway checks the row and the user again for each window of a file. */
+export const WINDOW_BYTES = 2 ** 20;
 export const BUCKET_COUNT_MAX = 16_384;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -132,7 +134,26 @@ export const groupCallSchema = v.variant('type', [
   kind('leave', { group: id }),
 ]);
 
+const fileId = matching(/^[0-9a-f]{64}$/, 'the id of a file');
+
+/** Only if the gateway offers `files`. */
+const fileCallSchemas = [
+  /** Answered with the next piece to send, or with null when the caller may attach the file. */
+  kind('upload', { manifest: v.instance(Uint8Array) }),
+  kind('uploadPiece', { file: fileId, index: count, bytes: v.instance(Uint8Array) }),
+  /** Answered with the bytes as its items. */
+  kind('download', {
+    collection: name,
+    row: v.union([text(1_024), v.number()]),
+    field: name,
+    file: fileId,
+    from: count,
+    to: count,
+  }),
+] as const;
+
 const callSchema = v.variant('type', [
+  ...fileCallSchemas,
   ...peopleCallSchema.options,
   /** Only if the gateway offers `groups`. */
   kind('groups', { call: groupCallSchema, nonce: anyNonce }),
@@ -256,6 +277,7 @@ export type GatewayFrame = v.InferOutput<typeof gatewayFrameSchema>;
 export type PieceFrame = Extract<ClientFrame, { type: 'piece' | 'got' }>;
 export type Call = v.InferOutput<typeof callSchema>;
 export type CallOf<Type extends Call['type']> = Extract<Call, { type: Type }>;
+export type FileCall = CallOf<'upload' | 'uploadPiece' | 'download'>;
 export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
 export type GroupCall = v.InferOutput<typeof groupCallSchema>;
 export type Topic = v.InferOutput<typeof topicSchema>;
@@ -301,6 +323,10 @@ export type Decision = {
   /** The device's receipts after the batch. */
   readonly receipts: readonly (readonly [lineage: string, receipt: Value])[];
 };
+
+export function isFileCall(call: Call): call is FileCall {
+  return call.type === 'upload' || call.type === 'uploadPiece' || call.type === 'download';
+}
 
 export function encodeFrame(frame: ClientFrame | GatewayFrame): Uint8Array {
   return encode(frame);

@@ -23,3 +23,5 @@ export { RingQuery } from '../ring/queries/ring-query.ts';
 export { unlessOutdated } from '../support/latest-version.ts';
 export { RingWatch } from '../ring/queries/ring-watch.ts';
 export { rowOrderOf } from '../support/query-steps.ts';
+export { onDemand } from '../ring/attachments/on-demand.ts';
+export { attachers, type Attacher } from '../support/attachments.ts';

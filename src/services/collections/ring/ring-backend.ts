@@ -123,14 +123,10 @@ export class RingBackend implements Backend {
     });
     this.#reunion = new Reunion(this.#layout, this.#takeOver, this.#barrier, async () => {
       await this.#rules.audit();
+      this.#keepFiles();
       await this.#recount(false);
     });
-    // If the code fails to load, each read of a file says so.
-    if (declared.files[0])
-      loadPeerFiles(store).then(
-        ({ keepFiles }) => keepFiles(context),
-        () => {},
-      );
+    this.#keepFiles();
   }
 
   /** Any collection of the same ring, also one that this page does not declare. */
@@ -261,6 +257,15 @@ export class RingBackend implements Backend {
     this.#opening = undefined;
     this.#copy?.stop();
     this.#copy = undefined;
+  }
+
+  /** The background work calls it again, in case the code has failed to load, or the files have closed. */
+  #keepFiles(): void {
+    const { files, store, environment } = this.context;
+    if (files.length === 0) return;
+    loadPeerFiles(store)
+      .then(({ keepFiles }) => keepFiles(this.context))
+      .catch((error: unknown) => reportLasting(environment, error));
   }
 
   async #recount(isForced: boolean): Promise<void> {

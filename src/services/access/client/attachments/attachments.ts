@@ -1,0 +1,65 @@
+import { withSignals, withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
+import type { Attachment, PartitionStore } from '../../../collections/index.ts';
+import { withEngine, type RowContext } from '../../../collections/remote/client-side.ts';
+import {
+  readAttachment,
+  type Action,
+  type FileCall,
+} from '../../../collections/remote/file-side.ts';
+import { AccessError, checks } from '../../errors.ts';
+import type { Connection } from '../connection.ts';
+import { SavedFiles } from './saved-files.ts';
+import { Transfers, type Upload } from './transfers.ts';
+import { WaitingRoom } from './waiting-room.ts';
+
+/** The attachments of one client. */
+export interface Attachments {
+  add(blob: Blob, options: WaitOptions): Promise<Attachment>;
+  read(context: RowContext, call: FileCall): Promise<Blob>;
+  /** See `WaitingRoom`. */
+  readonly admit: (action: Action) => Promise<Action>;
+}
+
+export async function openAttachments(
+  store: PartitionStore & { readonly storagePrefix?: string | null },
+  connection: Connection,
+  onUploads: (uploads: readonly Upload[]) => void,
+): Promise<Attachments> {
+  const { environment } = connection;
+  const ports = await withEngine(store, engine => engine.waitingPorts);
+  const saved = new SavedFiles(ports.device, environment);
+  const uploads = new Map<string, Upload>();
+  const transfers = new Transfers(connection, saved, (id, upload) => {
+    if (upload) uploads.set(id, upload);
+    else if (!uploads.delete(id)) return;
+    onUploads([...uploads.values()]);
+  });
+  const prefix = store.storagePrefix;
+  // One tab of the browser sends a file. The others then learn from the gateway that it is there.
+  const upload = (id: string, signal: AbortSignal): Promise<void> =>
+    prefix
+      ? navigator.locks.request(`${prefix}upload/${id}`, { signal }, () =>
+          transfers.upload(id, signal),
+        )
+      : transfers.upload(id, signal);
+  const room = new WaitingRoom({ ...ports, connection, saved, upload });
+  return {
+    admit: action => room.admit(action),
+    async add(blob, options) {
+      if (!(blob instanceof Blob)) throw checks.refusal('the file', 'a Blob or a File', blob);
+      connection.signal.throwIfAborted();
+      return withTimeout(environment, checks.wait(options), AccessError, signal => {
+        const saving = saved.add(blob, signal);
+        ports.device.holdPage?.(saving);
+        return saving;
+      });
+    },
+    read: (context, call) =>
+      readAttachment(context, call, (file, range) =>
+        withSignals([range.signal, connection.signal], signal => {
+          const source = { collection: context.name, row: call.id, field: call.field };
+          return transfers.download(source, file, { ...range, signal });
+        }),
+      ),
+  };
+}

@@ -1,0 +1,142 @@
+import * as v from 'valibot';
+import type { Environment } from '../../../../index.ts';
+import { randomHex } from '../../../../kit/bytes.ts';
+import { slicesOf } from '../../../../kit/chunks.ts';
+import type { Attachment, Device, DiskTransaction } from '../../../collections/remote/file-side.ts';
+import * as format from '../../../files/attachments/manifest-side.ts';
+import type { Bytes } from '../../../files/attachments/manifest-side.ts';
+import { AccessError } from '../../errors.ts';
+
+/*
+ * The files of `add` lie in the database of the outbox, so they last as long as the edits that name them.
+ *
+ *   file/ID         the header; before the id is known, its name is the key
+ *   manifest/KEY
+ *   piece/KEY/INDEX
+ */
+
+/** One transaction stores so many pieces. The outbox waits for it. */
+const SLICE_BYTES = 8 * format.PIECE_BYTES;
+/** A file that no edit names is deleted after this time. */
+const UNUSED_MS = 7 * 86_400_000;
+
+const headerSchema = v.object({
+  name: v.string(),
+  /** Random, so that two tabs that add the same file do not share pieces. */
+  key: v.string(),
+  size: v.number(),
+  atMs: v.number(),
+  isUploaded: v.boolean(),
+});
+
+export type Header = v.InferOutput<typeof headerSchema>;
+
+/** The files that this device has added, and that a gateway may still need. */
+export class SavedFiles {
+  readonly #device: Device;
+  readonly #environment: Environment;
+
+  constructor(device: Device, environment: Environment) {
+    this.#device = device;
+    this.#environment = environment;
+  }
+
+  /** If it rejects, nothing stays stored. */
+  async add(blob: Blob, signal: AbortSignal): Promise<Attachment> {
+    const [environment, { size }] = [this.#environment, blob];
+    if (size > format.FILE_BYTES_MAX) {
+      throw new AccessError('too-large', `a file must have at most 8 GiB, got ${size} bytes`);
+    }
+    const key = randomHex(environment, 8);
+    const draft: Header = { name: key, key, size, atMs: environment.wallMs(), isUploaded: false };
+    await this.#write(async tx => tx.put(`file/${key}`, draft));
+    try {
+      const manifest = format.createManifest(size, await this.#store(blob, key, signal));
+      const id = await format.idOf(manifest, environment);
+      await this.#write(async tx => {
+        const known = await headerIn(tx, id);
+        tx.put(`file/${id}`, { ...draft, name: id, key: known?.key ?? key });
+        if (known) return remove(tx, draft);
+        tx.delete(`file/${key}`);
+        tx.put(`manifest/${key}`, manifest.bytes);
+      });
+      return { id, size };
+    } catch (error) {
+      // If this fails too, a sweep removes the draft.
+      await Promise.allSettled([this.#write(async tx => remove(tx, draft))]);
+      throw error;
+    }
+  }
+
+  header(id: string): Promise<Header | undefined> {
+    return this.#device.transact('readonly', tx => headerIn(tx, id));
+  }
+
+  /** Undefined if the file has been deleted. */
+  manifest({ key }: Header): Promise<Bytes | undefined> {
+    return this.#bytes(`manifest/${key}`);
+  }
+
+  /** Undefined if the file has been deleted. */
+  piece({ key }: Header, index: number): Promise<Bytes | undefined> {
+    return this.#bytes(`piece/${key}/${index}`);
+  }
+
+  markUploaded(id: string): Promise<void> {
+    return this.#write(async tx => {
+      const header = await headerIn(tx, id);
+      if (header) tx.put(`file/${id}`, { ...header, isUploaded: true });
+    });
+  }
+
+  /** Deletes the files that no edit names, if they are uploaded or old. */
+  sweep(named: ReadonlySet<string>): Promise<void> {
+    const oldMs = this.#environment.wallMs() - UNUSED_MS;
+    return this.#write(async tx => {
+      for (const header of await tx.list('file/', 'file0')) {
+        if (!v.is(headerSchema, header) || named.has(header.name)) continue;
+        if (header.isUploaded || header.atMs < oldMs) remove(tx, header);
+      }
+    });
+  }
+
+  /** Returns the hashes of the pieces. */
+  async #store(blob: Blob, key: string, signal: AbortSignal): Promise<Bytes[]> {
+    const hashes: Bytes[] = [];
+    for await (const slice of slicesOf(blob, SLICE_BYTES, this.#environment)) {
+      signal.throwIfAborted();
+      const pieces = Array.from({ length: format.pieceCountOf(slice.length) }, (_, at) =>
+        slice.slice(at * format.PIECE_BYTES, (at + 1) * format.PIECE_BYTES),
+      );
+      const [own] = await Promise.all([
+        Promise.all(pieces.map(piece => format.hashOf(piece, this.#environment))),
+        this.#write(async tx => {
+          pieces.forEach((piece, at) => tx.put(`piece/${key}/${hashes.length + at}`, piece));
+        }),
+      ]);
+      hashes.push(...own);
+    }
+    return hashes;
+  }
+
+  async #bytes(name: string): Promise<Bytes | undefined> {
+    const found = await this.#device.transact('readonly', tx => tx.get(name));
+    return found instanceof Uint8Array ? (found as Bytes) : undefined;
+  }
+
+  #write(work: (tx: DiskTransaction) => Promise<void>): Promise<void> {
+    return this.#device.transact('readwrite', work);
+  }
+}
+
+async function headerIn(tx: DiskTransaction, id: string): Promise<Header | undefined> {
+  const header = await tx.get(`file/${id}`);
+  return v.is(headerSchema, header) ? header : undefined;
+}
+
+function remove(tx: DiskTransaction, { name, key, size }: Header): void {
+  tx.delete(`file/${name}`);
+  tx.delete(`manifest/${key}`);
+  for (let index = 0; index < format.pieceCountOf(size); index++)
+    tx.delete(`piece/${key}/${index}`);
+}

@@ -1,0 +1,153 @@
+import { Semaphore } from '../../../../kit/semaphore.ts';
+import { backoffMs, sleep, withSignals } from '../../../../kit/waiting.ts';
+import {
+  isTransient,
+  type Attachment,
+  type FileRange,
+} from '../../../collections/remote/file-side.ts';
+import { PIECE_BYTES, pieceCountOf, type Bytes } from '../../../files/attachments/manifest-side.ts';
+import { AccessError } from '../../errors.ts';
+import { WINDOW_BYTES, type CallOf } from '../../protocol/frames.ts';
+import type { Connection } from '../connection.ts';
+import type { Header, SavedFiles } from './saved-files.ts';
+
+/** Of all uploads together, and of all downloads. */
+const [PIECES_AT_ONCE, WINDOWS_AT_ONCE] = [8, 4];
+/** The gateway flushes a piece, and now and then runs a transaction. */
+const PIECE_MS = 60_000;
+
+/** A file that this tab is sending to a gateway. */
+export interface Upload extends Attachment {
+  /** The bytes that the gateway has stored. */
+  readonly sentBytes: number;
+}
+
+/** The row through which a file is read. */
+type Source = Pick<CallOf<'download'>, 'collection' | 'row' | 'field'>;
+
+/** Carries files between this device and a gateway. */
+export class Transfers {
+  readonly #connection: Connection;
+  readonly #saved: SavedFiles;
+  readonly #onProgress: (id: string, upload: Upload | null) => void;
+  readonly #pieces = new Semaphore(PIECES_AT_ONCE);
+  readonly #windows = new Semaphore(WINDOWS_AT_ONCE);
+
+  constructor(
+    connection: Connection,
+    saved: SavedFiles,
+    onProgress: (id: string, upload: Upload | null) => void,
+  ) {
+    this.#connection = connection;
+    this.#saved = saved;
+    this.#onProgress = onProgress;
+  }
+
+  /** Outlasts broken links. Rejects with a refusal that is final, or with the reason of the signal. */
+  async upload(id: string, signal: AbortSignal): Promise<void> {
+    const { environment } = this.#connection;
+    try {
+      for (let failureCount = 0; ; failureCount++) {
+        try {
+          return await this.#attempt(id, signal);
+        } catch (error) {
+          if (!isTransient(error) && !signal.aborted) throw error;
+        }
+        if (!signal.aborted) await sleep(environment, backoffMs(environment, failureCount), signal);
+        signal.throwIfAborted();
+      }
+    } finally {
+      this.#onProgress(id, null);
+    }
+  }
+
+  /** The browser can move the finished parts of the `Blob` out of the tab's memory. */
+  async download(source: Source, file: Attachment, range: FileRange): Promise<Blob> {
+    const { from, to, type } = range;
+    const header = await this.#saved.header(file.id);
+    const parts: Blob[] = [];
+    const [first, last] = [Math.floor(from / WINDOW_BYTES), Math.ceil(to / WINDOW_BYTES)];
+    await inOrder(first, last, this.#windows, range.signal, async (index, signal) => {
+      const window = {
+        from: Math.max(from, index * WINDOW_BYTES),
+        to: Math.min(to, (index + 1) * WINDOW_BYTES),
+      };
+      const call = { type: 'download', ...source, file: file.id, ...window } as const;
+      const local = header && (await this.#readSaved(header, window));
+      parts[index - first] = new Blob(local ?? (await this.#fetch(call, signal)));
+    });
+    return new Blob(parts, { type });
+  }
+
+  async #attempt(id: string, given: AbortSignal): Promise<void> {
+    const connection = this.#connection;
+    await connection.reach();
+    const header = await this.#saved.header(id);
+    const manifest = header && (await this.#saved.manifest(header));
+    // Another tab has uploaded and deleted it. In any case, the gateway checks the write.
+    if (!header || !manifest) return;
+    const { size } = header;
+    for (let former = -1; ;) {
+      const { value } = await connection.callOnce({ type: 'upload', manifest }, { signal: given });
+      if (value === null) return this.#saved.markUploaded(id);
+      let sentCount = value as number;
+      if (sentCount <= former) throw new AccessError('busy', 'the gateway has lost the pieces');
+      former = sentCount;
+      const tell = (): void =>
+        this.#onProgress(id, { id, size, sentBytes: Math.min(size, sentCount * PIECE_BYTES) });
+      tell();
+      await inOrder(former, pieceCountOf(size), this.#pieces, given, async (index, signal) => {
+        const bytes = await this.#saved.piece(header, index);
+        if (!bytes && !(await this.#saved.header(id)))
+          throw new AccessError('busy', 'the file is gone');
+        if (!bytes) throw new AccessError('not-found', 'this device has lost a part of the file');
+        const call = { type: 'uploadPiece', file: id, index, bytes } as const;
+        await connection.callOnce(call, { signal, timeoutMs: PIECE_MS });
+        sentCount += 1;
+        tell();
+      });
+    }
+  }
+
+  async #fetch(call: CallOf<'download'>, signal: AbortSignal): Promise<Bytes[]> {
+    const items = (await this.#connection.call(call, { signal })).items as Bytes[];
+    const byteCount = items.reduce((sum, { length }) => sum + length, 0);
+    if (byteCount === call.to - call.from) return items;
+    throw new AccessError('not-found', 'the file is shorter than its row says');
+  }
+
+  /** Undefined if the file is deleted meanwhile. */
+  async #readSaved(
+    header: Header,
+    { from, to }: Pick<FileRange, 'from' | 'to'>,
+  ): Promise<Bytes[] | undefined> {
+    const parts: Bytes[] = [];
+    for (let index = Math.floor(from / PIECE_BYTES); index < pieceCountOf(to); index++) {
+      const [piece, start] = [await this.#saved.piece(header, index), index * PIECE_BYTES];
+      if (!piece) return undefined;
+      parts.push(piece.subarray(Math.max(0, from - start), to - start));
+    }
+    return parts;
+  }
+}
+
+/** Runs `work` for each index, a few at a time. The first failure ends the others. */
+async function inOrder(
+  first: number,
+  end: number,
+  places: Semaphore,
+  given: AbortSignal,
+  work: (index: number, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const failed = new AbortController();
+  await withSignals([given, failed.signal], async signal => {
+    let next = first;
+    const run = async (): Promise<void> => {
+      while (next < end) await places.run(async () => next < end && work(next++, signal), signal);
+    };
+    await Promise.all(Array.from({ length: PIECES_AT_ONCE }, run)).catch((error: unknown) => {
+      failed.abort(error);
+      throw error;
+    });
+  });
+}

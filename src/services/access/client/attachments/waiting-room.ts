@@ -1,0 +1,169 @@
+import { randomHex } from '../../../../kit/bytes.ts';
+import { Semaphore } from '../../../../kit/semaphore.ts';
+import { onAbort, sleep, withSignals } from '../../../../kit/waiting.ts';
+import { idOf, type Failure, type SavedAction } from '../../../collections/remote/client-side.ts';
+import {
+  failureOf,
+  isFileId,
+  isTransient,
+  type Action,
+  type WaitingPorts,
+} from '../../../collections/remote/file-side.ts';
+import type { Connection } from '../connection.ts';
+import { EarlierEdits, scalarsOf } from './edit-order.ts';
+import type { SavedFiles } from './saved-files.ts';
+
+const UPLOADS_AT_ONCE = 3;
+/** Half of the writers that a receipt remembers, so that it forgets none whose action is still in the outbox. */
+const WRITER_COUNT_MAX = 16;
+const RETRY_MS = 1_000;
+
+interface RoomPorts extends WaitingPorts {
+  readonly connection: Connection;
+  readonly saved: SavedFiles;
+  upload(id: string, signal: AbortSignal): Promise<void>;
+}
+
+/** The work for one waiting edit. `outcome` is set when its files are uploaded, or one is refused. */
+interface Job {
+  readonly ending: AbortController;
+  outcome?: { readonly refusal: Failure | null };
+}
+
+/**
+ * Keeps the edits that name a saved file out of the outbox until a gateway has the file. They are saved and shown like
+ * all others. Later edits pass them, unless they concern the same rows.
+ *
+ * 1. A waiting edit has a writer of its own, because a receipt counts each writer's actions in their order.
+ * 2. It leaves the room and enters the outbox in one transaction of the disk, so only one tab moves it.
+ * 3. Every edit ends in the outbox, also one that is refused or withdrawn. Its dependents are rejected as usual.
+ */
+export class WaitingRoom {
+  readonly #ports: RoomPorts;
+  readonly #jobs = new Map<string, Job>();
+  readonly #places = new Semaphore(UPLOADS_AT_ONCE);
+  readonly #lines = new Map<string, { readonly turns: Semaphore; count: number }>();
+  /** The lists of the mirror that the last pass has seen. */
+  #seen: readonly unknown[] = [];
+  /** The files that edits named at the last sweep; null before the first. */
+  #named: ReadonlySet<string> | null = null;
+  #isDue = false;
+  #isRunning = false;
+
+  constructor(ports: RoomPorts) {
+    this.#ports = ports;
+    const { mirror, listeners, connection } = ports;
+    const onChange = (): void => {
+      const lists = [mirror.waiting, mirror.actions, mirror.rejected];
+      if (lists.some((list, at) => list !== this.#seen[at])) this.#wake();
+      this.#seen = lists;
+    };
+    onAbort(connection.signal, listeners.add(onChange));
+    onChange();
+  }
+
+  /** Returns the action as it is to be saved: with `files` if it has to wait. */
+  async admit(action: Action): Promise<Action> {
+    const { mirror, saved, connection } = this.#ports;
+    const ids = [...new Set(scalarsOf(action.args).filter(isFileId))];
+    const headers = await Promise.all(ids.map(id => saved.header(id)));
+    const files = ids.filter((_, at) => headers[at]);
+    if (files.length === 0) {
+      const waiting = [...mirror.waiting, ...mirror.fresh.keys()].filter(one => one.files);
+      if (waiting.length === 0) return action;
+      const earlier = new EarlierEdits(this.#ports.keyOf);
+      for (const one of waiting) earlier.add(one);
+      if (!earlier.isBehind(action)) return action;
+    }
+    const writer = randomHex(connection.environment, 8);
+    return { ...action, creation: action.creation ?? idOf(action), writer, number: 1, files };
+  }
+
+  #wake(): void {
+    this.#isDue = true;
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { environment, signal } = this.#ports.connection;
+    this.#isRunning = true;
+    while (this.#isDue && !signal.aborted) {
+      this.#isDue = false;
+      try {
+        await this.#pass();
+      } catch (error) {
+        if (!isTransient(error)) environment.reportError(error);
+        else if (!signal.aborted) await sleep(environment, RETRY_MS, signal);
+        this.#isDue ||= isTransient(error);
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  async #pass(): Promise<void> {
+    const { mirror, keyOf } = this.#ports;
+    if (!mirror.meta) await mirror.catchUp();
+    const waitingIds = new Set(mirror.waiting.map(idOf));
+    for (const [id, { ending }] of this.#jobs) {
+      if (waitingIds.has(id)) continue;
+      ending.abort();
+      this.#jobs.delete(id);
+    }
+    const earlier = new EarlierEdits(keyOf);
+    let room = WRITER_COUNT_MAX - new Set(mirror.actions.map(({ writer }) => writer)).size;
+    const ready: SavedAction[] = [];
+    for (const action of mirror.waiting) {
+      const { outcome } = earlier.isBehind(action) ? ({} as Job) : this.#jobOf(action);
+      if (outcome && room-- > 0)
+        ready.push({ ...action, ...(outcome.refusal && { refusal: outcome.refusal }) });
+      else earlier.add(action);
+    }
+    if (ready.length > 0) await mirror.release(ready);
+    await this.#sweep();
+  }
+
+  #jobOf(action: Action): Job {
+    const known = this.#jobs.get(idOf(action));
+    if (known) return known;
+    const job: Job = { ending: new AbortController() };
+    this.#jobs.set(idOf(action), job);
+    if (action.files?.length) void this.#upload(action.files, job);
+    else job.outcome = { refusal: null };
+    return job;
+  }
+
+  async #upload(files: readonly string[], job: Job): Promise<void> {
+    const { connection, upload } = this.#ports;
+    await withSignals([job.ending.signal, connection.signal], async signal => {
+      try {
+        for (const id of files) await this.#inTurn(id, () => upload(id, signal), signal);
+        job.outcome = { refusal: null };
+      } catch (error) {
+        if (!signal.aborted) job.outcome = { refusal: failureOf(error) };
+      }
+    });
+    this.#wake();
+  }
+
+  /** Edits that name one file take one place among them. */
+  async #inTurn(id: string, upload: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const line = this.#lines.get(id) ?? { turns: new Semaphore(1), count: 0 };
+    this.#lines.set(id, line);
+    line.count += 1;
+    try {
+      await line.turns.run(() => this.#places.run(upload, signal), signal);
+    } finally {
+      if (--line.count === 0) this.#lines.delete(id);
+    }
+  }
+
+  /** A rejected edit keeps its files, because it may be retried. */
+  async #sweep(): Promise<void> {
+    const { mirror, saved } = this.#ports;
+    const rejected = mirror.rejected.map(({ action }) => action);
+    const all = [...mirror.waiting, ...mirror.actions, ...mirror.fresh.keys(), ...rejected];
+    const named = new Set(all.flatMap(({ files = [] }) => files));
+    if (!this.#named || [...this.#named].some(id => !named.has(id))) await saved.sweep(named);
+    this.#named = named;
+  }
+}

@@ -1,0 +1,242 @@
+import { expect } from 'chai';
+import type { Upload } from '../../../../src/services/access/client/index.ts';
+import { outbox } from '../../../../src/services/collections/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
+import { codeOf } from '../../../support/errors.ts';
+import { usedBytes } from '../../collections/attachments/pin-faults.ts';
+import { Device } from '../copies/device.ts';
+import {
+  ARCHIVE,
+  blobOf,
+  bytesOf,
+  digest,
+  digestOf,
+  openArchive,
+  PIECE_BYTES,
+  withArchive,
+} from './archive.ts';
+
+const savedKeys = ({ disk }: Device): string[] =>
+  [...disk.records.keys()].filter(key => /^(file|manifest|piece|waiting)\//.test(key));
+
+describe('an attachment of a client', () => {
+  it('reaches other clients and peers, whole and in parts', () =>
+    withArchive(async (club, post) => {
+      const [ann, bob] = [await club.admit('writer'), await club.admit('reader')];
+      const [mine, theirs] = [openArchive(ann.client).shared, openArchive(bob.client).shared];
+      const peer = openArchive(await club.join()).shared;
+      for (const size of [0, 2_048, 2_049, PIECE_BYTES, 2 ** 20 + 1]) {
+        const [id, bytes] = [`s${size}`, bytesOf(size)];
+        const file = await ann.client.files.add(new Blob([bytes]));
+        await mine.insert({ id, who: ann.id, file: { ...file, name: 'plan.pdf' } });
+        const [from, to] = [size >> 2, Math.max(0, size - 1)];
+        for (const reader of [mine, theirs, peer]) {
+          expect(await digestOf(club, reader.file(id, 'file')), id).to.equal(digest(bytes));
+          expect(await digestOf(club, reader.file(id, 'file', { from, to }))).to.equal(
+            digest(bytes.slice(from, to)),
+          );
+        }
+      }
+      expect((await theirs.file('s2048', 'file', { type: 'text/plain', to: 1e9 })).type).to.equal(
+        'text/plain',
+      );
+      const file = await (await openFiles(post.ring)).add(bytesOf(5_000, 2));
+      await peer.insert({ id: 'peer', who: '', file });
+      expect(await digestOf(club, theirs.file('peer', 'file'))).to.equal(digest(bytesOf(5_000, 2)));
+    }));
+
+  it('says what is wrong with a call', () =>
+    withArchive(async club => {
+      const { client, id: who } = await club.admit('writer');
+      const { shared } = openArchive(client);
+      const file = await client.files.add(blobOf(10));
+      await shared.insert({ id: 'a', who, file });
+      await shared.insert({ id: 'none', who });
+      const calls = [
+        client.files.add('text' as never),
+        shared.file('a', 'title'),
+        shared.file('a', 'file', { from: 11 }),
+        shared.file('a', 'file', { from: 5, to: 4 }),
+        shared.file('none', 'file'),
+        shared.file('missing', 'file'),
+        shared.insert({ id: 'b', who, file: { ...file, size: 9 } }),
+        shared.insert({ id: 'c', who, file: { id: 'plan.pdf', size: 9 } }),
+      ];
+      expect(await Promise.all(calls.map(codeOf))).to.deep.equal([
+        ...Array<string>(4).fill('invalid-argument'),
+        ...['not-found', 'not-found', 'invalid-row', 'invalid-row'],
+      ]);
+    }));
+
+  it('is shown offline, outlasts a reload, and leaves the device after its commit', () =>
+    withArchive(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      await openArchive(device.client, true).shared.where({}).page({ size: 1 });
+      device.post = null;
+      device.cut();
+      const file = await device.client.files.add(blobOf(600_000));
+      await openArchive(device.client, true).shared.insert({ id: 'a', who: device.id, file });
+      await device.load(false);
+      const { shared } = openArchive(device.client, true);
+      expect(await digestOf(club, shared.file('a', 'file', { from: 7 }))).to.equal(
+        digest(bytesOf(600_000).slice(7)),
+      );
+      expect(outbox(device.client).state.pending.map(({ name }) => name)).to.deep.equal([
+        'shared.insert',
+      ]);
+      // This page declares no collection with files.
+      await device.load(false);
+      device.post = post;
+      await outbox(device.client).flush();
+      expect(await digestOf(club, openArchive(post.ring).shared.file('a', 'file'))).to.equal(
+        digest(bytesOf(600_000)),
+      );
+      await club.until(() => savedKeys(device).length === 0);
+    }));
+
+  it('resumes after broken links and a reload, and sends few pieces twice', () =>
+    withArchive(async (club, post) => {
+      const size = 24 * PIECE_BYTES;
+      const device = await Device.admit(club, post, 'writer');
+      device.bytesPerMs = 500;
+      await device.load(false);
+      const file = await device.client.files.add(blobOf(size));
+      await openArchive(device.client).clerk.file({ id: 'a', file }).saved;
+      for (const [at, share] of [0.3, 0.6, 0.8].entries()) {
+        await club.until(() => device.sentBytes > share * size);
+        await (at === 1 ? device.load(false) : device.cut());
+      }
+      const shown: Upload[] = [];
+      device.client.files.observe(uploads => shown.push(...uploads));
+      await outbox(device.client).flush();
+      expect(device.sentBytes).to.be.within(size, size + 6 * PIECE_BYTES);
+      expect(shown.at(-1)).to.deep.equal({ ...file, sentBytes: size });
+      const reading = openArchive(device.client).shared.file('a', 'file');
+      await club.until(() => device.receivedBytes > size / 2);
+      device.cut();
+      expect(await digestOf(club, reading)).to.equal(digest(bytesOf(size)));
+      expect(await usedBytes(post.ring)).to.deep.equal({ [device.id]: size });
+    }));
+
+  it('resumes from a checkpoint after the gateway has restarted, on a line of any speed', () =>
+    withArchive(async (club, post) => {
+      const size = 80 * PIECE_BYTES; // More than a flood may have.
+      const device = await Device.admit(club, post, 'writer');
+      const file = await device.client.files.add(blobOf(size));
+      const { committed } = openArchive(device.client).clerk.file({ id: 'a', file });
+      const restarted = new Promise<void>(resolve =>
+        device.client.files.observe(([one]) => one && one.sentBytes > size / 2 && resolve()),
+      );
+      await restarted;
+      await post.gateway.close();
+      device.post = await club.serve(post.ring, ARCHIVE);
+      expect(await committed).to.equal('filed a');
+      expect(device.sentBytes).to.be.within(size, 1.4 * size);
+    }));
+
+  it('is kept by other peers before its row exists', () =>
+    withArchive(async (club, post) => {
+      const others = [
+        await club.serve(await club.join(), ARCHIVE),
+        await club.serve(await club.join(), ARCHIVE),
+      ];
+      await club.sim.sleep(40_000);
+      const ann = await club.admit('writer', { via: [post] });
+      const file = await ann.client.files.add(blobOf(700_000));
+      await openArchive(ann.client).shared.insert({ id: 'a', who: ann.id, file });
+      for (const { ring } of others)
+        expect(await (await openFiles(ring)).has(file.id)).to.equal(true);
+      club.crash(post);
+      const bob = await club.admit('reader', { via: others });
+      expect(await digestOf(club, openArchive(bob.client).shared.file('a', 'file'))).to.equal(
+        digest(bytesOf(700_000)),
+      );
+    }));
+});
+
+describe('an edit that waits for its file', () => {
+  for (const offline of [false, true]) {
+    it(`is passed by other edits, but not by those of its row (offline: ${offline})`, () =>
+      withArchive(async (club, post) => {
+        club.bytesPerMs = 100;
+        const { client, id: who } = await club.admit('writer');
+        const { shared, folders, clerk } = openArchive(client, offline);
+        const there = openArchive(post.ring).shared;
+        await folders.insert({ id: 'f' });
+        const [large, small] = [
+          await client.files.add(blobOf(3e6)),
+          await client.files.add(blobOf(100)),
+        ];
+        const writes = [
+          shared.insert({ id: 'a', who, file: large, title: 'first' }),
+          shared.update('a', { title: 'second' }),
+          shared.insert({ id: 'doomed', who, file: large, folder: 'f' }),
+          folders.delete('f'),
+          clerk.file({ id: 'b', file: large }).committed,
+          shared.update('b', { title: 'filed' }),
+        ];
+        await club.sim.sleep(3_000);
+        await shared.insert({ id: 'plain', who });
+        await shared.insert({ id: 'small', who, file: small });
+        await club.until(() => there.get('small'), 15_000);
+        expect((await there.where({}).all()).map(({ id }) => id)).to.deep.equal(['plain', 'small']);
+        if (offline) expect((await shared.get('a'))?.title).to.equal('second');
+        await Promise.all(writes);
+        await outbox(client).flush();
+        expect(
+          (await there.where({}).all()).map(({ id, title = '' }) => `${id} ${title}`),
+        ).to.deep.equal(['a second', 'b filed', 'plain ', 'small ']);
+        expect(outbox(client).state).to.deep.include({ pending: [], rejected: [] });
+      }));
+  }
+
+  it('is withdrawn together with its dependents and its upload', () =>
+    withArchive(async (club, post) => {
+      club.bytesPerMs = 100;
+      const { client, id: who } = await club.admit('writer');
+      const [{ shared }, box] = [openArchive(client, true), outbox(client)];
+      let uploads: readonly Upload[] = [];
+      client.files.observe(latest => (uploads = latest));
+      await shared.insert({ id: 'a', who, file: await client.files.add(blobOf(3e6)) });
+      await shared.update('a', { title: 'later' });
+      await club.until(() => uploads.length > 0);
+      expect(await box.cancel(box.state.pending[0]!.id)).to.equal(true);
+      await box.flush();
+      expect(box.state.rejected.map(({ error }) => error.code)).to.deep.equal([
+        'cancelled',
+        'depends-on-rejected',
+      ]);
+      expect([uploads, await openArchive(post.ring).shared.get('a')]).to.deep.equal([
+        [],
+        undefined,
+      ]);
+    }));
+
+  it('commits once among more of its kind than a receipt remembers', () =>
+    withArchive(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      device.post = null;
+      device.cut();
+      const { clerk } = openArchive(device.client);
+      const calls = [];
+      for (let at = 0; at < 40; at++) {
+        calls.push(
+          clerk.file({ id: `r${at}`, file: await device.client.files.add(blobOf(20 + at)) })
+            .committed,
+        );
+      }
+      device.post = post;
+      expect(await Promise.all(calls)).to.deep.equal(calls.map((_, at) => `filed r${at}`));
+    }));
+
+  it('is reported by forget', () =>
+    withArchive(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      device.post = null;
+      device.cut();
+      const file = await device.client.files.add(blobOf(10));
+      await openArchive(device.client).clerk.file({ id: 'a', file }).saved;
+      expect(await codeOf(device.client.forget({ force: false }))).to.equal('unsent');
+      expect((await device.client.forget()).map(({ name }) => name)).to.deep.equal(['clerk.file']);
+    }));
+});
