@@ -10,9 +10,10 @@ type Props = SectionProps & { readonly client: Client };
 type Attempt = { readonly title: string; readonly outcome?: string };
 
 /** Calls that anyone could make from the browser's console. Nothing in this page stops them. */
-function forbiddenCalls({ client, db, user }: Props): Record<string, () => Promise<unknown>> {
-  const forged = { who: CLUB, at: new Date().toISOString(), text: 'Forged' };
+function forbiddenCalls({ client, db, club, user }: Props): Record<string, () => Promise<unknown>> {
+  const forged = { club, who: CLUB, at: new Date().toISOString(), text: 'Forged' };
   const allDay = {
+    club,
     who: user.id,
     room: 'Hall',
     day: today(),
@@ -25,11 +26,15 @@ function forbiddenCalls({ client, db, user }: Props): Record<string, () => Promi
       committed(client, id => db.bookings.insert({ ...allDay, id })),
     'Post under another name': () =>
       committed(client, id => db.comments.insert({ ...forged, id, hasPhoto: false })),
+    'Post in a foreign club': () =>
+      committed(client, id =>
+        db.comments.insert({ ...forged, id, club: 'f'.repeat(24), who: user.id, hasPhoto: false }),
+      ),
     'Write into another person’s notes': () =>
       committed(client, id => db.notes.insert({ ...forged, id })),
     'List all photos': () => db.photos.where({}).all(),
     ...(user.level !== 'admin' && {
-      'Become an admin': () => client.people.setLevel(user.id, 'admin'),
+      'Become an admin': () => client.groups.setLevel(club, user.id, 'admin'),
     }),
   };
 }

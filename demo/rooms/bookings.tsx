@@ -29,9 +29,9 @@ export function Bookings(props: SectionProps) {
   );
 }
 
-function Room({ db, user, room, day }: SectionProps & Pick<Wish, 'room' | 'day'>) {
+function Room({ db, club, user, room, day }: SectionProps & Pick<Wish, 'room' | 'day'>) {
   const { run, problem } = useChanges();
-  const state = useRows(db.bookings.where({ room, day }).orderBy('from'));
+  const state = useRows(db.bookings.where({ club, room, day }).orderBy('from'));
   return (
     <section aria-label={room}>
       <h3>{room}</h3>
@@ -58,12 +58,13 @@ function Room({ db, user, room, day }: SectionProps & Pick<Wish, 'room' | 'day'>
   );
 }
 
-function BookingForm({ db, day }: SectionProps & { day: string }) {
+function BookingForm({ db, club, day }: SectionProps & { day: string }) {
   const [room, setRoom] = useState<Wish['room']>('Hall');
   const [[from, to], setHours] = useState<[number, number]>([10, 12]);
   const { submit, problem } = useChanges();
   const onSubmit = submit(
-    title => db.club.book({ id: newId(), room, day, from, to, title: title || 'Meeting' }).saved,
+    title =>
+      db.club.book({ id: newId(), club, room, day, from, to, title: title || 'Meeting' }).saved,
   );
   const options = (hours: number[]) =>
     hours.map(hour => (

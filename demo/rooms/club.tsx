@@ -1,4 +1,12 @@
-import { Fragment, useCallback, useEffect, useMemo, useRef, useSyncExternalStore } from 'react';
+import {
+  Fragment,
+  useCallback,
+  useEffect,
+  useMemo,
+  useRef,
+  useState,
+  useSyncExternalStore,
+} from 'react';
 import type { Client, Person } from 'tabring/client';
 import type { RingPeople } from 'tabring/client/elements';
 import { Presence, type PendingAction } from 'tabring/collections';
@@ -8,6 +16,7 @@ import { peerName } from 'tabring/elements';
 import { useOutbox, usePresence } from 'tabring/react';
 import { Attempts } from './attempts.tsx';
 import { Bookings } from './bookings.tsx';
+import { Clubs, useClub } from './clubs.tsx';
 import { Comments } from './comments.tsx';
 import { openDb } from './data.ts';
 import { asAnotherPerson, HostBar, LinkHint } from './guests.tsx';
@@ -25,6 +34,7 @@ const VERBS: Readonly<Record<string, string>> = {
   'club.book': 'Book',
   'club.addPhoto': 'Add a photo',
   'bookings.delete': 'Delete a booking',
+  'clubs.insert': 'Name a club',
   'comments.insert': 'Post',
   'comments.delete': 'Delete a comment',
   'notes.insert': 'Add the note',
@@ -50,17 +60,19 @@ function useField<T>(client: Client, type: Parameters<Client['on']>[0], read: ()
 
 /** The same page serves the host and the guests. */
 export function Club({ client, link, isHost }: ClubProps) {
-  const { id, level } = useField(client, 'userchange', () => client.user);
+  const user = useField(client, 'userchange', () => client.user);
+  const [club, choose] = useClub(user);
+  const [{ id }, level] = [user, user.groups[club ?? '']];
   const error = useField(client, 'statuschange', () => client.error);
   const isOutdated = useField(client, 'outdated', () => client.isOutdated);
   // Also after a removal, when the outbox still has to learn which changes were saved.
   const db = useMemo(() => (id === null ? null : openDb(client)), [client, id]);
   const { pending, rejected } = useOutbox(db && client);
-  const isMember = db !== null && id !== null && level !== 'visitor';
+  const isMember = db !== null && id !== null && club !== undefined && level !== undefined;
   return (
     <>
-      {isHost && level === 'admin' && <HostBar client={client} link={link} />}
-      <ring-invitation client={client} className={isMember ? '' : 'panel'}>
+      {isHost && club && level === 'admin' && <HostBar client={client} club={club} link={link} />}
+      <ring-invitation client={client} className={id === null || user.isRemoved ? 'panel' : ''}>
         <button
           slot="joined"
           className="button quiet"
@@ -76,7 +88,12 @@ export function Club({ client, link, isHost }: ClubProps) {
           <small>Last attempt: {error.message}</small>
         </p>
       )}
-      {isMember && <Member client={client} link={link} db={db} user={{ id, level }} />}
+      {db && !user.isRemoved && (
+        <Clubs client={client} db={db} user={user} club={club} onChoose={choose} />
+      )}
+      {isMember && (
+        <Member key={club} client={client} link={link} db={db} club={club} user={{ id, level }} />
+      )}
       {!isMember && pending.length + rejected.length > 0 && (
         <ring-outbox client={client} describe={describeAction} />
       )}
@@ -85,8 +102,11 @@ export function Club({ client, link, isHost }: ClubProps) {
 }
 
 function Member({ client, link, ...section }: ClubProps & SectionProps) {
-  const { id, level } = section.user;
-  const present = usePresence(useMemo(() => new Presence(client, 'club', null), [client]));
+  const [{ club }, { id, level }] = [section, section.user];
+  const [hasDevices, showDevices] = useState(false);
+  const present = usePresence(
+    useMemo(() => new Presence(client, `club/${club}`, null), [client, club]),
+  );
   const others = [...new Set(present.flatMap(({ user }) => (user && user !== id ? user : [])))];
   const people = useRef<RingPeople>(null);
   // A newcomer shows in the presence before the element reads its list again.
@@ -111,10 +131,25 @@ function Member({ client, link, ...section }: ClubProps & SectionProps) {
           <Comments {...section} />
         </div>
         <div>
-          <section className="panel" aria-label="People">
-            <h2>{level === 'admin' ? 'People' : 'Your devices'}</h2>
-            <ring-people ref={people} client={client} link={link} describe={describePerson} />
-            <LinkHint />
+          <section className="panel" aria-label="Members">
+            <h2>Members</h2>
+            <ring-people
+              ref={people}
+              client={client}
+              group={club}
+              link={link}
+              describe={describePerson}
+            />
+            {(level === 'admin' || hasDevices) && <LinkHint />}
+            <details
+              className="devices"
+              onToggle={({ currentTarget }) => showDevices(currentTarget.open)}
+            >
+              <summary>
+                {client.user.level === 'admin' ? 'People and devices of all clubs' : 'Your devices'}
+              </summary>
+              {hasDevices && <ring-people client={client} link={link} describe={describePerson} />}
+            </details>
           </section>
           <Notes {...section} />
           <Attempts {...section} client={client} />

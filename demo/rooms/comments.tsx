@@ -13,8 +13,8 @@ import {
 
 const PHOTO_PIXELS = 1_000;
 
-export function Comments({ db, user }: SectionProps) {
-  const { state, more } = useList(db.comments.where({}).orderBy('at', { reverse: true }));
+export function Comments({ db, club, user }: SectionProps) {
+  const { state, more } = useList(db.comments.where({ club }).orderBy('at', { reverse: true }));
   const { run, submit, problem } = useChanges();
   return (
     <section className="panel" aria-label="Comments">
@@ -22,7 +22,7 @@ export function Comments({ db, user }: SectionProps) {
       {user.level !== 'reader' && (
         <form
           onSubmit={submit((text, fields) =>
-            addComment(db, { who: user.id, text }, fields.get('photo') as File),
+            addComment(db, { club, who: user.id, text }, fields.get('photo') as File),
           )}
         >
           <TextField label="Comment" />
@@ -75,14 +75,14 @@ function Photo({ db, id }: { db: Db; id: string }) {
 
 async function addComment(
   db: Db,
-  { who, text }: Pick<Comment, 'who' | 'text'>,
+  { club, who, text }: Pick<Comment, 'club' | 'who' | 'text'>,
   file: File,
 ): Promise<void> {
   const id = newId();
   const hasPhoto = file.name !== '';
   // The outbox commits in order, so nobody sees the comment before its photo.
-  if (hasPhoto) await db.club.addPhoto({ id, bytes: await scaled(file) }).saved;
-  await db.comments.insert({ id, who, at: new Date().toISOString(), text, hasPhoto });
+  if (hasPhoto) await db.club.addPhoto({ id, club, bytes: await scaled(file) }).saved;
+  await db.comments.insert({ id, club, who, at: new Date().toISOString(), text, hasPhoto });
 }
 
 async function deleteComment({ comments, photos }: Db, { id, hasPhoto }: Comment): Promise<void> {

@@ -4,7 +4,7 @@ import type { Tabring } from 'tabring';
 import * as v from 'valibot';
 
 /** Raise it with every change of the rules or the actions. */
-export const VERSION = 1;
+export const VERSION = 2;
 /** The author of the samples, which a peer writes. */
 export const CLUB = 'peer';
 export const ROOMS = ['Hall', 'Library', 'Workshop'] as const;
@@ -20,57 +20,73 @@ const BYTES = v.pipe(
   v.check(bytes => bytes.length <= PHOTO_BYTES_MAX),
 );
 
-export const WISH = v.object({
-  id: ID,
-  room: v.picklist(ROOMS),
-  day: v.pipe(v.string(), v.isoDate()),
-  from: HOUR,
-  to: HOUR,
-  title: TEXT,
-});
-export const NEW_PHOTO = v.object({ id: ID, bytes: BYTES });
-const BOOKING = v.object({ ...WISH.entries, who: ID });
-const PHOTO = v.object({ ...NEW_PHOTO.entries, who: ID });
-const NOTE = v.object({ id: ID, who: ID, at: TIME, text: TEXT });
-/** A comment's photo has the comment's id. */
-const COMMENT = v.object({ ...NOTE.entries, hasPhoto: v.boolean() });
+/** Rows and edits from before there were clubs name none. They belong to `firstClub`, which only the host knows. */
+export function schemasOf(firstClub: string) {
+  const common = { id: ID, club: v.optional(ID, firstClub) };
+  const wish = v.object({
+    ...common,
+    room: v.picklist(ROOMS),
+    day: v.pipe(v.string(), v.isoDate()),
+    from: HOUR,
+    to: HOUR,
+    title: TEXT,
+  });
+  const newPhoto = v.object({ ...common, bytes: BYTES });
+  const note = v.object({ ...common, who: ID, at: TIME, text: TEXT });
+  /** A comment's photo has the comment's id. */
+  const comment = v.object({ ...note.entries, hasPhoto: v.boolean() });
+  return { wish, newPhoto, note, comment };
+}
 
-export type Wish = v.InferOutput<typeof WISH>;
-export type Comment = v.InferOutput<typeof COMMENT>;
+type Output<Name extends keyof Schemas> = v.InferOutput<Schemas[Name]>;
+type Schemas = ReturnType<typeof schemasOf>;
+
+export type Wish = Output<'wish'>;
+export type Comment = Output<'comment'>;
 export type Db = ReturnType<typeof openDb>;
 
-/** The same definitions serve the gateway, on its ring, and every client. */
-export function openDb(store: Tabring | Client) {
+/** The same definitions serve the gateway, on its ring, and every client. Each club is a group. */
+export function openDb(store: Tabring | Client, firstClub = '') {
+  const schemas = schemasOf(firstClub);
+  const clubs = collection(store, 'clubs', {
+    row: v.object({ id: ID, name: TEXT }),
+    offline: true,
+  });
   const bookings = collection(store, 'bookings', {
-    row: BOOKING,
-    indexes: { byRoom: ['room', 'day', 'from'] },
+    row: v.object({ ...schemas.wish.entries, who: ID }),
+    indexes: { byRoom: ['club', 'room', 'day', 'from'] },
     offline: true,
   });
   const comments = collection(store, 'comments', {
-    row: COMMENT,
-    indexes: { byTime: ['at'] },
+    row: schemas.comment,
+    indexes: { byTime: ['club', 'at'] },
     offline: true,
   });
-  const photos = collection(store, 'photos', { row: PHOTO });
+  const photos = collection(store, 'photos', {
+    row: v.object({ ...schemas.newPhoto.entries, who: ID }),
+  });
   const notes = collection(store, 'notes', {
-    row: NOTE,
-    indexes: { mine: ['who', 'at'] },
+    row: schemas.note,
+    indexes: { mine: ['club', 'who', 'at'] },
     offline: true,
   });
   const club = actions(store, 'club', {
     async book(tx, wish: Wish, { user }) {
       const { room, day, from, to } = wish;
       if (from >= to) throw new Refusal('A booking must end after it begins.');
-      const others = await bookings.in(tx).where({ room, day }).all();
+      const others = await bookings
+        .in(tx)
+        .where({ club: wish.club ?? firstClub, room, day })
+        .all();
       if (others.some(other => other.from < to && from < other.to)) {
         throw new Refusal(`The ${room} is taken at that time.`);
       }
       await bookings.in(tx).insert({ ...wish, who: user.id });
     },
-    addPhoto: (tx, photo: v.InferOutput<typeof NEW_PHOTO>, { user }) =>
+    addPhoto: (tx, photo: Output<'newPhoto'>, { user }) =>
       photos.in(tx).insert({ ...photo, who: user.id }),
   });
-  return { bookings, comments, photos, notes, club };
+  return { clubs, bookings, comments, photos, notes, club };
 }
 
 export function newId(): string {

@@ -14,15 +14,15 @@ export function asAnotherPerson(link: string): string {
   return url.href;
 }
 
-export function HostBar({ client, link }: { client: Client; link: string }) {
+export function HostBar({ client, club, link }: { client: Client; club: string; link: string }) {
   const { run, problem } = useChanges();
   return (
     <div className="host">
-      <button className="button" onClick={() => run(openGuest(client, link))}>
+      <button className="button" onClick={() => run(openGuest(client, club, link))}>
         Open a guest’s window
       </button>
       <p className="hint">
-        Then remove the guest under People
+        Then remove the guest under Members
         {signaling && ', or close this tab and let the guest work offline'}.
       </p>
       {problem}
@@ -30,7 +30,7 @@ export function HostBar({ client, link }: { client: Client; link: string }) {
   );
 }
 
-async function openGuest(client: Client, link: string): Promise<void> {
+async function openGuest(client: Client, club: string, link: string): Promise<void> {
   // Before the invitation exists, because browsers open windows only right after a click.
   const guest = open('', '_blank', 'popup,width=560,height=800');
   if (!guest) {
@@ -39,7 +39,7 @@ async function openGuest(client: Client, link: string): Promise<void> {
     );
   }
   try {
-    const { secret } = await client.people.invite({ level: 'writer' });
+    const { secret } = await client.groups.invite(club, { level: 'writer' });
     guest.location.replace(invitationLink(asAnotherPerson(link), secret));
   } catch (error) {
     guest.close();

@@ -4,7 +4,7 @@ import { RingStatusElement } from 'tabring/elements';
 import type { Gateway } from 'tabring/gateway';
 import type { PageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
-import { CLUB, openDb, today } from './data.ts';
+import { firstClub } from './first-club.ts';
 import { serveRooms } from './rules.ts';
 
 /** A trusted tab: a peer of the ring, a gateway, and a client of that gateway. */
@@ -40,40 +40,29 @@ export async function startHost(options: PageOptions, device?: string): Promise<
   });
   find('ring-status', RingStatusElement).ring = ring;
   // oxlint-disable-next-line no-console -- The gateway goes on after these errors, such as a lost signaling server.
-  const gateway = await serveRooms(ring, console.warn);
-  // Two tabs that open together must not both make this browser's device an admin.
+  const onError = console.warn;
+  // Two tabs that open together must not both found a club, or make this browser's device an admin.
   return navigator.locks.request(`rooms start ${options.network}`, async () => {
-    if (gateway.status === 'no-address') await addSamples(ring);
+    const club = await firstClub(ring, onError);
+    const gateway = await serveRooms(ring, club, onError);
     const { address } = await gateway.create();
-    const client = await (device ? gateway.connect({ device }) : connectAdmin(gateway));
+    const client = await (device ? gateway.connect({ device }) : connectAdmin(gateway, club));
     return { client, address };
   });
 }
 
 /** A peer can always invite an admin, also after another admin has removed the host. */
-async function connectAdmin(gateway: Gateway): Promise<Client> {
+async function connectAdmin(gateway: Gateway, club: string): Promise<Client> {
   let client = await gateway.connect();
   if (client.user.isRemoved) {
     await client.forget();
     client = await gateway.connect();
   }
   if (client.user.id === null) await client.accept(await gateway.invite({ level: 'admin' }));
+  const { id, groups } = client.user;
+  if (id !== null && Object.keys(groups).length === 0) {
+    await gateway.groups.setLevel(club, id, 'admin');
+    await client.groups.list(); // Its answer follows the new user.
+  }
   return client;
-}
-
-function addSamples(ring: Tabring): Promise<void> {
-  const { bookings, comments } = openDb(ring);
-  const common = { who: CLUB, day: today() };
-  const text = 'Welcome. The key to the Workshop hangs beside the kitchen door.';
-  return ring.transaction(async tx => {
-    await bookings
-      .in(tx)
-      .put({ ...common, id: 'choir', room: 'Hall', from: 18, to: 20, title: 'Choir practice' });
-    await bookings
-      .in(tx)
-      .put({ ...common, id: 'repair', room: 'Workshop', from: 14, to: 17, title: 'Repair café' });
-    await comments
-      .in(tx)
-      .put({ id: 'welcome', who: CLUB, at: new Date().toISOString(), text, hasPhoto: false });
-  });
 }

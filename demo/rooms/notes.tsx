@@ -1,13 +1,13 @@
 import { newId } from './data.ts';
 import { Item, ListHint, TextField, useChanges, useList, type SectionProps } from './parts.tsx';
 
-export function Notes({ db, user }: SectionProps) {
+export function Notes({ db, club, user }: SectionProps) {
   const { state, more } = useList(
-    db.notes.where({ who: user.id }).orderBy('at', { reverse: true }),
+    db.notes.where({ club, who: user.id }).orderBy('at', { reverse: true }),
   );
   const { run, submit, problem } = useChanges();
   const add = (text: string) =>
-    db.notes.insert({ id: newId(), who: user.id, at: new Date().toISOString(), text });
+    db.notes.insert({ id: newId(), club, who: user.id, at: new Date().toISOString(), text });
   return (
     <section className="panel" aria-label="Private notes">
       <h2>Private notes</h2>

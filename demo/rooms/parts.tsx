@@ -1,5 +1,5 @@
 import { useState, type FormEvent, type ReactNode } from 'react';
-import type { Level } from 'tabring/client';
+import type { GroupLevel } from 'tabring/client';
 import type { Query } from 'tabring/collections';
 import { peerColour, peerName } from 'tabring/elements';
 import { useRows } from 'tabring/react';
@@ -9,7 +9,10 @@ import { CLUB, type Db } from './data.ts';
 /** What each section of the page gets. */
 export interface SectionProps {
   readonly db: Db;
-  readonly user: { readonly id: string; readonly level: Level };
+  /** The id of the club that is shown. */
+  readonly club: string;
+  /** Its level is the one in that club. */
+  readonly user: { readonly id: string; readonly level: GroupLevel };
 }
 
 let savingCount = 0;
@@ -59,7 +62,7 @@ export function TextField({ label }: { label: string }) {
 
 /** A person's name is derived from the id, which the gateway has checked. */
 export function Name({ id }: { id: string }) {
-  if (id === CLUB) return <b>The club</b>;
+  if (id === CLUB) return <b>The host</b>;
   return <b style={{ color: peerColour(id) }}>{peerName(id)}</b>;
 }
 

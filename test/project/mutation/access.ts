@@ -65,7 +65,7 @@ export const accessArea: Area = {
         why: 'The thief of a removed device comes back with a link that it has issued.',
       },
     },
-    'src/services/access/gateway/admissions.ts': {
+    'src/services/access/gateway/records.ts': {
       'invitation-outlives-issuer': {
         source: `if (device === null) return true;`,
         replacement: `return true;`,

@@ -57,6 +57,7 @@ describe('the elements of a client', () => {
     // The ring has no signaling server, which the gateway reports.
     gateway = await serve(ring, {
       rules: [],
+      groups: { create: 'reader', newcomers: true },
       onError: error => void expect(error).to.include({ code: 'unreachable' }),
     });
     await gateway.create();
@@ -189,6 +190,52 @@ describe('the elements of a client', () => {
       await shows('reader, you');
       expect(text()).not.to.include('Seat');
       await gateway.people.remove(client.user.id!);
+      await until(() => text() === '');
+    });
+
+    it('manages one group, whose link a person of the network accepts', async () => {
+      const [ann, bob] = [await admitted({ level: 'reader' }), await admitted({ level: 'admin' })];
+      const [{ id }, other] = [await ann.groups.create(), await ann.groups.create()];
+      const people = Object.assign(mount(new RingPeople(), ann), { group: id });
+      await shows('admin, you');
+      all('[name=label]')[0]!.value = 'Tenor';
+      await press('Invite');
+      await shows('The link works once');
+      follow(invitationIn(link())!);
+      mount(new RingInvitation(), bob);
+      await shows('You are invited to a group');
+      await press('Accept');
+      await until(() => bob.user.groups[id] === 'writer' && text() === '');
+      element.remove();
+      element = people;
+      await people.refresh();
+      await shows('Tenor writer');
+      await press('Leave');
+      await press('Leave the group');
+      await shows('Make another member an admin first');
+      all('li select')[0]!.value = 'reader';
+      await press('Set level');
+      await shows('Tenor is now reader');
+      people.group = other.id;
+      await until(() => all('[part=people] > li').length === 1 && !text().includes('Tenor'));
+      people.group = id;
+      await press('Remove Tenor');
+      await press('Remove from the group');
+      await until(() => Object.keys(bob.user.groups).length === 0);
+      expect(bob.user).to.include({ level: 'admin', isRemoved: false });
+    });
+
+    it('lets a member see the others and leave, and shows an outsider nothing', async () => {
+      const [ann, newcomer] = [await admitted({ level: 'reader' }), await connect()];
+      const { id } = await ann.groups.create();
+      await newcomer.accept(await ann.groups.invite(id, { level: 'writer' }), { name: 'Nia' });
+      const people = mount(new RingPeople(), newcomer);
+      await shows('Nia only in groups, you');
+      people.setAttribute('group', id);
+      await shows('Nia writer, you');
+      expect([all('[part=people] > li').length, all('button').length]).to.deep.equal([2, 1]);
+      await press('Leave');
+      await press('Leave the group');
       await until(() => text() === '');
     });
 

@@ -44,12 +44,12 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await page.getByRole('button', { name: 'Invite', exact: true }).click();
     await page.getByText('The link works once').waitFor();
     await page.getByRole('button', { name: /^Remove/ }).click();
-    await page.getByText('Level and 1 device').click();
+    await page.getByText('Level', { exact: true }).click();
     await page.getByRole('switch').check();
-    await page.getByText('Refused by the gateway').nth(3).waitFor();
+    await page.getByText('Refused by the gateway').nth(4).waitFor();
     await assertAccessible(page, 'with a guest');
-    await page.getByRole('button', { name: 'Remove for good' }).click();
-    await guest.getByText('Your access was removed').waitFor();
+    await page.getByRole('button', { name: 'Remove from the group' }).click();
+    await guest.getByText('You are in no club').waitFor();
     await guest.close();
   },
 

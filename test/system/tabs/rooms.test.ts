@@ -125,9 +125,31 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     );
     await shows(chromiumGuest, NOTES, ['Mine']);
     await call(firefoxGuest, 'click', '[role=switch]');
-    await shows(firefoxGuest, '.outcome', Array<string>(5).fill('Refused by the gateway'));
+    await shows(firefoxGuest, '.outcome', Array<string>(6).fill('Refused by the gateway'));
     assert.equal(await call(firefoxGuest, 'linkCount', 'Forged'), 1);
     await shows(firefoxGuest, NOTES, []);
+  });
+
+  it('keeps the rows of a second club from those who are not in it', async () => {
+    const choose = (tab: Tab, label: string) =>
+      tab.page.getByLabel('Club', { exact: true }).selectOption({ label });
+    await host.page.getByText('Another club').click();
+    await host.page.getByLabel('Name of the club').fill('Chess');
+    await press(host, 'Create');
+    await shows(host, '.clubs option', ['Chess', 'The club']);
+    await shows(host, COMMENTS, []);
+    await post(host, 'Opening');
+    await press(host, 'Invite');
+    await chromiumGuest.page.goto(await host.page.getByLabel('Link for').inputValue());
+    await press(chromiumGuest, 'Accept the invitation');
+    await shows(chromiumGuest, COMMENTS, ['Opening']);
+    await shows(firefoxGuest, '.clubs option', ['The club']);
+    await shows(firefoxGuest, COMMENTS, [], 'Opening');
+    await press(chromiumGuest, 'Leave');
+    await press(chromiumGuest, 'Leave the group');
+    await shows(chromiumGuest, '.clubs option', ['The club']);
+    await shows(chromiumGuest, COMMENTS, ['Look'], 'Look');
+    await choose(host, 'The club');
   });
 
   it('commits each write once when the gateway is killed before it has answered', async () => {
@@ -167,15 +189,15 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     await post(firefoxGuest, 'Removal: in flight');
     await until(() => call(firefoxGuest, 'isStalled'), true);
 
-    await press(host, 'Remove for good');
+    await press(host, 'Remove from the group');
     await host.page.getByText('(Firefox) was removed.').waitFor();
     await post(firefoxGuest, 'Removal: after');
     await shows(firefoxGuest, '.pending bdi', ['Removal: in flight', 'Removal: after']);
     assert.equal(await call(firefoxGuest, 'linkCount', 'Removal: in flight'), 0);
     await call(firefoxGuest, 'resume', 'deliver');
-    await shows(firefoxGuest, STATUS, [
-      'Your access was removed. You need a new invitation.',
-      '2 changes not saved',
+    await shows(firefoxGuest, STATUS, ['2 changes not saved'], '2');
+    await shows(firefoxGuest, '.clubs p', [
+      'You are in no club. Ask one of its admins for an invitation.',
     ]);
     assert.ok((await call(firefoxGuest, 'linkCount', 'Removal: in flight')) > 0);
     await post(chromiumGuest, 'Removal: another guest');

@@ -7,7 +7,7 @@ export interface ReactClientElements {
   'ring-invitation': ReactProps<RingInvitation, 'client'> & {
     readonly onforgotten?: ((event: Event) => void) | undefined;
   };
-  'ring-people': ReactProps<RingPeople, 'client' | 'link' | 'describe'>;
+  'ring-people': ReactProps<RingPeople, 'client' | 'group' | 'link' | 'describe'>;
 }
 
 /** @ts-ignore: an application may lack React's types. */

@@ -8,6 +8,7 @@ const TEXTS = new Map<unknown, string>([
     'invalid-invitation',
     'This link is used up, expired, withdrawn or incomplete. Ask for a new one.',
   ],
+  ['last-admin', 'The group needs an admin. Make another member an admin first.'],
   ['timeout', 'There was no answer in time. Try again.'],
   ['unreachable', 'There is no connection. Try again later.'],
 ]);

@@ -1,7 +1,9 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { controls, customElement, theme } from '../../../../elements/index.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 import type { Client } from '../../client/index.ts';
+import { groupOfSecret, isPerson } from '../../protocol/levels.ts';
 import { ClientController } from '../client-controller.ts';
 import { invitationIn } from '../links.ts';
 import { styles } from '../styles.ts';
@@ -10,6 +12,8 @@ import { describeFailure } from '../words.ts';
 interface View {
   readonly text: string;
   readonly button?: readonly [label: string, work: () => Promise<unknown>];
+  /** Whether the invitation would give the user nothing. */
+  readonly isSpare?: boolean;
 }
 
 /**
@@ -44,25 +48,24 @@ export class RingInvitation extends LitElement {
   protected override render(): TemplateResult | typeof nothing {
     const { client } = this;
     if (!client) return nothing;
-    const { text, button } = this.#view(client, invitationIn(location.href));
+    const { text, button, isSpare } = this.#view(client, invitationIn(location.href));
     const { failure, isBusy } = this.#calls;
-    const hasJoined = client.user.level !== 'visitor';
     return html`<p part="status" role="status">${text}</p>
       ${
         button &&
         html`<p class="row">
           <button
             part="button"
-            class=${hasJoined ? '' : 'primary'}
+            class=${isSpare ? '' : 'primary'}
             aria-disabled=${isBusy}
             @click=${() => this.#calls.run(button[1])}
           >
             ${button[0]}
           </button>
-          ${hasJoined ? html`<slot name="joined"></slot>` : nothing}
+          ${isPerson(client.user) ? html`<slot name="joined"></slot>` : nothing}
         </p>`
       }
-      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeFailure(failure)}</p>`}`;
+      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describe(failure)}</p>`}`;
   }
 
   #view(client: Client, secret: string | null): View {
@@ -75,19 +78,25 @@ export class RingInvitation extends LitElement {
         button: ['Delete and start anew', () => this.#forget(client)],
       };
     }
-    if (user.level !== 'visitor') {
+    const group = groupOfSecret(secret ?? '');
+    if (isPerson(user) && (group === null || Object.hasOwn(user.groups, group))) {
       if (secret === null || this.#calls.isBusy) return { text: '' };
+      const isNewcomer = group === null && user.level === 'visitor';
       return {
-        text: 'This device has joined already, and needs no invitation.',
+        text: isNewcomer
+          ? 'This device has joined through a group. Ask an admin to change your level instead.'
+          : 'This device has joined already, and needs no invitation.',
+        isSpare: true,
         button: ['Dismiss', async () => dropInvitation()],
       };
     }
     if (secret === null) return { text: 'To join, open an invitation link.' };
+    const start = isPerson(user) ? 'You are invited to a group.' : 'You are invited.';
     return {
       text:
         status === 'online'
-          ? 'You are invited. Accept only if you trust the sender of this link.'
-          : 'You are invited. Waiting for a connection…',
+          ? `${start} Accept only if you trust the sender of this link.`
+          : `${start} Waiting for a connection…`,
       button: ['Accept the invitation', () => client.accept(secret).then(dropInvitation)],
     };
   }
@@ -101,6 +110,12 @@ export class RingInvitation extends LitElement {
     this.#calls.failure = null;
     this.requestUpdate();
   };
+}
+
+function describe(failure: unknown): string {
+  return codeOf(failure) === 'denied'
+    ? 'This link leads to a group. You first need an invitation from an admin of this site.'
+    : describeFailure(failure);
 }
 
 /** An invitation may have further uses, so it must not end up in a bookmark or a shared link. */

@@ -1,37 +1,36 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
-import { keyed } from 'lit/directives/keyed.js';
 import { repeat } from 'lit/directives/repeat.js';
 import { controls, customElement, peerName, theme } from '../../../../elements/index.ts';
-import type {
-  Client,
-  Invitation,
-  InviteOptions,
-  Level,
-  NewInvitation,
-  Person,
-} from '../../client/index.ts';
+import type { Client, Invitation, NewInvitation, Person } from '../../client/index.ts';
 import { ClientController } from '../client-controller.ts';
 import { invitationLink } from '../links.ts';
 import { styles } from '../styles.ts';
 import { counted, dateOf, describeFailure } from '../words.ts';
-import { PeopleList } from './people-list.ts';
+import {
+  LEAVING,
+  onSubmit,
+  removing,
+  renderLevels,
+  renderName,
+  renderSetLevel,
+  type Removal,
+} from './parts.ts';
+import { PeopleList, standingOf } from './people-list.ts';
 
 /** A longer list gets a search field. */
 const LISTED_COUNT_MAX = 10;
-const LEVELS = ['reader', 'writer', 'admin'] as const;
 
 type Rendered = TemplateResult | typeof nothing;
-type Fields = { readonly level: (typeof LEVELS)[number]; readonly label?: string };
 
 /** Names a person to the user. */
 export type DescribePerson = (person: Person) => string;
 
 /**
  * Lists, invites and removes people and devices. An admin sees everyone, another person only their own devices, and a
- * visitor nothing.
+ * visitor nothing. With `group` it shows the members of that group instead, whom its admins manage.
  *
- * @summary The people of a network, their devices and the open invitations.
+ * @summary The people of a network or a group, their devices and the open invitations.
  * @csspart people - The list of people.
  * @csspart invitations - The list of open invitations.
  * @csspart invite - The form that invites a new person.
@@ -45,6 +44,8 @@ export class RingPeople extends LitElement {
 
   /** The client whose user manages the people. */
   @property({ attribute: false }) client: Client | undefined;
+  /** The id of a group. Without it, the element manages the network. */
+  @property() group: string | undefined;
   /** The page that invitations lead to. Default: this page. */
   @property() link: string | undefined;
   /** Names a person. Default: the name and the label, or else a name that is derived from the id. */
@@ -63,10 +64,17 @@ export class RingPeople extends LitElement {
     await this.#list?.read();
   }
 
+  protected override willUpdate(changed: PropertyValues): void {
+    if (!changed.has('group') || !this.hasUpdated) return;
+    this.#calls.failure = null;
+    this.#follow();
+  }
+
   protected override render(): Rendered {
-    if (!this.#list) return nothing;
-    const { client, people, invitations } = this.#list;
-    const failure = this.#calls.failure ?? this.#list.failure;
+    const list = this.#list;
+    if (!list) return nothing;
+    const { client, people, invitations } = list;
+    const failure = this.#calls.failure ?? list.failure;
     const progress = people === null ? 'Loading…' : this.#calls.isBusy ? 'Saving…' : this.#result;
     const isLong = Math.max(people?.length ?? 0, invitations.length) > LISTED_COUNT_MAX;
     return html`<fieldset ?disabled=${client.status !== 'online'}>
@@ -75,15 +83,18 @@ export class RingPeople extends LitElement {
           'people',
           people ?? [],
           each => this.#nameOf(each),
-          (each, name) => this.#renderPerson(client, each, name),
+          (each, name) =>
+            list.group
+              ? this.#renderMember(list, each, name)
+              : this.#renderPerson(list, each, name),
         )}
         ${this.#renderList(
           'invitations',
           invitations,
           each => this.#invitee(each),
-          (each, name) => this.#renderInvitation(client, each, name),
+          (each, name) => this.#renderInvitation(list, each, name),
         )}
-        ${client.user.level === 'admin' ? this.#renderInvite(client) : nothing}
+        ${list.isManager ? this.#renderInvite(list) : nothing}
       </fieldset>
       ${this.#renderLink(invitations)}
       <p class="muted" part="status" role="status" tabindex="-1">
@@ -124,21 +135,43 @@ export class RingPeople extends LitElement {
       ${found.length < all.length ? html`<p class="row muted">${`Showing ${found.length} of ${all.length} ${part}.`}</p>` : nothing}`;
   }
 
-  #renderPerson(client: Client, { id, level, devices }: Person, name: string): TemplateResult {
-    // Nobody is offered to remove or demote themselves, so one click cannot lock out the last admin.
-    const isSelf = id === client.user.id;
-    const onLevel = onSubmit(fields =>
-      this.#change(`${name} is now ${fields.level}.`, () =>
-        client.people.setLevel(id, fields.level),
-      ),
-    );
+  #renderMember(list: PeopleList, { id, level }: Person, name: string): TemplateResult {
+    const isSelf = id === list.client.user.id;
+    const words = isSelf
+      ? LEAVING
+      : removing(name, 'They will need a new invitation.', 'Remove from the group');
+    const onLevel = this.#onLevel(list, id, name);
     return html`<li>
       <div class="row">
-        <span class="grow"
-          ><strong><bdi>${name}</bdi></strong>
-          <span class="muted">${level}${isSelf ? ', you' : ''}</span></span
-        >
-        ${isSelf ? nothing : this.#renderRemove(id, name, () => client.people.remove(id))}
+        ${renderName(name, level, isSelf)}
+        ${isSelf || list.isManager ? this.#renderRemove(id, words, () => list.remove(id)) : nothing}
+      </div>
+      ${
+        list.isManager && !isSelf
+          ? html`<details>
+              <summary class="muted">Level</summary>
+              <form class="row" @submit=${onLevel}>${renderSetLevel(name, level)}</form>
+            </details>`
+          : nothing
+      }
+    </li>`;
+  }
+
+  #onLevel(list: PeopleList, id: string, name: string): (event: SubmitEvent) => void {
+    return onSubmit(({ level }) =>
+      this.#change(`${name} is now ${level}.`, () => list.setLevel(id, level)),
+    );
+  }
+
+  #renderPerson(list: PeopleList, { id, level, devices }: Person, name: string): TemplateResult {
+    const { client } = list;
+    // Nobody is offered to remove or demote themselves, so one click cannot lock out the last admin.
+    const isSelf = id === client.user.id;
+    const onDevice = () => this.#invite(() => client.people.invite({ person: id }));
+    return html`<li>
+      <div class="row">
+        ${renderName(name, level, isSelf)}
+        ${isSelf ? nothing : this.#renderRemove(id, removing(name), () => list.remove(id))}
       </div>
       <details>
         <summary class="muted">
@@ -147,11 +180,9 @@ export class RingPeople extends LitElement {
         <ul>
           ${devices.map(device => this.#renderDevice(client, device))}
         </ul>
-        <form class="row" @submit=${onLevel}>
-          ${isSelf ? nothing : html`${keyed(level, renderLevels(`Level of ${name}`, level))} <button>Set level</button>`}
-          <button type="button" @click=${() => this.#invite(client, { person: id })}>
-            Add a device
-          </button>
+        <form class="row" @submit=${this.#onLevel(list, id, name)}>
+          ${isSelf ? nothing : renderSetLevel(name, level)}
+          <button type="button" @click=${onDevice}>Add a device</button>
         </form>
       </details>
     </li>`;
@@ -167,40 +198,39 @@ export class RingPeople extends LitElement {
         >${id === client.device ? 'This device' : name} <bdi class="muted">${label}</bdi
         ><small class="muted">Added ${dateOf(addedAtMs)}</small></span
       >
-      ${id === client.device ? nothing : this.#renderRemove(id, name, () => client.people.removeDevice(id))}
+      ${id === client.device ? nothing : this.#renderRemove(id, removing(name), () => client.people.removeDevice(id))}
     </li>`;
   }
 
   /** The first button stays in place as "Cancel", so that a double click removes nobody. */
-  #renderRemove(id: string, name: string, remove: () => Promise<void>): TemplateResult {
+  #renderRemove(id: string, words: Removal, remove: () => Promise<void>): TemplateResult {
     const isDoubted = this.#doubted === id;
     const onToggle = (): void => {
       this.#doubted = isDoubted ? undefined : id;
       this.requestUpdate();
     };
     const question = html`<p class="row question">
-      <span class="grow">This cannot be undone.</span>
-      <button class="danger" @click=${() => this.#change(`${name} was removed.`, remove)}>
-        Remove for good
+      <span class="grow">${words.warning}</span>
+      <button class="danger" @click=${() => this.#change(words.result, remove)}>
+        ${words.confirmation}
       </button>
     </p>`;
     return html`<button
-        aria-label=${isDoubted ? 'Cancel' : `Remove ${name}`}
+        aria-label=${isDoubted ? 'Cancel' : words.label}
         aria-expanded=${isDoubted}
         @click=${onToggle}
       >
-        ${isDoubted ? 'Cancel' : 'Remove'}
+        ${isDoubted ? 'Cancel' : words.verb}
       </button>
       ${isDoubted ? question : nothing}`;
   }
 
   #renderInvitation(
-    client: Client,
+    list: PeopleList,
     { id, uses, expiresAtMs }: Invitation,
     name: string,
   ): TemplateResult {
-    const onClick = () =>
-      this.#change('The invitation was withdrawn.', () => client.people.revoke(id));
+    const onClick = () => this.#change('The invitation was withdrawn.', () => list.revoke(id));
     const end = expiresAtMs === null ? 'no expiry' : `until ${dateOf(expiresAtMs)}`;
     return html`<li class="row">
       <span class="grow"
@@ -211,11 +241,11 @@ export class RingPeople extends LitElement {
     </li>`;
   }
 
-  #renderInvite(client: Client): TemplateResult {
+  #renderInvite(list: PeopleList): TemplateResult {
     return html`<form
       class="row"
       part="invite"
-      @submit=${onSubmit((fields, form) => this.#invite(client, fields, form))}
+      @submit=${onSubmit((fields, form) => this.#invite(() => list.invite(fields), form))}
     >
       <label class="grow"
         ><span>New person's name</span
@@ -259,10 +289,10 @@ export class RingPeople extends LitElement {
     return owner ? `a device of ${this.#nameOf(owner)}` : 'a device';
   }
 
-  #invite(client: Client, options: InviteOptions, form?: HTMLFormElement): Promise<void> {
+  #invite(create: () => Promise<NewInvitation>, form?: HTMLFormElement): Promise<void> {
     const list = this.#list;
     return this.#change('The link works once, and is shown only now.', async () => {
-      const created = await client.people.invite(options);
+      const created = await create();
       if (!list || list !== this.#list) return;
       // The link must appear even if the next reading fails.
       list.stop();
@@ -297,30 +327,18 @@ export class RingPeople extends LitElement {
 
   /** Another user must not see the list or the link of the former one. */
   #follow(): void {
-    const client =
-      this.isConnected && this.client?.user.level !== 'visitor' ? this.client : undefined;
-    if (client !== this.#list?.client || client?.user !== this.#list?.user) {
+    const group = this.group ?? undefined; // Removing the attribute sets null.
+    const standing =
+      (this.isConnected && this.client && standingOf(this.client, group)) || undefined;
+    const client = standing ? this.client : undefined;
+    if (client !== this.#list?.client || standing !== this.#list?.standing) {
       this.#list?.stop();
-      this.#list = client ? new PeopleList(this, client) : undefined;
+      this.#list = client ? new PeopleList(this, client, group) : undefined;
       this.#created = this.#doubted = undefined;
       this.#result = this.#search = '';
     }
     void this.refresh();
   }
-}
-
-function onSubmit(work: (fields: Fields, form: HTMLFormElement) => Promise<void>) {
-  return (event: SubmitEvent): void => {
-    event.preventDefault();
-    const form = event.target as HTMLFormElement;
-    void work(Object.fromEntries(new FormData(form)) as Fields, form);
-  };
-}
-
-function renderLevels(label: string, selected: Level): TemplateResult {
-  return html`<select name="level" aria-label=${label}>
-    ${LEVELS.map(level => html`<option value=${level} ?selected=${level === selected}>${level}</option>`)}
-  </select>`;
 }
 
 declare global {
