@@ -61,7 +61,7 @@ function useField<T>(client: Client, type: Parameters<Client['on']>[0], read: ()
 /** The same page serves the host and the guests. */
 export function Club({ client, link, isHost }: ClubProps) {
   const user = useField(client, 'userchange', () => client.user);
-  const [club, choose] = useClub(user);
+  const [club, choose] = useClub(client, user);
   const [{ id }, level] = [user, user.groups[club ?? '']];
   const error = useField(client, 'statuschange', () => client.error);
   const isOutdated = useField(client, 'outdated', () => client.isOutdated);

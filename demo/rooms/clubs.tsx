@@ -4,18 +4,20 @@ import { useRows } from 'tabring/react';
 import type { Db } from './data.ts';
 import { TextField, useChanges } from './parts.tsx';
 
-const KEY = 'rooms club';
-
 /** The club that this tab shows: the one that was chosen or joined last. Undefined if the user has none. */
-export function useClub({ groups }: User): [string | undefined, (id: string) => void] {
-  const [chosen, choose] = useState(() => sessionStorage.getItem(KEY) ?? '');
+export function useClub(
+  { device }: Client,
+  { groups }: User,
+): [string | undefined, (id: string) => void] {
+  const key = `rooms club ${device}`;
+  const [chosen, choose] = useState(() => localStorage.getItem(key) ?? '');
   const [known, setKnown] = useState(groups);
   const ids = Object.keys(groups);
   if (known !== groups) {
     setKnown(groups);
     choose(ids.find(id => !(id in known)) ?? chosen);
   }
-  useEffect(() => sessionStorage.setItem(KEY, chosen), [chosen]);
+  useEffect(() => localStorage.setItem(key, chosen), [key, chosen]);
   return [ids.includes(chosen) ? chosen : ids[0], choose];
 }
 

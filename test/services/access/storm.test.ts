@@ -9,7 +9,7 @@ describe('clients in a storm', () => {
     it(`write once, in order and within their rights (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);
-      for (const name of ['committed', 'denied', 'admissions', 'reloads']) {
+      for (const name of ['committed', 'denied', 'admissions', 'reloads', 'groupWrites']) {
         expect(counts[name], name).to.be.above(0);
       }
     });
@@ -20,17 +20,17 @@ describe('clients in a storm', () => {
   });
 
   // Other changes move the timing of each seed, so the search goes on until the first one fails.
-  for (const [name, violation] of [
-    ['writes', /^4: a write has committed/],
-    ['reads', /^4: .* has read/],
+  for (const [name, violations] of [
+    ['writes', [/^4: a write has committed/, /^9: /]],
+    ['reads', [/^4: .* has read/, /^10: /]],
   ] as const) {
     it(`notice a gateway that trusts an observed permission for ${name}`, async () => {
-      for (let seed = 1; seed <= 100; seed++) {
-        if ((await runStorm(seed, CONTROLS[name])).violations.some(text => violation.test(text))) {
-          return;
-        }
+      let missing: readonly RegExp[] = violations;
+      for (let seed = 1; seed <= 100 && missing.length > 0; seed++) {
+        const found = (await runStorm(seed, CONTROLS[name])).violations;
+        missing = missing.filter(violation => !found.some(text => violation.test(text)));
       }
-      expect.fail('no seed has failed');
+      expect(missing, 'what no seed has found').to.deep.equal([]);
     });
   }
 });

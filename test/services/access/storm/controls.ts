@@ -8,6 +8,7 @@ import {
   type Changes,
   type Root,
 } from '../../../../src/services/access/gateway/records.ts';
+import { levelsOf, membershipsOf } from '../../../../src/services/access/gateway/rosters.ts';
 import type { User } from '../../../../src/services/access/protocol/levels.ts';
 
 /** A gateway that observes the root record and the gains, and reads users only when these change. */
@@ -30,7 +31,9 @@ class Observing extends Authority {
   }
 
   protected async observedUser({ root }: Reading, device: string): Promise<User> {
-    const user = this.#users.get(device) ?? (await readUser(this.#ring, root, device, null));
+    const groupsOf = async (id: string) => levelsOf(await membershipsOf(this.#ring, root, id));
+    const user =
+      this.#users.get(device) ?? (await readUser(this.#ring, root, device, null, groupsOf));
     this.#users.set(device, user);
     return user;
   }

@@ -14,6 +14,7 @@ import {
 import type { StormReport } from '../../../support/storm.ts';
 import { Club, type Guest, type Post, type SlowChannel } from '../club.ts';
 import { Bystanders, openCards } from './bystanders.ts';
+import { boardRules, FATES, Members, openBoard, type Board, type Fate } from './members.ts';
 
 /** Replies that were on their way when a gateway was cut off have arrived by then. */
 const IN_FLIGHT_MS = 500;
@@ -46,7 +47,7 @@ interface Writer {
   lengthAtLoss: number | null;
 }
 
-/** Three gateways crash, freeze and are cut off, while four clients write and read, and three of them lose their rights. Others keep joining. */
+/** Three gateways crash, freeze and are cut off, while four clients write and read, and three of them lose their rights. Three more lose a group. Others keep joining. */
 class AccessStorm extends Club {
   readonly violations = new Set<string>();
   readonly counts = {
@@ -59,10 +60,14 @@ class AccessStorm extends Club {
     denied: 0,
     admissions: 0,
     reloads: 0,
+    groupWrites: 0,
+    groupDenials: 0,
+    merges: 0,
   };
   readonly #Authority: typeof Authority | undefined;
   readonly #apps = new Map<Tabring, ReturnType<typeof openLogs>>();
   readonly #cards = new Map<object, ReturnType<typeof openCards>>();
+  readonly #boards = new Map<Gateway, Board>();
   readonly #writers: Writer[] = [];
   readonly #uses: Promise<void>[] = [];
   /** The gateway that each client has dialled last. */
@@ -95,15 +100,29 @@ class AccessStorm extends Club {
     await bystanders.start(
       await this.#onHealthy(gateway => gateway.invite({ level: 'reader', uses: 1_000 })),
     );
-    await this.#playFaults();
+    const members = new Members({
+      club: this,
+      violations: this.violations,
+      counts: this.counts,
+      postOf: fate => {
+        const beside = this.#writers[FATES.indexOf(fate) + 1] as Writer;
+        const post = this.#reached.get(beside.fate);
+        return post?.door.enter && !post.door.isDown ? post : this.#anyPost();
+      },
+      onHealthy: call =>
+        this.#onHealthy(gateway => call(gateway, this.#boards.get(gateway) as Board)),
+    });
+    await members.start();
+    await this.#playFaults(members);
     for (let count = 0; count < BACKLOG_COUNT; count++) this.#use(this.#writers[0] as Writer, 0, 1);
     await Promise.all(this.#uses);
     await Promise.all(this.#writers.map(writer => this.#drain(writer)));
     await bystanders.stop();
     for (const writer of this.#writers) await this.#audit(writer);
+    await members.audit();
     const people = await this.#onHealthy(gateway => gateway.people.list());
-    const newcomers = people.filter(({ id }) =>
-      this.#writers.every(({ guest }) => guest.id !== id),
+    const newcomers = people.filter(
+      ({ id, level }) => level !== 'visitor' && this.#writers.every(({ guest }) => guest.id !== id),
     );
     if (
       newcomers
@@ -115,6 +134,7 @@ class AccessStorm extends Club {
         `7: ${bystanders.admitted.length} devices were admitted as ${newcomers.length} people`,
       );
     }
+    if (this.#random.next() < 0.5) await members.playMerge();
   }
 
   async #drain({ guest, fate }: Writer): Promise<void> {
@@ -150,18 +170,21 @@ class AccessStorm extends Club {
   }
 
   async #serve(ring: Tabring): Promise<void> {
-    const [app, cards] = [openLogs(ring), openCards(ring)];
+    const [app, cards, board] = [openLogs(ring), openCards(ring), openBoard(ring)];
     this.#apps.set(ring, app);
     const rules = () => [
       allow(app.news, { read: 'reader' }),
       allow(cards, { read: ({ user }) => ({ who: user.id }) }),
       allow(app.append, { call: 'writer', accepts: v.number() }),
+      ...boardRules(board),
     ];
     const { gateway } = await this.serve(ring, {
       rules,
+      groups: { newcomers: true },
       ...(this.#Authority && { parts: { Authority: this.#Authority } }),
     });
     this.#cards.set(gateway, cards);
+    this.#boards.set(gateway, board);
   }
 
   async #addWriter(fate: Writer['fate'], at: number): Promise<void> {
@@ -214,10 +237,12 @@ class AccessStorm extends Club {
   }
 
   /** One fault for each client that loses a right, so that most losses happen while its gateway cannot hear of them. */
-  async #playFaults(): Promise<void> {
+  async #playFaults(members: Members): Promise<void> {
     const random = this.#random;
     for (const writer of random.sample(this.#writers.slice(1), 3)) {
       for (const each of [writer, writer, this.#writers[0] as Writer]) this.#use(each, 230, 300);
+      const fate = FATES[this.#writers.indexOf(writer) - 1] as Fate;
+      members.use(fate, 100, 300);
       await this.sim.sleep(300);
       const open = this.posts.filter(({ door }) => !door.isDown);
       const post =
@@ -234,6 +259,9 @@ class AccessStorm extends Club {
       else if (kind === 'freezes') this.sim.freeze(post.ring, forMs);
       else this.#deafen(post);
       const loss = this.sim.sleep(random.between(0, 400)).then(() => this.#takeRights(writer));
+      const groupLoss = this.sim.sleep(random.between(0, 400)).then(() => members.lose(fate));
+      members.use(fate, 0, 500);
+      members.use(fate, forMs, forMs + 500);
       this.#use(writer, 0, 500);
       this.#use(writer, forMs, forMs + 500);
       this.#use(this.#writers[0] as Writer, 0, forMs);
@@ -241,7 +269,7 @@ class AccessStorm extends Club {
       this.sim.heal();
       this.#victim = { post, cutAtMs: Infinity };
       if (kind === 'crashes') await this.#serve(await this.sim.reload(post.ring));
-      await loss;
+      await Promise.all([loss, groupLoss]);
     }
     this.#victim = null;
   }
@@ -341,7 +369,8 @@ class AccessStorm extends Club {
 
 /**
  * Each violation begins with the number of its invariant: 2 rules, 3 once and in order, 4 removal, 5 no root record,
- * 6 outboxes drain, 7 one person for each admission, 8 copies.
+ * 6 outboxes drain, 7 one person for each admission, 8 copies, 9 writes in a lost group, 10 reads of it, 11 the
+ * groups that remain, 12 groups after a merge.
  */
 export async function runStorm(seed: number, control?: typeof Authority): Promise<StormReport> {
   const storm = new AccessStorm(seed, control);
