@@ -11,6 +11,7 @@ import {
   recordsDevice,
   REMOTE,
   revivers,
+  withEngine,
   type RemoteRooms,
 } from '../../collections/remote/client-side.ts';
 import type { Dialer } from '../channels/channel.ts';
@@ -277,6 +278,11 @@ export class Client extends Resource {
     const { user, status } = this.#connection;
     const [told, hasUserChanged] = [this.#told, !isSameValue(user, this.#user)];
     this.#told = { status, message: this.error?.message, isOutdated: this.isOutdated };
+    // It deletes the copies that the user has lost, also if this page opens no collection.
+    const isDurable = this.storagePrefix !== null || this.#identity.records !== undefined;
+    if (hasUserChanged && this.#user.id !== null && isDurable) {
+      withEngine(this, () => {}).catch(() => {}); // If its code fails to load, the next page that has it does so.
+    }
     if (hasUserChanged) this.#user = user;
     if (status === 'online' && (hasUserChanged || !this.#remembered)) {
       const remember = () => this.#identity.remember(user).catch(this.environment.reportError);

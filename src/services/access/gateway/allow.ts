@@ -60,7 +60,10 @@ export type ServedCollection = CollectionRules<StoredRow> & {
 
 /** Who may call an action, and with which argument. */
 export interface ActionRules<Args> {
-  /** The field of the argument that has the id of a group. Only members may call, and `call` is a level in that group. */
+  /**
+   * The field of the argument that has the id of a group. Only members may call, and `call` is a level in that group. The
+   * action can change only the rows of groups in which the caller has that level. It can read all rows.
+   */
   readonly group?: string;
   readonly call: Permission<{ readonly args: Args }>;
   /** Validates the argument. The action and `call` get its output. */

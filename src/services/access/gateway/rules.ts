@@ -1,4 +1,4 @@
-import type { Tabring } from '../../../index.ts';
+import type { Tabring, Transaction } from '../../../index.ts';
 import { isRecord } from '../../../kit/checks.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import type { ActionFunction } from '../../collections/index.ts';
@@ -7,7 +7,11 @@ import {
   isSameValue,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
-import { definitions, ringContextOf } from '../../collections/remote/gateway-side.ts';
+import {
+  definitions,
+  ringContextOf,
+  type RowChange,
+} from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { hasLevel, type Level, type User } from '../protocol/levels.ts';
 import {
@@ -78,7 +82,7 @@ export class Rules {
   /** Whether any option names groups. Otherwise, users have none. */
   readonly hasGroups: boolean;
   readonly takesNewcomers: boolean;
-  readonly references: GroupReferences;
+  readonly #references: GroupReferences;
   readonly #create: Permission<unknown>;
   readonly #collections = new Map<string, ServedCollection>();
   readonly #actions = new Map<string, Map<number, ServedAction>>();
@@ -103,7 +107,7 @@ export class Rules {
       groups !== undefined ||
       rules.some(({ terms }) => 'group' in terms && terms.group !== undefined) ||
       [...this.#presence.keys()].some(isGroupPattern);
-    this.references = new GroupReferences(this.#collections);
+    this.#references = new GroupReferences(this.#collections);
     this.#reporter = reporter;
     for (const served of this.#collections.values()) checkGroupField(served);
     for (const served of this.#collections.values()) warnOfOpenScope(served.context, served);
@@ -212,6 +216,34 @@ export class Rules {
         if (changedFields(before, after).length > 1) check(update, before, after);
       },
     };
+  }
+
+  /**
+   * Checks all that one write or action has done, also by a cascade. `action` is null for the write of a row. An action
+   * with a group may get the id of a foreign row in its argument, so it must not change rows wherever it finds them.
+   */
+  async checkChanges(
+    tx: Transaction,
+    changes: readonly RowChange[],
+    user: User,
+    action: ServedAction | null,
+  ): Promise<void> {
+    const isForeign = ({ context, before, after }: RowChange): boolean => {
+      const group = this.#collections.get(context.name)?.group;
+      const isAllowed = (row: StoredRow | undefined): boolean =>
+        !row || passes(action?.call ?? 'reader', levelFor(user, group, row));
+      return group !== undefined && !(isAllowed(before) && isAllowed(after));
+    };
+    if (!action && changes.some(isForeign)) {
+      throw new CollectionError('referenced', 'a row of another group refers to this row');
+    }
+    if (action?.group !== undefined && changes.some(isForeign)) {
+      throw new AccessError(
+        'denied',
+        'the action has changed a row of a group in which its caller lacks the level',
+      );
+    }
+    await this.#references.check(tx, changes, action ? null : user);
   }
 
   #ask(rule: AnyPermission, user: User, call: object, level: Level): unknown {

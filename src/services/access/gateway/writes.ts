@@ -116,8 +116,10 @@ export class BatchWriter {
       run: async (tx, action, { user, changes }, keep) => {
         const count = changes.length;
         const result = await this.#run(tx, action, user, keep);
-        const writer = action.kind === 'row' ? user : null;
-        await this.#services.rules.references.check(tx, changes.slice(count), writer);
+        const { rules } = this.#services;
+        const { kind, group, name, version } = action;
+        const served = kind === 'row' ? null : rules.action(group, name, version);
+        await rules.checkChanges(tx, changes.slice(count), user, served);
         return result;
       },
       failureOf: error => {

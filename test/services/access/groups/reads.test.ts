@@ -161,6 +161,25 @@ describe('the rows of groups', () => {
       expect(await teamsOf(post).tasks.get('small1')).to.include({ due: 1 });
     }));
 
+  it('leave the disk after a loss, also if no page opens their collection, but not after a gain', () =>
+    runTeams(async (club, post) => {
+      const { lost, other } = await teamsWith(post, { lost: [1], other: [] });
+      const device = await Device.admit(club, post, 'reader');
+      const isOnDisk = () => JSON.stringify([...device.disk.records]).includes('lost1');
+      const { groups, people } = post.gateway;
+      for (const lose of [() => groups.remove(lost, device.id), () => people.remove(device.id)]) {
+        await join(post, lost, device, 'reader');
+        openTeams(device.client, true);
+        await club.until(isOnDisk);
+        await device.load(false);
+        await join(post, other, device, 'reader');
+        await outbox(device.client).flush();
+        expect(isOnDisk()).to.equal(true);
+        await lose();
+        await club.until(() => !isOnDisk());
+      }
+    }));
+
   it('are not sent by a gateway that has not heard of the removal yet', () =>
     runTeams(async (club, post) => {
       const { a, b } = await teamsWith(post, { a: [1], b: [2] });

@@ -14,8 +14,16 @@ const [id, team] = [v.string(), v.string()];
 const Note = v.object({ id, team, taskId: v.string() });
 
 export function openTeams(store: PartitionStore, offline = false) {
+  const tags = collection(store, 'tags', { row: v.object({ id }) });
   const tasks = collection(store, 'tasks', {
-    row: v.object({ id, team, due: v.number(), title: v.optional(v.string()) }),
+    row: v.object({
+      id,
+      team,
+      due: v.number(),
+      title: v.optional(v.string()),
+      tag: v.optional(v.string()),
+    }),
+    references: { tag: { to: tags, onDelete: 'cascade' } },
     indexes: { byDue: ['team', 'due'] },
     unique: { title: ['team', 'title'] },
     offline,
@@ -30,14 +38,21 @@ export function openTeams(store: PartitionStore, offline = false) {
     references: { taskId: { to: tasks } },
   });
   const teams = collection(store, 'teams', { row: v.object({ id, motto: v.string() }), offline });
-  const { remark, move } = actions(store, 'teams', {
+  const { remark, move, spoil } = actions(store, 'teams', {
     remark: (tx, note: v.InferOutput<typeof Note>) => remarks.in(tx).insert(note),
+    /** It trusts the ids in its argument. */
+    async spoil(tx, { id: how, taskId }: v.InferOutput<typeof Note>) {
+      const { team: found, due } = (await tasks.in(tx).get(taskId))!;
+      if (how === 'update') await tasks.in(tx).update(taskId, { due: 9 });
+      else if (how === 'delete') await tasks.in(tx).delete(taskId);
+      else await tasks.in(tx).insert({ id: `${taskId} again`, team: found, due });
+    },
     async move(tx, note: v.InferOutput<typeof Note>) {
       await tasks.in(tx).update(note.taskId, { team: note.team });
       await remarks.in(tx).update(note.id, { team: note.team });
     },
   });
-  return { tasks, remarks, stars, teams, remark, move };
+  return { tasks, remarks, stars, tags, teams, remark, move, spoil };
 }
 
 export type Teams = ReturnType<typeof openTeams>;
@@ -68,6 +83,8 @@ export const TEAMS: ServeChoices = {
       allow(app.stars, { insert: 'reader' }),
       allow(app.teams, { group: 'id', read: 'reader', insert: 'admin', delete: 'admin' }),
       allow(app.remark, { group, call: 'writer', accepts: Note }),
+      allow(app.tags, { read: 'reader', delete: 'reader' }),
+      allow(app.spoil, { group, call: 'writer', accepts: Note }),
       allow(app.move, { group, call: 'admin', accepts: Note }),
     ];
   },

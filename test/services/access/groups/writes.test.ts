@@ -88,6 +88,28 @@ describe('a write in a group', () => {
       expect(await raw.write('teams', 'move', note('admin1', writer))).to.equal('committed');
     }));
 
+  it('changes no row of another group by a cascade, or by an action that trusts an id', () =>
+    runTeams(async (club, post) => {
+      const { raw, admin } = await setUp(club, post);
+      const { tasks, tags } = teamsOf(post);
+      for (const [taskId, spoiled, cascaded] of [
+        ['foreign1', 'denied', 'referenced'],
+        ['reader1', 'denied', 'committed'],
+        ['writer1', 'committed', 'committed'],
+      ] as const) {
+        await tags.insert({ id: taskId });
+        await tasks.update(taskId, { tag: taskId });
+        for (const id of ['update', 'insert', 'delete']) {
+          expect(await raw.write('teams', 'spoil', { id, team: admin, taskId }), id).to.equal(
+            spoiled,
+          );
+        }
+        expect(await raw.write('tags', 'delete', { id: taskId })).to.equal(cascaded);
+      }
+      expect(post.errors.splice(0), "the action's mistakes are reported").to.have.length(6);
+      expect(await tasks.get('foreign1')).to.include({ due: 1 });
+    }));
+
   it('learns nothing of the unique values of another group', () =>
     runTeams(async (club, post) => {
       const { raw, admin, foreign } = await setUp(club, post);

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { isRetryable } from '../../../../src/index.ts';
 import { allow, type Gateway, type Rule } from '../../../../src/services/access/gateway/index.ts';
+import { encodeFrame, type Call } from '../../../../src/services/access/protocol/frames.ts';
 import {
   actions,
   collection,
@@ -9,12 +10,23 @@ import {
 } from '../../../../src/services/collections/index.ts';
 import type { Club, Guest, Post, SlowChannel } from '../club.ts';
 
-const Item = v.object({ id: v.string(), team: v.string() });
+const Item = v.object({
+  id: v.string(),
+  team: v.string(),
+  file: v.optional(v.object({ id: v.string(), size: v.number() })),
+});
+/** The content of a file that members ask for only in a group that they have lost. */
+const CONTENT = 'the bytes of a later attachment';
 /** Gateways read all users again within this time after a merge. */
 const MERGE_MS = 120_000;
 
 export function openBoard(store: PartitionStore, offline = false) {
-  const items = collection(store, 'items', { row: Item, indexes: { byTeam: ['team'] }, offline });
+  const items = collection(store, 'items', {
+    row: Item,
+    indexes: { byTeam: ['team'] },
+    files: ['file'],
+    offline,
+  });
   const { add } = actions(store, 'board', {
     add: (tx, item: v.InferOutput<typeof Item>) => items.in(tx).insert(item),
   });
@@ -54,6 +66,8 @@ interface Member {
   /** Its rows in the group that it has lost, read after the loss. */
   idsAtLoss: readonly string[] | null;
   shown: readonly string[];
+  /** Sends a call that the library would not make. */
+  sendRaw(call: Call): void;
 }
 
 /** Three people who write in two groups. Each loses the right to write in the first one, and keeps the second one. */
@@ -64,6 +78,7 @@ export class Members {
   readonly #uses: Promise<unknown>[] = [];
   #teams = { lost: '', kept: '' };
   #count = 0;
+  #file = { id: '', size: 0 };
 
   constructor(ports: MemberPorts) {
     this.#ports = ports;
@@ -80,6 +95,10 @@ export class Members {
       ),
     );
     await Promise.all(FATES.map(fate => this.#add(fate, invitations)));
+    const { guest, board } = this.#all.get('is-demoted') as Member;
+    this.#file = await guest.client.files.add(new Blob([CONTENT]));
+    await board.items.insert({ id: 'original', team: this.#teams.lost, file: this.#file });
+    await outbox(guest.client).flush();
   }
 
   /** Writes in both groups and reads, some time in this span. */
@@ -113,6 +132,11 @@ export class Members {
   async audit(): Promise<void> {
     const { club, counts, violations, onHealthy } = this.#ports;
     await Promise.all(this.#uses);
+    const { items } = (this.#all.get('is-demoted') as Member).board;
+    const blob = await repeated(() => items.file('original', 'file'));
+    if ((await club.sim.external(blob.text())) !== CONTENT) {
+      violations.add('11: a member has not got the attachment of a row');
+    }
     for (const member of this.#all.values()) {
       const { fate, writes, idsAtLoss } = member;
       const outcomes = await Promise.all(writes.map(({ outcome }) => outcome));
@@ -212,12 +236,14 @@ export class Members {
   async #add(fate: Fate, invitations: readonly { readonly secret: string }[]): Promise<void> {
     const { club, postOf, violations } = this.#ports;
     const forbidden: string[] = [];
+    let channel: SlowChannel | undefined;
     const dial = async (): Promise<SlowChannel> => {
-      const near = club.dial(postOf(fate));
+      const near = (channel = club.dial(postOf(fate)));
       const send = near.other.send.bind(near.other);
       near.other.send = bytes => {
         if (forbidden.some(text => Buffer.from(bytes).includes(text))) {
-          violations.add(`10: the member who ${fate} has been sent something later of the group`);
+          const what = Buffer.from(bytes).includes(CONTENT) ? 'a piece of a file' : 'a row';
+          violations.add(`10: the member who ${fate} has been sent ${what} of a later commit`);
         }
         send(bytes);
       };
@@ -236,13 +262,15 @@ export class Members {
       forbidden,
       idsAtLoss: null,
       shown: [],
+      sendRaw: call => {
+        if (guest.client.status !== 'online') return;
+        channel?.send(encodeFrame({ type: 'call', id: 2 ** 40 + ++this.#count, call }));
+      },
     };
-    board.items
-      .where({})
-      .observe(rows => (member.shown = rows.map(({ id }) => id).sort()), {
-        size: 1_000,
-        onError: () => {},
-      });
+    board.items.where({}).observe(rows => (member.shown = rows.map(({ id }) => id).sort()), {
+      size: 1_000,
+      onError: () => {},
+    });
     this.#all.set(fate, member);
   }
 
@@ -266,9 +294,12 @@ export class Members {
 
   async #storeLater(member: Member, team: string): Promise<void> {
     const id = `later ${++this.#count}.`;
-    member.forbidden.push(id);
-    await this.#ports.onHealthy((_, { items }) => items.put({ id, team }));
+    member.forbidden.push(id, CONTENT);
+    const file = this.#file;
+    await this.#ports.onHealthy((_, { items }) => items.put({ id, team, file }));
     this.#read(member);
+    const place = { collection: 'items', row: id, field: 'file', file: file.id };
+    member.sendRaw({ type: 'download', ...place, from: 0, to: file.size });
   }
 
   async #idsOf({ guest }: Member, team: string): Promise<string[]> {

@@ -5,6 +5,8 @@ export interface DiskTransaction {
   get(key: string): Promise<unknown>;
   /** The values from `from` to below `to`, in the order of their keys. */
   list(from: string, to: string): Promise<unknown[]>;
+  /** The keys of these values. */
+  keys(from: string, to: string): Promise<string[]>;
   put(key: string, value: unknown): void;
   delete(key: string): void;
 }

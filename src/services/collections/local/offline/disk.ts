@@ -1,7 +1,9 @@
 import * as v from 'valibot';
 import { CollectionError } from '../../model/errors.ts';
 import type { LatestVersion } from '../../model/schema-record.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { Caller } from './contract.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { OutboxError } from './errors.ts';
 import {
@@ -23,6 +25,7 @@ import {
   type SavedPage,
 } from './records.ts';
 import type { Result } from './results.ts';
+import { hasLostRights } from './rights.ts';
 import {
   NONE_WAITING,
   putWaiting,
@@ -43,6 +46,7 @@ const RESULT_AGE_MAX = 10_000;
 const DROPPED = '';
 
 const META = 'meta';
+const RIGHTS = 'rights';
 const padded = (position: number): string => String(position).padStart(16, '0');
 const actionKey = (position: number): string => `action/${padded(position)}`;
 const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
@@ -250,14 +254,24 @@ export class Disk {
   /** Deletes the copy of a table, and its saved pages. */
   async drop(name: string): Promise<void> {
     await this.#change(async tx => {
-      const { revision } = await tableOf(tx, name);
-      for (const record of await tx.list(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)) {
-        tx.delete(rowKeyOf(name, parseRecord(rowRecordSchema, record)[0]));
-      }
-      tx.delete(pagesKey(name));
-      tx.put(tableKey(name), { revision: revision + 1, lineage: DROPPED, log: [] });
+      await dropTable(tx, name);
       return {};
     });
+  }
+
+  /** Notes the rights of a client's user. If it has lost any, this deletes the copies that are not `current`. */
+  async followRights(user: Caller, current: readonly string[]): Promise<void> {
+    const isLost = await this.#device.transact('readwrite', async tx => {
+      const stored = await tx.get(RIGHTS);
+      if (!isSameValue(stored, user)) tx.put(RIGHTS, user);
+      if (!hasLostRights(stored, user)) return false;
+      for (const key of await tx.keys(tableKey(''), 'table0')) {
+        const name = key.slice(tableKey('').length);
+        if (!current.includes(name)) await dropTable(tx, name);
+      }
+      return true;
+    });
+    if (isLost) this.#device.announce();
   }
 
   /** Returns whether the action can no longer commit. */
@@ -420,6 +434,13 @@ async function readTable(
     if (record !== undefined) rows.set(...parseRecord(rowRecordSchema, record));
   }
   return { revision, lineage: lineage === DROPPED ? null : lineage, isWhole, rows, latest };
+}
+
+async function dropTable(tx: DiskTransaction, name: string): Promise<void> {
+  const { revision } = await tableOf(tx, name);
+  for (const key of await tx.keys(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)) tx.delete(key);
+  tx.delete(pagesKey(name));
+  tx.put(tableKey(name), { revision: revision + 1, lineage: DROPPED, log: [] });
 }
 
 async function writeTable(

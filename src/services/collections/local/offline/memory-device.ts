@@ -15,12 +15,12 @@ export class MemoryRecords {
     return this.#turns.take(async () => {
       const { records } = this;
       const writes = new Map<string, unknown>();
+      const keys = (from: string, to: string): string[] =>
+        [...records.keys()].filter(key => key >= from && key < to).sort();
       const result = await work({
         get: async key => structuredClone((writes.has(key) ? writes : records).get(key)),
-        list: async (from, to) => {
-          const keys = [...records.keys()].filter(key => key >= from && key < to);
-          return keys.sort().map(key => structuredClone(records.get(key)));
-        },
+        list: async (from, to) => keys(from, to).map(key => structuredClone(records.get(key))),
+        keys: async (from, to) => keys(from, to),
         put: (key, value) => void writes.set(key, structuredClone(value)),
         delete: key => void writes.set(key, undefined),
       });

@@ -115,6 +115,8 @@ async function transact<T>(
     const result = await work({
       get: key => tx.store.get(key),
       list: (from, to) => tx.store.getAll(IDBKeyRange.bound(from, to, false, true)),
+      keys: async (from, to) =>
+        (await tx.store.getAllKeys(IDBKeyRange.bound(from, to, false, true))) as string[],
       put: (key, value) => write(tx.store.put?.(value, key)),
       delete: key => write(tx.store.delete?.(key)),
     });

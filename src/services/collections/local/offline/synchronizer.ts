@@ -1,8 +1,9 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
 import { unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
-import type { OutboxStatus } from './contract.ts';
+import type { Caller, OutboxStatus } from './contract.ts';
 import type { Device } from './device.ts';
 import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
@@ -49,6 +50,8 @@ export class Synchronizer {
   #pause: AbortController | undefined;
   /** A lineage that the user has chosen although it lacks this browser's history. */
   #chosen: string | null = null;
+  /** The user of a client whose rights this tab has noted on disk. */
+  #noted: Caller | undefined;
 
   constructor(ports: SynchronizerPorts) {
     this.#ports = ports;
@@ -143,6 +146,7 @@ export class Synchronizer {
     const meta = await this.#followLineage(signal);
     if (!meta) return this.#setStatus('other-network', null);
     const round: Round = { meta, signal };
+    const user = remoteOf(this.#ports.store)?.caller();
     const userChanges = [...catalog.tables.values()].map(
       table => [table, table.userChangeCount] as const,
     );
@@ -185,9 +189,24 @@ export class Synchronizer {
     this.contactMs = environment.wallMs();
     const results = this.sender.resultsOf(decided.actions);
     const outcome = { ...decided, results, lineage: meta.lineage, contactMs: this.contactMs };
-    await mirror.settle(meta, tables, outcome).catch(unlessDiskFails);
+    await mirror
+      .settle(meta, tables, outcome)
+      .then(() => user && this.#followRights(user, tables))
+      .catch(unlessDiskFails);
     for (const [table, count] of userChanges) table.userChangeCount -= count;
     if (!signal.aborted) this.#setStatus('online', problem);
+  }
+
+  /** Only a gateway can tell which rows remain, and it does so only for the collections that a page has opened. */
+  async #followRights(user: Caller, tables: readonly Table[]): Promise<void> {
+    const { store, disk } = this.#ports;
+    // If the user has changed during the round, the next one follows at once.
+    if (isSameValue(user, this.#noted) || !isSameValue(user, remoteOf(store)?.caller())) return;
+    await disk.followRights(
+      user,
+      tables.map(({ name }) => name),
+    );
+    this.#noted = user;
   }
 
   /** Sends further actions while rows arrive, and returns the committed ones. A rejection has to be settled first. */
