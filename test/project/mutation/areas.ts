@@ -8,6 +8,7 @@ import { copiesArea } from './copies.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
+import { groupsArea } from './groups.ts';
 import { keepingArea } from './keeping.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
@@ -63,6 +64,7 @@ export const AREAS: readonly Area[] = [
   constraintsArea,
   offlineArea,
   accessArea,
+  groupsArea,
   copiesArea,
   versionsArea,
   managementArea,

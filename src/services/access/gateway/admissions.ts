@@ -104,8 +104,9 @@ export class Admissions {
     const [ring, { device, signal, reading }] = [this.#ring, applicant];
     const { root } = reading;
     if (!this.#rules.hasGroups) throw noGroups();
-    if (await ring.partition(namesOf(root).groupInvitations(group)).get(id, { signal }))
+    if (await ring.partition(namesOf(root).groupInvitations(group)).get(id, { signal })) {
       return true;
+    }
     const user = await readUser(ring, root, device, applicant.user.id);
     const own = isPerson(user) && (await membershipsOf(ring, root, String(user.id))).get(group);
     if (own && own.invitation === id) return false;

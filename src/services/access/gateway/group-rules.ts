@@ -1,5 +1,5 @@
 import type { Transaction } from '../../../index.ts';
-import type { RowId } from '../../collections/index.ts';
+import type { Conditions, RowId } from '../../collections/index.ts';
 import { CollectionError, type StoredRow } from '../../collections/remote/client-side.ts';
 import type { RowChange } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
@@ -137,7 +137,7 @@ async function checkChildren(
 ): Promise<void> {
   const rows = await child.collection
     .in(tx)
-    .where({ [field]: id as string })
+    .where({ [field]: id } as Conditions<StoredRow>)
     .all();
   if (rows.every(row => groupOf(child, row) === group)) return;
   const text = `a row of ${parent.context.name} cannot move to another group without the rows of ${child.context.name} that refer to it`;

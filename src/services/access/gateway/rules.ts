@@ -95,8 +95,9 @@ export class Rules {
     }
     for (const rule of rules) this.#add(ring, rule);
     this.#presence = new Map(Object.entries(checks.object('presence', presence)));
-    for (const [name, rule] of this.#presence)
+    for (const [name, rule] of this.#presence) {
       checkPermission(`presence.${name}`, rule, !isGroupPattern(name));
+    }
     const { create = 'admin', newcomers = false } =
       groups === undefined ? {} : checks.object('groups', groups);
     checkNames(groups ?? {}, ['create', 'newcomers']);
@@ -208,8 +209,9 @@ export class Rules {
           throw denied();
         }
         if (!before || !after) return check(before ? remove : insert, before, after);
-        if (group === undefined || before[group] === after[group])
+        if (group === undefined || before[group] === after[group]) {
           return check(update, before, after);
+        }
         check(remove, before, undefined);
         check(insert, undefined, after);
         // A move keeps the author, so it must not change more than an update could.

@@ -58,8 +58,9 @@ describe('the rows of groups', () => {
       await raw.accept(await post.gateway.groups.invite(a, { level: 'admin' }));
       const { end } = await teamsOf(post).tasks.where({ team: secret }).page({ size: 1 });
       for (const conditions of [{}, { team: secret }, { team: { from: '' } }, { id: 'secret1' }]) {
-        for (const after of [null, '', end])
+        for (const after of [null, '', end]) {
           await raw.read('tasks', conditions, { after, size: 9 });
+        }
         const query = queryOf(conditions);
         await raw.subscribe({ type: 'query', collection: 'tasks', query, size: 9 });
       }

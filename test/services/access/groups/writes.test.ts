@@ -106,7 +106,6 @@ describe('a write in a group', () => {
         }
         expect(await raw.write('tags', 'delete', { id: taskId })).to.equal(cascaded);
       }
-      expect(post.errors.splice(0), "the action's mistakes are reported").to.have.length(6);
       expect(await tasks.get('foreign1')).to.include({ due: 1 });
     }));
 

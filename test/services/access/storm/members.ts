@@ -122,7 +122,7 @@ export class Members {
       // In another tab, so that the gateway of the first one hears of it late.
       const via = club.posts.filter(post => post.gateway === gateway);
       const { client } = await club.connect({ keys, via });
-      await client.groups.leave(lost).finally(() => client.close());
+      await client.groups.leave(lost).finally(() => void client.close());
     });
     const later = fate === 'is-demoted' ? null : this.#storeLater(member, lost);
     member.idsAtLoss = await this.#idsOf(member, lost);
@@ -229,8 +229,9 @@ export class Members {
       return outcome.finally(stop);
     });
     const codes = (await Promise.all(outcomes)).join();
-    if (codes !== 'denied,denied,committed')
+    if (codes !== 'denied,denied,committed') {
       violations.add(`12: the writes after a merge were ${codes}`);
+    }
   }
 
   async #add(fate: Fate, invitations: readonly { readonly secret: string }[]): Promise<void> {
