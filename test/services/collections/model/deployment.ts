@@ -132,6 +132,7 @@ export class Deployment {
       case 'delete':
         return isRuled;
       case 'all':
+      case 'first':
       case 'count':
       case 'pages':
         return uses(call.query);

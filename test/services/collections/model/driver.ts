@@ -40,6 +40,7 @@ export class Driver {
 
   async begin(): Promise<void> {
     await this.tabs.open();
+    this.judge.history.push(this.judge.rows);
     for (const tab of this.tabs.all) this.judge.behind.add(tab);
     if (!this.#program.hasBallast) return;
     const rows = Array.from({ length: BALLAST_COUNT }, (_, at) => ({ id: `b${at}` }));
@@ -48,6 +49,7 @@ export class Driver {
     this.judge.rows = new Map(
       rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]),
     );
+    this.judge.history.push(this.judge.rows);
   }
 
   /** Brings all tabs to rest, and compares the rows, all indexes, the reports and the views. */
@@ -60,6 +62,7 @@ export class Driver {
       if (this.tabs.host.page.hasIndexFor(query)) await read(this.#host, { type: 'all', query });
     }
     await this.step({ type: 'rest' });
+    if (this.tabs.differences[0]) throw this.tabs.differences[0];
     const { hasBegun, isUniqueInDoubt } = this.judge.deployment;
     const excuses = new Set([hasBegun && 'outdated', isUniqueInDoubt && 'duplicate']);
     const error = this.tabs.errors.find(one => !excuses.has((one as End).code ?? ''));
@@ -70,6 +73,11 @@ export class Driver {
     const user = await this.#turnTo(
       this.#users[(given.tab ?? -1) % this.#users.length] ?? this.#user,
     );
+    // These steps commit in several transactions, whose states the model does not know.
+    const isInParts = /insertAll|import|deleteAll|restore|merge|upgrade|ahead/.test(given.type);
+    const mayBePending = !isRead(given) && !/live|observe|wait|rest/.test(given.type);
+    const blurred = isInParts ? this.#users : mayBePending ? [user] : [];
+    for (const one of blurred.flatMap(({ lives }) => lives)) one.suspend();
     if (given.type === 'ahead') return this.#ahead(user, given);
     const step = user.withKnownFields(given);
     if (step.type === 'export') this.#export = await exportRows(user, step);
@@ -78,7 +86,12 @@ export class Driver {
   }
 
   async #turnTo(user: User): Promise<User> {
-    if (user !== this.#user) await this.#user.settle();
+    if (user !== this.#user) {
+      await this.#user.settle();
+      for (const other of this.#users.filter(one => one !== user)) {
+        await other.checkLives(other.lives.filter(({ isChecked }) => !isChecked));
+      }
+    }
     this.#user = user;
     if (user.tab.isOffline) await user.catchUp();
     return user;
@@ -114,6 +127,10 @@ export class Driver {
       case 'observe':
         if (!user.tab.device || user.tab.page.hasIndexFor(step.view.query)) user.observe(step.view);
         return;
+      case 'live':
+        return !user.tab.device || user.tab.page.hasIndexFor(step.query)
+          ? user.live(step.query)
+          : undefined;
       case 'wait':
         return this.tabs.sim.sleep(step.ms);
       case 'cancel':
@@ -132,6 +149,7 @@ export class Driver {
     }
     if (step.type === 'rest') {
       for (const one of this.#users) await one.checkViews();
+      for (const one of this.#users) await one.checkLives();
     } else if (step.type === 'disconnect') {
       if (tab.isCut || user === this.#host) return;
       user.disconnect();

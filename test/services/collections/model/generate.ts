@@ -115,7 +115,14 @@ function valuesOf(schema: Schema, isIso: boolean) {
     const range = prefix ? weighted<object>([3, bounds], [1, constant({ prefix })]) : bounds;
     const is = by === 'id' ? values : weighted([4, values], [1, constant(null)]);
     const base = { by: constant(by), reverse: maybe(25, yes), ...shape };
-    return fc.oneof(...[{}, { is }, { range }].map(more => record<Query>({ ...base, ...more })));
+    const lists = {
+      among: several(is, 0, 3),
+      ...('room' in shape && { rooms: maybe(50, several(pick('hall', 'attic', null), 1, 3)) }),
+    };
+    const merged = 'room' in shape ? [{ range, rooms: constant(['hall', 'attic']) }] : [];
+    return fc.oneof(
+      ...[{}, { is }, { range }, lists, ...merged].map(more => record<Query>({ ...base, ...more })),
+    );
   };
   const queries = fc.oneof(
     query('id', itemIds),
@@ -165,7 +172,10 @@ function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
   const gets = typed('get', { id: ids, optimistic });
   const reads = weighted(
     [3, gets],
-    [6, record({ type: pick('all', 'all', 'count', 'pages'), query: queries, optimistic })],
+    [
+      6,
+      record({ type: pick('all', 'all', 'first', 'count', 'pages'), query: queries, optimistic }),
+    ],
     [2, record({ type: pick('localRows', 'sql', 'search') })],
   );
   const writes = weighted([3, rowWrites], [1, group()]);
@@ -230,6 +240,10 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) }),
     ),
     views: one(typed('observe', { view }), typed('rest')),
+    lives: row(
+      typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) }),
+      several(elsewhere(fc.oneof(group(), writes)), 1, 4),
+    ),
   };
   const events = {
     absences: row(

@@ -49,6 +49,8 @@ export class Judge {
   /** The tabs that may not have heard of the last commit. */
   readonly behind = new Set<Tab>();
   rows: Rows = new Map();
+  /** The states that the rows have had, or may have had where the order of commits is open. */
+  readonly history: Rows[] = [];
   readonly #tabs: Tabs;
   #nameCount = 0;
 
@@ -102,6 +104,7 @@ export class Judge {
       for (const tab of this.#tabs.all) if (tab !== author) this.behind.add(tab);
     }
     this.rows = outcome.rows;
+    this.history.push(this.rows);
     this.deployment.note(this.rows);
     return outcome;
   }
@@ -120,6 +123,17 @@ export class Judge {
       show(rows.filter(row => !others.some(other => isDeepStrictEqual(row, other))));
     const details = `${without(got, expected)}, expected ${without(expected, got)}`;
     throw new Difference('the ring has wrong rows', details);
+  }
+
+  /** Compares the result of an action when it arrives. It does not if the action fails, or its page ends. */
+  expectResult(committed: Promise<unknown> | undefined, permitted: readonly Outcome[]): void {
+    const check = (got: unknown): void => {
+      this.count('result');
+      if (permitted.some(({ result }) => isDeepStrictEqual(result, got))) return;
+      const details = `${show(got)}, expected ${show(permitted[0]?.result)}`;
+      this.#tabs.differences.push(new Difference('an action has a wrong result', details));
+    };
+    committed?.then(check, () => {});
   }
 
   /** A name for a call that creates rows. */

@@ -8,7 +8,8 @@ const PROGRAM_COUNT = isLong ? 1_000 : 100;
 /** What the programs must have brought about, so that their agreement means something. */
 const EXPECTED = [
   'insert, put, update, increment, delete, transaction, action, insertAll, import, deleteAll, restore, undo',
-  'get, all, count, pages, localRows, sql, search, export, view, ready, burst, race',
+  'live, live value, result',
+  'get, all, first, count, pages, localRows, sql, search, export, view, ready, burst, race',
   'disconnect, reconnect, reload, upgrade, merge, conflict, violation, cancel, retry, kept for a new page',
   'code duplicate, code overlap, code not-found, code referenced, code invalid-row, code invalid-argument',
   'code invalid-file, code changed, code refused, code unsupported, code outdated, code cancelled',

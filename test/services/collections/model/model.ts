@@ -22,6 +22,8 @@ export interface Terms extends Rules, Pick<Schema, 'hasDefault' | 'hasTransform'
 export interface Outcome {
   readonly rows: Rows;
   readonly value?: unknown;
+  /** What an action returns. */
+  readonly result?: readonly unknown[];
   readonly code?: string;
   /** For a refusal, the changes that were made before it and are rolled back. */
   readonly changes?: readonly Change[];
@@ -113,6 +115,8 @@ export function faultsOf(rows: Rows, row: Row, rules: Rules, before?: Row): stri
 export class Draft {
   readonly rows: Map<Id, Entry>;
   readonly changes: Change[] = [];
+  /** For each operation: whether it has deleted a row, or the fields that it has computed. */
+  readonly #result: unknown[] = [];
   readonly #initial: Rows;
   readonly #terms: Terms;
   readonly #origin: string;
@@ -128,7 +132,7 @@ export class Draft {
   attempt(work: () => unknown): Outcome[] {
     const { changes } = this;
     try {
-      return [{ value: work(), rows: this.rows, changes }];
+      return [{ value: work(), rows: this.rows, changes, result: this.#result }];
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       return error.codes.map(code => ({ rows: this.#initial, code, changes }));
@@ -138,8 +142,9 @@ export class Draft {
   write(write: Write): unknown {
     if (!('operations' in write)) return this.checked(() => this.#apply(write));
     const { operations, deferred } = write;
-    if (deferred) this.checked(() => operations.map(one => this.#apply(one)));
-    else for (const one of operations) this.checked(() => this.#apply(one));
+    const apply = (one: Operation): unknown => this.#result.push(summaryOf(one, this.#apply(one)));
+    if (deferred) this.checked(() => operations.map(apply));
+    else for (const one of operations) this.checked(() => apply(one));
     return undefined;
   }
 
@@ -235,6 +240,14 @@ export class Draft {
   }
 }
 
+/** The part of an operation's value that an action returns. */
+export function summaryOf({ type }: Operation, value: unknown): unknown {
+  if (type === 'delete') return value;
+  return type === 'tally' || type === 'increment'
+    ? (value as Row)[type === 'tally' ? 'extra' : 'count']
+    : null;
+}
+
 export function differingFields(a: Row, b: Row): string[] {
   return Object.keys({ ...a, ...b }).filter(field => !isDeepStrictEqual(a[field], b[field]));
 }
@@ -251,7 +264,7 @@ export function compare(a: unknown, b: unknown): number {
 }
 
 export function select(rows: Rows, query: Query, rules: Rules): Row[] {
-  const { by, room = null, is, range = {}, reverse } = query;
+  const { by, room = null, rooms = [room], among, is, range = {}, reverse } = query;
   const key = (row: Row): unknown => (by === 'code' ? codeOf(row, rules) : row[by]) ?? null;
   const bound = (value: unknown): unknown => key({ id: '', [by]: value });
   const isBeyond = (value: unknown, given: unknown, side: 'from' | 'to'): boolean =>
@@ -259,7 +272,9 @@ export function select(rows: Rows, query: Query, rules: Rules): Row[] {
     (typeof value !== typeof given || compare(value, bound(given)) < 0 === (side === 'from'));
   const isMatch = (row: Row): boolean => {
     const value = key(row);
-    if (['price', 'from'].includes(by) && (row['room'] ?? null) !== room) return false;
+    if (['price', 'from'].includes(by) && !rooms.includes((row['room'] ?? null) as string))
+      return false;
+    if (among) return among.some(one => value === bound(one));
     if (is !== undefined) return value === bound(is);
     if (range.prefix === undefined) {
       return !isBeyond(value, range.from, 'from') && !isBeyond(value, range.to, 'to');
@@ -277,6 +292,8 @@ export function resultOf(rows: Rows, read: Read, rules: Rules): unknown {
   switch (read.type) {
     case 'get':
       return rows.get(read.id)?.row;
+    case 'first':
+      return all[0];
     case 'count':
       return all.length;
     case 'search':

@@ -3,8 +3,12 @@ import * as z from 'zod';
 import type { Tabring, Transaction } from '../../../../src/index.ts';
 import { allow, Refusal, type Rule } from '../../../../src/services/access/gateway/index.ts';
 import * as library from '../../../../src/services/collections/index.ts';
-import type { ActionCall, Collection } from '../../../../src/services/collections/index.ts';
-import { compare, isItem } from './model.ts';
+import type {
+  ActionCall,
+  ActionTransaction,
+  Collection,
+} from '../../../../src/services/collections/index.ts';
+import { compare, isItem, summaryOf } from './model.ts';
 import {
   A_DATE,
   INFINITY,
@@ -24,7 +28,7 @@ import {
   type View,
 } from './program.ts';
 
-const { actions, collection, exportFile, importFile, outbox, sql, UndoManager } = library;
+const { actions, collection, exportFile, importFile, live, outbox, sql, UndoManager } = library;
 
 type Fields = Record<string, unknown>;
 type Table = Collection<Fields>;
@@ -38,6 +42,8 @@ export interface PageOptions {
   readonly mode: Mode;
   readonly release: Release;
   onError(error: unknown): void;
+  /** A run of the action with this token has got this id. */
+  onId(token: string, id: string): void;
 }
 
 export function rulesOf(schema: Schema, release: Release): Rules {
@@ -123,9 +129,9 @@ export class Page {
   readonly #schema: Schema;
   readonly #indexed: readonly string[];
   /** The newest version comes last. */
-  readonly #actions: ((group: Group) => ActionCall)[];
+  readonly #actions: ((group: Group & { token: string }) => ActionCall)[];
 
-  constructor(store: Store, { schema, mode, release, onError }: PageOptions) {
+  constructor(store: Store, { schema, mode, release, onError, onId }: PageOptions) {
     this.store = store;
     this.release = release;
     this.#schema = schema;
@@ -155,7 +161,10 @@ export class Page {
     // A gateway runs the actions of former releases, so a client need not define them.
     const isClient = mode.endsWith('client');
     const versions = release && schema.hasNewActions ? (isClient ? [1] : [0, 1]) : [0];
-    const run = (tx: Transaction, group: Group) => this.#run(tx, group);
+    const run = (tx: ActionTransaction, group: Group & { token: string }) => {
+      for (const at of [1, 2]) onId(`${group.token}.${at}`, tx.id());
+      return this.#run(tx, group);
+    };
     this.#actions = versions.map(version => actions(store, 'all', { run }, { version }).run);
     this.undo = isClient ? null : new UndoManager(store);
     outbox(store, { onError });
@@ -163,7 +172,9 @@ export class Page {
 
   get permissions(): Rule[] {
     const all = { read: 'reader', insert: 'writer', update: 'writer', delete: 'writer' } as const;
-    const calls = this.#actions.map(run => allow(run, { call: 'writer', accepts: v.any() }));
+    const calls = this.#actions.map(run =>
+      allow(run, { call: 'writer', accepts: v.any(), returns: true }),
+    );
     return [allow(this.lists, all), allow(this.items, all), ...calls];
   }
 
@@ -176,13 +187,13 @@ export class Page {
     return typeof result === 'boolean' ? result : this.shown(result as Fields);
   }
 
-  action(group: Group, style?: Style): ActionCall {
-    return styled(style, group, own => this.#actions.at(-1)!(own));
+  action(group: Group, token: string, style?: Style): ActionCall {
+    return styled(style, { ...group, token }, own => this.#actions.at(-1)!(own));
   }
 
   transaction(group: Group, style?: Style): Promise<void> {
     const runner = group.isUndoable ? this.undo : this.store;
-    return (runner as Tabring).transaction(tx => this.#run(tx, group, style));
+    return (runner as Tabring).transaction(async tx => void (await this.#run(tx, group, style)));
   }
 
   async read(read: Exclude<Read, { type: 'export' }>, style?: Style): Promise<unknown> {
@@ -207,6 +218,7 @@ export class Page {
     const plain = this.#query(items, given);
     const query = style === 'reactive' ? reactive(plain) : plain;
     if (read.type === 'count') return query.count(options);
+    if (read.type === 'first') return query.first(options).then(row => row && this.shown(row));
     if (read.type === 'all') return shown(await query.all(options));
     const rows: Fields[] = [];
     for (let after: string | null | undefined; after !== null;) {
@@ -243,6 +255,33 @@ export class Page {
     const onError = (error: unknown): void => show(error as Error);
     const onRows = (rows: readonly Fields[]): void => show(rows.map(row => this.shown(row)));
     this.#query(this.items, query).observe(onRows, { size: 50, ...options, onError });
+  }
+
+  /** A join of both collections. `show` gets its value, or the error. */
+  live(query: Query, show: (state: unknown) => void): void {
+    const join = live(this.store, async tx => {
+      const found = this.#query(this.items.in(tx) as never, query);
+      const shown = (row?: Fields) => (row ? this.shown(row) : null);
+      const get = async (id: unknown) =>
+        id
+          ? shown(
+              await this.#table(id as Id)
+                .in(tx)
+                .get(id as Id),
+            )
+          : null;
+      const { rows } = await found.page({ size: 6 });
+      const pairs = await Promise.all(
+        rows.map(async row => [shown(row), await get(row['parent'])]),
+      );
+      return [
+        pairs,
+        await Promise.all([1, 2, 'a'].map(get)),
+        shown(await found.first()),
+        await found.count(),
+      ];
+    });
+    join.listen(() => show(join.state.error ?? join.state.value));
   }
 
   /** The row as the model has it. Release 0 may get a row in either form, and release 1 must get its own. */
@@ -331,30 +370,35 @@ export class Page {
     return styled(style, patch, own => table.update(row.id, own));
   }
 
-  async #run(tx: Transaction, { operations, deferred }: Group, style?: Style): Promise<void> {
+  async #run(tx: Transaction, { operations, deferred }: Group, style?: Style): Promise<unknown[]> {
+    const result: unknown[] = [];
     const tableOf = (id: Id) => this.#table(id).in(tx, ...(deferred ? [{ deferred }] : []));
     for (const operation of operations) {
       if (operation.type === 'throw') throw new Refusal('the program says so');
       if (operation.type === 'tally') {
         const { query } = operation;
         const rows =
-          query.by === 'id' && query.is
+          query.by === 'id' && query.is && !query.among
             ? [(await tableOf('').get(query.is)) ?? []].flat()
             : (await this.#query(tableOf('') as never, query).page({ size: 8 })).rows;
         const extra = rows.map(row => row['id']).join();
-        await tableOf(operation.id).update(operation.id, { extra });
-      } else await this.#write(tableOf, operation, style);
+        result.push(
+          summaryOf(operation, await tableOf(operation.id).update(operation.id, { extra })),
+        );
+      } else result.push(summaryOf(operation, await this.#write(tableOf, operation, style)));
     }
+    return result;
   }
 
   #query(items: Pick<Table, 'where'>, query: Query): library.Query<Fields> {
-    const { room = null, is, range, reverse = false } = query;
+    const { room = null, rooms, among, is, range, reverse = false } = query;
     const [field, group] = this.#indexFields(query.by).reverse() as [string, string?];
     const bounds =
       range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;
     const conditions = {
-      ...(group && { [group]: room }),
+      ...(group && { [group]: rooms ? { in: rooms } : room }),
       ...(is === undefined ? range && { [field]: bounds } : { [field]: is }),
+      ...(among && { [field]: { in: among } }),
     };
     const scan = !this.hasIndexFor(query);
     return items.where(conditions, { scan }).orderBy(field, { reverse });

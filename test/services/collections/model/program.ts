@@ -59,6 +59,9 @@ export interface Schema extends Rules {
 export interface Query {
   readonly by: 'id' | QueryField;
   readonly room?: string;
+  /** In place of `room`, and of `is`: the condition `in`. */
+  readonly rooms?: readonly (string | null)[];
+  readonly among?: readonly (Id | null)[];
   readonly is?: Id | null;
   /** A bound that is missing here is passed as `undefined`. */
   readonly range?: { readonly from?: Id; readonly to?: Id; readonly prefix?: string };
@@ -91,7 +94,7 @@ export type Write = RowWrite | Group;
 
 export type Read = { readonly optimistic?: boolean } & (
   | { readonly type: 'get'; readonly id: Id }
-  | { readonly type: 'all' | 'count' | 'pages'; readonly query: Query }
+  | { readonly type: 'all' | 'first' | 'count' | 'pages'; readonly query: Query }
   | { readonly type: 'localRows' | 'sql' | 'search' }
   | { readonly type: 'export'; readonly isCsv?: boolean }
 );
@@ -123,6 +126,7 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
       readonly ms?: number;
     }
   | { readonly type: 'observe'; readonly view: View }
+  | { readonly type: 'live'; readonly query: Query }
   | { readonly type: 'wait'; readonly ms: number }
   | { readonly type: 'disconnect'; readonly isNoticed?: boolean }
   | { readonly type: 'cancel' | 'retry'; readonly at?: number }
@@ -144,7 +148,7 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
 export type StepOf<Type> = Step & { readonly type: Type };
 
 export function isRead(call: { readonly type: string }): call is Read {
-  return /^(get|all|count|pages|localRows|sql|search|export)$/.test(call.type);
+  return /^(get|all|first|count|pages|localRows|sql|search|export)$/.test(call.type);
 }
 
 export interface View {

@@ -18,7 +18,12 @@ export function readOutcomes({ judge, release }: User, read: Read, rows: Rows): 
   const value = resultOf(rows, read, judge.deployment.termsOf(1));
   const excuses = judge.deployment.excuses(read, release, rows);
   const [, ...others] = 'query' in read ? judge.deployment.resultsOf(rows, read.query) : [];
-  const values = [value, ...others.map(found => (read.type === 'count' ? found.length : found))];
+  const values = [
+    value,
+    ...others.map(found =>
+      read.type === 'count' ? found.length : read.type === 'first' ? found[0] : found,
+    ),
+  ];
   return [...values.map(one => ({ rows, value: one })), ...excuses.map(code => ({ rows, code }))];
 }
 

@@ -66,6 +66,10 @@ export class Tabs {
   readonly host: Tab;
   /** What the pages have reported to `onError`. */
   readonly errors: unknown[] = [];
+  /** What a call has shown that no step waits for. */
+  readonly differences: Difference[] = [];
+  /** The ids that runs of actions have got, by their tokens. */
+  readonly #ids = new Map<string, string>();
   readonly #program: Program;
   #gateway: Gateway | null = null;
   #address = '';
@@ -192,7 +196,20 @@ export class Tabs {
 
   async #load(tab: Tab, store: Store, release: Release): Promise<void> {
     const onError = (error: unknown): void => void this.errors.push(error);
-    tab.page = new Page(store, { schema: this.#program.schema, mode: tab.mode, release, onError });
+    const onId = (token: string, id: string): void => {
+      const isRight = this.#ids.has(token)
+        ? this.#ids.get(token) === id
+        : ![...this.#ids.values()].includes(id);
+      if (!isRight) this.differences.push(new Difference('tx.id has given a wrong id', token));
+      this.#ids.set(token, id);
+    };
+    tab.page = new Page(store, {
+      schema: this.#program.schema,
+      mode: tab.mode,
+      release,
+      onError,
+      onId,
+    });
     if (tab !== this.host || !this.all.some(({ device }) => device)) return;
     this.#gateway = await serve(tab.ring, {
       rules: tab.page.permissions,

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RejectedAction } from '../../../../src/services/collections/index.ts';
 import { allRowsOf, endOf, isSameFor, show, type End, type Judge } from './judge.ts';
+import { LiveJoin } from './lives.ts';
 import {
   commit,
   editOf,
@@ -11,7 +12,7 @@ import {
   type Edit,
 } from './model-edits.ts';
 import { outcomesOf, type Change, type Outcome, type Rows } from './model.ts';
-import type { Release, Row, Style, View, Write } from './program.ts';
+import type { Query, Release, Row, Style, View, Write } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
 /** News of a commit reach a connected tab within this time, even if they leave its rows looking the same. */
@@ -24,6 +25,8 @@ type Saved = {
   readonly isCancelled?: 'surely' | 'perhaps';
   /** Of a client without `offline`: how the call ends, or null if its page ends first. */
   readonly call?: Promise<End | null>;
+  /** Of an action. */
+  readonly committed?: Promise<unknown> | undefined;
 };
 
 /** A step of undo or redo. */
@@ -36,6 +39,9 @@ export class User {
   undone: UndoStep[] = [];
   readonly tabs: Tabs;
   readonly judge: Judge;
+  readonly lives: LiveJoin[] = [];
+  /** Of the last write, if that was an action. */
+  committed: Promise<unknown> | undefined;
   readonly #host: User;
   readonly #views = new Map<View, readonly Row[] | Error | null>();
   /** The committed rows when the tab was disconnected. */
@@ -132,10 +138,12 @@ export class User {
   /** Makes the call. */
   start(write: Write, style?: Style): Promise<End> {
     const { page, isOffline } = this.tab;
+    this.committed = undefined;
     return endOf(async () => {
       if (!('operations' in write)) return page.write(write, style);
       if (write.type === 'transaction') return page.transaction(write, style);
-      const call = page.action(write, style);
+      const call = page.action(write, this.judge.newName(), style);
+      this.committed = call.committed;
       await (write.isUndoable ? page.undo!.action(call) : call.saved);
       if (!isOffline) await call.committed;
     });
@@ -202,6 +210,21 @@ export class User {
     [this.done, this.undone] = [[], []];
     this.judge.behind.add(this.tab);
     for (const view of this.#views.keys()) this.observe(view);
+    for (const one of this.lives) one.open();
+  }
+
+  async live(query: Query): Promise<void> {
+    this.lives.push(new LiveJoin(query, this.tab, this.judge));
+    await this.settle();
+    await this.checkLives();
+  }
+
+  /** From here on, each value is checked again. */
+  async checkLives(lives = this.lives): Promise<void> {
+    const { tab } = this;
+    if (lives.length === 0 || (tab.isCut && !tab.isOffline) || !this.isKnown) return;
+    await this.tabs.sim.sleep(NEWS_MS);
+    for (const one of lives) await one.checkAtRest(this.rows(), this.tabs);
   }
 
   observe(view: View): void {
@@ -249,6 +272,7 @@ export class User {
       });
     });
     const called = this.start(write, style);
+    const { committed } = this;
     const saving = tab.isOffline ? called : Promise.race([called, listed.then(() => null)]);
     const end = await this.tabs.inTime(saving, () => 'saving a write');
     const permitted = 'operations' in write ? [{ rows: edit.saw }] : [...local, ...refusals];
@@ -257,7 +281,7 @@ export class User {
       const id = await this.tabs.inTime(listed, () => 'listing a write');
       const isWaiting = tab.mode === 'client' && !('operations' in write);
       const call = isWaiting && Promise.race([called, this.#pageEnd]);
-      this.#pending.push({ id, edit, ...(call && { call }) });
+      this.#pending.push({ id, edit, committed, ...(call && { call }) });
     }
     if (!end?.code) this.record(write, local[0]!);
     stop();
@@ -324,6 +348,8 @@ export class User {
       const found = this.judge.check(what, this.tab, permitted, end);
       states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
       for (const { rows } of states) this.judge.deployment.note(rows);
+      this.judge.history.push(...states.map(({ rows }) => rows));
+      this.judge.expectResult(saved.committed, found);
       if (error && !told?.code) this.#rejected.push(saved);
     }
     if (rejections.length > 0) {

@@ -29,6 +29,7 @@ class WriteCall {
   readonly #local: readonly Outcome[] | null;
   readonly #isAhead: boolean;
   readonly #called: Promise<End>;
+  readonly #committed: Promise<unknown> | undefined;
   #isSaved = false;
 
   constructor(user: User, write: Write, style?: Style) {
@@ -38,6 +39,7 @@ class WriteCall {
     this.#local = user.queues(write) ? user.localOutcomes(this.#edit) : null;
     this.#isAhead = user.committer < user.release;
     this.#called = user.start(write, style);
+    this.#committed = user.committed;
   }
 
   /** Whether the commit is sure to do what the local rows show. */
@@ -85,6 +87,7 @@ class WriteCall {
     const { judge, tab } = user;
     const end = await this.end();
     const found = judge.check(write.type, tab, this.permitted(judge.rows), end);
+    judge.expectResult(this.#committed, found);
     if (found.length > 1) await user.settle();
     const outcome = await judge.adopt(found, tab);
     // A page that has committed an item has stored its rules.
@@ -153,6 +156,7 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
     return write(first, step.write, style);
   }
   await first.settle();
+  if (!isRead(other)) for (const one of second.lives) one.suspend();
   if (second.tab.isOffline || (isRead(other) && !second.tab.device)) await second.catchUp();
   const begin = (user: User, call: Write | Read) => {
     if (isRead(call)) {
@@ -175,6 +179,7 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
     after(judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)),
   );
   if (found.length === 0) throw new Difference('no order explains a race', show(ends));
+  judge.history.push(...[0, 1].flatMap(at => after(judge.rows, at).map(({ rows }) => rows)));
   await judge.adopt(found, null);
   judge.count('race');
 }
