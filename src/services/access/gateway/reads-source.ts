@@ -17,7 +17,7 @@ import {
   type Topic,
   type WireRead,
 } from '../protocol/frames.ts';
-import type { User } from '../protocol/levels.ts';
+import { isPerson, type User } from '../protocol/levels.ts';
 import { Rounds } from '../rounds.ts';
 import { publicFailure } from './failures.ts';
 import { checkSize, ScopedQuery, scopeOf } from './reads.ts';
@@ -86,7 +86,7 @@ export class ReadsSource extends Source {
     this.#watch = new RingWatch(services.ring, () => void this.#rounds.next());
   }
 
-  /** With a list of keys, only new reads make it catch up. */
+  /** With a list of keys, it need not catch up. */
   sync(keys: readonly string[] | null): Promise<void> {
     this.#mustBeFresh ||= keys === null;
     return this.#rounds.next();
@@ -154,10 +154,10 @@ export class ReadsSource extends Source {
 
   /** Throws if the person or the gateway has no room for this weight. */
   #weigh(weight: number): void {
-    const [{ limits }, { id, level }] = [this.#services, this.#user];
+    const [{ limits }, { id }] = [this.#services, this.#user];
     const all = weights.get(this.#services) ?? new Map<string, number>();
     weights.set(this.#services, all);
-    const [own, pool] = [Math.round(weight), level === 'visitor' ? 'visitors' : 'people'] as const;
+    const [own, pool] = [Math.round(weight), isPerson(this.#user) ? 'people' : 'visitors'] as const;
     if (own > 2 * limits.subscriptions) {
       const text = `a live function has at most ${2 * limits.subscriptions} queries; ten reads by key count as one`;
       throw new AccessError('too-large', text);

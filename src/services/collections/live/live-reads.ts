@@ -37,6 +37,8 @@ export class LiveReads {
   #tables: TableWatch | undefined;
   #isStale = false;
   #mustBeFresh = false;
+  /** Whether this tab has written since the last fresh snapshot. A new read may then need one of its commits. */
+  #isEdited = false;
   #isPulling = false;
   #isDrawDue = false;
   #isStopped = false;
@@ -63,7 +65,7 @@ export class LiveReads {
     const entry = { context, query, window, order, view };
     this.#entries.set(name, entry);
     this.failure = null;
-    this.#pull(false);
+    this.#pull(this.#isEdited);
     return entry;
   }
 
@@ -126,6 +128,7 @@ export class LiveReads {
     }
     const [entries, isFresh] = [[...this.#entries.values()], this.#mustBeFresh];
     this.#isStale = this.#mustBeFresh = false;
+    this.#isEdited &&= !isFresh;
     const ends = isFresh ? entries.map(({ view }) => view.beginReading()) : [];
     if (isFresh && this.#tables) ends.push(this.#tables.beginReading());
     const local = entries.length === 0 ? new Map() : await this.#tables?.take(entries);
@@ -146,6 +149,7 @@ export class LiveReads {
   }
 
   #drawSoon(): void {
+    this.#isEdited = true;
     if (this.#isDrawDue) return;
     this.#isDrawDue = true;
     inMicrotask(() => this.#draw());

@@ -18,8 +18,8 @@ export type Snapshot = ReadonlyMap<Read, Outcome>;
 /** Follows the committed rows of reads in one store. It calls its `onStale` when `take` may have something new. */
 export interface Watch {
   /**
-   * Follows exactly these reads from now on, and returns a snapshot that is not older than the last one. With `isFresh`
-   * or a new read, it has all commits before this call. Calls must not overlap.
+   * Follows exactly these reads from now on, and returns a snapshot that is not older than the last one. With `isFresh`,
+   * and at first, it has all commits before this call. Calls must not overlap.
    */
   take(reads: readonly Read[], isFresh: boolean): Promise<Snapshot>;
   stop(): void;

@@ -104,6 +104,20 @@ describeInLabs('a live function', (it, lab) => {
     again();
   });
 
+  it('follows its rows through a rebuild, and says when its index is dropped', async () => {
+    const store = await lab.openTab();
+    const [{ board }, theirs] = [open(store), open(await lab.openTab())];
+    await fill(theirs, 1);
+    const source = live(store, board);
+    statesOf(source);
+    await until(() => source.state.value?.length === 1);
+    await theirs.shifts.rebuild();
+    await theirs.shifts.update(0, { round: 1 });
+    await until(() => source.state.value?.[0]?.round === 1);
+    await theirs.shifts.dropIndex(['day']);
+    await until(() => codeOf(source.state.error) === 'no-index');
+  });
+
   it('reports what it throws, keeps its value, and recovers', async () => {
     const store = await lab.openTab();
     const { people } = open(store);

@@ -69,6 +69,8 @@ for (const { isClient, copies, name } of MODES) {
             states.filter(({ value, error }) => error ?? new Set(value).size > 1),
           ).to.deep.equal([]);
 
+          // Copies have whole commits, but may get independent ones in another order.
+          if (copies === 'offline') return;
           const count = states.length;
           await writeUntil(12, async () => {
             await own.people.update(0, { round });

@@ -24,14 +24,23 @@ interface Reader {
   query?: RingQuery;
   /** `lost`: its runs have to be found. */
   state: 'lost' | 'changed' | 'current';
+  /** Whether the schema or a backlog has changed since it began to look for its runs. */
+  isMoved?: boolean;
   /** The partitions that it follows; true for one with its entries, false for the schema or a backlog. */
   runs: ReadonlyMap<string, boolean>;
   /** The parts of these runs that its outcome depends on; null for all. */
   spans: readonly Rest[] | null;
   outcome?: Outcome;
+  /** Whether the outcome has only reported rows, and none that had to be read. */
+  isReported?: boolean;
 }
 
-type Followed = ObservedRun & { readonly readers: Set<Reader>; ready?: Promise<unknown> };
+interface Followed extends ObservedRun {
+  readonly readers: Set<Reader>;
+  ready?: Promise<unknown>;
+  /** Whether all its content is that of the last snapshot. See 3. */
+  isChecked?: boolean;
+}
 
 /**
  * Follows reads in the ring. Their rows are derived from what the observations of their runs have reported, so a change
@@ -41,7 +50,8 @@ type Followed = ObservedRun & { readonly readers: Set<Reader>; ready?: Promise<u
  *    of the check.
  * 2. If only one run has changed since such a moment, each of its states is a committed one, and only the others are
  *    checked.
- * 3. Beside constant writers of several runs, a transaction reads the rows, because it gets its turn.
+ * 3. A new read needs no check of its own if its runs have reported nothing since the last one.
+ * 4. Beside constant writers of several runs, a transaction reads the rows, because it gets its turn.
  */
 export class RingWatch implements Watch {
   readonly #store: PartitionStore;
@@ -85,21 +95,27 @@ export class RingWatch implements Watch {
     }
     for (const read of wanted) {
       this.#readers.set(read, { read, state: 'lost', runs: new Map(), spans: null });
-      this.#changed.add(OTHER);
     }
   }
 
   async #take(): Promise<Snapshot> {
     const [clock, readers] = [environmentOf(this.#store), [...this.#readers.values()]];
     const derived = (): Snapshot => new Map(readers.map(one => [one.read, one.outcome as Outcome]));
-    if (this.#isInStep && this.#changed.size === 0) return derived();
+    const added = readers.filter(({ state }) => state === 'lost');
+    if (this.#isInStep && this.#changed.size === 0) {
+      this.#isInStep = false;
+      await this.#updateAll(added);
+      this.#isInStep = this.#changed.size === 0 && added.every(one => this.#isChecked(one));
+      if (this.#isInStep) return derived();
+    }
+    if (added.length > 0) this.#changed.add(OTHER);
     const endMs = clock.now() + QUIET_WAIT_MS;
     for (let count = 1; ; count++) {
       let [only = OTHER] = this.#isInStep && this.#changed.size === 1 ? this.#changed : [];
       [this.#changed, this.#isInStep] = [new Set(), false];
-      const updates = readers.filter(one => one.state !== 'current').map(one => this.#update(one));
-      await Promise.allSettled(updates); // None may go on during the next call.
-      if ((await Promise.all(updates)).includes(false)) only = OTHER;
+      const sole = this.#followed.get(only);
+      if (sole) sole.isChecked = true;
+      if (!(await this.#updateAll(readers))) only = OTHER;
       const isQuiet = (): boolean => [...this.#changed].every(run => run === only && run !== OTHER);
       // Without a reported change, a reader is not current only if its rows cannot be derived.
       const isStuck = isQuiet() && only === OTHER && readers.some(one => one.state !== 'current');
@@ -117,7 +133,20 @@ export class RingWatch implements Watch {
     }
   }
 
+  #isChecked({ state, isReported = false, runs }: Reader): boolean {
+    const hasChecked = ([name, hasRows]: [string, boolean]) =>
+      !hasRows || this.#followed.get(name)?.isChecked;
+    return state === 'current' && isReported && [...runs].every(hasChecked);
+  }
+
+  async #updateAll(readers: readonly Reader[]): Promise<boolean> {
+    const updates = readers.filter(one => one.state !== 'current').map(one => this.#update(one));
+    await Promise.allSettled(updates); // None may go on during the next call.
+    return (await Promise.all(updates)).every(Boolean);
+  }
+
   #catchUp(except: string): Promise<boolean> {
+    if (except === OTHER) for (const run of this.#followed.values()) run.isChecked = true;
     const names = new Set<string>();
     for (const { runs } of this.#readers.values()) {
       for (const [name, hasRows] of runs) if (hasRows && name !== except) names.add(name);
@@ -138,14 +167,15 @@ export class RingWatch implements Watch {
 
   /** Returns whether the outcome comes only from what was reported when this call began. */
   async #update(reader: Reader): Promise<boolean> {
-    const { context, query: options, window } = reader.read;
+    const { query: options, window } = reader.read;
+    const { context } = ringOf(reader.read.context);
     try {
-      const query = (reader.query ??= new RingQuery(ringOf(context).context, options));
+      const query = (reader.query ??= new RingQuery(context, options));
       const first = reader.state === 'changed' ? await this.#derive(reader, query) : null;
       if (first) return first.isReported;
       for (const isGuess of [true, false]) {
-        reader.state = 'lost';
-        const runs = new Map([[context.name, false]]);
+        [reader.state, reader.isMoved] = ['lost', false];
+        const runs = new Map([[context.layout.name, false]]);
         await query.findRuns(window, isGuess, {
           onRun: ({ name }) => runs.set(name, true),
           onBacklog: ({ name }) => runs.set(name, false),
@@ -153,10 +183,11 @@ export class RingWatch implements Watch {
         await this.#untilBegun(this.#follow(reader, runs));
         if (await this.#derive(reader, query)) break;
       }
+      if (reader.isMoved) reader.state = 'lost';
     } catch (error) {
       reader.state = 'lost';
       if (retryReasonOf(codeOf(error)) !== undefined) throw error;
-      this.#follow(reader, new Map([...reader.runs, [context.name, false]]));
+      this.#follow(reader, new Map([...reader.runs, [context.layout.name, false]]));
       Object.assign(reader, { state: 'current', spans: null, outcome: { error } });
     }
     return false;
@@ -172,7 +203,7 @@ export class RingWatch implements Watch {
     }
     const isUsed = ([name, hasRows]: [string, boolean]) => !hasRows || derived.runs.has(name);
     if (reader.state === 'current') this.#follow(reader, new Map([...reader.runs].filter(isUsed)));
-    reader.spans = derived.spans;
+    [reader.spans, reader.isReported] = [derived.spans, derived.isReported];
     const outcome = { page: derived.rows };
     if (!isSameValue(outcome, reader.outcome)) reader.outcome = outcome;
     return derived;
@@ -209,6 +240,7 @@ export class RingWatch implements Watch {
   #observe(name: string): Followed {
     const readers = new Set<Reader>();
     const onChanges = (changes: readonly StoreChange[]): void => {
+      run.isChecked = false;
       const isUsual = changes.every(isPlain);
       const isChanged = ({ from: low, to: high }: Rest): boolean =>
         changes.some(({ sortKey }) => isWithin(sortKey, { low, high }));
@@ -217,12 +249,13 @@ export class RingWatch implements Watch {
         // A reader that is looking for its runs derives its rows later.
         if (reader.state === 'lost' && hasRows) continue;
         if (hasRows && isUsual && reader.spans?.some(isChanged) === false) continue;
+        reader.isMoved ||= !hasRows;
         if (reader.state !== 'lost') reader.state = hasRows ? 'changed' : 'lost';
         this.#changed.add(hasRows && isUsual ? name : OTHER);
       }
       if (!this.#isTaking && this.#changed.size > 0) this.#onStale();
     };
-    const run = { ...observeRun(this.#store, name, onChanges), readers };
+    const run: Followed = { ...observeRun(this.#store, name, onChanges), readers };
     this.#followed.set(name, run);
     return run;
   }
