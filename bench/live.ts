@@ -30,7 +30,7 @@ function open(store: PartitionStore) {
 }
 
 /**
- * The bytes for one changed row under a live join, in both directions, on a simulated ring. For a peer they are all
+ * The median bytes for one changed row under a live join, in both directions, on a simulated ring. For a peer they are all
  * traffic of a guest, less that of an equally long time without a change.
  */
 export function measureLive(): Promise<Row[]> {
@@ -80,14 +80,19 @@ export function measureLive(): Promise<Row[]> {
       return [bytesIn + bytesOut, linkBytes];
     };
     const bytesOf = async (change?: (at: number) => Promise<unknown>): Promise<number[]> => {
-      const before = total();
+      const samples: number[][] = [];
       for (let at = 0; at < REPEAT_COUNT; at++) {
+        const before = total();
         const shown = boards.map(({ state }) => state.value);
         await Promise.all([change?.(at), sim.sleep(WINDOW_MS)]);
-        if (change && boards.some(({ state }, i) => state.value === shown[i]))
+        if (change && boards.some(({ state }, i) => state.value === shown[i])) {
           throw new Error('the change has not arrived');
+        }
+        samples.push(total().map((sum, i) => sum - (before[i] ?? 0)));
       }
-      return (total()).map((sum, i) => (sum - (before[i] ?? 0)) / REPEAT_COUNT);
+      return [0, 1].map(
+        i => samples.map(one => one[i] ?? 0).sort((a, b) => a - b)[(REPEAT_COUNT - 1) / 2] ?? 0,
+      );
     };
     const changes = {
       'a changed person': (at: number) => own.people.update(idOf(at), { text: `${TEXT}!` }),

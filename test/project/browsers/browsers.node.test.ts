@@ -89,8 +89,9 @@ describe('the minimum browser versions', () => {
         if (
           !/^tabring\/(react|vue)$/.test(entry) ||
           /^src\/(react\/|vue\/|kit\/memberships)/.test(target)
-        )
+        ) {
           files.add(target);
+        }
       }
     }
     return files;

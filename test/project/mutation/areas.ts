@@ -12,6 +12,7 @@ import { groupsArea } from './groups.ts';
 import { keepingArea } from './keeping.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
+import { liveArea, resultsArea, wholeLiveArea } from './live.ts';
 import { loadArea } from './load.ts';
 import { managementArea } from './management.ts';
 import { mergeArea } from './merge.ts';
@@ -66,6 +67,9 @@ export const AREAS: readonly Area[] = [
   accessArea,
   groupsArea,
   copiesArea,
+  liveArea,
+  wholeLiveArea,
+  resultsArea,
   versionsArea,
   managementArea,
   keepingArea,

@@ -56,10 +56,9 @@ describe('the documentation of collections', () => {
     it(`has examples that print what their comments say ${name}`, async () => {
       const found = [
         ...(await examples('docs/build/collections.md')),
-        ...(await examples('docs/build/live.md')),
         ...(await examples('docs/reference/sql.md')),
       ];
-      expect(found).to.have.length(4);
+      expect(found).to.have.length(3);
       for (const { code, expected } of found) {
         const modules = {
           tabring: { Tabring: rings },

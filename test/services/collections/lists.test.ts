@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { allow, serve } from '../../../src/services/access/gateway/index.ts';
 import {
   collection,
-  type Conditions,
   type Page,
   type PartitionStore,
 } from '../../../src/services/collections/index.ts';
@@ -29,8 +28,8 @@ const open = (store: PartitionStore, offline = false) =>
     offline,
   });
 
-const teams = fc.array(fc.constantFrom(...'abcde'), { maxLength: 5 });
-const states = fc.array(fc.constantFrom(...'xyz'), { maxLength: 3 });
+const teams = fc.array(fc.constantFrom('a', 'b', 'c', 'd', 'e'), { maxLength: 5 });
+const states = fc.array(fc.constantFrom('x', 'y', 'z'), { maxLength: 3 });
 const orders = (...all: string[]) => fc.constantFrom(...all.map(one => one.split(' ')));
 
 /** Each order is complete, except for the key. */
@@ -58,7 +57,7 @@ const CASES = fc
     rows.sort((a, b) => (place(a) < place(b) !== reverse ? -1 : 1));
     const where = Object.fromEntries(entries.map(([field, list]) => [field, { in: list }]));
     return {
-      where: where as Conditions<Task>,
+      where,
       order: order as (keyof Task)[],
       reverse,
       size,
@@ -126,7 +125,7 @@ describeInLabs('the condition in', (it, lab) => {
       { in: [{}] },
       many(1_001),
     ]) {
-      expect(() => tasks.where({ team } as never))
+      expect(() => tasks.where({ team }))
         .to.throw()
         .with.property('code', 'invalid-argument');
     }

@@ -24,8 +24,9 @@ export function oldGateway(what: string): AccessError {
 
 export function checkCursor(after: string | undefined): string | null {
   if (after === undefined) return null;
-  if (typeof after === 'string' && after.length <= TEXT_LENGTH_MAX && after.isWellFormed())
+  if (typeof after === 'string' && after.length <= TEXT_LENGTH_MAX && after.isWellFormed()) {
     return after;
+  }
   throw checks.refusal('after', 'the end of a page of the same query', after);
 }
 

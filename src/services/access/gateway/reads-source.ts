@@ -58,8 +58,9 @@ export function sourceKey(topic: ReadsTopic, user: User): readonly unknown[] {
 
 /** Changes the reads of a subscription. Its next `sync` follows them. */
 export function editReads(topic: Topic | undefined, { add, drop }: CallOf<'edit'>): void {
-  if (topic?.type !== 'reads')
+  if (topic?.type !== 'reads') {
     throw new AccessError('busy', 'the gateway has no room for another live function');
+  }
   const dropped = new Set(drop);
   const reads = [...topic.reads.filter(({ id }) => !dropped.has(id)), ...add];
   if (sizeOf(reads) > READS_BYTES_MAX) {
@@ -131,8 +132,9 @@ export class ReadsSource extends Source {
         if (known && isSameValue(known.scope, scope)) return known;
         const scoped = new ScopedQuery(served, wire.query, scope, limits);
         const [{ context }, query] = [served, scoped.options];
-        if (!query)
+        if (!query) {
           return { scope, weight: KEY_WEIGHT, outcome: { page: { rows: [], end: null } } };
+        }
         const window = { size: wire.size ?? limits.rowCount + 1, after: wire.after ?? undefined };
         const spanCount = [...query.ranges.values()].reduce(
           (all, one) => all * (one.in?.length ?? 1),

@@ -114,7 +114,8 @@ export class LiveRun {
     }
     if (this.#snapshot === reads.snapshot) return;
     this.#snapshot = reads.snapshot;
-    for (const [one, outcome] of this.used)
+    for (const [one, outcome] of this.used) {
       this.isTorn ||= !!outcome && outcome !== reads.snapshot.get(one);
+    }
   }
 }

@@ -156,7 +156,7 @@ class Runner<Value> {
     for (let tornCount = 0; !this.#isStopped;) {
       const run = (this.#run = new LiveRun(reads, this.#wide));
       const result = await runAsLive(() => this.#read(run.tx as LiveTransaction)).then(
-        (value): Result<Value> => ({ value: value as Value, error: null }),
+        (value): Result<Value> => ({ value, error: null }),
         (error: unknown): Result<Value> => ({ error }),
       );
       run.end();

@@ -83,8 +83,9 @@ export class TableWatch {
     const all = Array.from(this.#followed.values(), ({ held }) => [held, [...held]] as const);
     return () => {
       for (const [held, before] of all) {
-        for (const [key, write] of before)
+        for (const [key, write] of before) {
           if (write.isSettled && held.get(key) === write) held.delete(key);
+        }
       }
     };
   }
@@ -136,12 +137,14 @@ export class TableWatch {
         // The row may have been the only one behind the page.
         return shown.has(key) || page.end !== null || (row !== undefined && order.meets(row));
       };
-      if (order.onlyKey === null ? keys.some(mayChange) : changed.has(order.onlyKey))
+      if (order.onlyKey === null ? keys.some(mayChange) : changed.has(order.onlyKey)) {
         pages.delete(read);
+      }
     }
     if (pages.size < count || (!table.hasCopy && keys.length > 0)) this.#ports.onStale();
-    if (!this.#isLocal && edited.length > 0)
+    if (!this.#isLocal && edited.length > 0) {
       this.#ports.onPending(edited.some(key => !table.isPending(key)));
+    }
   }
 
   #outcomeOf(read: OrderedRead): Outcome | undefined {

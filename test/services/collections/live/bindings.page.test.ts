@@ -137,7 +137,7 @@ describe('the bindings of live', () => {
     await until(() => ring.value !== null);
     const joined = ring.value!;
     await fill(open(joined), 2);
-    const served = await serve(joined, { rules: openRules(joined) });
+    const served = await serve(joined, { rules: openRules(joined), onError: console.warn });
     await served.create();
     gateway.value = served;
     await untilEqual(() => [status.value, name.value], ['online', 'denied']);

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { live } from '../../../../src/services/collections/index.ts';
+import { isLong } from '../../../support/scale.ts';
 import { SPREAD, untilWhole, World } from '../../../support/world.ts';
 import { delayReports } from '../late-reports.ts';
 import { clientOf, fill, MODES, open, statesOf } from './planner.ts';
@@ -12,7 +13,10 @@ import { clientOf, fill, MODES, open, statesOf } from './planner.ts';
 /** Enough for two runs. */
 const COUNT = 300;
 
-for (const { isClient, copies, name } of MODES) {
+/** A peer's code serves a gateway, so clients show most. */
+const USUAL = MODES.filter(({ isClient, copies }) => isLong || (copies === 'offline') !== isClient);
+
+for (const { isClient, copies, name } of USUAL) {
   describe(`a live join of ${name}, beside a constant writer,`, () => {
     async function setUp(world: World) {
       const [writer] = await world.joinAll(3);

@@ -289,6 +289,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   };
   return {
     start: several(typed('put', { row: items }), 2, 4),
+    joins: one(typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) })),
     basic: one(rowWrites, reads),
     calls,
     events,
@@ -304,7 +305,7 @@ function focused(steps: object[], focus: string | undefined): object[] {
 }
 
 function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {
-  const { start, basic, calls, events } = kindsOf(valuesOf(schema, isIso));
+  const { start, joins, basic, calls, events } = kindsOf(valuesOf(schema, isIso));
   const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: tabCount })]);
   const styles = maybe(50, constant(style));
   const inOneTab = (sequence: Arbitrary<object[]>) =>
@@ -321,8 +322,16 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): A
     );
     const lists = constant([1, 2].map(id => ({ type: 'put', row: { id } })));
     return fc
-      .tuple(maybe(70, inOneTab(lists)), start, several(inOneTab(sequences), 4, 12))
-      .map(([first = [], second, rest]) => [...first, ...second, ...rest.flat()] as Step[]);
+      .tuple(
+        maybe(70, inOneTab(lists)),
+        start,
+        maybe(35, inOneTab(joins)),
+        several(inOneTab(sequences), 4, 12),
+      )
+      .map(
+        ([first = [], second, third = [], rest]) =>
+          [...first, ...second, ...third, ...rest.flat()] as Step[],
+      );
   });
 }
 

@@ -272,8 +272,9 @@ export function select(rows: Rows, query: Query, rules: Rules): Row[] {
     (typeof value !== typeof given || compare(value, bound(given)) < 0 === (side === 'from'));
   const isMatch = (row: Row): boolean => {
     const value = key(row);
-    if (['price', 'from'].includes(by) && !rooms.includes((row['room'] ?? null) as string))
+    if (['price', 'from'].includes(by) && !rooms.includes((row['room'] ?? null) as string)) {
       return false;
+    }
     if (among) return among.some(one => value === bound(one));
     if (is !== undefined) return value === bound(is);
     if (range.prefix === undefined) {

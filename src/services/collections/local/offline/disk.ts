@@ -238,8 +238,9 @@ export class Disk {
       for (const { position } of actions) tx.delete(actionKey(position));
       for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
       const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
-      for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : [])
+      for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : []) {
         tx.delete(resultKey(old.position));
+      }
       for (const result of results) tx.put(resultKey(result.position), result);
       const ids = new Set(actions.map(idOf));
       return {

@@ -110,8 +110,9 @@ export class Sender {
   #read(page: StorePage): Receipts {
     const [receipts, settled] = [new Receipts(page), this.#ports.mirror.meta?.settled ?? 0];
     for (const result of receipts.results) this.#results.set(result.id, result);
-    for (const [id, { position }] of this.#results)
+    for (const [id, { position }] of this.#results) {
       if (position <= settled) this.#results.delete(id);
+    }
     return receipts;
   }
 
@@ -133,8 +134,9 @@ export class Sender {
       const failure = cancelled.includes(idOf(action))
         ? CANCELLED
         : (action.refusal ?? (orphaned && failureOf(orphaned)));
-      if (failure && !actions[0])
+      if (failure && !actions[0]) {
         return { browser, lineage, doubted, settled, actions: [action], failure };
+      }
       if (failure) break;
       actions.push(action);
     }

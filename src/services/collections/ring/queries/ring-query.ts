@@ -152,8 +152,9 @@ export class RingQuery {
     if (!isGuess) return void (await this.#read(size, after, {}, watch));
     const plan = this.#plan ?? { index: null, ...WHOLE };
     const map = mapOf(await this.#open(plan, {}, watch.onBacklog));
-    for (const run of await Promise.all(spansOf(plan).map(({ from }) => map.knownRunOf(from))))
+    for (const run of await Promise.all(spansOf(plan).map(({ from }) => map.knownRunOf(from)))) {
       watch.onRun(run);
+    }
   }
 
   /** Computes a page from the entries that the observations of its runs have reported; null if it has to be read. */

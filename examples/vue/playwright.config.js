@@ -1,0 +1,7 @@
+import { defineConfig } from '@playwright/test';
+
+export default defineConfig({
+  timeout: 180_000,
+  webServer: { command: 'vite build && vite preview --port 4173 --strictPort', port: 4173 },
+  use: { launchOptions: { executablePath: process.env.CHROME_PATH } },
+});
