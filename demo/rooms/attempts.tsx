@@ -24,15 +24,17 @@ function forbiddenCalls({ client, db, club, user }: Props): Record<string, () =>
   return {
     'Take the Hall without the check for overlaps': () =>
       committed(client, id => db.bookings.insert({ ...allDay, id })),
-    'Post under another name': () =>
-      committed(client, id => db.comments.insert({ ...forged, id, hasPhoto: false })),
+    'Post under another name': () => committed(client, id => db.comments.insert({ ...forged, id })),
     'Post in a foreign club': () =>
       committed(client, id =>
-        db.comments.insert({ ...forged, id, club: 'f'.repeat(24), who: user.id, hasPhoto: false }),
+        db.comments.insert({ ...forged, id, club: 'f'.repeat(24), who: user.id }),
       ),
     'Write into another person’s notes': () =>
       committed(client, id => db.notes.insert({ ...forged, id })),
-    'List all photos': () => db.photos.where({}).all(),
+    'Attach a photo by its hash alone': () =>
+      committed(client, id =>
+        db.comments.insert({ ...forged, id, who: user.id, photo: { id: 'f'.repeat(64), size: 1 } }),
+      ),
     ...(user.level !== 'admin' && {
       'Become an admin': () => client.groups.setLevel(club, user.id, 'admin'),
     }),

@@ -1,6 +1,6 @@
-import { useEffect, useState } from 'react';
+import { useEffect, useMemo, useState } from 'react';
 import { useRow } from 'tabring/react';
-import { newId, PHOTO_BYTES_MAX, type Comment, type Db } from './data.ts';
+import { newId, type Comment, type Db } from './data.ts';
 import {
   Item,
   ListHint,
@@ -11,7 +11,8 @@ import {
   type SectionProps,
 } from './parts.tsx';
 
-const PHOTO_PIXELS = 1_000;
+const PHOTO_PIXELS = 2_000;
+const RETRY_MS = 5_000;
 
 export function Comments({ db, club, user }: SectionProps) {
   const { state, more } = useList(db.comments.where({ club }).orderBy('at', { reverse: true }));
@@ -47,9 +48,8 @@ export function Comments({ db, club, user }: SectionProps) {
             }
           >
             <Name id={comment.who} /> <bdi>{comment.text}</bdi>
-            {comment.hasPhoto && !state.pending.has(comment.id) && (
-              <Photo db={db} id={comment.id} />
-            )}
+            {comment.photo && <AttachedPhoto db={db} id={comment.id} />}
+            {comment.hasPhoto && <FormerPhoto db={db} id={comment.id} />}
           </Item>
         ))}
       </ul>
@@ -58,14 +58,35 @@ export function Comments({ db, club, user }: SectionProps) {
   );
 }
 
-function Photo({ db, id }: { db: Db; id: string }) {
+function AttachedPhoto({ db, id }: { db: Db; id: string }) {
+  const [blob, setBlob] = useState<Blob>();
+  useEffect(() => {
+    const ending = new AbortController();
+    const { signal } = ending;
+    // A gateway, or a tab that has the photo, may come later.
+    const read = (): void =>
+      void db.comments
+        .file(id, 'photo', { type: 'image/jpeg', signal })
+        .then(setBlob, () => signal.aborted || setTimeout(read, RETRY_MS));
+    read();
+    return () => ending.abort();
+  }, [db, id]);
+  return <Photo blob={blob} />;
+}
+
+function FormerPhoto({ db, id }: { db: Db; id: string }) {
   const bytes = useRow(db.photos, id).row?.bytes;
+  const blob = useMemo(() => bytes && new Blob([bytes], { type: 'image/jpeg' }), [bytes]);
+  return <Photo blob={blob} />;
+}
+
+function Photo({ blob }: { blob: Blob | undefined }) {
   const [url, setUrl] = useState<string>();
   useEffect(() => {
-    const made = bytes && URL.createObjectURL(new Blob([bytes], { type: 'image/jpeg' }));
+    const made = blob && URL.createObjectURL(blob);
     setUrl(made);
     return () => void (made && URL.revokeObjectURL(made));
-  }, [bytes]);
+  }, [blob]);
   return url ? (
     <img src={url} alt="Attached to the comment" />
   ) : (
@@ -78,21 +99,19 @@ async function addComment(
   { club, who, text }: Pick<Comment, 'club' | 'who' | 'text'>,
   file: File,
 ): Promise<void> {
-  const id = newId();
-  const hasPhoto = file.name !== '';
-  // The outbox commits in order, so nobody sees the comment before its photo.
-  if (hasPhoto) await db.club.addPhoto({ id, club, bytes: await scaled(file) }).saved;
-  await db.comments.insert({ id, club, who, at: new Date().toISOString(), text, hasPhoto });
+  const photo = file.name === '' ? undefined : await db.files?.add(await scaled(file));
+  const at = new Date().toISOString();
+  await db.comments.insert({ id: newId(), club, who, at, text, ...(photo && { photo }) });
 }
 
 async function deleteComment({ comments, photos }: Db, { id, hasPhoto }: Comment): Promise<void> {
-  // Photos have no offline copy, so this call lasts until the commit. The outbox shows its failure.
+  // Former photos have no offline copy, so this call lasts until the commit. The outbox shows its failure.
   if (hasPhoto) photos.delete(id).catch(() => {});
   await comments.delete(id);
 }
 
-/** A photo is a row, and a row is limited to 1 MiB. */
-async function scaled(file: File): Promise<Uint8Array<ArrayBuffer>> {
+/** A smaller copy, without the camera's notes such as the place. */
+async function scaled(file: File): Promise<Blob> {
   const image = await createImageBitmap(file).catch((cause: unknown) => {
     throw new Error(`“${file.name}” is not a picture that this browser can read`, { cause });
   });
@@ -105,8 +124,5 @@ async function scaled(file: File): Promise<Uint8Array<ArrayBuffer>> {
   context.fillStyle = '#fff'; // JPEG has no transparency.
   context.fillRect(0, 0, canvas.width, canvas.height);
   context.drawImage(image, 0, 0, canvas.width, canvas.height);
-  const encode = (quality: number) => canvas.convertToBlob({ type: 'image/jpeg', quality });
-  const fine = await encode(0.85);
-  const blob = fine.size <= PHOTO_BYTES_MAX ? fine : await encode(0.5);
-  return new Uint8Array(await blob.arrayBuffer());
+  return canvas.convertToBlob({ type: 'image/jpeg', quality: 0.85 });
 }

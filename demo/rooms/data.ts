@@ -9,7 +9,6 @@ export const VERSION = 2;
 export const CLUB = 'peer';
 export const ROOMS = ['Hall', 'Library', 'Workshop'] as const;
 export const [OPENING_HOUR, CLOSING_HOUR] = [8, 22];
-export const PHOTO_BYTES_MAX = 900_000;
 
 const ID = v.pipe(v.string(), v.maxLength(64));
 const TEXT = v.pipe(v.string(), v.nonEmpty(), v.maxLength(500));
@@ -17,7 +16,7 @@ const TIME = v.pipe(v.string(), v.isoTimestamp());
 const HOUR = v.pipe(v.number(), v.integer(), v.minValue(OPENING_HOUR), v.maxValue(CLOSING_HOUR));
 const BYTES = v.pipe(
   v.instance(Uint8Array),
-  v.check(bytes => bytes.length <= PHOTO_BYTES_MAX),
+  v.check(bytes => bytes.length <= 900_000),
 );
 
 /** Rows and edits from before there were clubs name none. They belong to `firstClub`, which only the host knows. */
@@ -33,8 +32,12 @@ export function schemasOf(firstClub: string) {
   });
   const newPhoto = v.object({ ...common, bytes: BYTES });
   const note = v.object({ ...common, who: ID, at: TIME, text: TEXT });
-  /** A comment's photo has the comment's id. */
-  const comment = v.object({ ...note.entries, hasPhoto: v.boolean() });
+  const comment = v.object({
+    ...note.entries,
+    photo: v.optional(v.object({ id: ID, size: v.number() })),
+    /** From before there were attachments: the row of `photos` with the comment's id has its photo. */
+    hasPhoto: v.optional(v.boolean()),
+  });
   return { wish, newPhoto, note, comment };
 }
 
@@ -60,6 +63,7 @@ export function openDb(store: Tabring | Client, firstClub = '') {
   const comments = collection(store, 'comments', {
     row: schemas.comment,
     indexes: { byTime: ['club', 'at'] },
+    files: ['photo'],
     offline: true,
   });
   const photos = collection(store, 'photos', {
@@ -83,10 +87,12 @@ export function openDb(store: Tabring | Client, firstClub = '') {
       }
       await bookings.in(tx).insert({ ...wish, who: user.id });
     },
+    // Only for the outboxes of earlier pages.
     addPhoto: (tx, photo: Output<'newPhoto'>, { user }) =>
       photos.in(tx).insert({ ...photo, who: user.id }),
   });
-  return { clubs, bookings, comments, photos, notes, club };
+  const files = 'files' in store ? store.files : null;
+  return { clubs, bookings, comments, photos, notes, club, files };
 }
 
 export function newId(): string {

@@ -42,6 +42,7 @@ export function serveRooms(
       allow(club.book, { group, call: 'writer', accepts: wish }),
       allow(club.addPhoto, { group, call: 'writer', accepts: newPhoto }),
     ],
+    fileBytes: 100e6,
     groups: { create: 'reader', newcomers: true },
     presence: { 'club/:group': 'reader' },
   });

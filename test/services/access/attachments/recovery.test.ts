@@ -78,7 +78,12 @@ describe('attachments after a recovery', () => {
       const there = await RawClient.open(club, alone, here.keys);
       await put(there, 'both', 300);
       await put(there, 'theirs', 4_000);
-      await there.write('shared', 'update', { id: 'edited', changes: { title: 'new' } }, OTHER_PAGE);
+      await there.write(
+        'shared',
+        'update',
+        { id: 'edited', changes: { title: 'new' } },
+        OTHER_PAGE,
+      );
       await put(here, 'both', 50_000);
       await put(here, 'ours', 600_000);
       await here.write('shared', 'delete', { id: 'edited' });

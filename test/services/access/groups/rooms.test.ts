@@ -26,6 +26,7 @@ function openFormer(store: PartitionStore) {
   return {
     bookings,
     comments: collection(store, 'comments', options({ byTime: ['at'] })),
+    photos: collection(store, 'photos', { row: v.looseObject({ id: v.string() }) }),
     notes: collection(store, 'notes', options({ mine: ['who', 'at'] })),
     ...actions(store, 'club', {
       book: (tx, wish: { id: string }, { user }) =>
@@ -60,6 +61,7 @@ describe('the demo Rooms', () => {
           await old.notes.insert({ id, who, at, text: id });
         };
         await write('a', 9);
+        await served.photos.insert({ id: 'a', who, bytes: new Uint8Array([1, 2, 3]) });
         await outbox(guest).flush();
         await (await serve(before, { version: 2, rules: [] })).close(); // Takes the guest offline.
         await world.until(() => guest.status === 'offline');
@@ -78,6 +80,7 @@ describe('the demo Rooms', () => {
         ]);
         expect([outbox(client).state.rejected, world.reported]).to.deep.equal([[], []]);
         expect(client.user.groups).to.deep.equal({ [club]: 'writer' });
+        expect((await db.photos.get('a'))?.bytes).to.deep.equal(new Uint8Array([1, 2, 3]));
         expect(lists.map(idsOf)).to.deep.equal(['a b', 'a b', 'a b']);
       },
       { withinMs: 600_000 },
