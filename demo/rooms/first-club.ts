@@ -40,8 +40,6 @@ function addSamples(ring: Tabring, { bookings, comments }: Db): Promise<void> {
     await bookings
       .in(tx)
       .put({ ...common, id: 'repair', room: 'Workshop', from: 14, to: 17, title: 'Repair café' });
-    await comments
-      .in(tx)
-      .put({ id: 'welcome', who: CLUB, at: new Date().toISOString(), text });
+    await comments.in(tx).put({ id: 'welcome', who: CLUB, at: new Date().toISOString(), text });
   });
 }

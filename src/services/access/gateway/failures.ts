@@ -27,6 +27,10 @@ const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
     'the field $1 must be null, or an attachment: { id, size } as files.add returns it',
   ],
   [/^the size of (an attachment) must be/, 'the size of $1 must be that of its file'],
+  [
+    /at most (1,000) values or combinations/,
+    "the values of `in`, times the user's groups that the query spans, are too many: the limit is $1",
+  ],
   [/the limit is (1 MiB)$/, 'the row is too large: the limit is $1'],
   [
     /is too long for an index: \d+ bytes, and the limit is (\d+)$/,

@@ -76,6 +76,11 @@ export class IncomingFile {
   }
 }
 
+/** Whether an added file can be read now. */
+export async function isPresent(ring: Tabring, id: FileId): Promise<boolean> {
+  return (await (await borrowFiles(ring)).parts.keeping.inspect(id)).absence === null;
+}
+
 /** Resolves when the file has its copies, or no present browser is left to ask for one. */
 export async function spread(ring: Tabring, id: FileId): Promise<void> {
   await (await borrowFiles(ring)).parts.keeping.spread(id);

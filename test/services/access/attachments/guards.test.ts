@@ -154,6 +154,7 @@ describe('the quota of attachments', () => {
           'committed',
           'committed',
         ]);
+        expect(await first.write('clerk', 'file', { id: 'c', file: a })).to.equal('over-quota');
         expect(await usedBytes(post.ring)).to.deep.equal({ [first.id]: 6_000 });
       },
       { fileBytes: 7_000 },

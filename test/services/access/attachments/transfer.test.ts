@@ -3,8 +3,10 @@ import type { Upload } from '../../../../src/services/access/client/index.ts';
 import { outbox } from '../../../../src/services/collections/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 import { codeOf } from '../../../support/errors.ts';
+import { untilWhole } from '../../../support/world.ts';
 import { usedBytes } from '../../collections/attachments/pin-faults.ts';
 import { Device } from '../copies/device.ts';
+import { RawClient } from '../raw-client.ts';
 import {
   ARCHIVE,
   blobOf,
@@ -13,6 +15,7 @@ import {
   digestOf,
   openArchive,
   PIECE_BYTES,
+  rawUpload,
   withArchive,
 } from './archive.ts';
 
@@ -132,6 +135,24 @@ describe('an attachment of a client', () => {
       device.post = await club.serve(post.ring, ARCHIVE);
       expect(await committed).to.equal('filed a');
       expect(device.sentBytes).to.be.within(size, 1.4 * size);
+    }));
+
+  it('is uploaded again if its only copy has gone with a gateway', () =>
+    withArchive(async (club, post) => {
+      await club.joinAll(2);
+      const first = await RawClient.open(club, post, 'writer');
+      await rawUpload(first, bytesOf(5_000));
+      await untilWhole(club.sim);
+      club.crash(post);
+      const other = await club.serve(await club.join(), ARCHIVE);
+      await club.until(() => other.gateway.status === 'serving', 60_000);
+      const { client } = await club.connect({ keys: first.keys, via: [other] });
+      await openArchive(client).shared.insert({
+        id: 'a',
+        who: '',
+        file: await client.files.add(blobOf(5_000)),
+      });
+      expect((await openArchive(other.ring).shared.file('a', 'file')).size).to.equal(5_000);
     }));
 
   it('is kept by other peers before its row exists', () =>

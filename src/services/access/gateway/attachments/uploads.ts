@@ -6,6 +6,7 @@ import { endOfPin, uploadPinName } from '../../../files/attachments/pin-side.ts'
 import {
   idOf,
   IncomingFile,
+  isPresent,
   parseManifest,
   spread,
 } from '../../../files/attachments/service-side.ts';
@@ -60,12 +61,16 @@ export class Uploads {
     if (!isPerson(this.#caller.user) && !isPerson(await this.#caller.confirm())) throw denied();
     const id = await idOf(manifest, ring.environment);
     await sharedTime(ring).ready();
-    const reserved = await this.#change(async (quota, tx, person) => {
-      // A proof that is about to end might not last until the row is written.
-      const endMs = await endOfPin(tx, id, uploadPinName(person));
-      if (endMs !== null && endMs > sharedTime(ring).now() + HOUR_MS) return null;
-      return { person, ...(await quota.reserve(id, manifest.size, RESERVATION_MS)) };
-    });
+    const reserve = (takesProof: boolean) =>
+      this.#change(async (quota, tx, person) => {
+        // A proof that is about to end might not last until the row is written.
+        const endMs = takesProof ? await endOfPin(tx, id, uploadPinName(person)) : null;
+        if (endMs !== null && endMs > sharedTime(ring).now() + HOUR_MS) return null;
+        return { person, ...(await quota.reserve(id, manifest.size, RESERVATION_MS)) };
+      });
+    // The gateway that took the file may have gone with its only copy.
+    const reserved =
+      (await reserve(true)) ?? ((await isPresent(ring, id)) ? null : await reserve(false));
     if (reserved) {
       const key = `${reserved.person}/${id}`;
       const file = await IncomingFile.open(ring, id, manifest).catch(async (error: unknown) => {

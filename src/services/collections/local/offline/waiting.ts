@@ -26,8 +26,15 @@ export async function waitingList(tx: DiskTransaction): Promise<v.InferOutput<ty
 
 /** Actions that are known keep their identity. */
 export async function readWaiting(tx: DiskTransaction, known: Waiting): Promise<Waiting> {
-  const { revision } = await waitingList(tx);
+  const { revision, count } = await waitingList(tx);
   if (revision === known.revision) return known;
+  if (revision - known.revision === count - known.actions.length) {
+    const added = await tx.list(keyOf(known.revision), `${LIST}0`); // None has left.
+    return {
+      revision,
+      actions: [...known.actions, ...added.map(one => parseRecord(actionSchema, one))],
+    };
+  }
   const before = new Map(known.actions.map(action => [action.position, action]));
   const records = (await tx.list(keyOf(0), `${LIST}0`)) as SavedAction[];
   const actions = records.map(one => before.get(one.position) ?? parseRecord(actionSchema, one));
