@@ -134,7 +134,7 @@ class AccessStorm extends Club {
         `7: ${bystanders.admitted.length} devices were admitted as ${newcomers.length} people`,
       );
     }
-    if (this.#random.next() < 0.5) await members.playMerge();
+    if (!this.#Authority && this.#random.next() < 1 / 3) await members.playMerge();
   }
 
   async #drain({ guest, fate }: Writer): Promise<void> {
