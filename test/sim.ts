@@ -24,7 +24,7 @@ and --count the number of seeds (1). The layers and their options:
     --no-shrink     report a difference without looking for a smaller program
   offline           people edit offline collections, crash, and return in any order
   access            clients write and read, and are removed, while gateways crash and are cut off
-    --control NAME  trust an observed permission for writes or reads, so that seeds fail
+    --control NAME  trust an outdated permission for writes, reads or groups, so that seeds fail
   keeping           a month of absences, wiped disks and merges, on a model of the ring
     --ring          a few minutes with short periods instead, on the simulated ring
   objects           calls, posts, alarms and transactions, with wrong clocks and departures

@@ -22,7 +22,8 @@ describe('clients in a storm', () => {
   // Other changes move the timing of each seed, so the search goes on until the first one fails.
   for (const [name, violations] of [
     ['writes', [/^4: a write has committed/, /^9: /]],
-    ['reads', [/^4: .* has read/, /^10: .* a row/, /^10: .* a piece/]],
+    ['reads', [/^4: .* has read/]],
+    ['groups', [/^10: .* a row/, /^10: .* a piece/]],
   ] as const) {
     it(`notice a gateway that trusts an observed permission for ${name}`, async () => {
       let missing: readonly RegExp[] = violations;

@@ -1,5 +1,9 @@
 import type { Tabring, Transaction } from '../../../../src/index.ts';
-import { Authority, type Reading } from '../../../../src/services/access/gateway/authority.ts';
+import {
+  Authority,
+  type Reading,
+  type Standing,
+} from '../../../../src/services/access/gateway/authority.ts';
 import {
   GAINS_KEY,
   NO_CHANGES,
@@ -39,8 +43,8 @@ class Observing extends Authority {
   }
 }
 
-/** Gateways that trust an observed permission. The storm must find both. */
-export const CONTROLS: Readonly<Record<'writes' | 'reads', typeof Authority>> = {
+/** Gateways that trust an observed permission. The storm must find each. */
+export const CONTROLS: Readonly<Record<'writes' | 'reads' | 'groups', typeof Authority>> = {
   writes: class extends Observing {
     override userIn(_: Transaction, known: Reading, device: string): Promise<User> {
       return this.observedUser(known, device);
@@ -52,6 +56,14 @@ export const CONTROLS: Readonly<Record<'writes' | 'reads', typeof Authority>> = 
       if (!this.observed) return read;
       read.catch(() => {}); // It still sets the gateway's status.
       return Promise.resolve(this.observed);
+    }
+  },
+  /** It does not confirm the groups of a person, and so notices a change only when it reads all users again. */
+  groups: class extends Authority {
+    override standing(reading: Reading, device: string, known: Standing | null): Promise<Standing> {
+      const isMember = Object.keys(known?.user.groups ?? {}).length > 1;
+      const gains = isMember ? { ...NO_CHANGES, ...known?.gains } : reading.gains;
+      return super.standing({ ...reading, gains }, device, known);
     }
   },
 };
