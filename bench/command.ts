@@ -14,6 +14,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
   const countOf = (name: string) => integer(name, words[0], [1, 10_000_000]);
   return {
     tabs: async () => (await import('./real-tabs.ts')).measureTabs(options, parts),
+    browsers: async () => (await import('./browsers.ts')).measure(options.samples),
+    growth: async () => (await import('./growth.ts')).measure(options.growthNodes),
     collections: async () => (await import('./collections.ts')).measureCollections(tabs, rows),
     objects: async () => (await import('./objects/measure.ts')).measure(),
     queues: async () => (await import('./queues/measure.ts')).measure(),

@@ -31,6 +31,8 @@ const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
 
 const BALANCE_SIZES = [2, 3, 4, 5, 8, 16, 64, 256, 1_000];
 
+const GROWTH_SIZES = [16, 64, 256, 1_000];
+
 const MOVE_SIZES = [4, 8, 16, 64];
 
 const COMMIT_SIZES = [16];
@@ -70,6 +72,8 @@ Simulated rings
     --commit-nodes LIST sizes, 8 to 64 each (default ${COMMIT_SIZES.join()})
 
 Only by name
+  browsers            four browsers over WebRTC, with default options; also takes --samples
+  growth              reads and transactions on large simulated rings; also takes --nodes (default ${GROWTH_SIZES.join()})
   others              next to other libraries; \`others --help\` lists its options
   turns [COMMIT]      single calls in real tabs, by turns with the code of that commit (default HEAD)
   turnover [SEEDS]    the share of time that keys are blocked while people come and go (default 10 seeds)
@@ -121,6 +125,7 @@ export function readOptions(args: readonly string[]) {
     samples: integer('samples', values.samples, [10, 10_000]) ?? 200,
     rows: integer('rows', values.rows, [2_000, 100_000]) ?? 10_000,
     nodes: integers('nodes', values.nodes, [8, 20_000]) ?? SIZES,
+    growthNodes: integers('nodes', values.nodes, [8, 20_000]) ?? GROWTH_SIZES,
     arity: integer('arity', values.arity, [ARITY_MIN, ARITY_MAX]) ?? FINGER_CONFIG.arity,
     seed: integer('seed', values.seed, [0, 2 ** 32 - 1]) ?? 1,
     linearMax: integer('linear-max', values['linear-max'], [0, 20_000]) ?? 4_000,

@@ -68,7 +68,7 @@ function join(): Promise<Tabring> {
   return Tabring.join({
     network: query.get('network') ?? 'bench',
     signaling: query.get('signaling') ?? undefined,
-    placement: 'spread',
+    placement: query.get('placement') === 'auto' ? 'auto' : 'spread',
   });
 }
 

@@ -35,7 +35,7 @@ describe('npm run bench -- others', () => {
       ],
       [
         '--tables --only yjs',
-        /--only must be a comma-separated list of tabring,tinybase,rxdb, got 'yjs'/,
+        /--only must be a comma-separated list of tabring,tinybase,rxdb,dexie, got 'yjs'/,
       ],
       ['--only yjs --write', /--write needs the whole table, not --only/],
       ['--tables --offline', /give either --tables or --offline/],
@@ -64,7 +64,7 @@ describe('npm run bench -- others', () => {
   it('measures tables of rows when it is told to, with libraries that have them', () => {
     const options = readOptions(['--tables', '--write']);
     assert.equal(options?.comparison, TABLES);
-    assert.deepEqual(options.libraries, ['tabring', 'tinybase', 'rxdb']);
+    assert.deepEqual(options.libraries, ['tabring', 'tinybase', 'rxdb', 'dexie']);
   });
 
   it('has an answer of each library to each question', () => {
