@@ -9,7 +9,7 @@ import { temporaryFolder } from '../../support/runner/built.ts';
 import { withBrowser, withLab, type Tab } from './harness.ts';
 import { untilShown } from './rings.ts';
 
-/** The page of the README, to the letter: nothing but the one file and two elements. */
+/** The page of docs/reference/elements.md: nothing but the one file and two elements. */
 const PAGE = `<script type="module" src="/tabring-elements.js"></script>
 <tab-ring network="demo"><ring-view></ring-view></tab-ring>`;
 
