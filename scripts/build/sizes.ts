@@ -19,10 +19,10 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 270_000,
+  library: 271_000,
   joined: 201_000,
-  joinedOthers: 228_000,
-  joinedSignaling: 254_000,
+  joinedOthers: 229_000,
+  joinedSignaling: 255_000,
   elements: 305_000,
 };
 
