@@ -22,9 +22,9 @@ export const liveArea: Area = {
         why: 'The function runs again although nothing that it has read has changed.',
       },
     },
-    'src/services/collections/live/live-reads.ts': {
+    'src/services/collections/live/draw-pending.ts': {
       'live-without-pending': {
-        source: `if (drawn === own) return page;`,
+        source: `if (own === page) return page;`,
         replacement: `return page;`,
         why: 'An edit shows only when it is committed.',
       },

@@ -42,6 +42,10 @@ const CASES = fc
           orders('due', 'team due', 'due team', 'code', 'team code', 'code team'),
         ),
         fc.tuple(fc.record({ team: teams, state: states }), orders('due', 'state due team')),
+        fc.tuple(
+          fc.record({ id: fc.array(fc.nat(30), { maxLength: 20 }), state: states }),
+          orders('id', 'due'),
+        ),
         fc.tuple(fc.record({ id: fc.array(fc.nat(30), { maxLength: 9 }) }), orders('id')),
       ),
       reverse: fc.boolean(),
@@ -138,6 +142,24 @@ describeInLabs('the condition in', (it, lab) => {
 });
 
 describe('the condition in', () => {
+  it('reads a list of keys under a scope without an index, and lets no hidden row end a page', () => {
+    const world = new World({ slotCount: 2 });
+    return world.sim.drive(async () => {
+      const ring = await world.join();
+      await open(ring).insertAll(TASKS);
+      const gateway = await serve(ring, {
+        rules: [allow(open(ring), { read: () => ({ team: 'a' }) })],
+      });
+      await gateway.create();
+      const client = await gateway.connect();
+      await client.accept(await gateway.invite({ level: 'reader' }));
+      const query = open(client).where({ id: { in: [0, 1, 4, 5] } });
+      const rows = [TASKS[0], TASKS[4]];
+      const found = [await query.all(), await query.count(), await query.page({ size: 2 })];
+      expect(found).to.deep.equal([rows, 2, { rows, end: null }]);
+    });
+  });
+
   it('gives the same rows to clients and from offline copies', () => {
     const world = new World({ slotCount: 2 });
     return world.sim.drive(async () => {

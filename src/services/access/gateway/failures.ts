@@ -31,6 +31,10 @@ const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
     /at most (1,000) values or combinations/,
     "the values of `in`, times the user's groups that the query spans, are too many: the limit is $1",
   ],
+  [
+    /^the in conditions of a query may have at most ([\d,]+)/,
+    "the in conditions of a query, together with the user's groups, may have at most $1 combinations",
+  ],
   [/the limit is (1 MiB)$/, 'the row is too large: the limit is $1'],
   [
     /is too long for an index: \d+ bytes, and the limit is (\d+)$/,

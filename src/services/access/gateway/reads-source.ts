@@ -136,14 +136,7 @@ export class ReadsSource extends Source {
           return { scope, weight: KEY_WEIGHT, outcome: { page: { rows: [], end: null } } };
         }
         const window = { size: wire.size ?? limits.rowCount + 1, after: wire.after ?? undefined };
-        const spanCount = [...query.ranges.values()].reduce(
-          (all, one) => all * (one.in?.length ?? 1),
-          1,
-        );
-        const weight = Math.max(
-          query.equal.has(context.key) ? 0 : 1,
-          (spanCount || 1) * KEY_WEIGHT,
-        );
+        const weight = weightOf(query, context.key);
         return { scope, weight, scoped, read: { context, query, window }, outcome: undefined };
       } catch (error) {
         return known?.scope === null
@@ -223,4 +216,12 @@ export class ReadsSource extends Source {
       return [head({ failure: publicFailure(error, reporter) })];
     }
   }
+}
+
+function weightOf({ equal, ranges }: Read['query'], key: string): number {
+  const keyCount = equal.has(key) ? 1 : ranges.get(key)?.in?.length;
+  if (keyCount !== undefined) return Math.max(1, keyCount) * KEY_WEIGHT;
+  const spanCount = [...ranges.values()].reduce((all, one) => all * (one.in?.length ?? 1), 1);
+  // A query with more combinations is refused by itself.
+  return Math.max(1, Math.min(spanCount, 1_000) * KEY_WEIGHT);
 }

@@ -5,19 +5,17 @@ import { loadedEngine, reportOutbox, withEngine } from '../local/offline/on-dema
 import { PendingView } from '../local/pending-writes.ts';
 import { remoteOf } from '../local/remote.ts';
 import { invalid } from '../model/errors.ts';
-import type { RowPage } from '../model/queries/row-order.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
 import { rowOrderOf } from '../support/query-steps.ts';
 import type { PartitionStore } from '../support/store.ts';
 import type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';
+import { drawPending, type Entry } from './draw-pending.ts';
 import { TableWatch, type OrderedRead } from './table-watch.ts';
 
 /** The pause after a failure that may pass by itself, and after any other. */
 const [RETRY_MS, LATE_RETRY_MS] = [1_000, 30_000];
-
-type Entry = OrderedRead & { readonly view: PendingView };
 
 /** The reads of one live function, and their latest outcomes with this tab's pending writes. */
 export class LiveReads {
@@ -33,6 +31,8 @@ export class LiveReads {
   #taken: Snapshot = new Map();
   /** Whether offline copies have answered the last attempt, so that the outcomes have the pending actions. */
   #isLocal = false;
+  /** The reads with a row whose deletion is pending. They stay, because the rows of its cascade are hidden by them. */
+  #deleting: ReadonlySet<Read> = new Set();
   #watch: Watch | undefined;
   #tables: TableWatch | undefined;
   #isStale = false;
@@ -71,7 +71,7 @@ export class LiveReads {
 
   retain(isUsed: (read: Read) => boolean): void {
     for (const [name, entry] of this.#entries) {
-      if (isUsed(entry)) continue;
+      if (isUsed(entry) || this.#deleting.has(entry)) continue;
       entry.view.close();
       this.#entries.delete(name);
       this.#pull(false);
@@ -79,7 +79,7 @@ export class LiveReads {
   }
 
   stop(): void {
-    this.#isStopped = true;
+    [this.#isStopped, this.#deleting] = [true, new Set()];
     this.retain(() => false);
     this.#cancelRetry();
     this.#watch?.stop();
@@ -159,29 +159,21 @@ export class LiveReads {
     this.#isDrawDue = false;
     if (this.#isStopped) return;
     const snapshot = new Map<Read, Outcome>();
+    const pages = [...this.#entries.values()].flatMap(entry => {
+      const taken = this.#taken.get(entry);
+      if (this.#isLocal || !taken || 'error' in taken) return [];
+      const overlay = [...(this.#tables?.pendingOf(entry.context.name) ?? [])];
+      return { entry, page: taken.page, overlay };
+    });
+    const drawn = drawPending(pages);
+    this.#deleting = drawn.deleting;
     for (const entry of this.#entries.values()) {
-      const [taken, former] = [this.#taken.get(entry), this.snapshot.get(entry)];
-      if (!taken) continue;
-      const outcome = 'page' in taken ? { page: this.#drawn(entry, taken.page) } : taken;
-      snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
+      const [page, former] = [drawn.pages.get(entry), this.snapshot.get(entry)];
+      const outcome = page ? { page } : this.#taken.get(entry);
+      if (outcome) snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
     }
     this.snapshot = snapshot;
     this.listeners.emit();
-  }
-
-  /** A gateway's cursors belong to its own index, so the page's first and last row limit the pending ones. */
-  #drawn({ context, window, order, view }: Entry, page: RowPage): RowPage {
-    if (this.#isLocal) return page;
-    const [first, last] = [page.rows[0], page.rows.at(-1)].map(row => row && order.placeOf(row));
-    const own = { rows: page.rows, end: page.end === null ? null : (last ?? null) };
-    const drawn = view.draw(own, this.#tables?.pendingOf(context.name));
-    if (drawn === own) return page;
-    const rows = drawn.rows.filter(
-      row =>
-        window.after === undefined ||
-        (first && order.compare(order.placeOf(row) ?? '', first) >= 0),
-    );
-    return { rows, end: page.end };
   }
 }
 

@@ -1,12 +1,13 @@
 import { Deferred } from '../../../kit/waiting.ts';
+import { runAsLive } from '../local/offline/drafting.ts';
 import { copyOf } from '../local/offline/local-rows.ts';
-import { CollectionError, invalid } from '../model/errors.ts';
+import { invalid } from '../model/errors.ts';
 import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
 import type { RowContext, TransactionRows } from '../support/backend.ts';
 import { FIRST_SIZE, readWhere } from '../support/query-steps.ts';
 import type { QueryOptions } from '../support/query-types.ts';
 import { Draft } from '../support/row-steps.ts';
-import type { StoreTransaction } from '../support/store.ts';
+import type { LiveTransaction, StoreTransaction } from '../support/store.ts';
 import type { Outcome, Read, Snapshot } from '../support/watch.ts';
 import type { LiveReads } from './live-reads.ts';
 import type { OrderedRead } from './table-watch.ts';
@@ -19,7 +20,6 @@ const ALL: RowWindow = { size: Infinity };
  * that has changed an earlier read, the run is torn, and its result must not be shown.
  */
 export class LiveRun {
-  readonly tx: StoreTransaction;
   /** Undefined for a read that has not been answered. */
   readonly used = new Map<Read, Outcome | undefined>();
   /** The collections for which it has needed a later snapshot, or all rows. */
@@ -27,6 +27,8 @@ export class LiveRun {
   isTorn = false;
   readonly #reads: LiveReads;
   readonly #wide: ReadonlyMap<RowContext, Read>;
+  readonly #tx: LiveTransaction;
+  readonly #stopped = new Deferred<undefined>();
   #snapshot: Snapshot;
   #news: Deferred<void> | undefined;
   #isOver = false;
@@ -40,7 +42,11 @@ export class LiveRun {
       throw reason;
     };
     const partition = (): never => abort(invalid('a live function reads only collections'));
-    this.tx = Object.assign(new Draft(context => this.#rowsOf(context)), { partition, abort });
+    const tx: StoreTransaction = Object.assign(new Draft(context => this.#rowsOf(context)), {
+      partition,
+      abort,
+    });
+    this.#tx = tx as LiveTransaction;
   }
 
   /** Whether another run would read something else. */
@@ -54,9 +60,20 @@ export class LiveRun {
     this.#news = undefined;
   }
 
+  /** Reads that still wait never settle: a rejection that nothing awaits would be an unhandled one. */
   end(): void {
     this.#isOver = true;
-    this.onNews();
+    this.#news = undefined;
+  }
+
+  /** Resolves as `read` does, or at once when the run is stopped. */
+  start<Value>(read: (tx: LiveTransaction) => Value | Promise<Value>): Promise<Value | undefined> {
+    return runAsLive(() => Promise.race([read(this.#tx), this.#stopped.reached]));
+  }
+
+  stop(): void {
+    this.end();
+    this.#stopped.reach(undefined);
   }
 
   #rowsOf(context: RowContext): TransactionRows {
@@ -109,7 +126,6 @@ export class LiveRun {
     const reads = this.#reads;
     while (!reads.snapshot.has(read)) {
       if (reads.failure !== null) throw reads.failure;
-      if (this.#isOver) throw new CollectionError('aborted', 'the live function has ended');
       await (this.#news ??= new Deferred()).reached;
     }
     if (this.#snapshot === reads.snapshot) return;

@@ -2,7 +2,6 @@ import { Handle } from '../../../kit/closing.ts';
 import { codeOf, messageOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
-import { runAsLive } from '../local/offline/drafting.ts';
 import { checks } from '../model/errors.ts';
 import type { RowContext } from '../support/backend.ts';
 import { environmentOf, observeState } from '../support/environment.ts';
@@ -147,7 +146,7 @@ class Runner<Value> {
   stop(): void {
     this.#isStopped = true;
     this.#reads.stop();
-    this.#run?.end();
+    this.#run?.stop();
   }
 
   async #runAll(): Promise<void> {
@@ -155,8 +154,8 @@ class Runner<Value> {
     this.#isRunning = true;
     for (let tornCount = 0; !this.#isStopped;) {
       const run = (this.#run = new LiveRun(reads, this.#wide));
-      const result = await runAsLive(() => this.#read(run.tx as LiveTransaction)).then(
-        (value): Result<Value> => ({ value, error: null }),
+      const result = await run.start(this.#read).then(
+        (value): Result<Value> => ({ value: value as Value, error: null }),
         (error: unknown): Result<Value> => ({ error }),
       );
       run.end();

@@ -190,10 +190,13 @@ export class PendingView {
     const read = new Map(page.rows.map(row => [order.idOf(row), row]));
     const changed = new Map<RowId, StoredRow | undefined>();
     const affected = new Set<RowId>();
+    // Not the page's `end`: a gateway's cursors belong to its own index, and its live queries have none.
+    const last = page.end === null ? undefined : page.rows.at(-1);
+    const limit = last && order.placeOf(last);
     const isInside = (row: StoredRow): boolean => {
       const place = order.placeOf(row);
       // Rows that were not read may come before a row that lies behind the page.
-      return place !== null && (page.end === null || order.compare(place, page.end) <= 0);
+      return place !== null && (!limit || order.compare(place, limit) <= 0);
     };
     for (const { id, base, apply } of [...this.writes, ...others]) {
       if (id === undefined) continue;

@@ -48,11 +48,19 @@ export function readSize(size: number = PAGE_SIZE): number {
   return checks.integer('size', size, PAGE_SIZES);
 }
 
-/** Null when all rows are to be read. */
+/** Null when the rows of `scanPlan` are to be read, and filtered. */
 export function planOf({ key, indexes, name }: RowContext, query: QueryOptions): Plan | null {
+  // A list of keys is short, so its rows need no index for other conditions, or for their order.
+  if (query.ranges.get(key)?.in) return planQuery(query, [], key);
   const plan = planQuery(query, indexes, key);
   if (plan === null && !query.isScanAllowed) throw noIndex(name, query);
   return plan;
+}
+
+/** What a query without a plan reads: the rows with the listed keys, or all. */
+export function scanPlan({ key }: RowContext, query: QuerySpec): Plan {
+  const ranges = new Map([...query.ranges].filter(([field, range]) => field === key && range.in));
+  return planQuery({ equal: new Map(), ranges, order: [] }, [], key) as Plan;
 }
 
 /** The order of a query's rows in memory. Throws `no-index`, and `invalid-argument` for another query's cursor. */

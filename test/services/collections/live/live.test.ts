@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { allow } from '../../../../src/services/access/gateway/index.ts';
 import { FEATURES } from '../../../../src/services/access/protocol/frames.ts';
 import {
+  collection,
   live,
   Live,
   outbox,
@@ -118,6 +119,45 @@ describeInLabs('a live function', (it, lab) => {
     await until(() => codeOf(source.state.error) === 'no-index');
   });
 
+  it('hides the cascade of a pending deletion, so that no row lacks its parent', async () => {
+    const store = await lab.openTab();
+    const { people } = open(store);
+    const references = { who: { to: people, onDelete: 'cascade' } } as const;
+    const notes = collection<{ id: number; who: number }>(store, 'notes', { references });
+    await fill(open(store), 1);
+    await notes.insertAll([0, 1].map(id => ({ id, who: id })));
+    const states = statesOf(
+      live(store, async tx => {
+        const all = await notes.in(tx).where({}).all();
+        return (await Promise.all(all.map(({ who }) => people.in(tx).get(who)))).map(
+          one => one?.id,
+        );
+      }),
+    );
+    await until(() => states.length > 0);
+    await people.delete(0);
+    await notes.insert({ id: 2, who: 1 });
+    await until(() => states.at(-1)?.value?.length === 2);
+    expect(states.map(({ value }) => value)).to.deep.equal([[0, 1], [1], [1, 1]]);
+  });
+
+  it('rejects no read when it is stopped', async () => {
+    const store = await lab.openTab();
+    const { people } = open(store);
+    const errors: unknown[] = [];
+    const stop = live(store, tx => {
+      const read = people
+        .in(tx)
+        .get(1)
+        .catch((error: unknown) => errors.push(error));
+      stop();
+      return read;
+    }).listen(() => {});
+    await people.get(1);
+    await people.put({ id: 1, name: 'Ann', round: 0 });
+    expect(errors).to.deep.equal([]);
+  });
+
   it('reports what it throws, keeps its value, and recovers', async () => {
     const store = await lab.openTab();
     const { people } = open(store);
@@ -146,7 +186,7 @@ describeInLabs('a live function', (it, lab) => {
     const all = [
       // @ts-expect-error -- Its type has no writes either.
       live(store, tx => people.in(tx).delete(1) as Promise<unknown>),
-      live(store, () => people.delete(1)),
+      live(store, async tx => (await people.in(tx).get(1)) ?? (await people.delete(1))),
       live(store, tx => foreign.people.in(tx).get(1)),
       live(store, tx => people.in(tx).where({ name: 'Ann' }).all()),
     ].map(source => statesOf<unknown>(source));
@@ -225,6 +265,21 @@ describe('a live function of a client', () => {
       expect([...codes, client.status]).to.deep.equal(['unsupported', 'unsupported', 'online']);
     }, SERVED).finally(() => FEATURES.splice(0, Infinity, ...all));
   });
+
+  it('draws an edit on a page that has more rows, as an observed query does', () =>
+    Club.run(async (club, post) => {
+      await fill(open(post.ring), 3);
+      const { client } = await club.admit('writer');
+      const { people } = open(client);
+      const source = live(client, tx => people.in(tx).where({}).page({ size: 2 }));
+      let observed: readonly { name: string }[] = [];
+      statesOf(source);
+      people.where({}).observe(rows => (observed = rows), { size: 2, optimistic: true });
+      await club.sim.sleep(1_000);
+      void people.update(1, { name: 'Ann' });
+      await club.sim.sleep(1);
+      expect([observed[1]?.name, source.state.value?.rows[1]?.name]).to.deep.equal(['Ann', 'Ann']);
+    }, SERVED));
 
   it('is refused beyond the budget of queries', () =>
     Club.run(async club => {

@@ -15,6 +15,7 @@ import {
   readPage,
   scan,
   scanPage,
+  scanPlan,
   spansOf,
   unusable,
   type Found,
@@ -57,8 +58,10 @@ interface DerivedPage extends Derived<RowPage> {
 export class RingQuery {
   readonly #context: OperationContext;
   readonly #options: QueryOptions;
-  /** Null when all rows are to be read. */
+  /** Null when the rows are filtered and sorted in memory. */
   readonly #plan: Plan | null;
+  /** What is read. */
+  readonly #source: Plan;
   /** The rows of the reported entries so far. Each change of a row replaces its entry, also if that has only its key. */
   readonly #reported = new WeakMap<IndexEntry, Found>();
 
@@ -66,9 +69,10 @@ export class RingQuery {
     this.#context = context;
     this.#options = options;
     this.#plan = planOf(context, options);
+    this.#source = this.#plan ?? scanPlan(context, options);
   }
 
-  /** All rows of queries that have plans, in one store, as they were at one moment. */
+  /** All rows of queries in one store, as they were at one moment. */
   static async whole(
     queries: readonly RingQuery[],
     call: StoreCallOptions,
@@ -85,8 +89,8 @@ export class RingQuery {
     limit?: RowLimit,
   ): Promise<(readonly Found[])[]> {
     const ranges = await Promise.all(queries.map(query => query.#rangeOf(call)));
-    const inOrder = (all: readonly (readonly Found[])[]): (readonly Found[])[] =>
-      queries.map((query, at) => merged(query.#plan as Plan, all[at] ?? []));
+    const inOrder = (all: readonly (readonly Found[])[]): Promise<(readonly Found[])[]> =>
+      Promise.all(queries.map((query, at) => query.#inOrder(all[at] ?? [])));
     for (const range of ranges) {
       const isOnly = ranges.length === 1;
       // A transaction keeps all that it reads in memory, so the limit is checked before.
@@ -150,7 +154,7 @@ export class RingQuery {
     watch: Required<Watch>,
   ): Promise<void> {
     if (!isGuess) return void (await this.#read(size, after, {}, watch));
-    const plan = this.#plan ?? { index: null, ...WHOLE };
+    const plan = this.#source;
     const map = mapOf(await this.#open(plan, {}, watch.onBacklog));
     for (const run of await Promise.all(spansOf(plan).map(({ from }) => map.knownRunOf(from)))) {
       watch.onRun(run);
@@ -186,9 +190,10 @@ export class RingQuery {
       return found.filter(each => each !== undefined);
     };
     const scanned = async (): Promise<FoundPage> => {
-      const all = await read({ ...WHOLE, limit: Infinity });
-      const entries = all.map(({ key, row }) => [key, row] as const);
-      return scanPage(await scan(this.#context, this.#options, [entries]), window, reverse);
+      const all = await Promise.all(
+        spansOf(this.#source).map(span => read({ ...span, limit: Infinity })),
+      );
+      return scanPage(await this.#inOrder(all.flat()), window, reverse);
     };
     const page = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
     if (!isComplete) return null;
@@ -228,7 +233,7 @@ export class RingQuery {
   }
 
   async #rangeOf(options: StoreCallOptions): Promise<WholeRange> {
-    const plan = this.#plan as Plan;
+    const plan = this.#source;
     const source = await this.#open(plan, options);
     const map = mapOf(source);
     const [range, spans] = [{ from: plan.from, to: plan.to }, spansOf(plan)];
@@ -262,6 +267,12 @@ export class RingQuery {
       const rows = unlessOutdated(this.#context, this.#options, found);
       yield rows.map(({ row }) => ({ id: row[this.#context.key] as RowId, row }));
     }
+  }
+
+  /** The query's rows among those of its source. */
+  async #inOrder(found: readonly Found[]): Promise<readonly Found[]> {
+    if (this.#plan) return merged(this.#plan, found);
+    return scan(this.#context, this.#options, [found.map(({ key, row }) => [key, row] as const)]);
   }
 
   #presentAll(found: readonly Found[]): Promise<RowPage> {
@@ -345,7 +356,7 @@ export class RingQuery {
   async #scan(options: StoreCallOptions, onRun?: OnRun): Promise<Found[]> {
     const { layout, open } = this.#context;
     await open(options);
-    return scan(this.#context, this.#options, layout.rows.pages(WHOLE, options, onRun));
+    return scan(this.#context, this.#options, pagesOf(layout.rows, this.#source, options, onRun));
   }
 }
 

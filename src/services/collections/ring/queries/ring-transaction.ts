@@ -9,13 +9,13 @@ import {
   readPage,
   scan,
   scanPage,
+  scanPlan,
   spansOf,
   type FoundPage,
 } from '../../support/query-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { WHOLE } from '../runs/sorted-map.ts';
 import { hearOfVersion } from '../schema/later-rows.ts';
 import { inRows } from '../writes/row-limit.ts';
 import { applySteps } from '../writes/row-operations.ts';
@@ -77,9 +77,10 @@ export class RingTransaction implements TransactionRows {
     const [context, tx] = [this.#context, this.#tx];
     const [plan, reverse] = [planOf(context, query), query.isReversed];
     if (plan === null) {
-      const whole = { ...WHOLE, limit: Infinity };
-      const entries = await entriesIn(tx, mapOf(await openSource(context, tx, null, whole)), whole);
-      return scanPage(await scan(context, query, [entries]), window, reverse);
+      const ranges = spansOf(scanPlan(context, query)).map(span => ({ ...span, limit: Infinity }));
+      const map = ranges[0] && mapOf(await openSource(context, tx, null, ranges[0]));
+      const pages = map ? await Promise.all(ranges.map(range => entriesIn(tx, map, range))) : [];
+      return scanPage(await scan(context, query, pages), window, reverse);
     }
     // The first span opens the index alone, because that may rewrite rows.
     let opening: Promise<Source> | undefined;
