@@ -36,8 +36,8 @@ export const attachmentGuardsArea: Area = {
     },
     [`${GATEWAY}/quota.ts`]: {
       'uploads-reserve-nothing': {
-        source: `(usage ?? NO_USAGE).bytes, bytesOf(others));`,
-        replacement: `(usage ?? NO_USAGE).bytes, 0);`,
+        source: `[usage ?? NO_USAGE, bytesOf(others)]`,
+        replacement: `[usage ?? NO_USAGE, 0]`,
         why: 'A client fills the disks with uploads that no row gets.',
       },
       'newcomer-has-own-quota': {

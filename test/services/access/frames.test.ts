@@ -56,7 +56,8 @@ const CALLS = [
   { type: 'invite', level: 'reader', person: null, label: 'Ann', uses: 1, expiresInMs: 5 },
   { type: 'sync', subscription: 1, keys: ['a'] },
   { type: 'hasMerged', lineage: '1/a' },
-  { type: 'upload', manifest: new Uint8Array(8) },
+  { type: 'upload', manifest: new Uint8Array(8), rows: [{ collection: 'notes', id: 'a' }] },
+  { type: 'abandonUploads', keeps: ['f'.repeat(64)] },
   { type: 'uploadPiece', file: 'f'.repeat(64), index: 0, bytes: new Uint8Array(3) },
   {
     type: 'download',

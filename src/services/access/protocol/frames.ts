@@ -18,6 +18,7 @@ export const READS_BYTES_MAX = 1.75 * 2 ** 20;
 const READ_COUNT_MAX = 20_000;
 /** The gateway checks the row and the user again for each window of a file. */
 export const WINDOW_BYTES = 2 ** 20;
+export const REPLACED_COUNT_MAX = 8;
 export const BUCKET_COUNT_MAX = 16_384;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -134,17 +135,24 @@ export const groupCallSchema = v.variant('type', [
   kind('leave', { group: id }),
 ]);
 
+const rowId = v.union([text(1_024), v.number()]);
 const fileId = matching(/^[0-9a-f]{64}$/, 'the id of a file');
 
 /** Only if the gateway offers `files`. */
 const fileCallSchemas = [
   /** Answered with the next piece to send, or with null when the caller may attach the file. */
-  kind('upload', { manifest: v.instance(Uint8Array) }),
+  kind('upload', {
+    manifest: v.instance(Uint8Array),
+    /** The rows in which it may replace a file of the caller. */
+    rows: v.exactOptional(list(v.object({ collection: name, id: rowId }), REPLACED_COUNT_MAX)),
+  }),
+  /** Ends some of the device's other uploads that no row has got. Answered with their number. */
+  kind('abandonUploads', { keeps: list(fileId, 20_000) }),
   kind('uploadPiece', { file: fileId, index: count, bytes: v.instance(Uint8Array) }),
   /** Answered with the bytes as its items. */
   kind('download', {
     collection: name,
-    row: v.union([text(1_024), v.number()]),
+    row: rowId,
     field: name,
     file: fileId,
     from: count,
@@ -277,7 +285,7 @@ export type GatewayFrame = v.InferOutput<typeof gatewayFrameSchema>;
 export type PieceFrame = Extract<ClientFrame, { type: 'piece' | 'got' }>;
 export type Call = v.InferOutput<typeof callSchema>;
 export type CallOf<Type extends Call['type']> = Extract<Call, { type: Type }>;
-export type FileCall = CallOf<'upload' | 'uploadPiece' | 'download'>;
+export type FileCall = v.InferOutput<(typeof fileCallSchemas)[number]>;
 export type PeopleCall = v.InferOutput<typeof peopleCallSchema>;
 export type GroupCall = v.InferOutput<typeof groupCallSchema>;
 export type Topic = v.InferOutput<typeof topicSchema>;
@@ -325,7 +333,7 @@ export type Decision = {
 };
 
 export function isFileCall(call: Call): call is FileCall {
-  return call.type === 'upload' || call.type === 'uploadPiece' || call.type === 'download';
+  return fileCallSchemas.some(({ entries }) => entries.type.literal === call.type);
 }
 
 export function encodeFrame(frame: ClientFrame | GatewayFrame): Uint8Array {

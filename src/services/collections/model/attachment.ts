@@ -1,4 +1,5 @@
 import { CollectionError } from './errors.ts';
+import { isSameValue } from './values/same-value.ts';
 import type { StoredRow } from './values/stored-row.ts';
 
 /** The value of a field of the option `files`: the result of `files.add`. It may have further members, such as a name. */
@@ -29,8 +30,15 @@ export function isSameFile(a: Attachment, b: Attachment): boolean {
 }
 
 /** A bare id in such a field would be stored without a pin, and its file would be deleted a day later. */
-export function checkAttachment(field: string, value: unknown): void {
-  if (value === undefined || value === null || isAttachment(value)) return;
-  const text = `the field ${field} must be null, or an attachment: { id, size } as files.add returns it`;
-  throw new CollectionError('invalid-row', text);
+export function checkAttachments(
+  fields: readonly string[],
+  before: StoredRow | undefined,
+  after: StoredRow | undefined,
+): void {
+  for (const field of fields) {
+    const value = after?.[field] ?? null;
+    if (value === null || isAttachment(value) || isSameValue(value, before?.[field])) continue;
+    const text = `the field ${field} must be null, or an attachment: { id, size } as files.add returns it`;
+    throw new CollectionError('invalid-row', text);
+  }
 }

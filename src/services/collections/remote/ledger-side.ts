@@ -2,6 +2,7 @@
 
 export { attachmentsOf, type Attachment } from '../model/attachment.ts';
 export {
+  holdingKey,
   holdingsOf,
   NO_USAGE,
   USED,

@@ -16,6 +16,9 @@ import { Service } from './service.ts';
 import { SoleCopies } from './sole-copies.ts';
 import { inspect, type Inspection } from './status.ts';
 
+/** One disk that keeps failing must not hold up a file for good. */
+const SPREAD_COUNT_MAX = 3;
+
 /** The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. */
 export class Keeping {
   readonly #closing = new AbortController();
@@ -78,9 +81,17 @@ export class Keeping {
     this.#sole.delete(id);
   }
 
-  /** Like `kept`, but it also resolves when no present disk is left to ask. */
+  /** Like `kept`, but it also resolves when no present disk is left to ask. Rejects if the file cannot be read. */
   async spread(id: FileId): Promise<void> {
-    await this.#recruiter.repair(id, await readLiveRecord(this.#context.port, id));
+    const { port, signal } = this.#context;
+    for (let count = 0; count < SPREAD_COUNT_MAX; count++) {
+      const record = await readLiveRecord(port, id);
+      const { absence, sources } = await inspect(this.#context, this.#roster, { id, record });
+      if (absence) throw absence;
+      const outcome = await this.#recruiter.repair(id, record, { isUrgent: true, sources });
+      signal.throwIfAborted();
+      if (outcome !== 'failed') return;
+    }
   }
 
   /** Drops those of the files that have no pin, and has their present holders delete them. */

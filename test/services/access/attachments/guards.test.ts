@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { sharedTime } from '../../../../src/kit/time/index.ts';
 import { outbox } from '../../../../src/services/collections/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { usedBytes } from '../../collections/attachments/pin-faults.ts';
 import { Club, type Guest } from '../club.ts';
@@ -66,7 +67,7 @@ describe('the hash of a foreign file', () => {
         download('other', 'a'),
       ];
       const codes = await Promise.all(reads.map(async call => (await eve.call(call)).code));
-      expect(codes).to.deep.equal(['not-found', 'not-found', 'not-found', 'denied', 'denied']);
+      expect(codes).to.deep.equal(['not-found', 'not-found', 'not-found', 'outdated', 'denied']);
       expect(eve.received).not.to.include(Buffer.from(SECRET.slice(0, 50)).toString('latin1'));
       expect((await ann.call(download('own', 'a'))).items).to.deep.equal([SECRET.slice(0, 100)]);
       expect((await ann.call(download('own', 'a', { to: 2 ** 20 + 1 }))).code).to.equal(
@@ -187,6 +188,44 @@ describe('the quota of attachments', () => {
       },
       { fileBytes: ({ user }) => (user.level === 'admin' ? Infinity : 5_000) },
     ));
+
+  it('counts what the earlier edits, the edit itself and withdrawn edits set free', () =>
+    withArchive(
+      async (club, post) => {
+        club.bytesPerMs = 100;
+        const { client, id: who } = await club.admit('writer');
+        const [{ shared }, box] = [openArchive(client, true), outbox(client)];
+        const add = (seed: number) => client.files.add(blobOf(600_000, seed));
+        const wrong = await add(1);
+        await shared.insert({ id: 'wrong', who, file: wrong });
+        await club.sim.sleep(3_000);
+        await box.cancel(box.state.pending[0]!.id);
+        await shared.insert({ id: 'a', who, file: await add(2) });
+        await shared.update('a', { file: await add(3) });
+        await box.flush();
+        const next = await add(4);
+        await Promise.all([shared.delete('a'), shared.insert({ id: 'b', who, file: next })]);
+        await shared.insert({ id: 'too much', who, file: await add(5) });
+        await box.flush();
+        expect(box.state.rejected.map(({ error }) => error.code)).to.deep.equal([
+          'cancelled',
+          'over-quota',
+        ]);
+        expect(await usedBytes(post.ring)).to.deep.equal({ [who]: 600_000 });
+      },
+      { fileBytes: 1e6 },
+    ));
+
+  it('deletes the file of an upload that is abandoned', () =>
+    withArchive(async (club, post) => {
+      const raw = await RawClient.open(club, post, 'writer');
+      await rawUpload(raw, SECRET);
+      const abandon = async (keeps: string[]) =>
+        (await raw.call({ type: 'abandonUploads', keeps })).value;
+      expect([await abandon([file.id]), await abandon([])]).to.deep.equal([0, 1]);
+      expect(await codeOf((await openFiles(post.ring)).status(file.id))).to.equal('gone');
+      expect(await raw.write('shared', 'insert', { id: 'a', who: '', file })).to.equal('denied');
+    }));
 
   it('frees a reservation after a day', () =>
     withArchive(

@@ -97,6 +97,27 @@ describe('an attachment of a client', () => {
       await club.until(() => savedKeys(device).length === 0);
     }));
 
+  it('stays on the device if it was added twice, and is refused there if it is malformed', () =>
+    withArchive(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      const [{ shared }, { files }, who] = [
+        openArchive(device.client, true),
+        device.client,
+        device.id,
+      ];
+      const [first, second] = [await files.add(blobOf(10)), await files.add(blobOf(10))];
+      await shared.insert({ id: 'a', who, file: first });
+      await outbox(device.client).flush();
+      await club.sim.sleep(1_000);
+      device.post = null;
+      device.cut();
+      await shared.insert({ id: 'b', who, file: second });
+      expect((await shared.file('b', 'file')).size).to.equal(10);
+      expect(await codeOf(shared.update('a', { file: { id: 'x', size: 1 } }))).to.equal(
+        'invalid-row',
+      );
+    }));
+
   it('resumes after broken links and a reload, and sends few pieces twice', () =>
     withArchive(async (club, post) => {
       const size = 24 * PIECE_BYTES;

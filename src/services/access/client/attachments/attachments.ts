@@ -9,7 +9,7 @@ import {
 import { AccessError, checks } from '../../errors.ts';
 import type { Connection } from '../connection.ts';
 import { SavedFiles } from './saved-files.ts';
-import { Transfers, type Upload } from './transfers.ts';
+import { Transfers, type ReplacedRows, type Upload } from './transfers.ts';
 import { WaitingRoom } from './waiting-room.ts';
 
 /** The attachments of one client. */
@@ -36,12 +36,12 @@ export async function openAttachments(
   });
   const prefix = store.storagePrefix;
   // One tab of the browser sends a file. The others then learn from the gateway that it is there.
-  const upload = (id: string, signal: AbortSignal): Promise<void> =>
+  const upload = (id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void> =>
     prefix
       ? navigator.locks.request(`${prefix}upload/${id}`, { signal }, () =>
-          transfers.upload(id, signal),
+          transfers.upload(id, rows, signal),
         )
-      : transfers.upload(id, signal);
+      : transfers.upload(id, rows, signal);
   const room = new WaitingRoom({ ...ports, connection, saved, upload });
   return {
     admit: action => room.admit(action),

@@ -43,6 +43,13 @@ export class EarlierEdits {
   }
 }
 
+/** The existing rows that an edit writes, as far as this device knows. */
+export function changedRows({ kind, group, name, args, seen = [] }: Action, key = 'id') {
+  if (kind !== 'row') return seen.map(({ collection, id }) => ({ collection, id }));
+  const id = (args as Readonly<Record<string, string | number>>)[name === 'put' ? key : 'id'];
+  return name === 'insert' || id === undefined ? [] : [{ collection: group, id }];
+}
+
 /** The strings and numbers of an argument, at any depth. */
 export function scalarsOf(value: unknown): unknown[] {
   if (typeof value === 'string' || typeof value === 'number') return [value];

@@ -27,6 +27,8 @@ const headerSchema = v.object({
   size: v.number(),
   atMs: v.number(),
   isUploaded: v.boolean(),
+  /** Added more than once: the commit of one edit says nothing about the other uses. */
+  isShared: v.exactOptional(v.boolean()),
 });
 
 export type Header = v.InferOutput<typeof headerSchema>;
@@ -55,7 +57,7 @@ export class SavedFiles {
       const id = await format.idOf(manifest, environment);
       await this.#write(async tx => {
         const known = await headerIn(tx, id);
-        tx.put(`file/${id}`, { ...draft, name: id, key: known?.key ?? key });
+        tx.put(`file/${id}`, { ...draft, name: id, key: known?.key ?? key, isShared: !!known });
         if (known) return remove(tx, draft);
         tx.delete(`file/${key}`);
         tx.put(`manifest/${key}`, manifest.bytes);
@@ -95,7 +97,7 @@ export class SavedFiles {
     return this.#write(async tx => {
       for (const header of await tx.list('file/', 'file0')) {
         if (!v.is(headerSchema, header) || named.has(header.name)) continue;
-        if (header.isUploaded || header.atMs < oldMs) remove(tx, header);
+        if ((header.isUploaded && !header.isShared) || header.atMs < oldMs) remove(tx, header);
       }
     });
   }

@@ -22,6 +22,9 @@ export interface Upload extends Attachment {
   readonly sentBytes: number;
 }
 
+/** The rows in which an upload may replace a file. */
+export type ReplacedRows = NonNullable<CallOf<'upload'>['rows']>;
+
 /** The row through which a file is read. */
 type Source = Pick<CallOf<'download'>, 'collection' | 'row' | 'field'>;
 
@@ -44,12 +47,12 @@ export class Transfers {
   }
 
   /** Outlasts broken links. Rejects with a refusal that is final, or with the reason of the signal. */
-  async upload(id: string, signal: AbortSignal): Promise<void> {
+  async upload(id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void> {
     const { environment } = this.#connection;
     try {
       for (let failureCount = 0; ; failureCount++) {
         try {
-          return await this.#attempt(id, signal);
+          return await this.#attempt(id, rows, signal);
         } catch (error) {
           if (!isTransient(error) && !signal.aborted) throw error;
         }
@@ -79,7 +82,7 @@ export class Transfers {
     return new Blob(parts, { type });
   }
 
-  async #attempt(id: string, given: AbortSignal): Promise<void> {
+  async #attempt(id: string, rows: ReplacedRows, given: AbortSignal): Promise<void> {
     const connection = this.#connection;
     await connection.reach();
     const header = await this.#saved.header(id);
@@ -88,7 +91,10 @@ export class Transfers {
     if (!header || !manifest) return;
     const { size } = header;
     for (let former = -1; ;) {
-      const { value } = await connection.callOnce({ type: 'upload', manifest }, { signal: given });
+      const { value } = await connection.callOnce(
+        { type: 'upload', manifest, rows },
+        { signal: given },
+      );
       if (value === null) return this.#saved.markUploaded(id);
       let sentCount = value as number;
       if (sentCount <= former) throw new AccessError('busy', 'the gateway has lost the pieces');

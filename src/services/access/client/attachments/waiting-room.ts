@@ -1,6 +1,7 @@
 import { randomHex } from '../../../../kit/bytes.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 import { Semaphore } from '../../../../kit/semaphore.ts';
-import { onAbort, sleep, withSignals } from '../../../../kit/waiting.ts';
+import { Deferred, onAbort, sleep, unlessAborted, withSignals } from '../../../../kit/waiting.ts';
 import { idOf, type Failure, type SavedAction } from '../../../collections/remote/client-side.ts';
 import {
   failureOf,
@@ -9,9 +10,11 @@ import {
   type Action,
   type WaitingPorts,
 } from '../../../collections/remote/file-side.ts';
+import { REPLACED_COUNT_MAX } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
-import { EarlierEdits, scalarsOf } from './edit-order.ts';
+import { changedRows, EarlierEdits, scalarsOf } from './edit-order.ts';
 import type { SavedFiles } from './saved-files.ts';
+import type { ReplacedRows } from './transfers.ts';
 
 const UPLOADS_AT_ONCE = 3;
 /** Half of the writers that a receipt remembers, so that it forgets none whose action is still in the outbox. */
@@ -21,7 +24,7 @@ const RETRY_MS = 1_000;
 interface RoomPorts extends WaitingPorts {
   readonly connection: Connection;
   readonly saved: SavedFiles;
-  upload(id: string, signal: AbortSignal): Promise<void>;
+  upload(id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void>;
 }
 
 /** The work for one waiting edit. `outcome` is set when its files are uploaded, or one is refused. */
@@ -127,22 +130,53 @@ export class WaitingRoom {
     if (known) return known;
     const job: Job = { ending: new AbortController() };
     this.#jobs.set(idOf(action), job);
-    if (action.files?.length) void this.#upload(action.files, job);
+    if (action.files?.length) void this.#upload(action, job);
     else job.outcome = { refusal: null };
     return job;
   }
 
-  async #upload(files: readonly string[], job: Job): Promise<void> {
-    const { connection, upload } = this.#ports;
+  async #upload(action: Action, job: Job): Promise<void> {
+    const { connection, upload, keyOf } = this.#ports;
+    const rows = changedRows(action, keyOf(action.group)).slice(0, REPLACED_COUNT_MAX);
     await withSignals([job.ending.signal, connection.signal], async signal => {
       try {
-        for (const id of files) await this.#inTurn(id, () => upload(id, signal), signal);
+        for (const id of action.files ?? []) {
+          const send = (): Promise<void> =>
+            this.#inTurn(id, () => upload(id, rows, signal), signal);
+          await send().catch(async (error: unknown) => {
+            if (codeOf(error) !== 'over-quota') throw error;
+            await this.#makeRoom(action, signal);
+            await send();
+          });
+        }
         job.outcome = { refusal: null };
       } catch (error) {
         if (!signal.aborted) job.outcome = { refusal: failureOf(error) };
       }
     });
     this.#wake();
+  }
+
+  /** Earlier edits may delete files, and withdrawn or rejected ones may have left reservations. */
+  async #makeRoom(action: Action, signal: AbortSignal): Promise<void> {
+    const { mirror, listeners, connection } = this.#ports;
+    const pending = (): Action[] => [...mirror.actions, ...mirror.waiting];
+    const ids = pending().map(idOf);
+    const earlier = new Set(ids.slice(0, Math.max(0, ids.indexOf(idOf(action)))));
+    const decided = new Deferred<void>();
+    const check = (): unknown => pending().some(one => earlier.has(idOf(one))) || decided.reach();
+    check();
+    await unlessAborted(decided.reached, signal, why => why).finally(listeners.add(check));
+    for (let count: unknown; count !== 0;) {
+      await mirror.catchUp();
+      const keeps = [...new Set(pending().flatMap(({ files = [] }) => files))];
+      try {
+        count = (await connection.call({ type: 'abandonUploads', keeps }, { signal })).value;
+      } catch (error) {
+        if (signal.aborted || !isTransient(error)) throw error;
+        await sleep(connection.environment, RETRY_MS, signal);
+      }
+    }
   }
 
   /** Edits that name one file take one place among them. */

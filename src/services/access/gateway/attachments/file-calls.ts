@@ -41,8 +41,10 @@ export class FileCalls {
       }
       // The files may take longer than the deadline of a call, which this frame pauses.
       caller.send({ type: 'items', id, items: [] });
-      if (call.type === 'upload') {
-        const value = await this.#advances.run(() => this.#uploads.advance(call), caller.signal);
+      if (call.type !== 'download') {
+        const uploads = this.#uploads;
+        const work = () => (call.type === 'upload' ? uploads.advance(call) : uploads.abandon(call));
+        const value = await this.#advances.run(work, caller.signal);
         return await caller.answer(id, { items: [], value });
       }
       const send = async (): Promise<void> =>
@@ -71,8 +73,13 @@ export class FileCalls {
       throw new AccessError('invalid-argument', `a window has at most ${WINDOW_BYTES} bytes`);
     }
     const mayAsk = (user: User): boolean => rules.scope(served, user) !== null;
-    if (!context.files.includes(field)) throw denied();
     if (!mayAsk(caller.user) && !mayAsk(await caller.confirm())) throw denied();
+    if (!context.files.includes(field)) {
+      throw new AccessError(
+        'outdated',
+        'the gateway has no attachments in this field: reload the page',
+      );
+    }
     const query = ringQuery(context, readWhere({ [context.key]: key }, false));
     const [row] = (await caller.inTurn(() => query.page({ size: 1, outside: true, signal }))).rows;
     const isShown = (user: User): boolean =>

@@ -1,6 +1,11 @@
 import type { Transaction } from '../../../../index.ts';
 import { sharedTime } from '../../../../kit/time/index.ts';
-import { NO_USAGE, USED, type Usage } from '../../../collections/remote/ledger-side.ts';
+import {
+  NO_USAGE,
+  USED,
+  type Attachment,
+  type Usage,
+} from '../../../collections/remote/ledger-side.ts';
 import { AccessError, checks } from '../../errors.ts';
 import type { User } from '../../protocol/levels.ts';
 import { denied } from '../failures.ts';
@@ -15,6 +20,7 @@ const RESERVATION_COUNT_MAX = 1_000;
 /** Room for a file that a person uploads. It ends when a row gets the file, or after a day. */
 export type Reservation = {
   readonly size: number;
+  readonly device: string;
   /** In shared time. */
   readonly untilMs: number;
   /** The person has sent at least so many of the first pieces. */
@@ -64,8 +70,15 @@ export class Quota {
     return found && found.untilMs > this.#nowMs ? found : undefined;
   }
 
-  /** Makes or renews a reservation. Rejects with `over-quota`. */
-  async reserve(fileId: string, size: number, forMs: number): Promise<Reservation> {
+  /** Makes or renews a reservation. Rejects with `over-quota`. The files that it may replace leave room for it. */
+  async reserve(
+    { id: fileId, size }: Attachment,
+    {
+      device,
+      forMs,
+      replacedBytes,
+    }: { device: string; forMs: number; replacedBytes(): Promise<number> },
+  ): Promise<Reservation> {
     let known = await this.reservation(fileId);
     if (!known) {
       const [others, usage] = await Promise.all([
@@ -76,10 +89,12 @@ export class Quota {
         const text = `a person has at most ${RESERVATION_COUNT_MAX} uploads that no row has got yet`;
         throw new AccessError('over-quota', text);
       }
-      this.check(size, (usage ?? NO_USAGE).bytes, bytesOf(others));
-      known = { size, untilMs: 0, sentCount: 0 };
+      const [{ bytes }, reservedBytes] = [usage ?? NO_USAGE, bytesOf(others)];
+      const fits = bytes + reservedBytes + size <= this.#bytesMax;
+      if (!fits) this.check(size, Math.max(0, bytes - (await replacedBytes())), reservedBytes);
+      known = { size, device, untilMs: 0, sentCount: 0 };
     }
-    return this.put(fileId, { ...known, untilMs: this.#nowMs + forMs });
+    return this.put(fileId, { ...known, device, untilMs: this.#nowMs + forMs });
   }
 
   put(fileId: string, reservation: Reservation): Reservation {
@@ -89,6 +104,13 @@ export class Quota {
 
   release(fileId: string): void {
     this.#reservations.delete(this.#keyOf(fileId));
+  }
+
+  /** The ids of the files that this device has reserved room for. */
+  async reservedBy(device: string): Promise<string[]> {
+    const prefix = this.#keyOf('');
+    const { entries } = await this.#reservations.range({ prefix, limit: RESERVATION_COUNT_MAX });
+    return entries.flatMap(([key, one]) => (one.device === device ? key.slice(prefix.length) : []));
   }
 
   async reservedBytes(): Promise<number> {

@@ -1,9 +1,17 @@
 import type { Transaction } from '../../../../index.ts';
 import { sharedTime } from '../../../../kit/time/index.ts';
 import { onAbort } from '../../../../kit/waiting.ts';
-import { latestOpened, openedNames } from '../../../collections/remote/ledger-side.ts';
-import { endOfPin, uploadPinName } from '../../../files/attachments/pin-side.ts';
 import {
+  attachmentsOf,
+  holdingKey,
+  holdingsOf,
+  latestOpened,
+  openedNames,
+  type Holding,
+} from '../../../collections/remote/ledger-side.ts';
+import { deletePin, endOfPin, uploadPinName } from '../../../files/attachments/pin-side.ts';
+import {
+  filesOf,
   idOf,
   IncomingFile,
   isPresent,
@@ -22,6 +30,8 @@ const RESERVATION_MS = 24 * HOUR_MS;
 /** A gateway that restarts asks again for at most so many pieces. */
 const CHECKPOINT_COUNT = 32;
 const OPEN_COUNT_MAX = 8;
+/** In one transaction. */
+const ABANDONED_COUNT_MAX = 32;
 /** The frames around the bytes of a piece, as the watch for floods counts them. */
 const ENVELOPE_BYTES = 4_096;
 
@@ -66,7 +76,9 @@ export class Uploads {
         // A proof that is about to end might not last until the row is written.
         const endMs = takesProof ? await endOfPin(tx, id, uploadPinName(person)) : null;
         if (endMs !== null && endMs > sharedTime(ring).now() + HOUR_MS) return null;
-        return { person, ...(await quota.reserve(id, manifest.size, RESERVATION_MS)) };
+        const replacedBytes = () => paidBytes(this.#services, tx, quota.payer, call.rows ?? []);
+        const terms = { device: this.#caller.device, forMs: RESERVATION_MS, replacedBytes };
+        return { person, ...(await quota.reserve({ id, size: manifest.size }, terms)) };
       });
     // The gateway that took the file may have gone with its only copy.
     const reserved =
@@ -87,6 +99,24 @@ export class Uploads {
     }
     await spread(ring, id);
     return null;
+  }
+
+  /** The proof and the stored file go with the room, so that the quota still bounds what a person stores. */
+  async abandon({ keeps }: CallOf<'abandonUploads'>): Promise<number> {
+    const { device, user, signal } = this.#caller;
+    if (!isPerson(user)) throw denied();
+    const kept = new Set(keeps);
+    const ids = await this.#change(async (quota, tx, person) => {
+      const others = (await quota.reservedBy(device)).filter(id => !kept.has(id));
+      for (const id of others.slice(0, ABANDONED_COUNT_MAX)) {
+        quota.release(id);
+        deletePin(tx, id, uploadPinName(person));
+      }
+      return others.slice(0, ABANDONED_COUNT_MAX);
+    });
+    for (const id of ids) this.#close(id);
+    if (ids.length > 0) await (await filesOf(this.#services.ring)).free(ids, { signal });
+    return ids.length;
   }
 
   async take({ file: id, index, bytes }: CallOf<'uploadPiece'>): Promise<void> {
@@ -139,4 +169,24 @@ export class Uploads {
     this.#open.get(id)?.file.release();
     this.#open.delete(id);
   }
+}
+
+/** The bytes of the attachments of these rows that count for this payer. */
+async function paidBytes(
+  { ring }: Services,
+  tx: Transaction,
+  payer: string,
+  rows: NonNullable<CallOf<'upload'>['rows']>,
+): Promise<number> {
+  const sizes = new Map<string, number>();
+  for (const { collection, id: row } of rows) {
+    const context = openedNames(ring).names.has(collection) ? latestOpened(ring, collection) : null;
+    const stored = context?.files[0] ? await context.use(all => all.in(tx).get(row)) : undefined;
+    for (const { id } of attachmentsOf(stored, context?.files ?? [])) {
+      const key = holdingKey(id, { collection, row });
+      const holding = await tx.partition<Holding>(holdingsOf(id)).get(key);
+      if (holding?.payer === payer) sizes.set(key, holding.size);
+    }
+  }
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
 }

@@ -1,5 +1,6 @@
 import type { Transaction } from '../../../../index.ts';
 import { checkAwaited } from '../../../../kit/unawaited.ts';
+import { checkAttachments } from '../../model/attachment.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { duplicateValue, rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
@@ -154,6 +155,7 @@ export class DraftRun {
     if (!table) return visible(step.row ?? {});
     const before = this.#row(table, id);
     const after = structuredClone(await step.change(before));
+    checkAttachments(context.files, before, after);
     if (this.#row(table, id) !== before) {
       // The order of concurrent writes is decided by the real transaction.
       return this.#abort(notLocal('rows that one action writes twice at the same time'));

@@ -1,9 +1,8 @@
 import { codeOf } from '../../../../kit/errors.ts';
-import { checkAttachment } from '../../model/attachment.ts';
+import { checkAttachments } from '../../model/attachment.ts';
 import { constraintCount, type WriteMode } from '../../model/constraints/constraint.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { checkWritable } from '../../model/schema/versions.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { Turns } from '../../support/turns.ts';
 import type { OperationContext } from '../operation-context.ts';
@@ -69,9 +68,7 @@ export async function writeChecked(
   const informed: RowChange = async before => {
     await hearOfVersion(context, before);
     const after = await change(before);
-    for (const field of context.files) {
-      if (!isSameValue(after?.[field], before?.[field])) checkAttachment(field, after?.[field]);
-    }
+    checkAttachments(context.files, before, after);
     return after;
   };
   return writeRow(context.layout, tx, id, informed, { gate, checking: deferred ? 'later' : 'now' });
