@@ -3,6 +3,7 @@ import {
   shallowRef,
   toValue,
   triggerRef,
+  watch,
   watchEffect,
   watchSyncEffect,
   type MaybeRefOrGetter,
@@ -28,7 +29,8 @@ export interface LiveRefs<Value> {
 
 /**
  * The result of a live function, while the component or effect scope is active. It begins anew when the ring changes, or
- * reactive state that the function reads before its first `await`. List what it reads later in `dependencies`.
+ * reactive state that the function reads before its first `await`. List what it reads later in `dependencies`, which
+ * are watched deeply.
  *
  * ```ts
  * const { value: today } = useLive(client, tx => shifts.in(tx).where({ day: day.value }).all());
@@ -41,8 +43,13 @@ export function useLive<Value>(
 ): LiveRefs<Value> {
   const state = shallowRef<LiveState<Value>>(Live.LOADING);
   const restart = shallowRef();
+  watch(
+    () => dependencies.map(one => toValue(one)),
+    () => triggerRef(restart),
+    { deep: true },
+  );
   watchEffect(onCleanup => {
-    const [store] = [toValue(ring), restart.value, ...dependencies.map(one => toValue(one))];
+    const [store] = [toValue(ring), restart.value];
     state.value = Live.LOADING;
     if (!store) return;
     let stopTracking = (): void => {};

@@ -2,6 +2,8 @@ import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import {
   compareKeys,
+  latestVersion,
+  type LatestVersion,
   type Outcome,
   type Read,
   type Snapshot,
@@ -15,6 +17,7 @@ import {
   type ReadHead,
   type ReadRow,
   type Topic,
+  type Update,
   type WireRead,
 } from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
@@ -44,6 +47,7 @@ export class RemoteWatch implements Watch {
   #subscription: ReturnType<Connection['subscribe']> | undefined;
   #stopListening: (() => void) | undefined;
   #error: Error | null = null;
+  #latest = new Map<string, LatestVersion | null>();
   #count = 0;
 
   constructor(connection: Connection, onStale: () => void) {
@@ -63,6 +67,9 @@ export class RemoteWatch implements Watch {
     const hasNews = this.#subscription ? drop.length > 0 : connection.status === 'online';
     if (isFresh || add.length > 0 || hasNews) await this.#edit(wires, { add, drop, isFresh });
     if (this.#error) throw this.#error;
+    for (const { store, name } of new Set(reads.map(({ context }) => context))) {
+      latestVersion(store, name, this.#latest.get(name) ?? undefined);
+    }
     return new Map(reads.map(read => [read, this.#outcomeOf(read)]));
   }
 
@@ -116,6 +123,7 @@ export class RemoteWatch implements Watch {
   }
 
   #onUpdate({ items, value }: Answer): void {
+    this.#latest = new Map((value as Update).head as [string, LatestVersion | null][]);
     for (const key of this.#entries.apply(items, value)) {
       const [id, entry] = [Number.parseInt(key), this.#entries.get(key)];
       const entries = this.#received.get(id)?.entries ?? new Map<string, Value>();

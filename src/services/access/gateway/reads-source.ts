@@ -1,7 +1,12 @@
 import type { Value } from '../../../index.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { RowId } from '../../collections/index.ts';
-import { isSameValue, type Outcome, type Read } from '../../collections/remote/client-side.ts';
+import {
+  isSameValue,
+  latestVersion,
+  type Outcome,
+  type Read,
+} from '../../collections/remote/client-side.ts';
 import {
   RingWatch,
   rowKey,
@@ -194,7 +199,12 @@ export class ReadsSource extends Source {
       throw new AccessError('too-large', text);
     }
     this.#planned = planned;
-    this.change(changes);
+    // An old page needs the latest versions to know which fields the rows have lost.
+    const names = new Set([...planned.values()].flatMap(({ read }) => read?.context.name ?? []));
+    this.change(
+      changes,
+      Array.from(names, name => [name, latestVersion(this.#services.ring, name) ?? null]),
+    );
   }
 
   #entriesOf(id: number, { scoped, read, outcome }: Planned): [string, Value][] {

@@ -115,7 +115,7 @@ describe('the bindings of live', () => {
   }
 
   it('open and close a ring and a client in Vue as their options change', async () => {
-    const [scope, network, id] = [effectScope(), ref<string>(), ref(0)];
+    const [scope, network, id] = [effectScope(), ref<string>(), ref({ of: 0 })];
     const [gateway, device] = [shallowRef<Gateway | null>(null), ref('first')];
     const { ring, client, user, status, name } = scope.run(() => {
       const { ring: joined } = useRing(() =>
@@ -124,7 +124,7 @@ describe('the bindings of live', () => {
       const refs = useClient(() => ({ gateway: gateway.value, device: device.value }));
       const db = computed(() => open(refs.client.value!));
       const read = async (tx: LiveTransaction) =>
-        leadOf(await Promise.resolve(db.value), tx, id.value);
+        leadOf(await Promise.resolve(db.value), tx, id.value.of);
       const live = useLive(refs.client, read, [id]);
       return {
         ...refs,
@@ -144,7 +144,7 @@ describe('the bindings of live', () => {
     const first = client.value!;
     await first.accept(await served.invite({ level: 'reader' }));
     await untilEqual(() => [user.value?.level, name.value], ['reader', 'person 0']);
-    id.value = 1;
+    id.value.of = 1;
     await untilEqual(() => name.value, 'person 1');
     device.value = 'second';
     await untilEqual(

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import * as v from 'valibot';
 import { allow } from '../../../../src/services/access/gateway/index.ts';
 import { FEATURES } from '../../../../src/services/access/protocol/frames.ts';
 import {
@@ -84,6 +85,42 @@ for (const { isClient, copies, name } of MODES) {
       }, SERVED));
   });
 }
+
+describe('a live function of an old page', () => {
+  const [id, count] = [v.number(), v.number()];
+  const renamed = (store: PartitionStore) =>
+    collection(store, 'cards', {
+      row: v.object({ id, rank: count }),
+      version: 1,
+      upgrade: ({ pos, ...rest }: { id: number; pos: number }) => ({ ...rest, rank: pos }),
+    });
+
+  it('fails with outdated when a field that it reads is renamed, and keeps its value', () =>
+    Club.run(
+      async (club, post) => {
+        const old = (store: PartitionStore) =>
+          collection(store, 'cards', { row: v.object({ id, pos: count }) });
+        const peer = await club.join();
+        await old(peer).insert({ id: 1, pos: 3 });
+        const watch = (store: PartitionStore) => {
+          const cards = old(store);
+          return statesOf(live(store, async tx => (await cards.in(tx).get(1))!.pos));
+        };
+        const ofPeer = watch(peer);
+        await club.until(() => ofPeer.length > 0);
+        await renamed(post.ring).ready();
+        const ofClient = watch((await club.connect()).client);
+        await club.until(() => ofPeer.length > 1 && ofClient.length > 0);
+        const shown = [...ofPeer, ...ofClient].map(({ value, error }) => [value, codeOf(error)]);
+        expect(shown).to.deep.equal([
+          [3, undefined],
+          [3, 'outdated'],
+          [undefined, 'outdated'],
+        ]);
+      },
+      { rules: (_, ring) => [allow(renamed(ring), { read: 'visitor' })] },
+    ));
+});
 
 describeInLabs('a live function', (it, lab) => {
   it('is a Svelte store, which runs only while it has a subscriber', async () => {

@@ -1,5 +1,11 @@
 import { withFolded } from '../../model/folded.ts';
-import { indexKey, type IndexEntry, type NewRow, type RowId } from '../../model/index-entry.ts';
+import {
+  indexKey,
+  versionOf,
+  type IndexEntry,
+  type NewRow,
+  type RowId,
+} from '../../model/index-entry.ts';
 import type { Plan } from '../../model/queries/query-plan.ts';
 import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../model/schema-record.ts';
@@ -34,6 +40,7 @@ import {
   type OnRun,
   type SortedMap,
 } from '../runs/sorted-map.ts';
+import { hearOfVersion } from '../schema/later-rows.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { mapOf, rowsOf, type Source } from './index-reader.ts';
 import { LiveRows, type Derived } from './live-rows.ts';
@@ -197,6 +204,10 @@ export class RingQuery {
     };
     const page = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
     if (!isComplete) return null;
+    await hearOfVersion(
+      this.#context,
+      page.found.find(({ row }) => versionOf(row) > this.#context.validator.version)?.row,
+    );
     return { rows: await this.#present(copy(page)), runCount: runs.size, runs, spans, isReported };
   }
 

@@ -1,6 +1,6 @@
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
 import { CollectionError } from '../../model/errors.ts';
-import { rowKey, type RowId } from '../../model/index-entry.ts';
+import { rowKey, versionOf, type RowId } from '../../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowStep, TransactionRows } from '../../support/backend.ts';
@@ -54,6 +54,10 @@ export class RingTransaction implements TransactionRows {
   async find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage> {
     const { validator } = this.#context;
     const { found, end } = await this.#withinLimits(() => this.#read(query, window, limit));
+    await hearOfVersion(
+      this.#context,
+      found.find(({ row }) => versionOf(row) > validator.version)?.row,
+    );
     return { rows: await Promise.all(found.map(({ row }) => validator.read(row))), end };
   }
 
