@@ -19,6 +19,7 @@ import {
   noteChange,
   personOf,
   readPerson,
+  useUp,
   type DeviceRecord,
   type InvitationRecord,
   type PersonRecord,
@@ -87,16 +88,19 @@ export class Admissions {
     { device, signal, user, reading: { root } }: Applicant,
   ): Promise<boolean> {
     const [ring, names] = [this.#ring, namesOf(root)];
-    if (user.id === null && (await ring.partition(names.invitations).get(id, { signal }))) {
+    const mayGain = user.level === 'visitor' && !user.isRemoved;
+    if (mayGain && (await ring.partition(names.invitations).get(id, { signal }))) {
       return true;
     }
     // After the invitation, because an earlier attempt of this device may have just used it up.
     const known = await ring.get<DeviceRecord>(names.device(device), { signal });
     if (!known) throw invalidInvitation();
-    if (known.invitation !== id || (await readUser(ring, root, device, known.person)).isRemoved) {
-      throw alreadyAdmitted();
-    }
-    return false;
+    const [person, { isRemoved }] = await Promise.all([
+      readPerson(ring, root, known.person),
+      readUser(ring, root, device, known.person),
+    ]);
+    if (!isRemoved && [known.invitation, person?.invitation].includes(id)) return false;
+    throw person?.level === 'visitor' && !isRemoved ? invalidInvitation() : alreadyAdmitted();
   }
 
   /** The same for an invitation to a group. */
@@ -165,16 +169,43 @@ export class Admissions {
     const root = await this.#authority.rootIn(tx);
     if (group) return this.#join(this.#attempt(tx, root), request, group);
     const { known, invitation, person } = await this.#read(tx, root, request);
-    if (known) return known.invitation === id && person ? null : alreadyAdmitted();
+    if (known && person && [known.invitation, person.invitation].includes(id)) return null;
+    if (known && person?.level === 'visitor') {
+      return this.#promote(tx, root, request, { person, invitation });
+    }
+    if (known) return alreadyAdmitted();
     if (!invitation || !person) return invalidInvitation();
     if (person.devices.length >= DEVICE_COUNT_MAX) {
       const text = `a person has at most ${DEVICE_COUNT_MAX} devices: remove one first`;
       return new AccessError('too-large', text);
     }
-    const open = tx.partition<InvitationRecord>(namesOf(root).invitations);
-    if (invitation.uses > 1) open.put(id, { ...invitation, uses: invitation.uses - 1 });
-    else open.delete(id);
+    useUp(tx, namesOf(root).invitations, invitation);
     await this.#addDevice(this.#attempt(tx, root), request, person, invitation.label);
+    return null;
+  }
+
+  /** A newcomer keeps its id and its groups when it is invited to the network. */
+  async #promote(
+    tx: Transaction,
+    root: Root,
+    { name }: Request,
+    { person, invitation }: { person: PersonRecord; invitation: InvitationRecord | undefined },
+  ): Promise<AccessError | null> {
+    if (!invitation || !(await this.#invited(tx, root, invitation))) return invalidInvitation();
+    const { id, level, label } = invitation;
+    if (level === null) return alreadyAdmitted();
+    const names = namesOf(root);
+    // `person` also names the device.
+    const stored = (await readPerson(tx, root, person.id)) as PersonRecord;
+    tx.partition<PersonRecord>(names.people).put(person.id, {
+      ...stored,
+      level,
+      invitation: id,
+      ...(label && { label }),
+      ...(name && { name }),
+    });
+    useUp(tx, names.invitations, invitation);
+    await noteChange(tx, person.id);
     return null;
   }
 

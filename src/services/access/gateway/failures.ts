@@ -12,7 +12,7 @@ const TEXTS = new Map<unknown, string>([
   ['invalid-row', "the gateway's validator has refused the row"],
   [
     'no-index',
-    'no index of the gateway serves this query together with the fields of its read rule',
+    'no index of the gateway serves this query together with the group or the fields of its read rule',
   ],
   ['not-found', 'the row, or a row that it refers to, does not exist'],
   ['outdated', 'the page and the gateway have different versions of the rows: reload the page'],
@@ -99,7 +99,10 @@ export function publicFailure(error: unknown, reporter: Reporter): Failure {
   }
   const { name } = failureOf(error);
   const isInvalid = code === 'invalid-argument' || code === 'invalid-row';
-  const message = (isInvalid ? limitIn(error) : undefined) ?? TEXTS.get(code);
+  // It has only the names of fields.
+  const advice = code === 'no-index' && /: declare indexes: \{[^}]{1,150}\}/.exec(messageOf(error));
+  const message =
+    (isInvalid ? limitIn(error) : undefined) ?? TEXTS.get(code)?.concat(advice ? advice[0] : '');
   if (message !== undefined && ['CollectionError', 'OutboxError', 'TabringError'].includes(name)) {
     return { name: name === 'OutboxError' ? name : 'CollectionError', code: String(code), message };
   }

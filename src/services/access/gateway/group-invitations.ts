@@ -7,6 +7,7 @@ import {
   mayStillInvite,
   namesOf,
   sponsorOf,
+  useUp,
   type InvitationRecord,
   type PersonRecord,
   type Root,
@@ -107,12 +108,10 @@ export async function join(
   const person =
     lackOfRoom(memberships, members) ?? application.person ?? (await newcomer(attempt, invitation));
   if (person instanceof AccessError) return person;
-  const { level, label, uses } = invitation;
+  const { level, label } = invitation;
   const membership = { ...newMembership(environment, level), invitation: id, label };
   await writeMembership(tx, root, { group, person: person.id }, membership);
-  const open = tx.partition<GroupInvitationRecord>(namesOf(root).groupInvitations(group));
-  if (uses > 1) open.put(id, { ...invitation, uses: uses - 1 });
-  else open.delete(id);
+  useUp(tx, namesOf(root).groupInvitations(group), invitation);
   return person;
 }
 

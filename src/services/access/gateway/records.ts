@@ -203,6 +203,13 @@ export async function mayStillInvite(
   );
 }
 
+/** Takes one use of an invitation in this partition. */
+export function useUp(tx: Transaction, name: string, invitation: InvitationRecord): void {
+  const [open, { id, uses }] = [tx.partition<InvitationRecord>(name), invitation];
+  if (uses > 1) open.put(id, { ...invitation, uses: uses - 1 });
+  else open.delete(id);
+}
+
 /** What a caller may know of an invitation. */
 export function publicInvitation(record: InvitationRecord): Invitation {
   const { id, level, person, label, uses, expiresAtMs, issuer } = record;

@@ -154,6 +154,27 @@ describe('groups', () => {
       expect((await client.groups.members(a))[0]).to.include({ id, name: 'Nia' });
     }));
 
+  it('stay with a newcomer who accepts an invitation to the network', () =>
+    runTeams(async (club, post) => {
+      const { a } = await teamsWith(post, { a: [] });
+      const [{ client }, ann] = [await club.connect(), await admit(club)];
+      const before = await client.accept(await post.gateway.groups.invite(a, { level: 'admin' }));
+      const revoked = await post.gateway.invite({ level: 'admin' });
+      await post.gateway.people.revoke(revoked.id);
+      const refused = [revoked, await post.gateway.invite({ person: ann.id })];
+      const codes = await Promise.all(refused.map(each => codeOf(client.accept(each))));
+      expect(codes).to.deep.equal(['invalid-invitation', 'already-admitted']);
+      const invitation = await post.gateway.invite({ level: 'writer', uses: 2 });
+      for (const _ of [1, 2]) {
+        expect(await client.accept(invitation)).to.deep.equal({ ...before, level: 'writer' });
+      }
+      const uses = async () =>
+        (await post.gateway.people.invitations()).find(({ id }) => id === invitation.id)?.uses;
+      expect(await uses()).to.equal(1);
+      await post.gateway.people.remove(before.id!);
+      expect(await uses()).to.equal(undefined);
+    }));
+
   it('keep an admin while they have members, and can be repaired if the network removes it', () =>
     runTeams(async (club, post) => {
       const [ann, bob, cy] = [await admit(club), await admit(club), await admit(club)];

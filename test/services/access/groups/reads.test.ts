@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { outbox, Presence } from '../../../../src/services/collections/index.ts';
+import { live, outbox, Presence } from '../../../../src/services/collections/index.ts';
 import { codeOf } from '../../../support/errors.ts';
 import { Device } from '../copies/device.ts';
 import { queryOf, RawClient } from '../raw-client.ts';
@@ -31,6 +31,29 @@ describe('the rows of groups', () => {
       ].map(conditions => ann.tasks.where(conditions).count());
       expect(await Promise.all(counts)).to.deep.equal([6, 3, 0, 3, 0, 2, 3, 0, 1]);
       expect(await ann.tasks.get('c3')).to.equal(undefined);
+    }));
+
+  it('are read by a list of keys, whose pages tell nothing of hidden rows', () =>
+    runTeams(async (club, post) => {
+      const { a, c } = await teamsWith(post, { a: [1], b: [1, 2], c: [1], d: [1] });
+      const ann = await admit(club);
+      for (const group of [a, c]) await join(post, group, ann, 'reader');
+      const keys = { id: { in: ['d1', 'c1', 'b2', 'b1', 'a1', 'none'] } };
+      const query = ann.tasks.where(keys);
+      const first = await query.page({ size: 1 });
+      const second = await query.page({ size: 1, after: first.end });
+      expect([idsOf(first.rows), idsOf(second.rows), second.end]).to.deep.equal(['a1', 'c1', null]);
+      expect(first.end).not.to.include('b1');
+      expect([idsOf(await query.all()), await query.count()]).to.deep.equal(['a1 c1', 2]);
+      const shown: unknown[] = [];
+      query.observe((rows, { hasMore }) => (shown[0] = `${idsOf(rows)} ${hasMore}`), { size: 2 });
+      live(ann.client, tx => ann.tasks.in(tx).where(keys).page({ size: 2 })).subscribe(
+        ({ value }) => (shown[1] = value && `${idsOf(value.rows)} ${value.end}`),
+      );
+      await club.until(() => shown.join() === 'a1 c1 false,a1 c1 null');
+      expect(await ann.tasks.where({ tag: 'x' }).all().catch(String)).to.match(
+        /declare indexes: .*'tag', 'team'/,
+      );
     }));
 
   it('need the level of the rule in their own group, whatever the level in the network', () =>

@@ -79,19 +79,18 @@ export class RingInvitation extends LitElement {
       };
     }
     const group = groupOfSecret(secret ?? '');
-    if (isPerson(user) && (group === null || Object.hasOwn(user.groups, group))) {
+    const hasJoined = group === null ? user.level !== 'visitor' : Object.hasOwn(user.groups, group);
+    if (hasJoined || (isPerson(user) && secret === null)) {
       if (secret === null || this.#calls.isBusy) return { text: '' };
-      const isNewcomer = group === null && user.level === 'visitor';
       return {
-        text: isNewcomer
-          ? 'This device has joined through a group. Ask an admin to change your level instead.'
-          : 'This device has joined already, and needs no invitation.',
+        text: 'This device has joined already, and needs no invitation.',
         isSpare: true,
         button: ['Dismiss', async () => dropInvitation()],
       };
     }
     if (secret === null) return { text: 'To join, open an invitation link.' };
-    const start = isPerson(user) ? 'You are invited to a group.' : 'You are invited.';
+    const start =
+      isPerson(user) && group !== null ? 'You are invited to a group.' : 'You are invited.';
     return {
       text:
         status === 'online'
