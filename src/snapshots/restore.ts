@@ -102,7 +102,7 @@ async function checkBrowser(network: string): Promise<void> {
     throw new TabringError('unsupported', text);
   }
   if (!(await isAnyPlaced(network))) return;
-  const text = `this browser has data of the network: restore under another name, or call Tabring.forget first`;
+  const text = `this browser has data of the network: restore under another name, or call Tabring.forget with the same secret first`;
   throw new SnapshotError('exists', text);
 }
 

@@ -1,5 +1,6 @@
 import { accessArea } from './access.ts';
 import { alwaysOnArea } from './always-on.ts';
+import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from './attachments.ts';
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
@@ -65,6 +66,9 @@ export const AREAS: readonly Area[] = [
   constraintsArea,
   offlineArea,
   accessArea,
+  attachmentGuardsArea,
+  attachmentTransferArea,
+  attachmentPinsArea,
   groupsArea,
   copiesArea,
   liveArea,

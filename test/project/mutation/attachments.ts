@@ -68,19 +68,26 @@ export const attachmentTransferArea: Area = {
   mutants: mutantsOf({
     [`${CLIENT}/waiting-room.ts`]: {
       'edit-passes-its-row': {
-        source: `if (!earlier.isBehind(action)) return action;`,
-        replacement: `return action;`,
+        source: `if (files.length === 0 && !earlier.isBehind(action)) return given;`,
+        replacement: `if (files.length === 0) return given;`,
         why: 'An update overtakes the insert of its row, and is rejected.',
       },
       'all-edits-wait': {
-        source: `if (!earlier.isBehind(action)) return action;`,
-        replacement: `if (!earlier.isBehind(action)) files.push(...waiting.flatMap(one => one.files ?? []));`,
+        source: `if (files.length === 0 && !earlier.isBehind(action)) return given;`,
+        replacement: `files.push(...waiting.flatMap(one => one.files ?? []));`,
         why: 'A large upload holds up all later edits.',
       },
       'waiting-edit-keeps-its-writer': {
         source: `writer, number: 1, files }`,
         replacement: `files }`,
         why: 'The receipt of a later edit makes a waiting one look committed, and it is lost.',
+      },
+    },
+    [`${CLIENT}/edit-order.ts`]: {
+      'action-passes-what-it-queries': {
+        source: `pair(mark('queried', name), mark('wrote', name));`,
+        replacement: `pair(mark('queried', name));`,
+        why: 'An action sums the rows without one that waits for its file.',
       },
     },
     [`${GATEWAY}/uploads.ts`]: {

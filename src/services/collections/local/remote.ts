@@ -5,6 +5,7 @@ import type { Watch } from '../support/watch.ts';
 import type { Batch } from './offline/batch.ts';
 import type { Caller } from './offline/contract.ts';
 import type { Device } from './offline/device.ts';
+import type { DraftRun } from './offline/draft.ts';
 import type { Action, SavedAction } from './offline/records.ts';
 
 /** An action as a client sends it. */
@@ -48,7 +49,7 @@ export interface Remote {
    */
   readonly waitingRoom?: (
     isNeeded: boolean,
-  ) => Promise<((action: Action) => Promise<Action>) | undefined> | undefined;
+  ) => Promise<((action: Action, run: DraftRun) => Promise<Action>) | undefined> | undefined;
   /** The user of an action's run on local rows. */
   caller(): Caller;
   /** The error for a call that needs a ring. */

@@ -7,3 +7,5 @@ export type { WaitingPorts } from '../local/offline/engine.ts';
 export { attachmentsOf, isFileId, type Attachment } from '../model/attachment.ts';
 export type { FileCall } from '../support/attachments.ts';
 export { readAttachment, type FileRange } from '../support/file-reads.ts';
+export type { DraftRun } from '../local/offline/draft.ts';
+export { sourceOf } from '../model/folded.ts';

@@ -40,6 +40,7 @@ export function openArchive(store: PartitionStore, offline = false) {
     row: Doc,
     files: ['file'],
     indexes: { mine: ['who'] },
+    unique: { title: ['who', 'title'] },
     offline,
   });
   const scores = collection(store, 'scores', {
@@ -51,6 +52,9 @@ export function openArchive(store: PartitionStore, offline = false) {
     async file(tx, { id, file }: v.InferOutput<typeof Filing>, { user }) {
       await shared.in(tx).insert({ id, who: user.id, file });
       return `filed ${id}`;
+    },
+    async count(tx) {
+      return (await shared.in(tx).where({}).all()).length;
     },
     async publish(tx, id: string) {
       const row = await own.in(tx).get(id);
@@ -70,6 +74,7 @@ export function archiveRules(ring: Tabring): Rule[] {
     allow(own, { author: 'who', read: ({ user }) => ({ who: user.id }), ...writes }),
     allow(scores, { group: 'group', read: 'reader', ...writes }),
     allow(clerk.file, { call: 'writer', accepts: Filing, returns: true }),
+    allow(clerk.count, { call: 'writer', accepts: v.undefined(), returns: true }),
     allow(clerk.publish, { call: 'writer', accepts: v.string() }),
   ];
 }

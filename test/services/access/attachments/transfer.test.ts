@@ -213,7 +213,6 @@ describe('an edit that waits for its file', () => {
           shared.insert({ id: 'a', who, file: large, title: 'first' }),
           shared.update('a', { title: 'second' }),
           shared.insert({ id: 'doomed', who, file: large, folder: 'f' }),
-          folders.delete('f'),
           clerk.file({ id: 'b', file: large }).committed,
           shared.update('b', { title: 'filed' }),
         ];
@@ -223,12 +222,33 @@ describe('an edit that waits for its file', () => {
         await club.until(() => there.get('small'), 15_000);
         expect((await there.where({}).all()).map(({ id }) => id)).to.deep.equal(['plain', 'small']);
         if (offline) expect((await shared.get('a'))?.title).to.equal('second');
-        await Promise.all(writes);
+        await Promise.all([...writes, folders.delete('f')]);
         await outbox(client).flush();
         expect(
           (await there.where({}).all()).map(({ id, title = '' }) => `${id} ${title}`),
         ).to.deep.equal(['a second', 'b filed', 'plain ', 'small ']);
         expect(outbox(client).state).to.deep.include({ pending: [], rejected: [] });
+      }));
+  }
+
+  for (const offline of [false, true]) {
+    it(`keeps its place before a query of an action, and a unique value (offline: ${offline})`, () =>
+      withArchive(async club => {
+        club.bytesPerMs = 100;
+        const { client, id: who } = await club.admit('writer');
+        const { shared, own, clerk } = openArchive(client, offline);
+        await own.insert({ id: 'a', who, title: 'first' });
+        await outbox(client).flush();
+        const file = await client.files.add(blobOf(300_000));
+        const [, , , counted] = await Promise.all([
+          own.update('a', { title: 'second', file }),
+          own.insert({ id: 'b', who, title: 'first' }),
+          shared.insert({ id: 'c', who, file }),
+          club.sim.sleep(100).then(() => clerk.count().committed),
+          club.sim.sleep(200).then(() => shared.insert({ id: 'later', who })),
+        ]);
+        await outbox(client).flush();
+        expect([counted, outbox(client).state.rejected]).to.deep.equal([1, []]);
       }));
   }
 

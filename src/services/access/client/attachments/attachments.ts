@@ -1,11 +1,7 @@
 import { withSignals, withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
 import type { Attachment, PartitionStore } from '../../../collections/index.ts';
 import { withEngine, type RowContext } from '../../../collections/remote/client-side.ts';
-import {
-  readAttachment,
-  type Action,
-  type FileCall,
-} from '../../../collections/remote/file-side.ts';
+import { readAttachment, type FileCall } from '../../../collections/remote/file-side.ts';
 import { AccessError, checks } from '../../errors.ts';
 import type { Connection } from '../connection.ts';
 import { SavedFiles } from './saved-files.ts';
@@ -17,7 +13,7 @@ export interface Attachments {
   add(blob: Blob, options: WaitOptions): Promise<Attachment>;
   read(context: RowContext, call: FileCall): Promise<Blob>;
   /** See `WaitingRoom`. */
-  readonly admit: (action: Action) => Promise<Action>;
+  readonly admit: WaitingRoom['admit'];
 }
 
 export async function openAttachments(
@@ -44,7 +40,7 @@ export async function openAttachments(
       : transfers.upload(id, rows, signal);
   const room = new WaitingRoom({ ...ports, connection, saved, upload });
   return {
-    admit: action => room.admit(action),
+    admit: (action, run) => room.admit(action, run),
     async add(blob, options) {
       if (!(blob instanceof Blob)) throw checks.refusal('the file', 'a Blob or a File', blob);
       connection.signal.throwIfAborted();

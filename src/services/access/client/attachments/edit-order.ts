@@ -1,102 +1,129 @@
-import type { Action } from '../../../collections/remote/file-side.ts';
+import type { RowContext, StoredRow } from '../../../collections/remote/client-side.ts';
+import { sourceOf, type Action, type DraftRun } from '../../../collections/remote/file-side.ts';
 
 /*
- * Which edits must not pass each other. An edit leaves marks, and stays behind an earlier one whose mark it needs.
+ * An edit may pass a waiting one only if their order cannot matter. Each edit leaves marks, and stays behind an earlier
+ * one whose mark it needs. The marks come from its first run on local rows:
  *
- *   row COLLECTION ID  writes this row
- *   key ID             writes a row with this key
- *   new ID             creates a row with this key
- *   names VALUE        has this value, which may refer to a row
- *   any VALUE          is an action whose rows are unknown, and has this value in its argument
+ *   wrote C ID, got C ID  it has written or read this row of the collection C
+ *   wrote C, queried C    it has written some row, or run a query
+ *   new ID                it has created a row with this key, which a field of another row may name
+ *   under C, deleted C    it has used a row that refers to C, directly or not, or deleted a row of C
+ *   limits C, unique …    it may free or take a unique value or an interval
+ *   edit, unknown         any edit; an action that could not run on local rows
  */
-interface Traits {
-  readonly marks: readonly string[];
-  readonly needs: readonly string[];
-}
+export type Order = NonNullable<Action['order']>;
 
-const known = new WeakMap<Action, Traits>();
+const [EDIT, UNKNOWN] = [mark('edit'), mark('unknown')];
+const ANY_ORDER: Order = { marks: [EDIT, UNKNOWN], needs: [EDIT], rows: [] };
+
+/** The write of one row. `values` has the fields that it sets. */
+interface Write {
+  readonly context: RowContext;
+  readonly id: string | number;
+  readonly type: string;
+  readonly values: StoredRow;
+}
 
 /** The edits that have been walked over, in their order. */
 export class EarlierEdits {
   readonly #marks = new Set<string>();
-  readonly #keyOf: (collection: string) => string | undefined;
 
-  /** `keyOf` returns the key field of a collection that the page has opened. */
-  constructor(keyOf: (collection: string) => string | undefined) {
-    this.#keyOf = keyOf;
-  }
-
-  add(action: Action): void {
-    for (const one of this.#traitsOf(action).marks) this.#marks.add(one);
+  add({ order = ANY_ORDER }: Action): void {
+    for (const one of order.marks) this.#marks.add(one);
   }
 
   /** Whether a later edit must stay behind one of them. */
-  isBehind(action: Action): boolean {
-    return this.#marks.size > 0 && this.#traitsOf(action).needs.some(one => this.#marks.has(one));
-  }
-
-  #traitsOf(action: Action): Traits {
-    const key = this.#keyOf(action.group);
-    const traits = known.get(action) ?? traitsOf(action, key);
-    if (key !== undefined || action.kind !== 'row') known.set(action, traits);
-    return traits;
+  isBehind({ order = ANY_ORDER }: Action): boolean {
+    return order.needs.some(one => this.#marks.has(one));
   }
 }
 
-/** The existing rows that an edit writes, as far as this device knows. */
-export function changedRows({ kind, group, name, args, seen = [] }: Action, key = 'id') {
-  if (kind !== 'row') return seen.map(({ collection, id }) => ({ collection, id }));
-  const id = (args as Readonly<Record<string, string | number>>)[name === 'put' ? key : 'id'];
-  return name === 'insert' || id === undefined ? [] : [{ collection: group, id }];
-}
-
-/** The strings and numbers of an argument, at any depth. */
-export function scalarsOf(value: unknown): unknown[] {
-  if (typeof value === 'string' || typeof value === 'number') return [value];
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return [];
-  return Object.values(value).flatMap(scalarsOf);
-}
-
-function traitsOf({ kind, group, name, args, seen = [] }: Action, key = 'id'): Traits {
-  const rows = seen.map(({ collection, id }) => mark('row', collection, id));
-  const marks = (type: string, values: readonly unknown[]): string[] =>
-    values.map(value => mark(type, value));
-  // No key is that long.
-  const short = (values: unknown[]): unknown[] => values.filter(one => String(one).length <= 1_024);
-  if (kind !== 'row') {
-    const [values, ids] = [short(scalarsOf(args)), seen.map(({ id }) => id)];
-    return {
-      marks: [
-        ...rows,
-        ...marks('key', ids),
-        ...marks(
-          'new',
-          seen.flatMap(row => (row.creation === null ? [row.id] : [])),
-        ),
-        ...marks('names', values),
-        ...marks('any', ids[0] === undefined ? values : []),
-      ],
-      needs: [...rows, ...marks('key', values), ...marks('any', [...ids, ...values])],
-    };
-  }
-  const isWhole = name === 'insert' || name === 'put';
-  const given = args as Readonly<Record<string, unknown>>;
-  const id = given[isWhole ? key : 'id'];
-  const fields = Object.entries((isWhole ? given : given['changes']) ?? {});
-  const values = short(
-    fields.flatMap(([field, value]) => (field === key || typeof value === 'object' ? [] : [value])),
-  );
-  const own = mark('row', group, id);
-  return {
-    marks: [own, mark('key', id), ...marks('new', isWhole ? [id] : []), ...marks('names', values)],
-    needs: [
-      own,
-      ...rows,
-      mark('any', id),
-      ...marks('new', values),
-      ...marks('names', name === 'delete' ? [id] : []),
-    ],
+export function orderOf(action: Action, run: DraftRun): Order {
+  if (action.kind === 'row' ? run.accesses.length === 0 : run.failure) return ANY_ORDER;
+  const [marks, needs] = [new Set([EDIT]), new Set([UNKNOWN])];
+  const pair = (own: string, ...others: readonly string[]): void => {
+    marks.add(own);
+    for (const other of others) needs.add(other);
   };
+  for (const { context, type, id } of run.accesses) {
+    const { name } = context;
+    if (type === 'query') pair(mark('queried', name), mark('wrote', name));
+    // With the gateway's data, the action may ask for another key.
+    if (type === 'get') pair(mark('got', name, id), mark('wrote', name));
+    for (const above of ancestorsOf(context)) pair(mark('under', above), mark('deleted', above));
+  }
+  const writes = writesOf(action, run);
+  for (const write of writes) {
+    const [{ id, type, values }, { name, key }] = [write, write.context];
+    pair(mark('wrote', name, id), mark('wrote', name, id), mark('got', name, id));
+    pair(mark('wrote', name), mark('queried', name));
+    if (type === 'delete') pair(mark('deleted', name), mark('under', name));
+    else if (type !== 'update') pair(mark('new', id));
+    for (const [field, value] of Object.entries(values)) {
+      const mayBeKey =
+        typeof value === 'number' || (typeof value === 'string' && value.length <= 1_024);
+      if (mayBeKey && field !== key) needs.add(mark('new', value));
+    }
+    for (const [own, ...others] of limitsOf(write)) pair(own, ...others);
+  }
+  const changed = writes.filter(({ type }) => type !== 'insert');
+  const rows = changed.map(({ context, id }) => ({ collection: context.name, id }));
+  return { marks: [...marks], needs: [...needs], rows };
+}
+
+/** The argument of a row's write says all, also where the row is not local. */
+function writesOf({ kind, name, args }: Action, { accesses, written }: DraftRun): Write[] {
+  const all = accesses.flatMap(({ context, type, id, row }): Write[] =>
+    type === 'write' && id !== undefined ? [{ context, id, type: 'put', values: row ?? {} }] : [],
+  );
+  if (kind === 'row') {
+    const { changes = {} } = args as { readonly changes?: StoredRow };
+    return all.map(one => ({ ...one, type: name, ...(name === 'update' && { values: changes }) }));
+  }
+  const local = written.map(({ context, id, before, after }): Write => {
+    const fields = Object.keys({ ...before, ...after }).filter(
+      field => after?.[field] !== before?.[field],
+    );
+    const values = Object.fromEntries(fields.map(field => [field, after?.[field] ?? null]));
+    return { context, id, values, type: after ? (before ? 'update' : 'insert') : 'delete' };
+  });
+  const names = new Set(local.map(({ context }) => context.name));
+  return [...local, ...all.filter(({ context }) => !names.has(context.name))];
+}
+
+/** Two new rows compete only for equal unique values. Other writes may free values that only the gateway knows. */
+function limitsOf({ context, type, values }: Write): [string, ...string[]][] {
+  const [limits, added] = [mark('limits', context.name), mark('unique', context.name)];
+  return context.indexes.flatMap(
+    ({ fields, isUnique, constraints = [] }): [string, ...string[]][] => {
+      const ends = constraints.flatMap(one => (one.type === 'noOverlap' ? one.to : []));
+      const ruled = [...fields.map(sourceOf), ...ends];
+      if (!isUnique && ends.length === 0) return [];
+      if (type === 'update' && !ruled.some(field => field in values)) return [];
+      const isExact = type === 'insert' && ends.length === 0 && fields.every(one => one in values);
+      if (!isExact) return [[limits, limits, added]];
+      const value = mark(
+        'unique',
+        context.name,
+        fields,
+        fields.map(field => values[field]),
+      );
+      return [
+        [added, limits],
+        [value, value],
+      ];
+    },
+  );
+}
+
+function ancestorsOf(context: RowContext, found = new Set<string>()): Set<string> {
+  for (const { constraint, parent } of context.constraints) {
+    if (constraint.type !== 'references' || found.has(constraint.collection)) continue;
+    found.add(constraint.collection);
+    if (parent) ancestorsOf(parent, found);
+  }
+  return found;
 }
 
 function mark(...parts: readonly unknown[]): string {

@@ -8,11 +8,12 @@ import {
   isFileId,
   isTransient,
   type Action,
+  type DraftRun,
   type WaitingPorts,
 } from '../../../collections/remote/file-side.ts';
 import { REPLACED_COUNT_MAX } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
-import { changedRows, EarlierEdits, scalarsOf } from './edit-order.ts';
+import { EarlierEdits, orderOf } from './edit-order.ts';
 import type { SavedFiles } from './saved-files.ts';
 import type { ReplacedRows } from './transfers.ts';
 
@@ -35,7 +36,7 @@ interface Job {
 
 /**
  * Keeps the edits that name a saved file out of the outbox until a gateway has the file. They are saved and shown like
- * all others. Later edits pass them, unless they concern the same rows.
+ * all others. Later edits pass them, unless their order may matter.
  *
  * 1. A waiting edit has a writer of its own, because a receipt counts each writer's actions in their order.
  * 2. It leaves the room and enters the outbox in one transaction of the disk, so only one tab moves it.
@@ -66,18 +67,17 @@ export class WaitingRoom {
   }
 
   /** Returns the action as it is to be saved: with `files` if it has to wait. */
-  async admit(action: Action): Promise<Action> {
+  async admit(given: Action, run: DraftRun): Promise<Action> {
     const { mirror, saved, connection } = this.#ports;
-    const ids = [...new Set(scalarsOf(action.args).filter(isFileId))];
+    const ids = [...new Set(fileIdsIn(given.args))];
     const headers = await Promise.all(ids.map(id => saved.header(id)));
     const files = ids.filter((_, at) => headers[at]);
-    if (files.length === 0) {
-      const waiting = [...mirror.waiting, ...mirror.fresh.keys()].filter(one => one.files);
-      if (waiting.length === 0) return action;
-      const earlier = new EarlierEdits(this.#ports.keyOf);
-      for (const one of waiting) earlier.add(one);
-      if (!earlier.isBehind(action)) return action;
-    }
+    const waiting = [...mirror.waiting, ...mirror.fresh.keys()].filter(one => one.files);
+    if (files.length + waiting.length === 0) return given;
+    const action = { ...given, order: orderOf(given, run) };
+    const earlier = new EarlierEdits();
+    for (const one of files.length > 0 ? [] : waiting) earlier.add(one);
+    if (files.length === 0 && !earlier.isBehind(action)) return given;
     const writer = randomHex(connection.environment, 8);
     return { ...action, creation: action.creation ?? idOf(action), writer, number: 1, files };
   }
@@ -104,7 +104,7 @@ export class WaitingRoom {
   }
 
   async #pass(): Promise<void> {
-    const { mirror, keyOf } = this.#ports;
+    const { mirror } = this.#ports;
     if (!mirror.meta) await mirror.catchUp();
     const waitingIds = new Set(mirror.waiting.map(idOf));
     for (const [id, { ending }] of this.#jobs) {
@@ -112,7 +112,7 @@ export class WaitingRoom {
       ending.abort();
       this.#jobs.delete(id);
     }
-    const earlier = new EarlierEdits(keyOf);
+    const earlier = new EarlierEdits();
     let room = WRITER_COUNT_MAX - new Set(mirror.actions.map(({ writer }) => writer)).size;
     const ready: SavedAction[] = [];
     for (const action of mirror.waiting) {
@@ -136,8 +136,8 @@ export class WaitingRoom {
   }
 
   async #upload(action: Action, job: Job): Promise<void> {
-    const { connection, upload, keyOf } = this.#ports;
-    const rows = changedRows(action, keyOf(action.group)).slice(0, REPLACED_COUNT_MAX);
+    const { connection, upload } = this.#ports;
+    const rows = action.order?.rows.slice(0, REPLACED_COUNT_MAX) ?? [];
     await withSignals([job.ending.signal, connection.signal], async signal => {
       try {
         for (const id of action.files ?? []) {
@@ -200,4 +200,9 @@ export class WaitingRoom {
     if (!this.#named || [...this.#named].some(id => !named.has(id))) await saved.sweep(named);
     this.#named = named;
   }
+}
+
+function fileIdsIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return isFileId(value) ? [value] : [];
+  return ArrayBuffer.isView(value) ? [] : Object.values(value).flatMap(fileIdsIn);
 }

@@ -70,7 +70,7 @@ export class ClientAttacher implements Attacher {
     ]);
     if (uploadEnd === null && !this.#detached.has(id) && !(await this.#isReadable(id, quota))) {
       const text =
-        'a user may attach only a file of their own files.add, or of a row that they may read';
+        'a user may attach only a file of a row that they may read, or one that files.add has saved on this device within seven days: add it again';
       throw new AccessError('denied', text);
     }
     if (this.#isFull) throw noRoom();

@@ -19,11 +19,21 @@ import type { WriteMode } from '../../model/constraints/constraint.ts';
 
 type Slots = Map<Table, Map<string, SlotValue>>;
 
+/** A call of an action. `row` is a new row, if the call brings one. */
+interface Access {
+  readonly context: RowContext;
+  readonly type: 'get' | 'query' | 'write';
+  readonly id?: RowId;
+  readonly row?: StoredRow | undefined;
+}
+
 /** The result of running an action against the local rows. */
 export class DraftRun {
   /** Set if the action has thrown, or has needed data that is not local. It then has no effect. */
   failure: { readonly error: unknown } | null = null;
   result: unknown;
+  /** In their order, also those of rows that are not local. */
+  readonly accesses: Access[] = [];
   readonly #tables: ReadonlyMap<string, Table>;
   readonly #reads: Slots = new Map();
   readonly #writes: Slots = new Map();
@@ -134,12 +144,15 @@ export class DraftRun {
   }
 
   async #get(context: RowContext, id: RowId): Promise<StoredRow | undefined> {
+    this.accesses.push({ context, type: 'get', id });
     const row = this.#row(this.#tableWith(context, id), id);
     this.#got.add(rowName(context.name, id));
     return row && structuredClone(visible(row));
   }
 
-  #select({ name }: RowContext, order: RowOrder, window: RowWindow): RowPage | null {
+  #select(context: RowContext, order: RowOrder, window: RowWindow): RowPage | null {
+    const { name } = context;
+    this.accesses.push({ context, type: 'query' });
     const table = this.#tables.get(name);
     if (!table?.hasCopy) return null;
     const page = order.page(this.#queries.filter(table, this.#writes.get(table), order), window);
@@ -149,6 +162,7 @@ export class DraftRun {
 
   async #apply(context: RowContext, step: RowStep, mode: WriteMode): Promise<unknown> {
     const { id } = step;
+    this.accesses.push({ context, type: 'write', id, row: step.row });
     // A new row needs no old one, so it does not end the run where the old one is not local.
     const table = step.row ? this.#tables.get(context.name) : this.#tableWith(context, id);
     if (!table?.hasCopy) this.#isUndoable = false;

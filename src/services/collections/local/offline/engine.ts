@@ -39,8 +39,6 @@ export interface WaitingPorts {
   readonly device: Device;
   readonly mirror: Mirror;
   readonly listeners: Listeners;
-  /** The key field of a collection that the page has opened. */
-  readonly keyOf: (collection: string) => string | undefined;
 }
 
 /** The offline collections, the actions and the outbox of one ring in one tab. */
@@ -115,8 +113,7 @@ export class Engine {
   }
 
   get waitingPorts(): WaitingPorts {
-    const keyOf = (name: string): string | undefined => this.#catalog.contextOf(name, 0)?.key;
-    return { device: this.#device, mirror: this.#mirror, listeners: this.listeners, keyOf };
+    return { device: this.#device, mirror: this.#mirror, listeners: this.listeners };
   }
 
   get state(): OutboxState {

@@ -93,7 +93,7 @@ export class Mirror {
   add(
     called: Action,
     accepts: (run: DraftRun) => boolean,
-    finish?: (action: Action) => Promise<Action>,
+    finish?: (action: Action, run: DraftRun) => Promise<Action>,
   ): Promise<{ readonly run: DraftRun; readonly action: Action | null }> {
     return this.#viewTurns.take(async () => {
       const run = await this.#overlay.run(called);
@@ -105,7 +105,7 @@ export class Mirror {
         ...baseOf(called, run.written),
         ...(called.kind === 'named' && run.changes[0] && { deletes: hashOfDeleted(run.changes) }),
       };
-      const action = finish ? await finish(first) : first;
+      const action = finish ? await finish(first, run) : first;
       this.fresh.set(action, false);
       this.#overlay.show(action, run);
       return { run, action };

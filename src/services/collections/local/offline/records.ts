@@ -54,6 +54,14 @@ export const actionSchema = v.object({
   undoes: v.exactOptional(v.object({ id: v.string(), seen: v.exactOptional(v.unknown()) })),
   /** Set if it first waits beside the outbox: the saved files that it names. See `waiting.ts`. */
   files: v.exactOptional(v.array(v.string())),
+  /** With `files`: which edits it must not pass or be passed by, and the existing rows that it writes. */
+  order: v.exactOptional(
+    v.object({
+      marks: v.array(v.string()),
+      needs: v.array(v.string()),
+      rows: v.array(v.pick(seenRowSchema, ['collection', 'id'])),
+    }),
+  ),
   /** Why one of its files cannot be uploaded. It is rejected with this, without running. */
   refusal: v.exactOptional(failureSchema),
   /** Counts the actions of all tabs, from 1. */
