@@ -67,8 +67,9 @@ describe('an attachment in real browsers', () => {
       const pids = processInfo.flatMap(({ type, id }) => (type === 'renderer' ? id : []));
       const growths = pids.map(pid => ({ pid, startBytes: memoryOf(pid), bytes: 0 }));
       const timer = setInterval(() => {
-        for (const one of growths)
+        for (const one of growths) {
           one.bytes = Math.max(one.bytes, memoryOf(one.pid) - one.startBytes);
+        }
       }, 100).unref();
       return () => (
         clearInterval(timer),

@@ -47,7 +47,7 @@ export interface Remote {
    * Resolves to the step that sets `files` in a new action that has to wait. Undefined unless the page uses attachments,
    * or `isNeeded`.
    */
-  readonly waitingRoom?: (
+  readonly waitingRoom: (
     isNeeded: boolean,
   ) => Promise<((action: Action, run: DraftRun) => Promise<Action>) | undefined> | undefined;
   /** The user of an action's run on local rows. */

@@ -90,8 +90,9 @@ export function withArchive(
     await test(club, post);
     const { ring, door } = club.posts.findLast(one => !one.door.isDown) ?? post;
     const { shared, own, scores } = openArchive(ring);
-    if (!door.isDown)
+    if (!door.isDown) {
       expect(await pinFaults(ring, [shared, own, scores], ['file'])).to.deep.equal([]);
+    }
   };
   return Club.run(run, { ...ARCHIVE, ...choices });
 }

@@ -186,8 +186,9 @@ describe('an attachment of a client', () => {
       const ann = await club.admit('writer', { via: [post] });
       const file = await ann.client.files.add(blobOf(700_000));
       await openArchive(ann.client).shared.insert({ id: 'a', who: ann.id, file });
-      for (const { ring } of others)
+      for (const { ring } of others) {
         expect(await (await openFiles(ring)).has(file.id)).to.equal(true);
+      }
       club.crash(post);
       const bob = await club.admit('reader', { via: others });
       expect(await digestOf(club, openArchive(bob.client).shared.file('a', 'file'))).to.equal(

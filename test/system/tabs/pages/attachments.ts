@@ -61,16 +61,17 @@ const attachments = {
   /** Breaks the link at a third and at two thirds of the upload, and writes small rows meanwhile. */
   async upload() {
     const [box, delaysMs] = [outbox(client), [] as number[]];
-    let [breakCount, isDone] = [0, false];
+    const progress = { isDone: false };
+    let breakCount = 0;
     client.files.observe(([one]) => {
       if (!one || breakCount === 2 || one.sentBytes < ((breakCount + 1) * one.size) / 3) return;
       breakCount += 1;
       for (const link of links.splice(0)) link.close();
     });
-    const flushed = box.flush().finally(() => (isDone = true));
+    const flushed = box.flush().finally(() => (progress.isDone = true));
     const isPending = (name: string) =>
       box.state.pending.some(({ args }) => (args as Doc).id === name);
-    for (let count = 0; !isDone; count++) {
+    for (let count = 0; !progress.isDone; count++) {
       const [id, startMs] = [`small ${count}`, performance.now()];
       await docs.insert({ id });
       await new Promise<void>(resolve => {

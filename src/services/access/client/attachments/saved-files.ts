@@ -139,6 +139,7 @@ async function headerIn(tx: DiskTransaction, id: string): Promise<Header | undef
 function remove(tx: DiskTransaction, { name, key, size }: Header): void {
   tx.delete(`file/${name}`);
   tx.delete(`manifest/${key}`);
-  for (let index = 0; index < format.pieceCountOf(size); index++)
+  for (let index = 0; index < format.pieceCountOf(size); index++) {
     tx.delete(`piece/${key}/${index}`);
+  }
 }

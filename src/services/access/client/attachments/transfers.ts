@@ -104,8 +104,9 @@ export class Transfers {
       tell();
       await inOrder(former, pieceCountOf(size), this.#pieces, given, async (index, signal) => {
         const bytes = await this.#saved.piece(header, index);
-        if (!bytes && !(await this.#saved.header(id)))
+        if (!bytes && !(await this.#saved.header(id))) {
           throw new AccessError('busy', 'the file is gone');
+        }
         if (!bytes) throw new AccessError('not-found', 'this device has lost a part of the file');
         const call = { type: 'uploadPiece', file: id, index, bytes } as const;
         await connection.callOnce(call, { signal, timeoutMs: PIECE_MS });
@@ -148,8 +149,9 @@ async function inOrder(
   const failed = new AbortController();
   await withSignals([given, failed.signal], async signal => {
     let next = first;
+    const isLeft = (): boolean => next < end;
     const run = async (): Promise<void> => {
-      while (next < end) await places.run(async () => next < end && work(next++, signal), signal);
+      while (isLeft()) await places.run(async () => isLeft() && work(next++, signal), signal);
     };
     await Promise.all(Array.from({ length: PIECES_AT_ONCE }, run)).catch((error: unknown) => {
       failed.abort(error);

@@ -117,9 +117,9 @@ export class WaitingRoom {
     const ready: SavedAction[] = [];
     for (const action of mirror.waiting) {
       const { outcome } = earlier.isBehind(action) ? ({} as Job) : this.#jobOf(action);
-      if (outcome && room-- > 0)
+      if (outcome && room-- > 0) {
         ready.push({ ...action, ...(outcome.refusal && { refusal: outcome.refusal }) });
-      else earlier.add(action);
+      } else earlier.add(action);
     }
     if (ready.length > 0) await mirror.release(ready);
     await this.#sweep();

@@ -105,8 +105,9 @@ export class FileCalls {
 
 /** The texts of the files name disks, and a client knows only its own classes of errors. */
 function publicError({ code }: FilesError, { type }: FileCall): AccessError {
-  if (code === 'no-space')
+  if (code === 'no-space') {
     return new AccessError(code, "the gateway's disk has no room for the file");
+  }
   if (code === 'invalid-argument') return new AccessError(code, 'the range is outside the file');
   if (type === 'download' && ['not-found', 'gone', 'lost', 'damaged'].includes(code)) {
     return new AccessError('not-found', `no peer has an intact copy of the file (${code})`);

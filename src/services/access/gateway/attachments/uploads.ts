@@ -66,8 +66,9 @@ export class Uploads {
     const manifest = parseManifest(new Uint8Array(call.manifest));
     if (!manifest) throw new AccessError('invalid-argument', 'the manifest of a file is malformed');
     const hasFiles = [...openedNames(ring).names].some(name => latestOpened(ring, name)?.files[0]);
-    if (!hasFiles)
+    if (!hasFiles) {
       throw new AccessError('denied', 'no collection of the gateway has the option files');
+    }
     if (!isPerson(this.#caller.user) && !isPerson(await this.#caller.confirm())) throw denied();
     const id = await idOf(manifest, ring.environment);
     await sharedTime(ring).ready();
@@ -131,8 +132,9 @@ export class Uploads {
     const { progress, ahead, next: former } = upload;
     for (ahead.add(index); ahead.delete(upload.next);) upload.next += 1;
     const sentCount = (progress.sentCount = Math.max(progress.sentCount, upload.next));
-    if (Math.floor(upload.next / CHECKPOINT_COUNT) === Math.floor(former / CHECKPOINT_COUNT))
+    if (Math.floor(upload.next / CHECKPOINT_COUNT) === Math.floor(former / CHECKPOINT_COUNT)) {
       return;
+    }
     await this.#change(async quota => {
       const known = await quota.reservation(id);
       if (known && known.sentCount < sentCount) quota.put(id, { ...known, sentCount });

@@ -284,8 +284,9 @@ export class Engine {
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const own = new Set(actions);
-    if (own.size > 0)
+    if (own.size > 0) {
       await this.#until(() => !this.#mirror.waiting.some(one => own.has(one)), signal);
+    }
   }
 
   /** Also resolves when the outbox has been deleted. */
@@ -360,10 +361,8 @@ export class Engine {
     if (hasWork && !this.#hadWork) this.#synchronizer.wake();
     this.#hadWork = hasWork;
     // This page need not declare `files`. If the code fails to load, the next write says so.
-    if (this.#mirror.waiting[0])
-      remoteOf(this.#ring)
-        ?.waitingRoom?.(true)
-        ?.catch(() => {});
+    const loading = this.#mirror.waiting[0] && remoteOf(this.#ring)?.waitingRoom(true);
+    loading?.catch(() => {});
     this.#intake.onChange();
     this.listeners.emit();
   }

@@ -142,14 +142,15 @@ export class Intake {
       await mirror.requeue(rejections => {
         const actions = toRetry(id, rejections);
         this.#checkRoom(bytesOf(actions), actions.length);
-        if (!actions.some(({ files }) => files))
+        if (!actions.some(({ files }) => files)) {
           return retriesOf(actions, () => this.#newIdentity());
+        }
         // They wait for their files again, each with a writer of its own.
         const own = () => ({ ...this.#newIdentity(), writer: randomHex(environment, 8) });
-        return retriesOf(actions, own).map(({ rejected, action: { refusal: _, ...action } }) => ({
-          rejected,
-          action: { files: [], ...action },
-        }));
+        return retriesOf(actions, own).map(retry => {
+          const { refusal: _, ...action } = retry.action;
+          return { ...retry, action: { files: [], ...action } };
+        });
       });
       await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
     });
@@ -178,8 +179,9 @@ export class Intake {
 
   stop(): void {
     this.#end = leftError();
-    for (const { reject } of [...this.#waiters.values(), ...this.#unplaced.values()])
+    for (const { reject } of [...this.#waiters.values(), ...this.#unplaced.values()]) {
       reject(this.#end);
+    }
     this.#waiters.clear();
     this.#unplaced.clear();
   }
