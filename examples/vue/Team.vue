@@ -6,7 +6,11 @@ import Shift from './Shift.vue';
 const { client, db, user, team } = defineProps(['client', 'db', 'user', 'team']);
 const own = { id: `${team.id}/${user.id}`, team: team.id, who: user.id };
 const { value: shifts, error } = useLive(client, tx => db.board(tx, team.id));
-const { value: me } = useLive(client, tx => db.names.in(tx).get(own.id));
+const { value: names } = useLive(client, tx => db.names.in(tx).where({ team: team.id }).all());
+const nameOf = computed(() => {
+  const byId = new Map(names.value?.map(({ who, name }) => [who, name]));
+  return ({ id }) => byId.get(id);
+});
 
 const level = computed(() => user.groups[team.id]);
 const draft = reactive({ title: '', day: '', capacity: 2 });
@@ -24,7 +28,12 @@ async function add() {
   <form @submit.prevent="rename">
     <label
       >Your name
-      <input name="name" :defaultValue="me?.name ?? ''" maxlength="80" pattern=".*\S.*" required
+      <input
+        name="name"
+        :defaultValue="nameOf(user) ?? ''"
+        maxlength="80"
+        pattern=".*\S.*"
+        required
     /></label>
     <button>Save name</button>
   </form>
@@ -43,6 +52,6 @@ async function add() {
   </form>
   <details>
     <summary>Members</summary>
-    <ring-people .client="client" :group="team.id" />
+    <ring-people .client="client" :group="team.id" .describe="nameOf" />
   </details>
 </template>

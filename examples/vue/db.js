@@ -26,7 +26,7 @@ export function openDb(store, { offline = true } = {}) {
   });
   const shifts = collection(store, 'shifts', {
     row: v.object({ id, ...NewShift.entries, plan: v.optional(Plan) }),
-    indexes: { byDay: ['team', 'day'] },
+    indexes: { byDay: ['team', 'day', 'title'] },
     files: ['plan'],
     offline,
   });
@@ -65,7 +65,7 @@ export function openDb(store, { offline = true } = {}) {
       ...shift,
       line: await Promise.all((await lineOf(tx, shift)).map(withName)),
     });
-    const found = await shifts.in(tx).where({ team: teamId }).orderBy('day').all();
+    const found = await shifts.in(tx).where({ team: teamId }).orderBy(['day', 'title']).all();
     return Promise.all(found.map(withPeople));
   }
 

@@ -16,10 +16,10 @@ export const liveArea: Area = {
         replacement: `former.value`,
         why: "A removed person's page goes on showing the rows.",
       },
-      'live-follows-old-reads': {
+      'live-runs-once': {
         source: `else if (this.#run?.isOutdated)`,
-        replacement: `else if (this.#run)`,
-        why: 'The function runs again although nothing that it has read has changed.',
+        replacement: `else if (false)`,
+        why: 'The function does not run again when a row changes.',
       },
     },
     'src/services/collections/live/draw-pending.ts': {
