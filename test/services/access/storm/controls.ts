@@ -15,9 +15,14 @@ import {
 import { levelsOf, membershipsOf } from '../../../../src/services/access/gateway/rosters.ts';
 import type { User } from '../../../../src/services/access/protocol/levels.ts';
 
+/** An observation may be late. Without a delay, few seeds have a read in that gap. */
+const LAG_MS = 1_000;
+
 /** A gateway that observes the root record and the gains, and reads users only when these change. */
 class Observing extends Authority {
   protected observed: Reading | undefined;
+  /** What `observed` was a moment ago. */
+  protected late: Reading | undefined;
   readonly #ring: Tabring;
   readonly #users = new Map<string, User>();
 
@@ -29,6 +34,8 @@ class Observing extends Authority {
     const update = (): void => {
       this.observed = root && { root, gains, lineage: ring.lineage.id };
       this.#users.clear();
+      const { observed } = this;
+      ring.environment.after(LAG_MS, () => (this.late = observed));
     };
     ring.observe<Root>(ROOT_KEY, value => ((root = value), update()));
     ring.observe<Changes>(GAINS_KEY, (value = NO_CHANGES) => ((gains = value), update()));
@@ -56,6 +63,11 @@ export const CONTROLS: Readonly<Record<'writes' | 'reads' | 'groups', typeof Aut
       if (!this.observed) return read;
       read.catch(() => {}); // It still sets the gateway's status.
       return Promise.resolve(this.observed);
+    }
+
+    override standing(reading: Reading, device: string, known: Standing | null): Promise<Standing> {
+      const isAdmitted = known !== null && known.user.level !== 'visitor';
+      return super.standing((isAdmitted && this.late) || reading, device, known);
     }
   },
   /** It does not confirm the groups of a person, and so notices a change only when it reads all users again. */
