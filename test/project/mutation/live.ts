@@ -6,6 +6,16 @@ export const liveArea: Area = {
   tests: ['test/services/collections/live/live.test.ts', 'test/services/collections/lists.test.ts'],
   mutants: mutantsOf({
     'src/services/collections/live/live.ts': {
+      'live-shows-torn-run': {
+        source: `if (run.isTorn) continue;`,
+        replacement: ``,
+        why: 'A result mixes two snapshots.',
+      },
+      'live-starves': {
+        source: `tornCount >= TORN_COUNT_MAX`,
+        replacement: `false`,
+        why: 'Nothing shows while each commit makes the function read another row.',
+      },
       'live-without-identity': {
         source: `shareParts(former.value, result.value, keys)`,
         replacement: `result.value`,
@@ -53,7 +63,7 @@ export const liveArea: Area = {
     'src/services/collections/model/queries/merged-spans.ts': {
       'merged-cursor-ignores-order': {
         source: `isBehind = compareKeys(encodeKey([own]), encodeKey([value])) < 0;`,
-        replacement: ``,
+        replacement: `isBehind = !reverse;`,
         why: 'Pages that are ordered by a listed field skip rows.',
       },
     },
@@ -77,23 +87,6 @@ export const wholeLiveArea: Area = {
         source: `(await this.#catchUp(only))`,
         replacement: `true`,
         why: 'A live function shows the share of a commit that one run has reported.',
-      },
-      'live-new-read-unchecked': {
-        source: `added.every(one => this.#isChecked(one))`,
-        replacement: `true`,
-        why: 'A new read is answered from another moment than the others.',
-      },
-    },
-    'src/services/collections/live/live.ts': {
-      'live-shows-torn-run': {
-        source: `if (run.isTorn) continue;`,
-        replacement: ``,
-        why: 'A result mixes two snapshots.',
-      },
-      'live-starves': {
-        source: `tornCount >= TORN_COUNT_MAX`,
-        replacement: `false`,
-        why: 'Nothing shows while each commit makes the function read another row.',
       },
     },
   }),

@@ -178,6 +178,31 @@ describeInLabs('a live function', (it, lab) => {
     expect(states.map(({ value }) => value)).to.deep.equal([[0, 1], [1], [1, 1]]);
   });
 
+  it('discards runs that a commit tears, and still ends if each is torn', async () => {
+    const store = await lab.openTab();
+    const [{ people }, other] = [open(store), await lab.openTab()];
+    const theirs = open(other);
+    await fill(theirs, 12);
+    const gates: (() => void)[] = [];
+    const states = statesOf(
+      live(store, async tx => {
+        const { round } = (await people.in(tx).get(0))!;
+        await new Promise<void>(resolve => gates.push(resolve));
+        return (await people.in(tx).get(round + 1))!.round - round;
+      }),
+    );
+    for (let round = 1; states.length === 0 && round < 10; round++) {
+      await until(() => gates.length === round);
+      await other.transaction(async tx => {
+        for (let id = 0; id < 12; id++) await theirs.people.in(tx).update(id, { round });
+      });
+      await people.get(0); // Its report has arrived by then.
+      gates.at(-1)!();
+      await until(() => gates.length > round || states.length > 0);
+    }
+    expect(states.map(({ value }) => value)).to.deep.equal([0]);
+  });
+
   it('rejects no read when it is stopped', async () => {
     const store = await lab.openTab();
     const { people } = open(store);
