@@ -74,6 +74,14 @@ describe('the pins of attachments', () => {
       ]).to.deep.equal([32, 3_000]);
     }));
 
+  it('are set by a bulk insert that no constraint slows down', () =>
+    withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
+      const [docs, [a]] = [collection(ring, 'any', { files: ['file'] }), await addTwo(ring)];
+      await docs.ready();
+      await docs.insertAll([1, 2].map(id => ({ id, file: { ...a } })));
+      expect(await pinFaults(ring, [docs], ['file'])).to.deep.equal([]);
+    }));
+
   it('refuse a value that names no file of this network', () =>
     withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
       const [docs, [a]] = [collection(ring, 'any', { files: ['file'] }), await addTwo(ring)];
