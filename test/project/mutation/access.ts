@@ -39,7 +39,7 @@ export const accessArea: Area = {
         why: 'A batch that keeps conflicting blocks its outbox.',
       },
       'slow-batch-runs-on': {
-        source: `if (clock.now() > endMs) break;`,
+        source: `clock.now() > endMs || `,
         replacement: ``,
         why: 'A batch of slow actions runs until its timeout, and commits nothing.',
       },

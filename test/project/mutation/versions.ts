@@ -54,8 +54,8 @@ export const versionsArea: Area = {
     },
     [`${COLLECTIONS}/ring/queries/ring-query.ts`]: {
       'rows-read-run-by-run': {
-        source: `return readWhole(ranges, call);`,
-        replacement: `return Promise.all(ranges.map(async range => (await range.read()).found));`,
+        source: `await readWhole(ranges, call)`,
+        replacement: `await Promise.all(ranges.map(async range => (await range.read()).found))`,
         why: 'SQL and exports see half a transaction, and `all` misses a row that moves.',
       },
     },

@@ -28,10 +28,6 @@ const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
   ],
   [/^the size of (an attachment) must be/, 'the size of $1 must be that of its file'],
   [
-    /at most (1,000) values or combinations/,
-    "the values of `in`, times the user's groups that the query spans, are too many: the limit is $1",
-  ],
-  [
     /^the in conditions of a query may have at most ([\d,]+)/,
     "the in conditions of a query, together with the user's groups, may have at most $1 combinations",
   ],
