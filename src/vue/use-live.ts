@@ -58,6 +58,8 @@ export function useLive<Value>(
       let result: Promise<Value> | undefined;
       stopTracking();
       stopTracking = watchSyncEffect(() => {
+        // First, so that Vue does not evaluate a computed collection again for a ring that has become null.
+        toValue(ring);
         if (result) triggerRef(restart);
         else result = (async () => await read(tx))();
       });

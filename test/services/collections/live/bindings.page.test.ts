@@ -140,16 +140,16 @@ describe('the bindings of live', () => {
     const served = await serve(joined, { rules: openRules(joined), onError: console.warn });
     await served.create();
     gateway.value = served;
-    await untilEqual(() => [status.value, name.value], ['online', 'denied']);
+    await untilEqual(() => [status.value, name.value].join(), 'online,denied');
     const first = client.value!;
     await first.accept(await served.invite({ level: 'reader' }));
-    await untilEqual(() => [user.value?.level, name.value], ['reader', 'person 0']);
+    await untilEqual(() => [user.value?.level, name.value].join(), 'reader,person 0');
     id.value.of = 1;
     await untilEqual(() => name.value, 'person 1');
     device.value = 'second';
     await untilEqual(
-      () => [first.status, user.value?.level, name.value],
-      ['closed', 'visitor', 'denied'],
+      () => [first.status, user.value?.level, name.value].join(),
+      'closed,visitor,denied',
     );
     scope.stop();
     await until(() => joined.status === 'left');
