@@ -11,6 +11,7 @@ import { Simulation } from '../src/simulation/index.ts';
 import { measureSize } from './access-size.ts';
 import { measureSockets } from './access-sockets.ts';
 import { measureCopies } from './copies.ts';
+import { measureLive } from './live.ts';
 import { median, medianAndMost, ms } from './quantile.ts';
 import { table, tell, type Row } from './table.ts';
 
@@ -160,6 +161,7 @@ export async function measure(): Promise<string> {
       compare("a client's action, against a peer's", 2),
       [`a removal while ${WRITER_COUNT} clients write`, medianAndMost(removed), '1 s'],
       ...(await measureCopies()),
+      ...(await measureLive()),
       await measureSockets(),
       await measureSize(),
     ],

@@ -8,6 +8,7 @@ import {
   UndoManager,
 } from '../../../src/services/collections/index.ts';
 import type { Tabring } from '../../../src/index.ts';
+import { codeOf } from '../../../src/kit/errors.ts';
 import { describeService } from '../../support/conformance/service-rules.ts';
 import { task, TASK_OPTIONS, tasksOf } from './tasks.ts';
 
@@ -17,15 +18,23 @@ const fail = (): never => {
   throw new Error('a mistake of the application');
 };
 
+const WITH_FILES = { ...TASK_OPTIONS, files: ['plan'] as never[] };
+
+/** A read that finds no file has done its work. */
+function unlessMissing(error: unknown): void {
+  if (codeOf(error) !== 'not-found') throw error;
+}
+
 for (const offline of [false, true]) {
   describeService(offline ? 'an offline collection' : 'a collection', {
-    open: ({ ring }) => collection(ring, 'tasks', { ...TASK_OPTIONS, offline }),
+    open: ({ ring }) => collection(ring, 'tasks', { ...WITH_FILES, offline }),
     reopens: 'programs use `close` to release the local copy, and go on',
     hook: 'useRows',
     write: tasks => tasks.insert(newTask()),
     read: tasks => tasks.where({}).all({ optimistic: true }),
     calls: tasks => ({
       get: wait => tasks.get('a', wait),
+      file: wait => tasks.file('a', 'plan' as never, wait).catch(unlessMissing),
       insert: wait => tasks.insert(newTask(), wait),
       put: wait => tasks.put(task('a'), wait),
       update: wait => tasks.update('a', { done: true }, wait),

@@ -83,7 +83,11 @@ export function noRoom(): AccessError {
 }
 
 /** What a client may know of an error. An error that the gateway cannot name is reported. */
-export function publicFailure(error: unknown, reporter: Reporter): Failure {
+export function publicFailure(
+  error: unknown,
+  reporter: Reporter,
+  { isOfWrite = false } = {},
+): Failure {
   // No text of these two classes contains stored data, unless the application has put it there.
   if (error instanceof Refusal || error instanceof AccessError) return failureOf(error);
   if (error instanceof UnknownField) return failureOf(error);
@@ -95,8 +99,11 @@ export function publicFailure(error: unknown, reporter: Reporter): Failure {
   }
   const { name } = failureOf(error);
   const isInvalid = code === 'invalid-argument' || code === 'invalid-row';
-  // It has only the names of fields.
-  const advice = code === 'no-index' && /: declare indexes: \{[^}]{1,150}\}/.exec(messageOf(error));
+  // It has only the names of fields. Those of an action's query are not the client's business.
+  const advice =
+    code === 'no-index' &&
+    !isOfWrite &&
+    /: declare indexes: \{[^}]{1,150}\}/.exec(messageOf(error));
   const message =
     (isInvalid ? limitIn(error) : undefined) ?? TEXTS.get(code)?.concat(advice ? advice[0] : '');
   if (message !== undefined && ['CollectionError', 'OutboxError', 'TabringError'].includes(name)) {

@@ -132,7 +132,9 @@ export class BatchWriter {
           !(error instanceof Refusal || isRefusedFile(error)) &&
           codeOf(error) !== 'depends-on-rejected';
         if (isMistake) reporter.reportError(error);
-        return publicFailure(error, isMistake ? { reportError: () => {} } : reporter);
+        return publicFailure(error, isMistake ? { reportError: () => {} } : reporter, {
+          isOfWrite: true,
+        });
       },
     });
     stalled.delete(this.#caller);

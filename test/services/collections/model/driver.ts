@@ -186,6 +186,8 @@ export class Driver {
     await this.#completeDeployment();
     const { judge, tabs } = this;
     if (judge.deployment.isUniqueInDoubt) return;
+    // Completing the deployment has resumed their checks, and a merge brings its rows one by one.
+    for (const one of this.#users.flatMap(({ lives }) => lives)) one.suspend();
     const terms = judge.deployment.termsOf(this.#host.release);
     let rows: Rows = new Map();
     const hasStayed = await tabs.merge(async stranger => {

@@ -89,7 +89,8 @@ export class SimulatedBrowser {
         const request: LockRequest = { ring, grant: () => {} };
         await new Promise<void>(resolve => {
           request.grant = () => void environment.after(1, resolve);
-          if (this.#requests.push(request) === 1) request.grant();
+          // The pending microtasks of a simulated tab outlast its end. A real one asks for no lock any more.
+          if (this.#sim.isOpen(ring) && this.#requests.push(request) === 1) request.grant();
         });
         await work().finally(() => this.#release(ring, request));
       },
