@@ -212,18 +212,18 @@ export class ReadsSource extends Source {
     const head = (value: ReadHead): [string, Value] => [String(id), value];
     try {
       if (outcome && 'error' in outcome) throw outcome.error;
-      if (!scoped || !read || !outcome) return [head({ end: null })];
+      if (!scoped || !read || !outcome) return [head({ id, end: null })];
       const { context, query } = read;
       const rows = scoped.visible(unlessOutdated(context, query, outcome.page.rows));
       checkSize(rows.length, sizeOf(rows), limits);
       const order = rowOrderOf(context, query);
       const entries = rows.map((row): [string, Value] => [
         `${id} ${rowKey(row[context.key] as RowId)}`,
-        [order.placeOf(row) ?? '', row] satisfies ReadRow,
+        [order.placeOf(row) ?? '', row, id] satisfies ReadRow,
       ]);
-      return [head({ end: outcome.page.end }), ...entries];
+      return [head({ id, end: outcome.page.end }), ...entries];
     } catch (error) {
-      return [head({ failure: publicFailure(error, reporter) })];
+      return [head({ id, failure: publicFailure(error, reporter) })];
     }
   }
 }

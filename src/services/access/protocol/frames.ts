@@ -311,13 +311,14 @@ export type QueryHead<Key = KeyPart> = {
   readonly end: string | null;
 };
 
-/** The entry of a live function's read, under the read's id. */
-export type ReadHead =
+/** The entry of a live function's read, under the read's id. Entries repeat that id, because digests leave out keys. */
+export type ReadHead = { readonly id: number } & (
   | { readonly end: string | null }
-  | { readonly failure: v.InferOutput<typeof failureSchema> };
+  | { readonly failure: v.InferOutput<typeof failureSchema> }
+);
 
 /** The entry of one of its rows, under that id, a space, and the row's key. */
-export type ReadRow = readonly [place: string, row: Value];
+export type ReadRow = readonly [place: string, row: Value, id: number];
 
 /** Whether a client drops the rows of a subscription after an error with this code. */
 export function endsRows(code: unknown): boolean {
