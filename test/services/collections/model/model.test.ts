@@ -57,6 +57,18 @@ const KEPT: Record<string, Program> = {
       { type: 'insert', row: { id: 'a', room: 'hall', from: 11, to: 12 } },
     ],
   },
+  "a client's live function gets the reads that it has begun without a link": {
+    seed: 38,
+    schema: {},
+    modes: ['client'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 2 } },
+      { type: 'live', query: { by: 'id' } },
+      { type: 'disconnect' },
+      { type: 'put', row: { id: 'b', parent: 'd' } },
+      { type: 'put', row: { id: 'b', parent: 'b' } },
+    ],
+  },
 };
 
 describe('Collections and their model', () => {
