@@ -18,7 +18,7 @@ function sidebar() {
       text: section.split('\n')[0],
       items: Array.from(section.matchAll(/^\| \[(.+?)\]\((.+?)\)/gm), ([, text, page]) => ({
         text,
-        link: `/${page}`,
+        link: page,
       })),
     }));
   groups
