@@ -37,7 +37,15 @@ const inPage = <T>(page: Page, code: string): Promise<T> =>
 
 describe('without a build step', () => {
   const folder = staticSite();
-  const pages = { '/blank.html': '<!doctype html><title>Blank</title>' };
+  // `vue.js` uses the page's own Vue, because two copies do not see each other's refs.
+  cpSync(
+    new URL(import.meta.resolve('vue/dist/vue.esm-browser.prod.js')),
+    join(folder, 'own-vue.js'),
+  );
+  const pages = {
+    '/blank.html': `<!doctype html><title>Blank</title>
+      <script type="importmap">{ "imports": { "vue": "/own-vue.js" } }</script>`,
+  };
 
   it("the guide's element shows and edits shared rows", async () => {
     const [first = '', html = '', element = ''] = blocksOf('docs/build/no-build.md');
@@ -98,7 +106,8 @@ describe('without a build step', () => {
       name => !name.startsWith('testing-'), // It needs Node.
     );
     const imports = [
-      ...ENTRIES.map(({ name }) => name),
+      // The file that the name `vue` resolves to needs a bundler.
+      ...ENTRIES.map(({ name }) => name).filter(name => name !== 'tabring/vue'),
       ...chunks.map(name => `./node_modules/tabring/dist/chunks/${name}`),
       'mime/lite',
     ];
