@@ -3,7 +3,11 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What a live function and the condition `in` return. (src/services/collections, src/services/access) */
 export const liveArea: Area = {
   name: 'live',
-  tests: ['test/services/collections/live/live.test.ts', 'test/services/collections/lists.test.ts'],
+  tests: [
+    'test/services/collections/live/live.test.ts',
+    'test/services/collections/live/closed-copies.test.ts',
+    'test/services/collections/lists.test.ts',
+  ],
   mutants: mutantsOf({
     'src/services/collections/live/live.ts': {
       'live-shows-torn-run': {
@@ -30,6 +34,18 @@ export const liveArea: Area = {
         source: `else if (this.#run?.isOutdated)`,
         replacement: `else if (false)`,
         why: 'The function does not run again when a row changes.',
+      },
+    },
+    'src/services/collections/local/offline/joins.ts': {
+      'live-joins-other-moments': {
+        source: `revisions.get(name) === revision`,
+        replacement: `revisions.has(name)`,
+        why: 'An offline join shows half a commit after one copy has advanced alone.',
+      },
+      'closed-copies-fall-behind': {
+        source: `COMPANION_COUNT_MAX = 16`,
+        replacement: `COMPANION_COUNT_MAX = 0`,
+        why: 'A join fails offline after a page has opened only one of its collections.',
       },
     },
     'src/services/collections/live/draw-pending.ts': {

@@ -90,7 +90,11 @@ export class RemoteCollection implements Backend {
   }
 
   source(ports: SourcePorts): RowSource {
-    return new RemoteCopy(this.#connection, this.#context.name, ports);
+    return this.otherSource(this.#context.name, ports);
+  }
+
+  otherSource(name: string, ports: SourcePorts): RowSource {
+    return new RemoteCopy(this.#connection, name, ports);
   }
 
   async file(call: FileCall): Promise<Blob> {

@@ -1,7 +1,9 @@
 import { codeOf } from '../../../kit/errors.ts';
-import type { Engine } from '../local/offline/engine.ts';
+import type { CopyPorts, Engine } from '../local/offline/engine.ts';
+import { areOfOneMoment } from '../local/offline/joins.ts';
 import type { Table, TableListener } from '../local/offline/table.ts';
 import type { PendingWrite } from '../local/pending-writes.ts';
+import { CollectionError } from '../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowPage } from '../model/queries/row-order.ts';
 import { decodeKey } from '../model/sort-key.ts';
@@ -26,20 +28,24 @@ interface Followed {
 }
 
 /**
- * Follows reads in the offline copies, which have whole commits and the pending actions. If a function also reads
- * other collections, all its committed rows come from one `Watch`, and this adds only the pending ones.
+ * Follows reads in the offline copies, which have the pending actions. It answers only from copies of one moment. If a
+ * function also reads other collections, all its committed rows come from one `Watch`, and this adds only the pending ones.
  */
 export class TableWatch {
   readonly #engine: Engine;
+  readonly #copies: CopyPorts;
   readonly #ports: TablePorts;
   readonly #followed = new Map<string, Followed>();
   readonly #stopListening: () => void;
   #names: readonly string[] = [];
   #status = '';
+  /** The names that were last noted as a join. */
+  #noted = '';
   #isLocal = false;
 
   constructor(engine: Engine, ports: TablePorts) {
     this.#engine = engine;
+    this.#copies = engine.copyPorts;
     this.#ports = ports;
     this.#stopListening = engine.listeners.add(() => {
       if (this.#status !== this.#statusNow()) ports.onStale();
@@ -51,10 +57,6 @@ export class TableWatch {
     const engine = this.#engine;
     this.#names = [...new Set(reads.map(({ context }) => context.name))];
     const tables = (): (Table | undefined)[] => this.#names.map(name => engine.tables.get(name));
-    // The copy of a collection that was opened just now may lack commits that the others have.
-    const isLate = (table?: Table) =>
-      table && !this.#followed.has(table.name) && !table.ring.isRead;
-    if (this.#names.length > 1 && tables().some(isLate)) await engine.refresh();
     return engine.view(() => {
       this.#follow(tables());
       this.#status = this.#statusNow();
@@ -68,7 +70,10 @@ export class TableWatch {
         for (const [key, { isSettled }] of held) if (isSettled && wasLocal) held.delete(key);
       }
       if (!this.#isLocal) return null;
-      const outcomes = reads.map(read => [read, this.#outcomeOf(read)] as const);
+      this.#noteJoin();
+      const apart = this.#apart();
+      if (apart.length > 0) this.#copies.synchronizer.wake();
+      const outcomes = reads.map(read => [read, this.#outcomeOf(read, apart)] as const);
       return new Map(outcomes.filter((entry): entry is [OrderedRead, Outcome] => !!entry[1]));
     });
   }
@@ -96,15 +101,44 @@ export class TableWatch {
     this.#follow([]);
   }
 
+  #noteJoin(): void {
+    const noted = JSON.stringify(this.#names);
+    if (this.#names.length < 2 || noted === this.#noted) return;
+    this.#noted = noted;
+    this.#copies.mirror.noteJoin(this.#names).catch(() => {}); // The outbox reports a failing disk.
+  }
+
+  /**
+   * The names of the copies that are of another moment than those that the function has read before. The earlier reads
+   * must still succeed, or the next run would not reach these.
+   */
+  #apart(): string[] {
+    const together: Table[] = [];
+    return this.#names.filter(name => {
+      const table = this.#engine.tables.get(name);
+      if (!table?.hasCopy || table.failure !== null) return false;
+      const isApart = !areOfOneMoment(this.#copies.mirror.joins, [...together, table]);
+      if (!isApart) together.push(table);
+      return isApart;
+    });
+  }
+
+  get #isOffline(): boolean {
+    const { status } = this.#copies.synchronizer;
+    return status !== 'online' && status !== 'connecting';
+  }
+
   #statusNow(): string {
-    const { tables, roundError } = this.#engine;
+    const [{ tables }, roundError] = [this.#engine, this.#copies.synchronizer.error];
+    const apart = this.#apart();
     const statusOf = (table?: Table) =>
       table && [
         table.hasCopy || codeOf(roundError),
         codeOf(table.failure),
         this.#followed.get(table.name)?.table === table,
       ];
-    return JSON.stringify(this.#names.map(name => statusOf(tables.get(name))));
+    const all = this.#names.map(name => statusOf(tables.get(name)));
+    return JSON.stringify([all, apart, apart.length > 0 && this.#isOffline]);
   }
 
   #follow(tables: readonly (Table | undefined)[]): void {
@@ -147,10 +181,14 @@ export class TableWatch {
     }
   }
 
-  #outcomeOf(read: OrderedRead): Outcome | undefined {
+  #outcomeOf(read: OrderedRead, apart: readonly string[]): Outcome | undefined {
     const { order, window } = read;
     const { table, pages, held } = this.#followed.get(read.context.name) as Followed;
-    const error = table.failure ?? (table.hasCopy ? null : this.#engine.roundError);
+    if (apart.includes(table.name)) {
+      const text = `the offline copy of ${table.name} is of another moment than the others that this function reads: it needs a connection once`;
+      return this.#isOffline ? { error: new CollectionError('incomplete', text) } : undefined;
+    }
+    const error = table.failure ?? (table.hasCopy ? null : this.#copies.synchronizer.error);
     // Without a copy, no rows would mean that there are none. Pending rows show once the others cannot be read.
     if (error === null && !table.hasCopy) return undefined;
     if (error !== null && (table.failure !== null || held.size === 0)) return { error };

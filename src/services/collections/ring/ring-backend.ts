@@ -47,6 +47,7 @@ import { Salvage, type RowGap } from './recovery/salvage.ts';
 import { RowCache, type CachePorts } from './row-cache.ts';
 import { observePart } from './runs/observed-runs.ts';
 import { TakeOver } from './schema/take-over.ts';
+import { undeclaredSource } from './undeclared-source.ts';
 import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
 import { applySteps } from './writes/row-operations.ts';
 import { WriteQueue, type RowWrite } from './writes/write-queue.ts';
@@ -195,6 +196,10 @@ export class RingBackend implements Backend {
     const cache: RowCache = new RowCache(this.#layout, { ...ports, present, open, onStop });
     this.#caches.add(cache);
     return cache;
+  }
+
+  otherSource(name: string, ports: SourcePorts): RowCache {
+    return undeclaredSource(this.#layout.store, name, ports);
   }
 
   insertAll(rows: Iterable<unknown>, options: InsertAllOptions): Promise<number> {

@@ -64,6 +64,8 @@ export interface Backend extends Rows {
   in(tx: StoreTransaction): TransactionRows;
   /** Follows the rows as they are stored, with their versions and creation ids. */
   source(ports: SourcePorts): RowSource;
+  /** Likewise for another collection of the same store, which this page need not declare. */
+  otherSource(name: string, ports: SourcePorts): RowSource;
   file(call: FileCall): Promise<Blob>;
 }
 

@@ -11,6 +11,7 @@ import {
 } from '../../support/row-steps.ts';
 import { withIds } from './action-ids.ts';
 import type { ActionFunction, Caller } from './contract.ts';
+import type { Companion, Copy } from './copy.ts';
 import { olderPatchStep, type Patch } from './older-edits.ts';
 import { keepingUndeclared } from './partial-put.ts';
 import type { Action, Intent } from './records.ts';
@@ -35,6 +36,8 @@ const PEER: Caller = { id: 'peer', level: 'admin', groups: {} };
 /** The actions that this page knows: the named ones that it has defined, and the writes of its offline collections. */
 export class Catalog {
   readonly tables = new Map<string, Table>();
+  /** The copies that only advance with these. The synchronizer keeps the list. */
+  readonly companions = new Map<string, Companion>();
   /** The collections of a remote store. Their writes use the outbox also without a local copy. */
   readonly remoteContexts = new Map<string, RowContext>();
   readonly #groups = new Map<string, ActionGroup>();
@@ -46,6 +49,11 @@ export class Catalog {
   constructor(caller = (): Caller => PEER, device?: string) {
     this.#device = device;
     this.#caller = caller;
+  }
+
+  get copies(): Copy[] {
+    const companions = [...this.companions.values()].filter(({ name }) => !this.tables.has(name));
+    return [...this.tables.values(), ...companions];
   }
 
   /** Replaces a group of the same name and version. Returns false if this one was defined before. */

@@ -6,6 +6,7 @@ import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { Caller } from './contract.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { OutboxError } from './errors.ts';
+import { putJoin, putReading, readJoins, type Joins, type Reading } from './joins.ts';
 import {
   actionSchema,
   idOf,
@@ -88,6 +89,7 @@ export interface News {
   /** Of the newly settled actions that another tab has sent. */
   readonly results: readonly Result[];
   readonly tables: ReadonlyMap<string, TableNews>;
+  readonly joins: Joins;
 }
 
 /** The result of one synchronisation with the ring. */
@@ -100,6 +102,8 @@ export interface Settlement {
   readonly results: readonly Result[];
   /** The changed rows of each table, and the revision that they follow. */
   readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
+  /** All copies that were read, with their revisions after this write. */
+  readonly reading: Reading;
 }
 
 /** Tells the tab the latest version of a collection that is on disk, and returns the one that the tab knows. */
@@ -140,6 +144,7 @@ export class Disk {
         waiting: await readWaiting(tx, before ? known.waiting : NONE_WAITING),
         results,
         tables,
+        joins: await readJoins(tx),
       };
     });
   }
@@ -235,6 +240,7 @@ export class Disk {
     await this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
       for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
+      await putReading(tx, settlement.reading);
       for (const { position } of actions) tx.delete(actionKey(position));
       for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
       const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
@@ -250,6 +256,11 @@ export class Disk {
         lastContactMs: contactMs,
       };
     });
+  }
+
+  /** Notes that a live function reads these copies. */
+  async noteJoin(names: readonly string[], atMs: number): Promise<void> {
+    await this.#change(tx => putJoin(tx, [...names], atMs).then(() => ({})));
   }
 
   /** Deletes the copy of a table, and its saved pages. */

@@ -41,6 +41,12 @@ export interface WaitingPorts {
   readonly listeners: Listeners;
 }
 
+/** What live functions need beside the tables. */
+export interface CopyPorts {
+  readonly mirror: Pick<Mirror, 'joins' | 'noteJoin'>;
+  readonly synchronizer: Pick<Synchronizer, 'status' | 'error' | 'wake'>;
+}
+
 /** The offline collections, the actions and the outbox of one ring in one tab. */
 export class Engine {
   /** Called when `state` may have changed. */
@@ -136,9 +142,8 @@ export class Engine {
     return this.#catalog.tables;
   }
 
-  /** Why the last exchange with the ring has failed; null if it has not. */
-  get roundError(): unknown {
-    return this.#synchronizer.error;
+  get copyPorts(): CopyPorts {
+    return { mirror: this.#mirror, synchronizer: this.#synchronizer };
   }
 
   /** Calls `read` when the copies are read from disk, agree with each other, and have this tab's earlier calls. */
@@ -350,6 +355,7 @@ export class Engine {
     this.#catalog.tables.delete(table.name);
     table.ring.stop();
     void this.#mirror.changeCatalog();
+    if (this.#catalog.companions.size > 0) this.#synchronizer.wake();
   }
 
   #onChange(): void {
@@ -406,7 +412,8 @@ export class Engine {
     this.#intake.stop();
     this.#device.close();
     for (const { pages } of this.#uses.values()) pages.stop();
-    for (const table of this.#catalog.tables.values()) table.ring.stop();
+    const { tables, companions } = this.#catalog;
+    for (const { ring } of [...tables.values(), ...companions.values()]) ring.stop();
     this.#onChange();
     await this.#synchronizer.running;
   }

@@ -3,13 +3,14 @@ import { randomHex } from '../../../../kit/bytes.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { Turns } from '../../support/turns.ts';
 import type { Catalog } from './catalog.ts';
+import type { Copy } from './copy.ts';
 import type { Disk, News, Settlement } from './disk.ts';
 import type { DraftRun } from './draft.ts';
+import { hasJoin, hasReading, NO_JOINS, type Reading } from './joins.ts';
 import { baseOf } from './older-edits.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from './records.ts';
 import type { Result } from './results.ts';
-import type { Table } from './table.ts';
 import { hashOfDeleted } from './undone-deletions.ts';
 import { NONE_WAITING } from './waiting.ts';
 
@@ -38,6 +39,7 @@ export class Mirror {
   /** The pending actions on disk, in order. */
   actions: readonly SavedAction[] = [];
   rejected: readonly Rejection[] = [];
+  joins = NO_JOINS;
   /** This tab's actions that are shown, but were not read from disk yet; true once they are saved. */
   readonly fresh = new Map<Action, boolean>();
   /** The packed results of this tab's settled actions, by their ids, until their callers get them. */
@@ -52,6 +54,7 @@ export class Mirror {
   #included = 0;
   /** The ids of the rejected actions; null after a change, until they are needed. */
   #rejectedIds: ReadonlySet<string> | null = null;
+  #readingCount = 0;
   #nextRead: Promise<void> | undefined;
   #waiting = NONE_WAITING;
 
@@ -166,8 +169,8 @@ export class Mirror {
    */
   settle(
     known: Meta,
-    tables: readonly Table[],
-    outcome: Omit<Settlement, 'tables'>,
+    tables: readonly Copy[],
+    outcome: Omit<Settlement, 'tables' | 'reading'>,
   ): Promise<void> {
     return this.#diskTurns.take(async () => {
       await this.#viewTurns.take(() => this.#takeRows(tables, outcome.actions));
@@ -175,12 +178,22 @@ export class Mirror {
       const due = tables.filter(table => table.unsaved.size > 0 || table.lineage !== lineage);
       const isContactDue =
         Math.abs(contactMs - (known.lastContactMs ?? -Infinity)) > CONTACT_WRITE_MS;
-      if (due.length + actions.length === 0 && !isContactDue) return;
+      const reading: Reading = tables.map(one => [
+        one.name,
+        one.revision + (due.includes(one) ? 1 : 0),
+      ]);
+      const isNoted = hasReading(this.joins, reading);
+      if (due.length + actions.length === 0 && isNoted && !isContactDue) return;
       const writes = due.map(
         ({ name, revision, unsaved }) => [name, { revision, rows: unsaved }] as const,
       );
       const results = this.#keepOwn(outcome.results);
-      await this.#ports.disk.settle(known, { ...outcome, results, tables: new Map(writes) });
+      await this.#ports.disk.settle(known, {
+        ...outcome,
+        results,
+        reading,
+        tables: new Map(writes),
+      });
       for (const table of due) {
         table.unsaved.clear();
         table.lineage = lineage;
@@ -190,8 +203,18 @@ export class Mirror {
     });
   }
 
+  /** Has these copies advance together, also on pages that open only some of them. */
+  noteJoin(names: readonly string[]): Promise<void> {
+    return this.#diskTurns.take(async () => {
+      const nowMs = this.#ports.environment.wallMs();
+      if (hasJoin(this.joins, names, nowMs)) return;
+      await this.#ports.disk.noteJoin(names, nowMs);
+      await this.#read();
+    });
+  }
+
   /** Deletes the committed rows of a table from memory, and then from disk. */
-  drop(table: Table): Promise<void> {
+  drop(table: Copy): Promise<void> {
     return this.#diskTurns.take(async () => {
       await this.#viewTurns.take(async () => {
         if (!table.hasCopy) return;
@@ -211,17 +234,19 @@ export class Mirror {
     return results.filter(result => !isOwn(result));
   }
 
-  async #takeRows(tables: readonly Table[], included: readonly SavedAction[]): Promise<void> {
+  async #takeRows(tables: readonly Copy[], included: readonly SavedAction[]): Promise<void> {
     if (!tables.every(({ ring }) => ring.isRead)) {
       throw new CollectionError('aborted', 'a collection was closed while its rows were read');
     }
     const changes = tables.map(table => [table, table.ring.takeChanges(table.stored)] as const);
     const isFirst = tables.some(({ hasCopy }) => !hasCopy);
     let changeCount = included.length;
+    this.#readingCount += 1;
     for (const [table, rows] of changes) {
       for (const [key, row] of rows) table.unsaved.set(key, row);
       await table.apply(rows);
       table.hasCopy = true;
+      table.reading = this.#readingCount;
       changeCount += rows.size;
     }
     this.#included = included.at(-1)?.position ?? this.#included;
@@ -229,7 +254,7 @@ export class Mirror {
   }
 
   async #read(): Promise<void> {
-    const tables = [...this.#ports.catalog.tables.values()];
+    const tables = this.#ports.catalog.copies;
     const revisions = new Map(tables.map(({ name, revision }) => [name, revision]));
     const { meta, rejected } = this;
     const news = await this.#ports.disk.read({ meta, rejected, revisions, waiting: this.#waiting });
@@ -239,8 +264,8 @@ export class Mirror {
   }
 
   async #apply(
-    { meta, actions, rejected, waiting, results, tables: news }: News,
-    tables: readonly Table[],
+    { meta, actions, rejected, waiting, results, joins, tables: news }: News,
+    tables: readonly Copy[],
   ): Promise<void> {
     const isSameDisk = this.meta?.browser === meta.browser;
     const kept = isSameDisk ? this.actions.filter(({ position }) => position > meta.settled) : [];
@@ -250,6 +275,7 @@ export class Mirror {
     }
     this.#keepOwn(results);
     this.meta = meta;
+    this.joins = joins;
     this.#waiting = waiting;
     if (rejected !== this.rejected) this.#rejectedIds = null;
     this.rejected = rejected;

@@ -1,8 +1,8 @@
 import { CollectionError } from '../../model/errors.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
-import type { RowContext } from '../../support/backend.ts';
-import type { RowSource, SourcePorts } from '../../support/row-copy.ts';
+import type { Backend, RowContext } from '../../support/backend.ts';
+import type { RowSource } from '../../support/row-copy.ts';
 
 /** With more changed rows, all runs are read again. */
 const SUSPECT_COUNT_MAX = 200;
@@ -12,16 +12,16 @@ export class RingCopy {
   /** Whether the last `read` was complete, so that a missing row is a deleted one. */
   isRead = false;
   readonly #context: RowContext;
-  readonly #ports: SourcePorts;
+  readonly #create: (backend: Backend) => RowSource;
   /** Undefined until the code of the backend is loaded. The rows on disk do not wait for that. */
   #source: RowSource | undefined;
   /** The keys to compare; null for all. */
   #dirty: Set<string> | null = null;
   #isStopped = false;
 
-  constructor(context: RowContext, ports: SourcePorts) {
+  constructor(context: RowContext, create: (backend: Backend) => RowSource) {
     this.#context = context;
-    this.#ports = ports;
+    this.#create = create;
     this.#follow().catch(() => {}); // Each round tries again, and reports it.
   }
 
@@ -69,7 +69,7 @@ export class RingCopy {
     return this.#context.use(backend => {
       if (this.#isStopped) throw new CollectionError('aborted', 'the collection was closed');
       if (this.#source) return this.#source;
-      this.#source = backend.source(this.#ports);
+      this.#source = this.#create(backend);
       this.#source.listen(({ removed, added }) => {
         for (const key of [...removed, ...added.map(row => row.key)]) this.#dirty?.add(key);
       });

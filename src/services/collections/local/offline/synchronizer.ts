@@ -4,10 +4,12 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import { unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
 import type { Caller, OutboxStatus } from './contract.ts';
+import { Companion, type Copy } from './copy.ts';
 import type { Device } from './device.ts';
 import type { Settlement } from './disk.ts';
 import { OutboxError } from './errors.ts';
 import { isDiskError, isTransient } from './failures.ts';
+import { companionsOf } from './joins.ts';
 import { idOf, type Rejection, type SavedAction } from './records.ts';
 import { RingCopy } from './ring-copy.ts';
 import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
@@ -29,7 +31,8 @@ export interface SynchronizerPorts extends SenderPorts {
  *    stored rows include exactly the settled actions.
  * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
  * 3. A client sends its actions before it asks for rows, and while they arrive.
- * 4. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
+ * 4. A round also reads the closed copies that live functions have joined to the open ones.
+ * 5. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
  */
 export class Synchronizer {
   status: OutboxStatus = 'connecting';
@@ -198,7 +201,7 @@ export class Synchronizer {
   }
 
   /** Only a gateway can tell which rows remain, and it does so only for the collections that a page has opened. */
-  async #followRights(user: Caller, tables: readonly Table[]): Promise<void> {
+  async #followRights(user: Caller, tables: readonly Copy[]): Promise<void> {
     const { store, disk } = this.#ports;
     // If the user has changed during the round, the next one follows at once.
     if (isSameValue(user, this.#noted) || !isSameValue(user, remoteOf(store)?.caller())) return;
@@ -229,7 +232,7 @@ export class Synchronizer {
         if (receipts.verdictOf(action, meta.doubted) !== 'committed') break;
         sent.push(action);
       }
-      for (const { ring } of catalog.tables.values()) ring.suspect();
+      for (const { ring } of catalog.copies) ring.suspect();
     }
     do {
       const actions = pending();
@@ -258,9 +261,12 @@ export class Synchronizer {
   }
 
   /** The tables that can be read. After a merge, their rows are first moved to their place. */
-  async #openTables(lineage: string): Promise<readonly Table[]> {
-    const loaded = [...this.#ports.catalog.tables.values()].filter(({ revision }) => revision >= 0);
-    const open = async (table: Table): Promise<void> => {
+  async #openTables(lineage: string): Promise<readonly Copy[]> {
+    await this.#followJoins();
+    const loaded = this.#ports.catalog.copies.filter(copy =>
+      copy instanceof Companion ? copy.hasCopy : copy.revision >= 0,
+    );
+    const open = async (table: Copy): Promise<void> => {
       try {
         const isMoved = table.lineage !== null && table.lineage !== lineage;
         await table.ring.open(isMoved);
@@ -268,7 +274,8 @@ export class Synchronizer {
         if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
         this.#setFailure(table, null);
       } catch (error) {
-        if (isTransient(error) || codeOf(error) === undefined) throw error;
+        const isNeeded = isTransient(error) && !(table instanceof Companion);
+        if (isNeeded || codeOf(error) === undefined) throw error;
         this.#setFailure(table, error); // It must not hold back the other collections.
         if (endsCopy(error)) await this.#ports.mirror.drop(table);
       }
@@ -277,7 +284,26 @@ export class Synchronizer {
     return loaded.filter(({ failure }) => failure === null);
   }
 
-  #setFailure(table: Table, failure: unknown): void {
+  /** Only between two readings, because a reading fails if one of its copies is stopped. */
+  async #followJoins(): Promise<void> {
+    const { catalog, mirror, environment } = this.#ports;
+    const { tables, companions } = catalog;
+    const names = companionsOf(mirror.joins, [...tables.keys()], environment.wallMs());
+    for (const [name, { ring }] of companions) {
+      if (names.includes(name)) continue;
+      ring.stop();
+      companions.delete(name);
+    }
+    const [open] = tables.values();
+    const added = names.filter(name => !companions.has(name));
+    if (!open || added.length === 0) return;
+    for (const name of added) {
+      companions.set(name, new Companion(name, open.context, () => this.wake()));
+    }
+    await mirror.catchUp();
+  }
+
+  #setFailure(table: Copy, failure: unknown): void {
     const hasChanged = codeOf(failure) !== codeOf(table.failure);
     table.failure = failure;
     if (hasChanged) void this.#ports.mirror.publish();
@@ -285,7 +311,7 @@ export class Synchronizer {
 
   /** Reads the tables, and returns the decided actions that their rows now include. */
   async #readRows(
-    tables: readonly Table[],
+    tables: readonly Copy[],
     sent: readonly SavedAction[],
     { meta, signal }: Round,
   ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {

@@ -5,7 +5,9 @@ import { visible } from '../../model/schema/row-validator.ts';
 import type { IndexDeclaration } from '../../ring/layout.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { latestVersion } from '../../support/latest-version.ts';
-import type { RowChanges, TableNews } from './disk.ts';
+import type { SourcePorts } from '../../support/row-copy.ts';
+import { Copy } from './copy.ts';
+import type { RowChanges } from './disk.ts';
 import { RingCopy } from './ring-copy.ts';
 
 /** A row, or the key of the row that has a unique value. */
@@ -23,25 +25,13 @@ export interface UniqueSlot {
 export type TableListener = (keys: ReadonlySet<string>) => void;
 
 /** The local copy of one collection in memory: its committed rows, and the overlay of pending actions. */
-export class Table {
-  readonly name: string;
+export class Table extends Copy {
   context: RowContext;
   ring: RingCopy;
-  /** The revision on disk that the rows are from; -1 before they are read. */
-  revision = -1;
-  lineage: string | null = null;
-  /** Whether the committed rows are complete, however old they are. */
-  hasCopy = false;
-  /** Why the ring refuses this collection for good, such as another key field. */
-  failure: unknown = null;
   /** The changes of a client's user that no complete round has followed yet. */
   userChangeCount = 0;
   /** When a transaction of this tab last wrote a row past the outbox. */
   directWriteMs = -Infinity;
-  /** The committed rows as the ring stores them. */
-  readonly stored = new Map<string, StoredRow>();
-  /** Rows from the ring that are not on disk yet. */
-  readonly unsaved = new Map<string, StoredRow | undefined>();
   /** The keys of rows that this tab has read or written in the ring, and that the copy has in an older state. */
   readonly outdated = new Set<string>();
   readonly listeners = new Set<TableListener>();
@@ -54,7 +44,7 @@ export class Table {
 
   /** `onStale` is called when the ring has newer rows. */
   constructor(context: RowContext, onStale: () => void) {
-    this.name = context.name;
+    super(context.name);
     this.context = context;
     this.#onStale = onStale;
     this.ring = this.#follow();
@@ -128,27 +118,6 @@ export class Table {
     this.#overlay.clear();
   }
 
-  /** Takes over what is on disk. Another tab may have written it, so this tab's reading of the ring may be older. */
-  async load({ revision, lineage, isWhole, rows }: TableNews): Promise<void> {
-    const gone = isWhole ? [...this.stored.keys()].filter(key => !rows.has(key)) : [];
-    await this.apply(new Map(gone.map(key => [key, undefined])));
-    await this.apply(rows);
-    if (isWhole) this.unsaved.clear();
-    for (const key of rows.keys()) this.unsaved.delete(key);
-    this.ring.suspect(isWhole ? undefined : [...rows.keys()]);
-    this.revision = revision;
-    this.lineage = lineage;
-    this.hasCopy = lineage !== null;
-  }
-
-  /** Forgets all committed rows. */
-  async drop(): Promise<void> {
-    await this.apply(new Map(Array.from(this.stored.keys(), key => [key, undefined])));
-    this.unsaved.clear();
-    this.hasCopy = false;
-    this.ring.suspect();
-  }
-
   /** A stored row as this version of the page reads it. */
   current(stored: StoredRow): Promise<StoredRow> {
     const { validator, environment } = this.context;
@@ -158,7 +127,6 @@ export class Table {
     });
   }
 
-  /** Changes committed rows. */
   async apply(rows: RowChanges): Promise<void> {
     const changes = await Promise.all(
       Array.from(rows, async ([key, stored]) => ({
@@ -174,8 +142,7 @@ export class Table {
     for (const { key, stored, row } of changes) {
       this.#touch(key);
       this.outdated.delete(key);
-      if (stored) this.stored.set(key, stored);
-      else this.stored.delete(key);
+      this.store(key, stored);
       if (row) this.#committed.set(key, row);
       else this.#committed.delete(key);
       for (const [slot, id] of this.#ownedBy(row)) this.#committed.set(slot, id);
@@ -190,7 +157,7 @@ export class Table {
   }
 
   #follow(): RingCopy {
-    return new RingCopy(this.context, {
+    const ports: SourcePorts = {
       onStale: this.#onStale,
       kept: () => this.stored,
       onUserChange: () => (this.userChangeCount += 1),
@@ -200,7 +167,8 @@ export class Table {
         if (!this.isPending(key)) this.directWriteMs = this.context.environment.now();
       },
       onLatest: latest => latestVersion(this.context.store, this.name, latest),
-    });
+    };
+    return new RingCopy(this.context, backend => backend.source(ports));
   }
 
   #touch(slot: string): void {
