@@ -6,7 +6,10 @@ import { AccessError, Refusal } from '../errors.ts';
 
 /** The texts of collections can quote other rows, so a client gets these instead. */
 const TEXTS = new Map<unknown, string>([
-  ['depends-on-rejected', 'the row was deleted, and another row has its key now'],
+  [
+    'depends-on-rejected',
+    'the row is not the one that this edit was made for: another row has its key now',
+  ],
   ['duplicate', 'another row has the same key, or the same value in a unique index'],
   ['invalid-argument', 'the gateway has refused an argument, a condition or a cursor'],
   ['invalid-row', "the gateway's validator has refused the row"],

@@ -32,6 +32,14 @@ function appOf(ring: Tabring) {
       await seats.in(tx).delete(7);
       await seats.in(tx).insert({ id, name: 'Ann' });
     },
+    /** Creates seat 7 if it is missing. */
+    async provide(tx, kind: 'with another seat' | 'or another seat' | 'with a report' | 'alone') {
+      const isTaken = (await seats.in(tx).get(7)) !== undefined;
+      if (!isTaken) await seats.in(tx).insert({ id: 7, name: 'Ann' });
+      if (kind === 'alone' || (kind === 'or another seat' && !isTaken)) return null;
+      if (!(await seats.in(tx).get(8))) await seats.in(tx).insert({ id: 8, name: 'Ann' });
+      return kind === 'with a report' ? isTaken : null;
+    },
     async tally(tx, id: number) {
       const { name = '' } = (await seats.in(tx).get(id)) ?? {};
       await seats.in(tx).put({ id, name: `${name}|` });
@@ -147,6 +155,20 @@ describe('an offline edit', () => {
       await reconnect();
       expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['duplicate'], 'Bob|']);
     }));
+
+  for (const kind of ['with another seat', 'or another seat', 'with a report', 'alone'] as const) {
+    const applies = kind === 'with another seat';
+    it(`${applies ? 'applies' : 'does not apply'} to the row that an action has found instead of creating it ${kind}`, () =>
+      offline([], async ({ browser, ann, bob, reconnect }) => {
+        await bob.insert(THEIRS);
+        await ann.calls.provide(kind).saved;
+        const later = appOf(await browser.open(ann.ring));
+        await later.seats.update(7, { meal: 'beans' });
+        await reconnect(later);
+        const outcome = [later.codes(), (await bob.get(7))?.meal];
+        expect(outcome).to.deep.equal(applies ? [[], 'beans'] : [[DEPENDS], 'fish']);
+      }));
+  }
 
   it('is rejected with an action of another tab, also after that is dismissed', () =>
     offline([], async ({ household, browser, ann, bob, reconnect }) => {

@@ -71,7 +71,7 @@ function dependencyError({ collection, id }: SeenRow, dependsOn?: string): Outbo
   const row = `the row ${JSON.stringify(id)} of ${collection}`;
   const text =
     dependsOn === undefined
-      ? `${row} was deleted, and another row has its key now`
+      ? `${row} is not the one that this edit was made for: another row has its key now`
       : `the action ${dependsOn} was rejected, so it has not created or moved ${row}`;
   return new OutboxError('depends-on-rejected', text, { dependsOn });
 }

@@ -87,10 +87,10 @@ export class DraftRun {
     return this.#got.has(rowName(name, id));
   }
 
-  /** Makes the row missing for this run, which must not be shown then. */
-  hide({ name }: RowContext, id: RowId): void {
+  /** Gives this run another state of a row. The run must not be shown then. */
+  assume({ context: { name }, id, after }: RowChange): void {
     const table = this.#tables.get(name);
-    if (table) slotsOf(this.#writes, table).set(rowKey(id), undefined);
+    if (table) slotsOf(this.#writes, table).set(rowKey(id), after);
   }
 
   /** Never rejects. */

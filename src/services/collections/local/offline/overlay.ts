@@ -1,6 +1,7 @@
 import type { Environment } from '../../../../index.ts';
 import { rowKey, type RowId } from '../../model/index-entry.ts';
 import { creationsOf } from '../../model/values/creation.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { nameOf, rowName, type RowChange } from '../../support/row-changes.ts';
 import { within } from '../../support/waiting.ts';
@@ -12,6 +13,8 @@ import { referencesOf } from '../../model/constraints/constraint.ts';
 
 /** An action that takes longer on local rows waits for something else, and would hold back all views. */
 const RUN_MS_MAX = 1_000;
+/** Each takes a further run of a new action. */
+const ENSURED_TRIAL_COUNT_MAX = 8;
 
 /** Keeps the effects of the pending actions on top of the committed rows. Calls must not overlap. */
 export class Overlay {
@@ -22,6 +25,8 @@ export class Overlay {
   #runs = new Map<string, DraftRun>();
   /** The ids of the actions that have created the pending rows, by the names of the rows. */
   readonly #creators = new Map<string, string>();
+  /** Those of these names whose action also accepts an existing row. */
+  readonly #ensured = new Set<string>();
   /** The rows that pending actions have moved out of a cascade, by the names of their former parents. */
   readonly #moved = new Map<string, SeenRow[]>();
 
@@ -31,10 +36,10 @@ export class Overlay {
     this.#isRejected = isRejected;
   }
 
-  /** Runs an action on top of the others, without showing it. The rows of `hidden` are missing in this run. */
-  async run(action: Action, hidden: readonly RowChange[] = []): Promise<DraftRun> {
+  /** Runs an action on top of the others, without showing it. This run finds the rows as `assumed` leaves them. */
+  async run(action: Action, assumed: readonly RowChange[] = []): Promise<DraftRun> {
     const run = new DraftRun(this.#catalog.tables);
-    for (const { context, id } of hidden) run.hide(context, id);
+    for (const change of assumed) run.assume(change);
     const known = this.#catalog.workOf(action);
     const work = known && guarded(action, known, this.#isRejected);
     if (!work) run.failure = { error: notLocal(action.group) };
@@ -58,7 +63,7 @@ export class Overlay {
     }
     const written = Array.from(changes, ([name, { context, id, before }]) => {
       const by = before && this.#creators.get(name);
-      const creation = before ? (creationsOf(before)[0] ?? '') : null;
+      const creation = before && !this.#ensured.has(name) ? (creationsOf(before)[0] ?? '') : null;
       return { collection: context.name, id, creation, ...(by !== undefined && { by }) };
     });
     const others = new Map(parents.map(row => [rowName(row.collection, row.id), row]));
@@ -71,12 +76,39 @@ export class Overlay {
     ];
   }
 
+  /**
+   * The names of the rows that a new action creates if they are missing, on the way to other writes. With such a row in
+   * place, it has the same result and writes the same other rows. An action that writes nothing else may be a claim.
+   */
+  async ensuredBy(action: Action, run: DraftRun): Promise<string[]> {
+    const created = run.written.filter(one => !one.before && run.hasGot(one.context, one.id));
+    if (run.failure || !created[0]) return [];
+    const areEnsured = async (rows: readonly RowChange[]): Promise<boolean> => {
+      const names = new Set(rows.map(nameOf));
+      const others = run.written.map(nameOf).filter(name => !names.has(name));
+      if (others.length === 0) return false;
+      const { failure, result, written } = await this.run(action, rows);
+      return !failure && isSameValue([result, written.map(nameOf)], [run.result, others]);
+    };
+    if (await areEnsured(created)) return created.map(nameOf);
+    const ensured: string[] = [];
+    for (const row of created[1] ? created.slice(0, ENSURED_TRIAL_COUNT_MAX) : []) {
+      if (await areEnsured([row])) ensured.push(nameOf(row));
+    }
+    return ensured;
+  }
+
   show(action: Action, run: DraftRun): void {
     this.#runs.set(idOf(action), run);
     run.show();
+    const ensures = new Set(action.ensures);
     for (const change of run.failure ? [] : run.written) {
-      if (!change.before && change.after) this.#creators.set(nameOf(change), idOf(action));
       this.#noteMoves(change, idOf(action));
+      if (change.before || !change.after) continue;
+      const name = nameOf(change);
+      this.#creators.set(name, idOf(action));
+      if (ensures.has(name)) this.#ensured.add(name);
+      else this.#ensured.delete(name);
     }
   }
 
@@ -107,6 +139,7 @@ export class Overlay {
     if (!isAppended) {
       this.#runs = new Map();
       this.#creators.clear();
+      this.#ensured.clear();
       this.#moved.clear();
       for (const table of this.#catalog.tables.values()) table.clearPending();
     }
@@ -145,7 +178,10 @@ export class Overlay {
       ({ context, id, before, after }) => before && after && run.hasGot(context, id),
     );
     if (read.length === 0) return [];
-    const { written } = await this.run(action, read);
+    const { written } = await this.run(
+      action,
+      read.map(change => ({ ...change, after: undefined })),
+    );
     const created = new Set(written.filter(({ before, after }) => !before && after).map(nameOf));
     return read.map(nameOf).filter(name => created.has(name));
   }

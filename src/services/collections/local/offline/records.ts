@@ -46,6 +46,8 @@ export const actionSchema = v.object({
   byteCount: count,
   /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
   seen: v.exactOptional(v.array(seenRowSchema)),
+  /** The names of the rows that it creates only if they are missing. Later edits work with any row under such a key. */
+  ensures: v.exactOptional(v.array(v.string())),
   /** The creation id of the rows that it creates, unless that is its own id. */
   creation: v.exactOptional(v.string()),
   /** For a named action that can be undone: the hash of the rows that its first run has deleted. */
