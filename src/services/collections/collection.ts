@@ -13,7 +13,7 @@ import {
   type UntypedOptions,
 } from './collection-options.ts';
 import { isInDraft, isInLive } from './local/offline/drafting.ts';
-import { OfflineLink } from './local/offline/on-demand.ts';
+import { loadedEngine, OfflineLink } from './local/offline/on-demand.ts';
 import { pendingOf } from './local/pending-writes.ts';
 import { remoteOf } from './local/remote.ts';
 import { useRing } from './local/use-ring.ts';
@@ -167,7 +167,10 @@ export class Collection<Row, Input = Row> extends Resource {
   file(id: RowId, field: keyof Row & string, options: FileOptions = {}): Promise<Blob> {
     const row = async (signal: AbortSignal) =>
       (await this.get(id, { signal, optimistic: true, outside: true })) as StoredRow | undefined;
-    return this.#context.use(rows => rows.file({ id, field, options, row }));
+    const isPending = (): boolean =>
+      !!loadedEngine(this.#context.store)?.tables.get(this.name)?.isPending(rowKey(id)) ||
+      [...pendingOf(this.#context).writes].some(write => write.id === id);
+    return this.#context.use(rows => rows.file({ id, field, options, row, isPending }));
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */

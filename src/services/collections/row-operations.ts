@@ -5,7 +5,7 @@ import { checkId } from './model/schema/row-validator.ts';
 import type { RowCall, RowContext } from './support/backend.ts';
 import { readWhere } from './support/query-steps.ts';
 import type { Conditions, WhereOptions } from './support/query-types.ts';
-import { applyStep, stepFor, useIn, type RowUpdate } from './support/row-steps.ts';
+import { applyStep, guardedIn, stepFor, useIn, type RowUpdate } from './support/row-steps.ts';
 import type { StoreTransaction } from './support/store.ts';
 import { TransactionQuery } from './transaction-query.ts';
 import { checks } from './model/errors.ts';
@@ -33,16 +33,12 @@ export class RowOperations<Row, Input> {
   async get(id: RowId): Promise<Row | undefined> {
     checkId(id, this.#context.key);
     const row = await useIn(this.#context, this.#tx)(rows => rows.get(id));
-    return (row && this.#context.validator.guarded(row)) as Row | undefined;
+    return (row && guardedIn(this.#context, this.#tx, row)) as Row | undefined;
   }
 
   /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */
   where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): TransactionQuery<Row> {
-    return new TransactionQuery(
-      this.#context,
-      useIn(this.#context, this.#tx),
-      readWhere(conditions, scan),
-    );
+    return new TransactionQuery(this.#context, this.#tx, readWhere(conditions, scan));
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */

@@ -1,9 +1,11 @@
 import type { IndexField } from './model/folded.ts';
 import type { RowPage, RowWindow } from './model/queries/row-order.ts';
-import type { RowContext, TransactionRows, Use } from './support/backend.ts';
+import type { RowContext, TransactionRows } from './support/backend.ts';
 import { readOrder, readSize } from './support/query-steps.ts';
 import type { Page, PageOptions, QueryOptions } from './support/query-types.ts';
 import { unlessOutdated } from './support/latest-version.ts';
+import { guardedIn, useIn } from './support/row-steps.ts';
+import type { StoreTransaction } from './support/store.ts';
 
 /**
  * An immutable query that is part of a transaction. The transaction commits only if each call would still return the
@@ -11,13 +13,13 @@ import { unlessOutdated } from './support/latest-version.ts';
  */
 export class TransactionQuery<Row> {
   readonly #context: RowContext;
-  readonly #use: Use<TransactionRows>;
+  readonly #tx: StoreTransaction;
   readonly #options: QueryOptions;
 
   /** Use `collection.in(tx).where` to create such a query. */
-  constructor(context: RowContext, use: Use<TransactionRows>, options: QueryOptions) {
+  constructor(context: RowContext, tx: StoreTransaction, options: QueryOptions) {
     this.#context = context;
-    this.#use = use;
+    this.#tx = tx;
     this.#options = options;
   }
 
@@ -27,7 +29,7 @@ export class TransactionQuery<Row> {
     { reverse = false }: { readonly reverse?: boolean } = {},
   ): TransactionQuery<Row> {
     const order = readOrder(fields);
-    return new TransactionQuery(this.#context, this.#use, {
+    return new TransactionQuery(this.#context, this.#tx, {
       ...this.#options,
       order,
       isReversed: reverse,
@@ -59,10 +61,10 @@ export class TransactionQuery<Row> {
 
   async #find(window: RowWindow, limit: number): Promise<RowPage> {
     const page = await this.#read(rows => rows.find(this.#options, window, limit));
-    return { ...page, rows: page.rows.map(row => this.#context.validator.guarded(row)) };
+    return { ...page, rows: page.rows.map(row => guardedIn(this.#context, this.#tx, row)) };
   }
 
   async #read<T>(read: (rows: TransactionRows) => Promise<T>): Promise<T> {
-    return unlessOutdated(this.#context, this.#options, await this.#use(read));
+    return unlessOutdated(this.#context, this.#options, await useIn(this.#context, this.#tx)(read));
   }
 }

@@ -18,6 +18,7 @@ import type { Dialer } from '../channels/channel.ts';
 import { AccessError, checks } from '../errors.ts';
 import { Groups } from '../groups.ts';
 import { People } from '../people.ts';
+import type { Answer, Call } from '../protocol/frames.ts';
 import { VISITOR, type User } from '../protocol/levels.ts';
 import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
 import { FilesOnDemand, type ClientFiles } from './client-files.ts';
@@ -136,14 +137,15 @@ export class Client extends Resource {
     this.people = new People((call, options) => {
       // A repetition of the other calls changes nothing.
       const needsNonce = call.type === 'invite' || call.type === 'setLevel';
-      return connection.call(
-        needsNonce ? { ...call, nonce: randomHex(environment, 16) } : call,
-        options,
-      );
+      const sent = needsNonce ? { ...call, nonce: randomHex(environment, 16) } : call;
+      const isOwn = 'id' in call && (call.id === device || call.id === this.#user.id);
+      return isOwn ? this.#callAfterEdits(sent, options) : connection.call(sent, options);
     });
-    this.groups = new Groups((call, options) =>
-      connection.call({ type: 'groups', call, nonce: randomHex(environment, 16) }, options),
-    );
+    this.groups = new Groups((call, options) => {
+      const sent = { type: 'groups', call, nonce: randomHex(environment, 16) } as const;
+      const isOwn = call.type === 'leave' || ('person' in call && call.person === this.#user.id);
+      return isOwn ? this.#callAfterEdits(sent, options) : connection.call(sent, options);
+    });
     this.#files = new FilesOnDemand(this, connection);
     this.files = this.#files.calls;
     this.#parts = parts;
@@ -272,6 +274,17 @@ export class Client extends Resource {
   /** Rejects with `unsupported`: define an action instead. */
   async transaction(): Promise<never> {
     throw unsupported('transactions');
+  }
+
+  /** For a call that can take rights from this user, which the pending edits may need. */
+  async #callAfterEdits(call: Call, options: WaitOptions): Promise<Answer> {
+    const { signal, timeoutMs } = checks.wait(options);
+    const startMs = this.environment.now();
+    const limitMs = (timeoutMs ?? Infinity) / 2;
+    await sendLastEdits(this, this.#connection, { signal, force: true, limitMs });
+    const spentMs = Math.floor(this.environment.now() - startMs);
+    const restMs = timeoutMs && Math.max(timeoutMs - spentMs, 1);
+    return this.#connection.call(call, { signal, timeoutMs: restMs });
   }
 
   #onChange(): void {

@@ -2,13 +2,14 @@ import { Deferred, withTimeout } from '../../../kit/waiting.ts';
 import type { PartitionStore, PendingAction } from '../../collections/index.ts';
 import { withEngine } from '../../collections/remote/client-side.ts';
 import { AccessError } from '../errors.ts';
+import type { ClientFiles } from './client-files.ts';
 import type { Connection } from './connection.ts';
 
-/** The wait ends when no edit was decided for this long. */
+/** The wait ends when no edit was decided, and no piece of a file was sent, for this long. */
 const STALL_MS = 10_000;
 
 interface Terms {
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignal | undefined;
   /** Whether to go on if the outbox cannot be read, as after `close` or with a damaged record. */
   readonly force: boolean;
   readonly limitMs: number;
@@ -16,7 +17,7 @@ interface Terms {
 
 /** Sends the pending edits while that makes progress. Returns the rejected ones, and those still pending. */
 export async function sendLastEdits(
-  store: PartitionStore,
+  store: PartitionStore & { readonly files: ClientFiles },
   connection: Connection,
   { signal, force, limitMs }: Terms,
 ): Promise<PendingAction[]> {
@@ -41,14 +42,31 @@ export async function sendLastEdits(
     await connection.reach();
     await engine.flush(late);
   };
-  let state = await read();
-  for (let count = Infinity; state.pending.length > 0 && state.pending.length < count;) {
-    const timeoutMs = Math.floor(Math.min(STALL_MS, endMs - environment.now()));
-    if (timeoutMs <= 0) break;
-    count = state.pending.length;
-    // The state tells the outcome.
-    await Promise.allSettled([withTimeout(environment, { signal, timeoutMs }, AccessError, flush)]);
-    state = await read();
+  const sentBytesOf = new Map<string, number>();
+  let hasProgress = true;
+  const stop = store.files.observe(uploads => {
+    for (const { id, sentBytes } of uploads) {
+      if (sentBytes <= (sentBytesOf.get(id) ?? 0)) continue;
+      sentBytesOf.set(id, sentBytes);
+      hasProgress = true;
+    }
+  });
+  try {
+    let state = await read();
+    while (state.pending.length > 0 && hasProgress && !signal?.aborted) {
+      const timeoutMs = Math.floor(Math.min(STALL_MS, endMs - environment.now()));
+      if (timeoutMs <= 0) break;
+      const count = state.pending.length;
+      hasProgress = false;
+      // The state tells the outcome.
+      await Promise.allSettled([
+        withTimeout(environment, { signal, timeoutMs }, AccessError, flush),
+      ]);
+      state = await read();
+      hasProgress ||= state.pending.length < count;
+    }
+    return [...state.rejected, ...state.pending];
+  } finally {
+    stop();
   }
-  return [...state.rejected, ...state.pending];
 }

@@ -27,6 +27,7 @@ export class LiveRun {
   isTorn = false;
   readonly #reads: LiveReads;
   readonly #wide: ReadonlyMap<RowContext, Read>;
+  readonly #draft = new Draft(context => this.#rowsOf(context));
   readonly #tx: LiveTransaction;
   readonly #stopped = new Deferred<undefined>();
   #snapshot: Snapshot;
@@ -42,10 +43,7 @@ export class LiveRun {
       throw reason;
     };
     const partition = (): never => abort(invalid('a live function reads only collections'));
-    const tx: StoreTransaction = Object.assign(new Draft(context => this.#rowsOf(context)), {
-      partition,
-      abort,
-    });
+    const tx: StoreTransaction = Object.assign(this.#draft, { partition, abort });
     this.#tx = tx as LiveTransaction;
   }
 
@@ -62,7 +60,7 @@ export class LiveRun {
 
   /** Reads that still wait never settle: a rejection that nothing awaits would be an unhandled one. */
   end(): void {
-    this.#isOver = true;
+    this.#isOver = this.#draft.isShown = true;
     this.#news = undefined;
   }
 

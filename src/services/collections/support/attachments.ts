@@ -21,6 +21,8 @@ export interface FileCall {
   readonly options: FileOptions;
   /** Reads the row, with its pending edits. */
   row(signal: AbortSignal): Promise<StoredRow | undefined>;
+  /** Whether the row has such edits, so that its committed file may not be the one that this tab shows. */
+  isPending(): boolean;
 }
 
 /** The person on whose behalf a transaction attaches files. */

@@ -1,6 +1,6 @@
 import { kindOf } from '../../../kit/checks.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
-import type { NewRow, RowId } from '../model/index-entry.ts';
+import type { NewRow, RowId, StoredRow } from '../model/index-entry.ts';
 import { checkId } from '../model/schema/row-validator.ts';
 import { newCreation } from '../model/values/creation.ts';
 import type { RowCall, RowContext, RowStep, TransactionRows, Use } from './backend.ts';
@@ -84,6 +84,8 @@ export async function deleteStep({ key }: RowContext, id: RowId): Promise<RowSte
 /** Stands in for a transaction while an action runs against local rows, or a live function runs. */
 export class Draft {
   readonly rowsOf: (context: RowContext) => TransactionRows;
+  /** Whether a view has the rows now. They must not throw while it is drawn. */
+  isShown = false;
 
   constructor(rowsOf: Draft['rowsOf']) {
     this.rowsOf = rowsOf;
@@ -94,6 +96,11 @@ export class Draft {
 export function useIn(context: RowContext, tx: StoreTransaction): Use<TransactionRows> {
   return async work =>
     await (tx instanceof Draft ? work(tx.rowsOf(context)) : context.use(rows => work(rows.in(tx))));
+}
+
+/** A row as the function of a transaction or a draft gets it. */
+export function guardedIn(context: RowContext, tx: StoreTransaction, row: StoredRow): StoredRow {
+  return context.validator.guarded(row, () => !(tx instanceof Draft && tx.isShown));
 }
 
 /** Applies one step in a transaction or a draft, and returns its result. */

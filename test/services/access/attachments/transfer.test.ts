@@ -48,6 +48,47 @@ describe('an attachment of a client', () => {
       expect(await digestOf(club, theirs.file('peer', 'file'))).to.equal(digest(bytesOf(5_000, 2)));
     }));
 
+  it('is replaced by the new file for a reader whose copy or download has the old one', () =>
+    withArchive(async (club, post) => {
+      const [{ shared }, files] = [openArchive(post.ring), await openFiles(post.ring)];
+      const [first, second, third] = [bytesOf(5_000), bytesOf(3_000_000, 2), bytesOf(5_000, 3)];
+      await shared.insert({ id: 'a', who: '', file: await files.add(first) });
+      const device = await Device.admit(club, post, 'reader');
+      device.bytesPerMs = 1_000;
+      await device.load(false);
+      const own = openArchive(device.client, true).shared;
+      await own.localRows();
+      const [large, small] = [await files.add(second), await files.add(third)];
+      device.cut();
+      await shared.update('a', { file: large });
+      expect(await digestOf(club, own.file('a', 'file'))).to.equal(digest(second));
+      const reading = own.file('a', 'file');
+      await club.sim.sleep(200);
+      device.cut(); // Otherwise all parts of the old file are on their way already.
+      await shared.update('a', { file: small });
+      expect(await digestOf(club, reading)).to.equal(digest(third));
+    }));
+
+  for (const way of ['leaves the group', 'removes itself', 'signs out'] as const) {
+    it(`commits over a slow line before its device ${way}`, () =>
+      withArchive(async (club, post) => {
+        const device = await Device.admit(club, post, 'writer');
+        const { id: group } = await post.gateway.groups.create();
+        await post.gateway.groups.setLevel(group, device.id, 'writer');
+        device.bytesPerMs = 50;
+        await device.load(false);
+        const { client } = device;
+        const file = await client.files.add(blobOf(1_000_000));
+        await openArchive(client).folders.get('none');
+        const written = openArchive(client).scores.insert({ id: 'a', group, file });
+        await club.sim.sleep(1);
+        if (way === 'leaves the group') await client.groups.leave(group);
+        else if (way === 'removes itself') await client.people.removeDevice(client.device);
+        else expect(await client.forget()).to.deep.equal([]);
+        expect(await openArchive(post.ring).scores.get('a')).to.deep.equal(await written);
+      }));
+  }
+
   it('says what is wrong with a call', () =>
     withArchive(async club => {
       const { client, id: who } = await club.admit('writer');

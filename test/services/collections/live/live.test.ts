@@ -107,10 +107,16 @@ describe('a live function of an old page', () => {
           return statesOf(live(store, async tx => (await cards.in(tx).get(1))!.pos));
         };
         const ofPeer = watch(peer);
-        await club.until(() => ofPeer.length > 0);
+        const cards = old(peer);
+        const rows = statesOf(live(peer, tx => cards.in(tx).where({}).all()));
+        await club.until(() => ofPeer.length > 0 && rows.length > 0);
         await renamed(post.ring).ready();
         const ofClient = watch((await club.connect()).client);
-        await club.until(() => ofPeer.length > 1 && ofClient.length > 0);
+        await club.until(() => ofPeer.length > 1 && ofClient.length > 0 && rows.length > 1);
+        expect(
+          rows.map(({ value }) => value?.[0]?.pos),
+          'as a view reads them',
+        ).to.deep.equal([3, undefined]);
         const shown = [...ofPeer, ...ofClient].map(({ value, error }) => [value, codeOf(error)]);
         expect(shown).to.deep.equal([
           [3, undefined],

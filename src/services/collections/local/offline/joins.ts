@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import type { Copy } from './copy.ts';
 import type { DiskTransaction } from './device.ts';
 import { parseRecord } from './records.ts';
 
@@ -26,6 +25,14 @@ const joinsSchema = v.object({
 
 export type Joins = v.InferOutput<typeof joinsSchema>;
 export type Reading = Joins['readings'][number];
+
+/** See `Copy`. */
+interface CopyState {
+  readonly name: string;
+  readonly revision: number;
+  readonly reading: number | null;
+  readonly unsaved: ReadonlyMap<string, unknown>;
+}
 
 export const NO_JOINS: Joins = { readings: [], joined: [] };
 
@@ -58,7 +65,7 @@ export function hasReading({ readings }: Joins, wanted: Reading): boolean {
 }
 
 /** Whether these copies in memory have all of each commit or none of it. */
-export function areOfOneMoment(joins: Joins, copies: readonly Copy[]): boolean {
+export function areOfOneMoment(joins: Joins, copies: readonly CopyState[]): boolean {
   const first = copies[0]?.reading ?? NaN;
   if (copies.length < 2 || copies.every(({ reading }) => reading === first)) return true;
   const onDisk = copies.map(({ name, revision }): Reading[number] => [name, revision]);

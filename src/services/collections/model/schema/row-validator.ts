@@ -127,8 +127,8 @@ export class RowValidator {
     return isListed || Object.hasOwn(stored, field);
   }
 
-  /** The row for code that computes a write from it. Reading a field that a later version has replaced throws `outdated`. */
-  guarded(row: StoredRow): StoredRow {
+  /** The row for code that computes from it. While `isGuarded`, reading a field that a later version has replaced throws `outdated`. */
+  guarded(row: StoredRow, isGuarded = (): boolean => true): StoredRow {
     const latest = this.#latest();
     if (!latest || latest.version <= this.version) return row;
     const copy = { ...row };
@@ -137,6 +137,7 @@ export class RowValidator {
       Object.defineProperty(copy, field, {
         configurable: true,
         get: () => {
+          if (!isGuarded()) return undefined;
           throw outdatedPage(`version ${latest.version} of the rows has no field ${field}`);
         },
         set: (value: unknown) => {
