@@ -3,7 +3,7 @@ import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, RingController, theme } from '../elements/index.ts';
 import type { Tabring } from '../index.ts';
-import { messageOf } from '../kit/errors.ts';
+import { isRetryable, messageOf } from '../kit/errors.ts';
 import { openedNames } from '../services/collections/support/opened-collections.ts';
 import type { StoredRow } from '../services/collections/model/values/stored-row.ts';
 import { describeIndexes, renderRows } from './render-rows.ts';
@@ -17,6 +17,8 @@ import {
   saveRow,
   type StoredPage,
 } from './stored-data.ts';
+
+const RETRY_MS = 2_000;
 
 interface View {
   /** The result of the last search for collections. */
@@ -79,7 +81,19 @@ export class RingData extends LitElement {
     if (ring !== this.#followed) this.#follow(ring);
     if (!ring || this.#view.page || this.#isBusy || this.#error) return;
     const [first] = this.#namesOf(ring);
-    if (first !== undefined) void this.#run(() => this.#read(ring, first));
+    if (first !== undefined) void this.#run(() => this.#readFirst(ring, first));
+  }
+
+  /** No user has asked for this read, so the element repeats it until the network answers. */
+  async #readFirst(ring: Tabring, name: string): Promise<View> {
+    const generation = this.#generation;
+    return this.#read(ring, name).catch((error: unknown) => {
+      const again = (): void => {
+        if (generation === this.#generation) void this.#run(() => this.#readFirst(ring, name));
+      };
+      if (isRetryable(error)) ring.environment.after(RETRY_MS, again);
+      throw error;
+    });
   }
 
   #follow(ring: Tabring | undefined): void {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { Tabring } from '../../src/index.ts';
+import { Tabring, TabringError } from '../../src/index.ts';
 import { RingData } from '../../src/data-browser/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { until } from '../services/collections/tasks.ts';
@@ -53,6 +53,19 @@ describe('<ring-data>', () => {
     expect(all('tbody tr')).to.have.length(5);
     click('Previous');
     await shows('td', MARKUP);
+  });
+
+  it('shows the rows by itself after its first read has found no majority', async () => {
+    element.remove();
+    const partition = ring.partition.bind(ring);
+    ring.partition = () => {
+      throw new TabringError('no-majority', 'too few replicas');
+    };
+    element = document.body.appendChild(Object.assign(new RingData(), { ring }));
+    await shows('[role=alert]', 'too few replicas');
+    ring.partition = partition;
+    await shows('td', MARKUP);
+    expect(texts('[role=alert]')).to.deep.equal([]);
   });
 
   it('lists a collection that the page opens later, and does not guess its key', async () => {

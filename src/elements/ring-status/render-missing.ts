@@ -13,7 +13,8 @@ const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
 
 const DAMAGE_EFFECT = 'It cannot be read or changed, because too few intact copies are left.';
 
-const OFFLINE_EFFECT = 'Meanwhile, this page works with the data that is stored in this browser.';
+const OFFLINE_EFFECT =
+  'Meanwhile, this page has only the data that is already stored in this browser.';
 
 export type ContinueView = {
   /** The kind of continuation that is in progress. */

@@ -98,6 +98,18 @@ describe('two peers in a page', () => {
 });
 
 describe('the outbox in a page', () => {
+  it('names no ids when a constraint has refused an edit', async () => {
+    const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}`, store: 'memory' });
+    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+    const { add } = actions(ring, 'app', { add: tx => tasks.in(tx).insert(task('a')) });
+    await Promise.allSettled([add().committed, add().committed]);
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
+    await until(() => element.shadowRoot!.textContent.includes('Such an entry exists already.'));
+    element.remove();
+    await ring.leave();
+  });
+
   it('retries a rejected action and its dependent edit at the press of a button', async () => {
     const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
     const tasks = collection(ring, 'tasks', { row: TASK, offline: true });

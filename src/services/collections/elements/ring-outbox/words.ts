@@ -27,8 +27,16 @@ export function explanation({ status, lastContactMs, isDurable, pending }: Outbo
   return pending.length > 0 || isDurable ? contact + kept : contact;
 }
 
-/** The message of `depends-on-rejected` names ids, which mean nothing to the user. */
+const REASONS = new Map<unknown, string>([
+  ['duplicate', 'Such an entry exists already.'],
+  ['not-found', 'What it changes or refers to does not exist any more.'],
+  ['overlap', 'It overlaps another entry.'],
+  ['referenced', 'Other entries still refer to it.'],
+]);
+
+/** The messages of constraints and dependencies name ids, which mean nothing to the user. */
 export function describeRejection({ error }: RejectedAction): string {
+  if (error.name === 'CollectionError') return REASONS.get(error.code) ?? error.message;
   if (error.code !== 'depends-on-rejected') return error.message;
   return error.dependsOn
     ? 'It depends on an earlier change that was not saved.'
