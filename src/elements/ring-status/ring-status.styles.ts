@@ -33,10 +33,12 @@ export const styles = css`
     forced-color-adjust: none;
   }
 
-  .alone .mark {
+  .alone .mark,
+  .blocked .mark {
     background: none;
   }
 
+  .blocked .mark,
   .isolated .mark,
   .failed .mark,
   .left .mark {

@@ -98,7 +98,12 @@ export class RingStatusElement extends LitElement {
   protected override render(): TemplateResult {
     const status = this.ring?.status ?? this.#source.joinState ?? 'idle';
     const isWaiting = this.ring ? this.#isWaiting : this.#source.isWaitingForAlwaysOn;
-    return html`<p class="status ${status}" part="status" role="status" tabindex="-1">
+    return html`<p
+        class="status ${status} ${this.#missing ? 'blocked' : ''}"
+        part="status"
+        role="status"
+        tabindex="-1"
+      >
         <span class="mark" aria-hidden="true"></span>${isWaiting ? WAITING : WORDS[status]}
       </p>
       ${this.#renderMissing()}

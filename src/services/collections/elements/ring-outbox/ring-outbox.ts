@@ -130,8 +130,8 @@ export class RingOutbox extends LitElement {
       <span>
         ${this.describe(first)}
         <small
-          >This page cannot send this change. Reload it, or open the page that made the
-          change.</small
+          >This page cannot send this change. Reload it: a newer version may send it. If another
+          page has made the change, open that one.</small
         >
       </span>
       ${this.#renderButton('Discard the change', () => own.cancel(first.id))}
