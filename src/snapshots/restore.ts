@@ -57,7 +57,7 @@ type Plan = Pick<RestoreOptions, 'signal' | 'onProgress'> & {
  * afterwards, and `restoreFiles` if the snapshot has files. The whole file is verified before anything is written, and
  * a store that could not be completed is removed.
  *
- * @throws SnapshotError `exists` when this browser has data of the network; `same-network` without `replace`;
+ * @throws SnapshotError `exists` when the file is intact, but this browser has data of the network; `same-network` without `replace`;
  *   `not-a-snapshot`, `later-format`, `truncated`, `damaged`. TabringError `invalid-argument`, `unsupported`,
  *   `store-full`, `store-failed`, `aborted`. Errors of the source.
  */
@@ -66,9 +66,11 @@ export async function restore(source: SnapshotSource, options: RestoreOptions): 
   const history = historyOf(options);
   const name = checkNetwork(options.network);
   const network = (await closedNetworkOf(name, checkSecret(options.secret)))?.network ?? name;
-  if (store === undefined) await checkBrowser(network);
+  if (store === undefined) checkBrowser();
   else checks.type('store.open', checks.object('store', store).open, 'function');
   const snapshot = await scan(source, options, item => history.note(item));
+  // Only now, because the caller may answer it by deleting the data.
+  if (store === undefined) await checkEmpty(network);
   const networkId = networkIdOf(network);
   if (!replace && (networkId === snapshot.networkId || history.isFrom(networkId))) {
     const text = `the snapshot has the data of this network: restore it under another name or secret, or set replace to discard all writes since the backup`;
@@ -96,18 +98,20 @@ function historyOf({ replace, retire = [] }: RestoreOptions): History {
   return history;
 }
 
-async function checkBrowser(network: string): Promise<void> {
+function checkBrowser(): void {
   if (typeof indexedDB === 'undefined' || pageLocks() === null) {
     const text = 'restore needs a page on https or localhost, or the option store';
     throw new TabringError('unsupported', text);
   }
+}
+
+async function checkEmpty(network: string): Promise<void> {
   if (!(await isAnyPlaced(network))) return;
   const text = `this browser has data of the network: restore under another name, or call Tabring.forget with the same secret first`;
   throw new SnapshotError('exists', text);
 }
 
 async function fillNewStore(network: string, plan: Plan): Promise<Restored> {
-  await checkBrowser(network); // A tab may have joined while the file was verified.
   let restored: Restored | undefined;
   await makeStoreOf({
     network,

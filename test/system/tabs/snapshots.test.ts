@@ -42,14 +42,18 @@ describe('snapshots in real browsers', () => {
         const source = new Blob([Uint8Array.from(bytes)]);
         const options = { network: 'test', replace: true };
         const restored = await window.snapshots.restore(source, options);
-        const again = window.snapshots.restore(source, options);
-        const code = await again.catch((error: { code: string }) => error.code);
+        const again = (blob: Blob) =>
+          window.snapshots.restore(blob, options).catch((error: { code: string }) => error.code);
+        const codes = [
+          await again(source),
+          await again(new Blob(['a wrong file, such as a table'])),
+        ];
         window.ring = await window.Tabring.join({ network: 'test', signaling, role: 'always-on' });
-        return { lineage: restored.lineage, second: code };
+        return { lineage: restored.lineage, second: codes };
       },
       [file, lab.signaling.url] as const,
     );
-    assert.equal(second, 'exists');
+    assert.deepEqual(second, ['exists', 'not-a-snapshot']);
     return { tab, lineage };
   }
 
