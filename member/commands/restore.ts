@@ -95,6 +95,7 @@ ${SECRET_USAGE} It need not be that of the snapshot.`,
     console.log(printable(`Restored into ${data}, as the lineage ${lineage} of "${network}".`));
     const space = snapshot.fileCount > 0 ? ', and with --space to serve its files' : '';
     console.log(`Start the always-on peer with this folder${space}.`);
+    console.log('A gateway then waits until you have reviewed the people and called its resume().');
     checkComplete(snapshot);
   },
 };

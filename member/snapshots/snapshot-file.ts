@@ -94,7 +94,7 @@ export class SnapshotFile {
 /** One line about a snapshot, safe for a terminal. */
 export function describeSnapshot(summary: SnapshotSummary): string {
   const { network, takenAtMs, itemCount, hasFiles, fileCount, bytes } = summary;
-  const files = hasFiles ? counted(fileCount, 'file') : 'without files';
+  const files = hasFiles ? counted(fileCount, 'file') : 'WITHOUT files and attachments';
   return printable(
     `snapshot of "${network}" at ${timeText(takenAtMs)}: ${counted(itemCount, 'item')}, ${files}, ${sizeText(bytes)}`,
   );

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
@@ -102,8 +103,15 @@ describe('a gateway in tabring-member', () => {
   let member: Run;
   let port = '0';
 
-  function startMember(): void {
-    member = operator.run(start.replace('peer/', `${project}/peer/`).replace('9001', port));
+  function startMember(more = ''): void {
+    member = operator.run(start.replace('peer/', `${project}/peer/`).replace('9001', port) + more);
+  }
+
+  function bundlePeer(): void {
+    execFileSync(join(project, 'node_modules/esbuild/bin/esbuild'), bundle.split(' '), {
+      cwd: project,
+      stdio: 'pipe',
+    });
   }
 
   function node(file: string): Run {
@@ -113,10 +121,7 @@ describe('a gateway in tabring-member', () => {
   }
 
   before(async () => {
-    execFileSync(join(project, 'node_modules/esbuild/bin/esbuild'), bundle.split(' '), {
-      cwd: project,
-      stdio: 'pipe',
-    });
+    bundlePeer();
     operator = new Operator(lab.signaling.url, 'the secret of the always-on peer');
     startMember();
     const said = async (pattern: RegExp): Promise<string> => (await member.said(pattern))[1] ?? '';
@@ -142,5 +147,20 @@ describe('a gateway in tabring-member', () => {
 
   it('lets a server admit the devices of its accounts', IN_TIME, async () => {
     await node('accounts.js').ends(0, /^denied,1,0\n$/);
+  });
+
+  it('serves again after a restore, once the people are reviewed', IN_TIME, async () => {
+    await operator.run('backup --network club --out club.tabring').ends(0, /WITHOUT files/);
+    await member.stop();
+    const restore = 'restore club.tabring --network club --data restored --replace --yes';
+    await operator.run(restore).ends(0, /reviewed the people/);
+    startMember(' --data restored');
+    const [, id] = await member.said(/review: (\S+) .*admin/);
+    await member.stop();
+    writeFileSync(join(project, 'peer.js'), peer.replace("REVIEWED = ''", `REVIEWED = '${id}'`));
+    bundlePeer();
+    startMember(' --data restored');
+    await member.said(/address:/);
+    await node('script.js').ends(0, /^3 notes\n$/);
   });
 });

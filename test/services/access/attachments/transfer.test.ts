@@ -138,6 +138,24 @@ describe('an attachment of a client', () => {
       await club.until(() => savedKeys(device).length === 0);
     }));
 
+  it('is read offline while reads of other files wait for a gateway', () =>
+    withArchive(async (club, post) => {
+      const device = await Device.admit(club, post, 'writer');
+      const { shared } = openArchive(device.client, true);
+      const insert = async (id: string, seed: number) =>
+        shared.insert({ id, who: device.id, file: await device.client.files.add(blobOf(9, seed)) });
+      await insert('old', 1);
+      await club.until(() => savedKeys(device).length === 0);
+      device.post = null;
+      device.cut();
+      await insert('new', 2);
+      const others = Array.from({ length: 4 }, () => codeOf(shared.file('old', 'file')));
+      await club.sim.sleep(100);
+      const own = shared.file('new', 'file', { timeoutMs: 1_000 });
+      expect(await digestOf(club, own)).to.equal(digest(bytesOf(9, 2)));
+      expect(await Promise.all(others)).to.deep.equal(Array<string>(4).fill('unreachable'));
+    }));
+
   it('stays on the device if it was added twice, and is refused there if it is malformed', () =>
     withArchive(async (club, post) => {
       const device = await Device.admit(club, post, 'writer');

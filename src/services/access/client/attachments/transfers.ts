@@ -70,7 +70,9 @@ export class Transfers {
     const header = await this.#saved.header(file.id);
     const parts: Blob[] = [];
     const [first, last] = [Math.floor(from / WINDOW_BYTES), Math.ceil(to / WINDOW_BYTES)];
-    await inOrder(first, last, this.#windows, range.signal, async (index, signal) => {
+    // A file on this device must not wait behind downloads, which may wait for a gateway.
+    const places = header ? new Semaphore(WINDOWS_AT_ONCE) : this.#windows;
+    await inOrder(first, last, places, range.signal, async (index, signal) => {
       const window = {
         from: Math.max(from, index * WINDOW_BYTES),
         to: Math.min(to, (index + 1) * WINDOW_BYTES),
