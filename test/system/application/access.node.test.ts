@@ -155,9 +155,12 @@ describe('a gateway in tabring-member', () => {
     const restore = 'restore club.tabring --network club --data restored --replace --yes';
     await operator.run(restore).ends(0, /reviewed the people/);
     startMember(' --data restored');
-    const [, id] = await member.said(/review: (\S+) .*admin/);
+    const [, time] = await member.said(/review: (\d+) .*admin/);
     await member.stop();
-    writeFileSync(join(project, 'peer.js'), peer.replace("REVIEWED = ''", `REVIEWED = '${id}'`));
+    writeFileSync(
+      join(project, 'peer.js'),
+      peer.replace('REVIEWED_AT = 0', `REVIEWED_AT = ${time}`),
+    );
     bundlePeer();
     startMember(' --data restored');
     await member.said(/address:/);
