@@ -1,6 +1,7 @@
 import { bulk, exportRows, restore, undo, type Export } from './bulk.ts';
 import { endOf, Judge, show, type End } from './judge.ts';
 import { merged, newRow, outcomesOf, type Rows } from './model.ts';
+import { narrow } from './narrow.ts';
 import { isRead, QUERY_FIELDS, type Program, type Row, type Step, type StepOf } from './program.ts';
 import { read } from './reads.ts';
 import { checkConflicts, checkReady } from './reports.ts';
@@ -122,6 +123,8 @@ export class Driver {
         return race(user, this.#users[this.#users.indexOf(user) + 1] ?? this.#host, step);
       case 'interrupt':
         return interrupt(user, step);
+      case 'narrow':
+        return narrow(user, this.#host, step);
       case 'merge':
         return this.#merge(step.rows);
       case 'observe':

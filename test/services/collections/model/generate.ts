@@ -202,6 +202,11 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const reconnect = typed('reconnect');
   const away = several(weighted([8, writes], [2, reads], [1, cancel], [1, wait]), 1, 5);
   const view = record({ query: queries, size: maybe(40, constant(2)), optimistic: maybe(50, yes) });
+  const join = typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) });
+  const both = fc.tuple(listIds, notes).map(([list, note]) => ({
+    type: 'transaction',
+    operations: [list, 'a'].map(id => ({ type: 'put', row: { id, note } })),
+  }));
   const calls = {
     groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
     undo: row(
@@ -241,7 +246,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     ),
     views: one(typed('observe', { view }), typed('rest')),
     lives: row(
-      typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) }),
+      join,
       several(elsewhere(fc.oneof(group(), writes)), 1, 4),
     ),
   };
@@ -265,6 +270,12 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       maybe(60, row(elsewhere(removal), typed('retry'))),
     ).map(steps => focused(steps, 'a')),
     cancellations: row(disconnect, writes, maybe(70, wait), cancel, maybe(50, wait), reconnect),
+    narrowPages: row(
+      typed('narrow', { only: pick('lists', 'items'), write: both, stays: maybe(30, yes) }),
+      join,
+      several(fc.oneof(writes, reads), 0, 2),
+      maybe(80, reconnect),
+    ),
     interruptions: one(
       typed('reload'),
       typed('interrupt', {
@@ -289,7 +300,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   };
   return {
     start: several(typed('put', { row: items }), 2, 4),
-    joins: one(typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) })),
+    joins: one(join),
     basic: one(rowWrites, reads),
     calls,
     events,

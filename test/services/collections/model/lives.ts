@@ -6,6 +6,8 @@ import { Difference, type Tab, type Tabs } from './tabs.ts';
 /** A live function of a tab, which is that of `Page.live`, and the values that it has shown since the last check. */
 export class LiveJoin {
   readonly query: Query;
+  /** Whether it has had a value, in any page. */
+  hasJoined = false;
   readonly #tab: Tab;
   readonly #judge: Judge;
   #state: unknown = null;
@@ -31,6 +33,7 @@ export class LiveJoin {
     page.live(this.query, state => {
       if (page !== this.#tab.page) return;
       this.#state = state;
+      this.hasJoined ||= Array.isArray(state);
       if (this.#from !== null && !(state instanceof Error)) this.#shown.push(state);
     });
   }
@@ -59,13 +62,14 @@ export class LiveJoin {
     }
   }
 
-  /** `rows` are those that the tab shows. */
-  async checkAtRest(rows: Rows, tabs: Tabs): Promise<void> {
+  /** `rows` are those that the tab shows. With `mayFail`, the function may wait for a connection instead. */
+  async checkAtRest(rows: Rows, tabs: Tabs, { mayFail = false } = {}): Promise<void> {
     const [tab, { deployment, history }] = [this.#tab, this.#judge];
     const excuses = deployment.excuses({ type: 'all', query: this.query }, tab.page.release, rows);
     const isRight = (): boolean => {
       const state = this.#state as Error & { code: string };
       if (!(state instanceof Error)) return this.#fits(rows, state);
+      if (mayFail && state.code === 'incomplete') return true;
       return state.code !== 'index-building' && excuses.includes(state.code);
     };
     if (!(await tabs.eventually(isRight))) {
@@ -73,7 +77,7 @@ export class LiveJoin {
       throw new Difference('live stays wrong', details);
     }
     this.checkShown();
-    this.#judge.count('live');
+    this.#judge.count(mayFail && this.#state instanceof Error ? 'refused join' : 'live');
     // An upgrade rewrites rows one by one.
     this.#from = tab.isCut || deployment.hasBegun ? null : (this.#from ?? history.length - 1);
   }

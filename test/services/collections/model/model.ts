@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { A_DATE, INFINITY, UNDEFINED } from './program.ts';
-import type { Id, Operation, Query, Read, Row, Rules, Schema, Write } from './program.ts';
+import type { Id, Name, Operation, Query, Read, Row, Rules, Schema, Write } from './program.ts';
 
 /** `origins` name the calls that have created the row. They tell it from another row with the same key. */
 export type Entry = { readonly row: Row; readonly origins: readonly string[] };
@@ -43,6 +43,7 @@ function refuseIf(codes: readonly string[]): void {
 }
 
 export const isItem = (id: Id): boolean => typeof id === 'string';
+export const nameOf = (id: Id): Name => (isItem(id) ? 'items' : 'lists');
 export const itemsOf = (rows: Rows): Row[] =>
   Array.from(rows.values(), ({ row }) => row).filter(({ id }) => isItem(id));
 

@@ -17,6 +17,7 @@ import {
   type Group,
   type Id,
   type Mode,
+  type Name,
   type Query,
   type Read,
   type Release,
@@ -41,6 +42,8 @@ export interface PageOptions {
   readonly schema: Schema;
   readonly mode: Mode;
   readonly release: Release;
+  /** The other collection is opened when it is first used. */
+  readonly only?: Name | undefined;
   onError(error: unknown): void;
   /** A run of the action with this token has got this id. */
   onId(token: string, id: string): void;
@@ -123,15 +126,15 @@ const byId = <Found extends Fields>(rows: readonly Found[]): Found[] =>
 export class Page {
   readonly store: Store;
   readonly release: Release;
-  readonly lists: Table;
-  readonly items: Table;
   readonly undo: library.UndoManager | null;
   readonly #schema: Schema;
+  readonly #open: (name: Name) => Table;
+  readonly #tables: Partial<Record<Name, Table>> = {};
   readonly #indexed: readonly string[];
   /** The newest version comes last. */
   readonly #actions: ((group: Group & { token: string }) => ActionCall)[];
 
-  constructor(store: Store, { schema, mode, release, onError, onId }: PageOptions) {
+  constructor(store: Store, { schema, mode, release, only, onError, onId }: PageOptions) {
     this.store = store;
     this.release = release;
     this.#schema = schema;
@@ -149,15 +152,18 @@ export class Page {
     ].filter(field => field !== undefined);
     const { object, key, text } = validatorsOf(schema);
     const common = { offline: mode.startsWith('offline'), onError };
-    const open = (name: string, options: object) =>
-      collection<Fields>(store, name, { ...common, ...options });
-    this.lists = open('lists', { row: object({ id: key, note: text }) });
-    this.items = open('items', {
-      ...this.#rowOptions(),
-      ...this.#ruleOptions(),
-      indexes: Object.fromEntries(declared.map(by => [by, this.#indexFields(by)])),
-      search: [this.#name('note')],
-    });
+    const options = {
+      lists: () => ({ row: object({ id: key, note: text }) }),
+      items: (): object => ({
+        ...this.#rowOptions(),
+        ...this.#ruleOptions(),
+        indexes: Object.fromEntries(declared.map(by => [by, this.#indexFields(by)])),
+        search: [this.#name('note')],
+      }),
+    };
+    this.#open = name =>
+      (this.#tables[name] ??= collection<Fields>(store, name, { ...common, ...options[name]() }));
+    for (const name of only ? [only] : (['lists', 'items'] as const)) this.#open(name);
     // A gateway runs the actions of former releases, so a client need not define them.
     const isClient = mode.endsWith('client');
     const versions = release && schema.hasNewActions ? (isClient ? [1] : [0, 1]) : [0];
@@ -168,6 +174,14 @@ export class Page {
     this.#actions = versions.map(version => actions(store, 'all', { run }, { version }).run);
     this.undo = isClient ? null : new UndoManager(store);
     outbox(store, { onError });
+  }
+
+  get lists(): Table {
+    return this.#open('lists');
+  }
+
+  get items(): Table {
+    return this.#open('items');
   }
 
   get permissions(): Rule[] {
@@ -228,6 +242,12 @@ export class Page {
       after = page.end;
     }
     return shown(rows);
+  }
+
+  /** The rows of the local copies, in the order of their keys. */
+  async copied(names: readonly Name[] = ['lists', 'items']): Promise<Row[]> {
+    const all = await Promise.all(names.map(name => this.#open(name).localRows()));
+    return byId(all.flat()).map(row => this.shown(row));
   }
 
   export(isCsv = false): Promise<Blob> {

@@ -4,6 +4,7 @@
  * There are two collections. A row with a number as its key is in `lists`, and one with a string in `items`.
  */
 
+export type Name = 'lists' | 'items';
 export type Id = string | number;
 export type Row = { readonly id: Id } & Readonly<Record<string, unknown>>;
 
@@ -139,6 +140,11 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
     }
   /** `upgrade` loads release 1. */
   | { readonly type: 'reload' | 'upgrade' }
+  /**
+   * An offline tab loads a page that opens one collection, and tab 0 writes. The tab is disconnected, and opens the other
+   * collection too: in a new page, unless it `stays`.
+   */
+  | { readonly type: 'narrow'; readonly only: Name; readonly write: Write; readonly stays?: boolean }
   /** A client loads release 1 before its gateway does, and puts this row. */
   | { readonly type: 'ahead'; readonly row: Row }
   /** A second network with these rows merges with the first. */
@@ -172,7 +178,7 @@ export interface Program {
 
 /** The properties that shrinking must leave in place. */
 export const REQUIRED = new Set(
-  'seed schema modes steps type id row rows operations query by write writes other view ms'.split(
+  'seed schema modes steps type id row rows operations query by write writes other only view ms'.split(
     ' ',
   ),
 );

@@ -5,7 +5,7 @@ import { outbox, type Outbox } from '../../../../src/services/collections/index.
 import { Simulation } from '../../../../src/simulation/index.ts';
 import { simulatedDevice, type SimulatedDevice } from '../../../../src/testing/simulation/index.ts';
 import { Page, type Store } from './page.ts';
-import type { Mode, Program, Release } from './program.ts';
+import type { Mode, Name, Program, Release } from './program.ts';
 
 /** A gateway also reports the errors with which the rows refuse an action. */
 const ACTION_CODES = new Set<unknown>([
@@ -56,6 +56,12 @@ export class Tab {
   get outbox(): Outbox {
     return outbox(this.page.store);
   }
+}
+
+export interface Loading {
+  readonly crashes?: boolean;
+  /** The new page opens only this collection. */
+  readonly only?: Name;
 }
 
 /** The simulated browsers of a program, and what can happen to them. */
@@ -140,9 +146,9 @@ export class Tabs {
     if (tab.isOffline) await this.until('the outbox is online', isOnline);
   }
 
-  async reload(tab: Tab, release: Release, { crashes = false } = {}): Promise<void> {
+  async reload(tab: Tab, release: Release, { crashes, only }: Loading): Promise<void> {
     if (crashes && !tab.device) this.sim.crash(tab.ring);
-    await this.#load(tab, await (tab.device?.reload() ?? this.sim.reload(tab.ring)), release);
+    await this.#load(tab, await (tab.device?.reload() ?? this.sim.reload(tab.ring)), release, only);
     for (const one of tab === this.host ? this.all : [tab]) {
       if (one !== tab && !one.isCut) {
         // The simulated link to the former gateway would stay silent for 10 s, where a socket closes at once.
@@ -194,7 +200,7 @@ export class Tabs {
     else this.sim.heal();
   }
 
-  async #load(tab: Tab, store: Store, release: Release): Promise<void> {
+  async #load(tab: Tab, store: Store, release: Release, only?: Name): Promise<void> {
     const onError = (error: unknown): void => void this.errors.push(error);
     const onId = (token: string, id: string): void => {
       const isRight = this.#ids.has(token)
@@ -207,6 +213,7 @@ export class Tabs {
       schema: this.#program.schema,
       mode: tab.mode,
       release,
+      only,
       onError,
       onId,
     });

@@ -11,9 +11,9 @@ import {
   withPending,
   type Edit,
 } from './model-edits.ts';
-import { outcomesOf, type Change, type Outcome, type Rows } from './model.ts';
-import type { Query, Release, Row, Style, View, Write } from './program.ts';
-import { Difference, type Tab, type Tabs } from './tabs.ts';
+import { nameOf, outcomesOf, type Change, type Outcome, type Rows } from './model.ts';
+import type { Name, Query, Release, Row, Style, View, Write } from './program.ts';
+import { Difference, type Loading, type Tab, type Tabs } from './tabs.ts';
 
 /** News of a commit reach a connected tab within this time, even if they leave its rows looking the same. */
 const NEWS_MS = 300;
@@ -40,12 +40,14 @@ export class User {
   readonly tabs: Tabs;
   readonly judge: Judge;
   readonly lives: LiveJoin[] = [];
+  /** The committed rows when the tab was disconnected. */
+  copy: Rows = new Map();
+  /** While a disconnected tab has copies that were not read together: the rows that a join may show in place of an error. */
+  unjoined: Rows | null = null;
   /** Of the last write, if that was an action. */
   committed: Promise<unknown> | undefined;
   readonly #host: User;
   readonly #views = new Map<View, readonly Row[] | Error | null>();
-  /** The committed rows when the tab was disconnected. */
-  #copy: Rows = new Map();
   #pending: Saved[] = [];
   #rejected: Saved[] = [];
   #endPage!: (end: null) => void;
@@ -68,12 +70,12 @@ export class User {
   }
 
   /** The rows that the tab shows at rest. */
-  rows({ optimistic = true } = {}): Rows {
+  rows({ optimistic = true, copy = this.copy } = {}): Rows {
     if (!this.tab.isCut) return this.judge.rows;
     const shown = this.#pending.filter(({ isCancelled }) => optimistic && !isCancelled);
     const gone = [...this.#rejected, ...this.#pending.filter(({ isCancelled }) => isCancelled)];
     const edits = shown.map(({ edit }) => edit);
-    return withPending(this.#copy, edits, this.#terms, new Set(gone.map(({ edit }) => edit.name)));
+    return withPending(copy, edits, this.#terms, new Set(gone.map(({ edit }) => edit.name)));
   }
 
   /** Local rows know one owner of each unique value. Once two rows have shared one, they may miss a duplicate. */
@@ -179,36 +181,34 @@ export class User {
   }
 
   /** Waits until the tab's local copies have the committed rows. */
-  async catchUp(): Promise<void> {
+  async catchUp(only?: Name): Promise<void> {
     if (this.tab.isCut || !this.judge.behind.delete(this.tab)) return;
     await this.tabs.sim.sleep(NEWS_MS);
-    const { page } = this.tab;
-    const expected = allRowsOf(this.judge.rows);
+    const expected = allRowsOf(this.rows()).filter(({ id }) => (only ?? nameOf(id)) === nameOf(id));
     let got: unknown;
-    const isCurrent = async (): Promise<boolean> => {
-      const lists = (await page.lists.localRows()).toSorted(
-        (a, b) => Number(a['id']) - Number(b['id']),
-      );
-      got = [...lists, ...((await page.read({ type: 'localRows' })) as Row[])];
-      return isSameFor(this.tab, expected, got);
-    };
+    const isCurrent = async (): Promise<boolean> =>
+      isSameFor(this.tab, expected, (got = await this.tab.page.copied(only && [only])));
     if (await this.tabs.eventually(isCurrent)) return;
     const details = `${this.tab.mode}: ${show(got)}, expected ${show(expected)}`;
     throw new Difference('a local copy stays wrong', details);
   }
 
   /** A client's gateway gets a new release first, unless `isAlone` is set. */
-  async reload(release: Release, { crashes = false, isAlone = false } = {}): Promise<void> {
-    if (this.tab.device && this.#host.release < release && !isAlone) {
+  async reload(release: Release, options: Loading & { isAlone?: boolean } = {}): Promise<void> {
+    if (this.tab.device && this.#host.release < release && !options.isAlone) {
       await this.#host.reload(release);
     }
     this.judge.deployment.hasBegun ||= release === 1;
     this.judge.deployment.note(this.judge.rows);
-    await this.tabs.reload(this.tab, release, { crashes });
+    await this.tabs.reload(this.tab, release, options);
     this.#endPage(null);
     this.#pageEnd = new Promise(resolve => (this.#endPage = resolve));
     [this.done, this.undone] = [[], []];
     this.judge.behind.add(this.tab);
+    if (!options.only) this.openViews();
+  }
+
+  openViews(): void {
     for (const view of this.#views.keys()) this.observe(view);
     for (const one of this.lives) one.open();
   }
@@ -224,7 +224,9 @@ export class User {
     const { tab } = this;
     if (lives.length === 0 || (tab.isCut && !tab.isOffline) || !this.isKnown) return;
     await this.tabs.sim.sleep(NEWS_MS);
-    for (const one of lives) await one.checkAtRest(this.rows(), this.tabs);
+    const unjoined = tab.isCut ? this.unjoined : null;
+    const rows = this.rows({ copy: unjoined ?? this.copy });
+    for (const one of lives) await one.checkAtRest(rows, this.tabs, { mayFail: unjoined !== null });
   }
 
   observe(view: View): void {
@@ -253,7 +255,7 @@ export class User {
   }
 
   disconnect(): void {
-    this.#copy = this.judge.rows;
+    [this.copy, this.unjoined] = [this.judge.rows, null];
     this.tabs.cut(this.tab);
   }
 
