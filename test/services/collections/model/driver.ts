@@ -1,4 +1,5 @@
 import { bulk, exportRows, restore, undo, type Export } from './bulk.ts';
+import { addFiles, readFile } from './files.ts';
 import { endOf, Judge, show, type End } from './judge.ts';
 import { merged, newRow, outcomesOf, type Rows } from './model.ts';
 import { narrow } from './narrow.ts';
@@ -62,6 +63,9 @@ export class Driver {
       const query = { by, room: 'hall' };
       if (this.tabs.host.page.hasIndexFor(query)) await read(this.#host, { type: 'all', query });
     }
+    for (const [id, { row }] of this.judge.rows) {
+      for (const tab of row['file'] ? this.#users.keys() : []) await this.step({ type: 'file', id, tab });
+    }
     await this.step({ type: 'rest' });
     if (this.tabs.differences[0]) throw this.tabs.differences[0];
     const { hasBegun, isUniqueInDoubt } = this.judge.deployment;
@@ -76,9 +80,12 @@ export class Driver {
     );
     // These steps commit in several transactions, whose states the model does not know.
     const isInParts = /insertAll|import|deleteAll|restore|merge|upgrade|ahead/.test(given.type);
-    const mayBePending = !isRead(given) && !/live|observe|wait|rest/.test(given.type);
-    const blurred = isInParts ? this.#users : mayBePending ? [user] : [];
+    const mayBePending = !isRead(given) && !/live|observe|wait|rest|file/.test(given.type);
+    // Edits may pass one that waits for its upload.
+    const mayPass = mayBePending && this.#program.schema.hasFiles && user.tab.device;
+    const blurred = isInParts || mayPass ? this.#users : mayBePending ? [user] : [];
     for (const one of blurred.flatMap(({ lives }) => lives)) one.suspend();
+    for (const one of given.type === 'race' ? this.#users : [user]) await addFiles(one, given);
     if (given.type === 'ahead') return this.#ahead(user, given);
     const step = user.withKnownFields(given);
     if (step.type === 'export') this.#export = await exportRows(user, step);
@@ -123,6 +130,8 @@ export class Driver {
         return race(user, this.#users[this.#users.indexOf(user) + 1] ?? this.#host, step);
       case 'interrupt':
         return interrupt(user, step);
+      case 'file':
+        return readFile(user, step);
       case 'narrow':
         return narrow(user, this.#host, step);
       case 'merge':
@@ -150,6 +159,7 @@ export class Driver {
     if (step.type === 'ready') {
       return tab.device || tab.isCut ? undefined : checkReady(this.judge, tab);
     }
+    if (step.type === 'member') return this.#member(user, step);
     if (step.type === 'rest') {
       for (const one of this.#users) await one.checkViews();
       for (const one of this.#users) await one.checkLives();
@@ -166,6 +176,14 @@ export class Driver {
       await user.send();
     } else await user.reload(step.type === 'upgrade' ? 1 : user.release);
     this.judge.count(step.type);
+  }
+
+  async #member({ tab }: User, { room = 'hall', level }: StepOf<'member'>): Promise<void> {
+    const former = tab.levels?.[room];
+    if (!tab.levels || former === level) return;
+    await this.tabs.setLevel(tab, room, level);
+    this.judge.behind.add(tab);
+    this.judge.count(`member ${former ? (level ? 'changed' : 'removed') : 'added'}`);
   }
 
   /** A page whose collections have a higher version than the gateway's would wait in `connect`. */

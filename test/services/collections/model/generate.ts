@@ -1,6 +1,6 @@
 import fc, { type Arbitrary } from 'fast-check';
-import { A_DATE, INFINITY, MODES, QUERY_FIELDS, UNDEFINED } from './program.ts';
-import type { Program, Query, Row, Schema, Step, Style } from './program.ts';
+import { A_DATE, INFINITY, MODES, QUERY_FIELDS, ROOMS, UNDEFINED } from './program.ts';
+import type { Mode, Program, Query, Row, Schema, Step, Style } from './program.ts';
 
 /*
  * Values come from small sets, so that calls meet each other. Each program uses only some kinds of steps: a program
@@ -57,6 +57,7 @@ const listIds = pick(1, 2);
 const ids = weighted<string | number>([4, itemIds], [1, listIds]);
 const codes = pick('x', 'X', 'xy', 'y');
 const rooms = pick('hall', 'hall', 'hall', 'attic');
+const files = pick('empty', 'short', 'short', 'long', 'long', 'long', 'huge');
 const notes = pick('roof', 'new roof', 'cellar');
 
 /** The hour, as a number or in one of three spellings of an ISO time. */
@@ -97,7 +98,8 @@ function valuesOf(schema: Schema, isIso: boolean) {
     const own = record<Row>({
       id: itemIds,
       code: field(weighted<unknown>([25, codes], [1, constant(7)]), 1, [null, ...blank]),
-      room: field(rooms, 1.5),
+      room: field(rooms, schema.hasGroups ? 1.9 : 1.5),
+      file: field(files, schema.hasFiles ? 1.5 : 0, [null, ...blank]),
       list: field(listIds, 1, [null, ...blank]),
       parent: field(itemIds, schema.parent ? 0.7 : 0.1, [null, ...blank]),
       price: field(pick(1, 2, 5)),
@@ -131,10 +133,10 @@ function valuesOf(schema: Schema, isIso: boolean) {
     query('price', pick(2, 5, 200, 500), { room: maybe(85, rooms) }),
     query('from', times, { room: rooms }),
   );
-  return { items: fields(50, []), patches: fields(24, [UNDEFINED]), queries };
+  return { schema, items: fields(50, []), patches: fields(24, [UNDEFINED]), queries };
 }
 
-function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
+function callsOf({ schema, items, patches, queries }: ReturnType<typeof valuesOf>) {
   const lists = record<Row>({ id: listIds, note: maybe(50, notes) });
   const rows = weighted([4, items], [1, lists]);
   const rowWrites = weighted(
@@ -155,6 +157,7 @@ function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
       type: pick('transaction', 'action'),
       operations: several(operations, 1, 3),
       deferred: maybe(25, yes),
+      room: maybe(schema.hasGroups ? 50 : 0, rooms),
       ...shape,
     });
   // Two rows trade their values, which only a deferred check allows.
@@ -185,7 +188,7 @@ function callsOf({ items, patches, queries }: ReturnType<typeof valuesOf>) {
 
 /** For each kind, short sequences of steps of one tab. */
 function kindsOf(values: ReturnType<typeof valuesOf>) {
-  const { items, queries } = values;
+  const { schema, items, queries } = values;
   const { rows, rowWrites, group, swaps, reads, writes, others } = callsOf(values);
   const one = (...steps: Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
   const row = (...parts: Arbitrary<object | undefined>[]) =>
@@ -205,7 +208,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const join = typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) });
   const both = fc.tuple(listIds, notes).map(([list, note]) => ({
     type: 'transaction',
-    operations: [list, 'a'].map(id => ({ type: 'put', row: { id, note } })),
+    operations: [{ id: list, note }, { id: 'a', room: 'hall', note }].map(row => ({ type: 'put', row })),
   }));
   const calls = {
     groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
@@ -270,12 +273,6 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       maybe(60, row(elsewhere(removal), typed('retry'))),
     ).map(steps => focused(steps, 'a')),
     cancellations: row(disconnect, writes, maybe(70, wait), cancel, maybe(50, wait), reconnect),
-    narrowPages: row(
-      typed('narrow', { only: pick('lists', 'items'), write: both, stays: maybe(30, yes) }),
-      join,
-      several(fc.oneof(writes, reads), 0, 2),
-      maybe(80, reconnect),
-    ),
     interruptions: one(
       typed('reload'),
       typed('interrupt', {
@@ -296,14 +293,43 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       reconnect,
       several(fc.oneof(writes, reads), 1, 3),
     ),
-    merges: one(typed('merge', { rows: several(rows, 1, 4) })),
+    // The files of the second network would leave with its only tab.
+    merges: one(
+      typed('merge', { rows: several(rows.map(own => ({ ...own, file: undefined })), 1, 4) }),
+    ),
   };
+  const level = maybe(65, pick('reader', 'writer', 'writer'));
+  const member = typed('member', { room: pick(...ROOMS), level });
+  const memberships = fc.oneof(
+    row(
+      maybe(50, fc.oneof(join, typed('observe', { view }))),
+      member,
+      maybe(50, elsewhere(replacement)),
+      several(fc.oneof(writes, reads), 1, 3),
+      maybe(50, typed('rest')),
+    ),
+    row(disconnect, away, member, maybe(30, typed('reload')), reconnect, maybe(40, row(member, typed('retry')))),
+  );
+  const file = typed('file', { id: itemIds, from: maybe(30, pick(2, 2_900)), to: maybe(30, constant(2_950)) });
+  const attach = record({ type: pick('put', 'put', 'update'), row: record({ id: itemIds, room: rooms, file: files }) });
+  const attachments = fc.oneof(
+    row(fc.oneof(attach, elsewhere(attach), writes), file, maybe(40, row(fc.oneof(removal, member), file))),
+    row(disconnect, attach, maybe(50, away), maybe(30, typed('reload')), file, reconnect, elsewhere(file)),
+  ).map(steps => focused(steps, 'a'));
   return {
     start: several(typed('put', { row: items }), 2, 4),
     joins: one(join),
+    narrowPages: row(
+      maybe(30, join),
+      typed('narrow', { only: pick('lists', 'items'), write: both, stays: maybe(30, yes) }),
+      join,
+      several(fc.oneof(writes, reads), 0, 2),
+      maybe(80, reconnect),
+    ),
     basic: one(rowWrites, reads),
     calls,
     events,
+    features: [...(schema.hasGroups ? [memberships] : []), ...(schema.hasFiles ? [attachments] : [])],
   };
 }
 
@@ -315,19 +341,23 @@ function focused(steps: object[], focus: string | undefined): object[] {
   ) as object[];
 }
 
-function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): Arbitrary<Step[]> {
-  const { start, joins, basic, calls, events } = kindsOf(valuesOf(schema, isIso));
-  const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: tabCount })]);
+function stepsOf(schema: Schema, { isIso, style }: Flavour, modes: readonly Mode[]): Arbitrary<Step[]> {
+  const { start, joins, narrowPages, basic, calls, events, features } = kindsOf(valuesOf(schema, isIso));
+  const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: modes.length })]);
   const styles = maybe(50, constant(style));
   const inOneTab = (sequence: Arbitrary<object[]>) =>
     fc.tuple(sequence, tabs, styles, maybe(50, itemIds)).map(([steps, tab, style, focus]) => {
       return focused(steps, focus).map(step => ({ tab, ...(style && { style }), ...step }) as Step);
     });
+  // Early, because a program with a new release skips these steps.
+  const offlineTab = 1 + modes.findIndex(mode => mode.startsWith('offline'));
+  const narrowed = narrowPages.map(steps => steps.map(step => ({ ...step, tab: offlineTab })));
   const some = (kinds: Readonly<Record<string, Arbitrary<object[]>>>, maxLength: number) =>
     fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
     const sequences = weighted(
       [7, basic],
+      ...features.map(kind => [7, kind] as const),
       ...own.map(kind => [3, kind] as const),
       ...rare.map(kind => [kind === events.merges ? 1 : 3, kind] as const),
     );
@@ -337,11 +367,12 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, tabCount: number): A
         maybe(70, inOneTab(lists)),
         start,
         maybe(35, inOneTab(joins)),
+        maybe(offlineTab > 0 ? 20 : 0, narrowed),
         several(inOneTab(sequences), 4, 12),
       )
       .map(
-        ([first = [], second, third = [], rest]) =>
-          [...first, ...second, ...third, ...rest.flat()] as Step[],
+        ([first = [], second, third = [], fourth = [], rest]) =>
+          [...first, ...second, ...third, ...fourth, ...rest.flat()] as Step[],
       );
   });
 }
@@ -353,13 +384,21 @@ const modeLists = weighted(
   ),
 );
 
-const programs = fc
-  .tuple(schemas, flavours, modeLists)
-  .chain(([schema, flavour, modes]) =>
-    stepsOf(schema, flavour, modes.length).map(steps => ({ schema, modes, steps })),
-  );
+/** Groups need a client. Their field cannot be renamed, and a unique index would have to include it. */
+function withGroups({ unique: _unique, renamed, ...schema }: Schema, [first, ...others]: Mode[]) {
+  return {
+    schema: { ...schema, hasGroups: true, ...(renamed && renamed !== 'room' && { renamed }) },
+    modes: [first!.replace('peer', 'client') as Mode, ...others],
+  };
+}
 
 export function generate(seed: number): Program {
+  const [hasGroups, hasFiles] = [seed % 5 === 1, seed % 7 === 2];
+  const programs = fc.tuple(schemas, flavours, modeLists).chain(([plain, flavour, given]) => {
+    const own = { ...plain, ...(hasFiles && { hasFiles }) };
+    const { schema, modes } = hasGroups ? withGroups(own, given) : { schema: own, modes: given };
+    return stepsOf(schema, flavour, modes).map(steps => ({ schema, modes, steps }));
+  });
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
   // Both make a program several times slower, so their share is fixed.
   const [hasReplicas, hasBallast] = [seed % 10 === 0, seed % 100 === 55];

@@ -112,7 +112,7 @@ export class Judge {
   /** Returns the outcome that has the rows of the ring. */
   async audit(outcomes: readonly Outcome[] = [{ rows: this.rows }]): Promise<Outcome> {
     const { all, host } = this.#tabs;
-    const tab = all.find(({ page, isCut }) => page.release === 1 && !isCut) ?? host;
+    const tab = all.find(one => one.page.release === 1 && !one.isCut && !one.levels) ?? host;
     const { lists, items } = tab.page;
     const stored = [...(await lists.where({}).all()), ...(await items.where({}).all())];
     const got = stored.map(row => tab.page.shown(row));

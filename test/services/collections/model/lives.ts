@@ -1,4 +1,5 @@
 import { isSameFor, show, type Judge } from './judge.ts';
+import { visible } from './model-access.ts';
 import type { Rows } from './model.ts';
 import type { Id, Query } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
@@ -49,7 +50,7 @@ export class LiveJoin {
     const { history } = this.#judge;
     for (const value of this.#shown.splice(0)) {
       const at = history.findIndex(
-        (rows, index) => index >= this.#from! && this.#fits(rows, value),
+        (rows, index) => index >= this.#from! && this.#fits(visible(rows, this.#tab.levels), value),
       );
       if (at < 0) {
         throw new Difference(
@@ -58,7 +59,7 @@ export class LiveJoin {
         );
       }
       this.#from = at;
-      this.#judge.count('live value');
+      this.#judge.count(this.#tab.levels ? 'live value of groups' : 'live value');
     }
   }
 

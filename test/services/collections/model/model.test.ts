@@ -13,7 +13,9 @@ const EXPECTED = [
   'disconnect, reconnect, reload, upgrade, merge, conflict, violation, cancel, retry, kept for a new page',
   'code duplicate, code overlap, code not-found, code referenced, code invalid-row, code invalid-argument',
   'code invalid-file, code changed, code refused, code unsupported, code outdated, code cancelled',
-  'code depends-on-rejected',
+  'code depends-on-rejected, narrow, narrow after a join, refused join',
+  'member added, member changed, member removed, code denied, denied later, view of groups, live value of groups',
+  'file of a peer, file of a client, pending file, code over-quota',
 ].flatMap(line => line.split(', '));
 
 /** Programs that have shown a fault of the library or of the model. */

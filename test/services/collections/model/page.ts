@@ -1,5 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
-import * as z from 'zod';
 import type { Tabring, Transaction } from '../../../../src/index.ts';
 import { allow, Refusal, type Rule } from '../../../../src/services/access/gateway/index.ts';
 import * as library from '../../../../src/services/collections/index.ts';
@@ -28,6 +28,8 @@ import {
   type Style,
   type View,
 } from './program.ts';
+import { reactive, styled } from './styles.ts';
+import { validatorsOf } from './validators.ts';
 
 const { actions, collection, exportFile, importFile, live, outbox, sql, UndoManager } = library;
 
@@ -42,6 +44,8 @@ export interface PageOptions {
   readonly schema: Schema;
   readonly mode: Mode;
   readonly release: Release;
+  /** What the rooms and files of a program stand for: the ids of groups, and attachments. */
+  readonly aliases: ReadonlyMap<unknown, unknown>;
   /** The other collection is opened when it is first used. */
   readonly only?: Name | undefined;
   onError(error: unknown): void;
@@ -53,67 +57,6 @@ export function rulesOf(schema: Schema, release: Release): Rules {
   const names = ['unique', 'noOverlap', 'list', 'parent'] as const;
   const declared = names.filter(name => schema[name] && (release === 1 || !schema[name].isLate));
   return Object.fromEntries(declared.map(name => [name, schema[name]]));
-}
-
-function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
-  const toCents = (euros: number): number => 100 * euros;
-  if (isZod) {
-    const price = hasTransform ? z.number().transform(toCents) : z.number();
-    const key = z.union([z.string(), z.number()]);
-    return {
-      object: (fields: Fields) => z.object(fields as z.ZodRawShape),
-      key,
-      text: z.string().nullish(),
-      value: z.union([key, z.literal(Infinity)]).nullish(),
-      price: hasDefault ? price.prefault(5) : price.optional(),
-      meta: z
-        .object({ tags: z.array(z.string()).optional(), rank: z.number().default(1) })
-        .optional(),
-      extra: z.unknown().optional(),
-      color: z.string().default('grey'),
-    };
-  }
-  const price = hasTransform ? v.pipe(v.number(), v.transform(toCents)) : v.number();
-  const key = v.union([v.string(), v.number()]);
-  return {
-    object: (fields: Fields) => v.object(fields as v.ObjectEntries),
-    key,
-    text: v.nullish(v.string()),
-    value: v.nullish(key),
-    price: hasDefault ? v.optional(price, 5) : v.optional(price),
-    meta: v.optional(
-      v.object({ tags: v.optional(v.array(v.string())), rank: v.optional(v.number(), 1) }),
-    ),
-    extra: v.optional(v.unknown()),
-    color: v.optional(v.string(), 'grey'),
-  };
-}
-
-/** Wraps a value as Vue does. Vue leaves an object alone if it is marked, cannot be extended, or has a tag of its own. */
-function reactive<T>(value: T): T {
-  const isPlain = /Object|Array/.test(Object.prototype.toString.call(value));
-  if (!isPlain || !Object.isExtensible(value) || (value as Fields)['__v_skip']) return value;
-  return new Proxy(value as object, { get: (own, key) => reactive(Reflect.get(own, key)) }) as T;
-}
-
-function overwrite(value: unknown): void {
-  if (typeof value !== 'object' || value === null) return;
-  for (const [key, part] of Object.entries(value)) {
-    overwrite(part);
-    (value as Fields)[key] = 'overwritten';
-  }
-}
-
-/** Calls `call` with a copy of the argument, in the given style. */
-function styled<Argument, Result>(
-  style: Style | undefined,
-  argument: Argument,
-  call: (argument: Argument) => Result,
-): Result {
-  const own = structuredClone(argument);
-  const result = call(style === 'reactive' ? reactive(own) : own);
-  if (style === 'changed') overwrite(own);
-  return result;
 }
 
 const byId = <Found extends Fields>(rows: readonly Found[]): Found[] =>
@@ -128,16 +71,19 @@ export class Page {
   readonly release: Release;
   readonly undo: library.UndoManager | null;
   readonly #schema: Schema;
+  readonly #aliases: PageOptions['aliases'];
   readonly #open: (name: Name) => Table;
   readonly #tables: Partial<Record<Name, Table>> = {};
   readonly #indexed: readonly string[];
   /** The newest version comes last. */
-  readonly #actions: ((group: Group & { token: string }) => ActionCall)[];
+  readonly #actions: Record<'run' | 'inRoom', (group: Group & { token: string }) => ActionCall>[];
 
-  constructor(store: Store, { schema, mode, release, only, onError, onId }: PageOptions) {
+  constructor(store: Store, { schema, mode, release, aliases, only, onError, onId }: PageOptions) {
     this.store = store;
     this.release = release;
     this.#schema = schema;
+    this.#aliases = aliases;
+    const isClient = mode.endsWith('client');
     const { unique, noOverlap, list } = rulesOf(schema, release);
     const declared = [
       ...(schema.indexes ?? []),
@@ -150,6 +96,10 @@ export class Page {
       noOverlap && 'from',
       list && 'list',
     ].filter(field => field !== undefined);
+    // The gateway needs an index that begins with the group.
+    if (isClient && schema.hasGroups) {
+      this.#indexed = this.#indexed.filter(field => !['code', 'list'].includes(field));
+    }
     const { object, key, text } = validatorsOf(schema);
     const common = { offline: mode.startsWith('offline'), onError };
     const options = {
@@ -157,7 +107,11 @@ export class Page {
       items: (): object => ({
         ...this.#rowOptions(),
         ...this.#ruleOptions(),
-        indexes: Object.fromEntries(declared.map(by => [by, this.#indexFields(by)])),
+        indexes: {
+          ...Object.fromEntries(declared.map(by => [by, this.#indexFields(by)])),
+          ...(schema.hasGroups && { room: ['room'] }),
+        },
+        ...(schema.hasFiles && { files: ['file'] }),
         search: [this.#name('note')],
       }),
     };
@@ -165,13 +119,12 @@ export class Page {
       (this.#tables[name] ??= collection<Fields>(store, name, { ...common, ...options[name]() }));
     for (const name of only ? [only] : (['lists', 'items'] as const)) this.#open(name);
     // A gateway runs the actions of former releases, so a client need not define them.
-    const isClient = mode.endsWith('client');
     const versions = release && schema.hasNewActions ? (isClient ? [1] : [0, 1]) : [0];
     const run = (tx: ActionTransaction, group: Group & { token: string }) => {
       for (const at of [1, 2]) onId(`${group.token}.${at}`, tx.id());
       return this.#run(tx, group);
     };
-    this.#actions = versions.map(version => actions(store, 'all', { run }, { version }).run);
+    this.#actions = versions.map(version => actions(store, 'all', { run, inRoom: run }, { version }));
     this.undo = isClient ? null : new UndoManager(store);
     outbox(store, { onError });
   }
@@ -186,10 +139,16 @@ export class Page {
 
   get permissions(): Rule[] {
     const all = { read: 'reader', insert: 'writer', update: 'writer', delete: 'writer' } as const;
-    const calls = this.#actions.map(run =>
-      allow(run, { call: 'writer', accepts: v.any(), returns: true }),
-    );
-    return [allow(this.lists, all), allow(this.items, all), ...calls];
+    const call = { call: 'writer', accepts: v.any(), returns: true } as const;
+    const group = this.#schema.hasGroups && { group: 'room' };
+    return [
+      allow(this.lists, all),
+      allow(this.items, { ...all, ...group }),
+      ...this.#actions.flatMap(({ run, inRoom }) => [
+        allow(run, call),
+        allow(inRoom, { ...call, ...group }),
+      ]),
+    ];
   }
 
   hasIndexFor({ by }: Query): boolean {
@@ -202,7 +161,8 @@ export class Page {
   }
 
   action(group: Group, token: string, style?: Style): ActionCall {
-    return styled(style, { ...group, token }, own => this.#actions.at(-1)!(own));
+    const call = this.#actions.at(-1)![group.room ? 'inRoom' : 'run'];
+    return styled(style, this.#real({ ...group, token }), call);
   }
 
   transaction(group: Group, style?: Style): Promise<void> {
@@ -312,10 +272,18 @@ export class Page {
     const fields = Object.entries({ ...(isNew && hasColor && { color: 'missing' }), ...row })
       .filter(([field, value]) => field !== 'color' || (isNew && value !== 'grey'))
       .map(([field, value]) => {
+        const alias = [...this.#aliases].find(([, real]) => isDeepStrictEqual(real, value));
+        if (alias) return [field, alias[0]];
         if (field === `${renamed}2`) return [renamed, value];
         return [field === renamed && isNew ? `former ${field}` : field, value];
       });
     return Object.fromEntries(fields) as Row;
+  }
+
+  /** Replaces the aliases in a part of a program. */
+  #real<Part>(part: Part): Part {
+    if (this.#aliases.size === 0) return part;
+    return JSON.parse(JSON.stringify(part, (_, own: unknown) => this.#aliases.get(own) ?? own)) as Part;
   }
 
   #name(field: string): string {
@@ -328,11 +296,12 @@ export class Page {
   }
 
   #rowOptions(): object {
-    const { renamed, hasColor } = this.#schema;
-    const { object, key, text, value, price, meta, extra, color } = validatorsOf(this.#schema);
+    const { renamed, hasColor, hasFiles } = this.#schema;
+    const { object, key, text, value, price, meta, extra, file, color } = validatorsOf(this.#schema);
     const fields = {
       ...{ id: key, code: text, room: text, note: text, price, meta, extra },
       ...{ from: value, to: value, list: value, parent: value, count: value },
+      ...(hasFiles && { file }),
       ...(this.release === 1 && hasColor && { color }),
     };
     const named = Object.entries(fields).map(([field, own]) => [this.#name(field), own]);
@@ -370,7 +339,7 @@ export class Page {
       [A_DATE, new Date(0)],
       [UNDEFINED, undefined],
     ]);
-    const fields = Object.entries(row).map(([field, value]) => [
+    const fields = Object.entries(this.#real(row)).map(([field, value]) => [
       isItem(row.id) ? this.#name(field) : field,
       special.has(value) ? special.get(value) : value,
     ]);
@@ -411,7 +380,7 @@ export class Page {
   }
 
   #query(items: Pick<Table, 'where'>, query: Query): library.Query<Fields> {
-    const { room = null, rooms, among, is, range, reverse = false } = query;
+    const { room = null, rooms, among, is, range, reverse = false } = this.#real(query);
     const [field, group] = this.#indexFields(query.by).reverse() as [string, string?];
     const bounds =
       range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;

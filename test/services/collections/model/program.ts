@@ -14,6 +14,14 @@ export type Release = 0 | 1;
 export const MODES = ['peer', 'offline peer', 'client', 'offline client'] as const;
 export type Mode = (typeof MODES)[number];
 
+export type Level = 'reader' | 'writer';
+export const ROOMS = ['hall', 'attic'] as const;
+
+/** The values of the field `file`. The ring itself stores files of up to 2 KiB. */
+export const FILE_SIZES = { empty: 0, short: 5, long: 3_000, huge: 20_001 };
+export type FileName = keyof typeof FILE_SIZES;
+export const QUOTA_BYTES = FILE_SIZES.huge - 1;
+
 /** A rule of `items`. With `isLate`, only release 1 declares it. */
 export interface Rule {
   readonly isLate?: boolean;
@@ -46,6 +54,10 @@ export interface Schema extends Rules {
   readonly hasDefault?: boolean;
   /** `price` is given in euros, and stored in cents. */
   readonly hasTransform?: boolean;
+  /** The rooms are groups. Each client begins as a writer of the hall. */
+  readonly hasGroups?: boolean;
+  /** The field `file` is an attachment. */
+  readonly hasFiles?: boolean;
   readonly indexes?: readonly QueryField[];
   /** Release 1 adds this index. */
   readonly newIndex?: QueryField;
@@ -88,6 +100,8 @@ export interface Group {
   readonly type: 'transaction' | 'action';
   readonly operations: readonly Operation[];
   readonly deferred?: boolean;
+  /** The action has a rule with `group`, and is called for this room. */
+  readonly room?: string;
   readonly isUndoable?: boolean;
 }
 
@@ -128,6 +142,9 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
     }
   | { readonly type: 'observe'; readonly view: View }
   | { readonly type: 'live'; readonly query: Query }
+  /** The gateway gives a client this level in a room, or removes it. */
+  | { readonly type: 'member'; readonly room?: string; readonly level?: Level }
+  | { readonly type: 'file'; readonly id: Id; readonly from?: number; readonly to?: number }
   | { readonly type: 'wait'; readonly ms: number }
   | { readonly type: 'disconnect'; readonly isNoticed?: boolean }
   | { readonly type: 'cancel' | 'retry'; readonly at?: number }

@@ -4,8 +4,10 @@ import { serve, type Gateway } from '../../../../src/services/access/gateway/ind
 import { outbox, type Outbox } from '../../../../src/services/collections/index.ts';
 import { Simulation } from '../../../../src/simulation/index.ts';
 import { simulatedDevice, type SimulatedDevice } from '../../../../src/testing/simulation/index.ts';
+import type { Levels } from './model-access.ts';
 import { Page, type Store } from './page.ts';
-import type { Mode, Name, Program, Release } from './program.ts';
+import { QUOTA_BYTES, ROOMS } from './program.ts';
+import type { Level, Mode, Name, Program, Release } from './program.ts';
 
 /** A gateway also reports the errors with which the rows refuse an action. */
 const ACTION_CODES = new Set<unknown>([
@@ -39,6 +41,8 @@ export class Tab {
   readonly device: SimulatedDevice | null;
   page!: Page;
   isCut = false;
+  /** As the gateway has them, also if the tab has not heard of it. */
+  levels: Levels = null;
 
   constructor(mode: Mode, sim: Simulation) {
     this.mode = mode;
@@ -74,6 +78,8 @@ export class Tabs {
   readonly errors: unknown[] = [];
   /** What a call has shown that no step waits for. */
   readonly differences: Difference[] = [];
+  /** See `PageOptions`. */
+  readonly aliases = new Map<string, unknown>();
   /** The ids that runs of actions have got, by their tokens. */
   readonly #ids = new Map<string, string>();
   readonly #program: Program;
@@ -96,11 +102,24 @@ export class Tabs {
 
   async open(): Promise<void> {
     await this.#load(this.host, await this.sim.join({ ...JOIN, role: 'always-on' }), 0);
+    const groups = this.#program.schema.hasGroups ? this.#gateway?.groups : undefined;
+    for (const label of groups ? ROOMS : []) {
+      this.aliases.set(label, (await groups!.create({ label })).id);
+    }
     for (const tab of this.all.slice(1)) {
       const client = await tab.device?.connect({ ...JOIN, address: this.#address });
       await client?.accept(await this.#gateway!.invite({ level: 'writer' }));
       await this.#load(tab, client ?? (await this.sim.join({ ...JOIN, role: 'member' })), 0);
+      if (client && groups) await this.setLevel(tab, 'hall', 'writer');
     }
+  }
+
+  /** Without a level, the client is removed from the room's group. */
+  async setLevel(tab: Tab, room: string, level: Level | undefined): Promise<void> {
+    const [{ groups }, group] = [this.#gateway!, this.aliases.get(room) as string];
+    const person = (tab.page.store as Client).user.id!;
+    await (level ? groups.setLevel(group, person, level) : groups.remove(group, person));
+    tab.levels = { ...tab.levels, [room]: level };
   }
 
   /** Polls less and less often. Returns false if the time is up. */
@@ -213,6 +232,7 @@ export class Tabs {
       schema: this.#program.schema,
       mode: tab.mode,
       release,
+      aliases: this.aliases,
       only,
       onError,
       onId,
@@ -220,6 +240,7 @@ export class Tabs {
     if (tab !== this.host || !this.all.some(({ device }) => device)) return;
     this.#gateway = await serve(tab.ring, {
       rules: tab.page.permissions,
+      fileBytes: QUOTA_BYTES,
       onError: error => {
         if (!ACTION_CODES.has((error as { code?: unknown }).code)) onError(error);
       },

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { RejectedAction } from '../../../../src/services/collections/index.ts';
 import { allRowsOf, endOf, isSameFor, show, type End, type Judge } from './judge.ts';
 import { LiveJoin } from './lives.ts';
+import { underGroups, underQuota, visible } from './model-access.ts';
 import {
   commit,
   editOf,
@@ -71,7 +72,7 @@ export class User {
 
   /** The rows that the tab shows at rest. */
   rows({ optimistic = true, copy = this.copy } = {}): Rows {
-    if (!this.tab.isCut) return this.judge.rows;
+    if (!this.tab.isCut) return visible(this.judge.rows, this.tab.levels);
     const shown = this.#pending.filter(({ isCancelled }) => optimistic && !isCancelled);
     const gone = [...this.#rejected, ...this.#pending.filter(({ isCancelled }) => isCancelled)];
     const edits = shown.map(({ edit }) => edit);
@@ -131,10 +132,14 @@ export class User {
     // The row write of an old page keeps the new field, unless it is upgraded. An action is the code of its committer.
     const isRowWrite = !('operations' in edit.write);
     const keepsColor = isRowWrite && edit.release === 0 && !deployment.isBehind(0);
-    return [...new Set([this.committer, edit.release])]
+    const variants = [...new Set([this.committer, edit.release])]
       .flatMap(release => deployment.variantsOf(release))
-      .map(terms => (keepsColor ? { ...terms, hasColor: false } : terms))
-      .flatMap(terms => forms.flatMap(form => commit(rows, form, terms, rejected)));
+      .map(terms => (keepsColor ? { ...terms, hasColor: false } : terms));
+    const access = { levels: this.tab.levels, rules: deployment.termsOf(this.committer) };
+    const outcomes = underGroups(rows, edit.write, access, own =>
+      variants.flatMap(terms => forms.flatMap(form => commit(own, form, terms, rejected))),
+    );
+    return this.tab.device ? underQuota(rows, edit.write, outcomes) : outcomes;
   }
 
   /** Makes the call. */
@@ -247,7 +252,7 @@ export class User {
         if (!(state instanceof Error)) return expected.some(one => isSameFor(tab, one, state));
         return state.code !== 'index-building' && excuses.includes(state.code);
       };
-      this.judge.count('view');
+      this.judge.count(tab.levels ? 'view of groups' : 'view');
       if (await this.tabs.eventually(isRight)) continue;
       const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected[0])}`;
       throw new Difference('a view stays wrong', details);
@@ -255,7 +260,7 @@ export class User {
   }
 
   disconnect(): void {
-    [this.copy, this.unjoined] = [this.judge.rows, null];
+    [this.copy, this.unjoined] = [this.rows(), null];
     this.tabs.cut(this.tab);
   }
 
@@ -348,6 +353,7 @@ export class User {
       const end = told?.code ? told : listed;
       const what = `${isCancelled ? 'cancelled' : 'sent'} ${edit.write.type}`;
       const found = this.judge.check(what, this.tab, permitted, end);
+      if (end.code === 'denied') this.judge.count('denied later');
       states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
       for (const { rows } of states) this.judge.deployment.note(rows);
       this.judge.history.push(...states.map(({ rows }) => rows));

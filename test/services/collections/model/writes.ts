@@ -2,7 +2,9 @@
  * The steps that write single rows, or run transactions and actions.
  */
 
-import { show, type End } from './judge.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { allRowsOf, show, type End } from './judge.ts';
+import { visible } from './model-access.ts';
 import type { Edit } from './model-edits.ts';
 import type { Outcome, Rows } from './model.ts';
 import type { Page } from './page.ts';
@@ -25,6 +27,8 @@ class WriteCall {
   readonly #user: User;
   readonly #edit: Edit;
   readonly #page: Page;
+  /** The committed rows at the call, with those that the tab cannot see. */
+  readonly #before: Rows;
   /** What the local rows make of it; null unless the call resolves when it is saved. */
   readonly #local: readonly Outcome[] | null;
   readonly #isAhead: boolean;
@@ -36,6 +40,7 @@ class WriteCall {
     this.#user = user;
     this.#edit = user.editOf(write);
     this.#page = user.tab.page;
+    this.#before = user.judge.rows;
     this.#local = user.queues(write) ? user.localOutcomes(this.#edit) : null;
     this.#isAhead = user.committer < user.release;
     this.#called = user.start(write, style);
@@ -45,10 +50,13 @@ class WriteCall {
   /** Whether the commit is sure to do what the local rows show. */
   get isFinal(): boolean {
     const [user, edit] = [this.#user, this.#edit];
-    const isAsShown = ({ code, changes }: Outcome): boolean =>
-      !code && changes?.length === this.#local?.[0]?.changes?.length;
+    const [{ levels }, local] = [user.tab, this.#local![0]!];
+    const isAsShown = ({ code, changes, rows }: Outcome): boolean =>
+      !code &&
+      changes?.length === local.changes?.length &&
+      (!levels || isDeepStrictEqual(allRowsOf(visible(rows, levels)), allRowsOf(local.rows)));
     if (this.#isAhead || user.judge.deployment.isBehind(edit.release)) return false;
-    return user.outcomes(edit.saw, edit).every(isAsShown);
+    return user.outcomes(this.#before, edit).every(isAsShown);
   }
 
   /** Its permitted outcomes, if it commits on these rows. */
@@ -161,7 +169,9 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
   const begin = (user: User, call: Write | Read) => {
     if (isRead(call)) {
       const ended = tabs.sim.sleep(step.ms ?? 0).then(() => startRead(user, call));
-      return { user, ended, permitted: (rows: Rows) => readOutcomes(user, call, rows) };
+      const permitted = (rows: Rows) =>
+        readOutcomes(user, call, visible(rows, user.tab.levels)).map(one => ({ ...one, rows }));
+      return { user, ended, permitted };
     }
     const plain = 'operations' in call ? { ...call, isUndoable: false } : call;
     const own = new WriteCall(user, fitted(user, user.withKnownFields(plain)), style);
