@@ -64,7 +64,9 @@ export class Driver {
       if (this.tabs.host.page.hasIndexFor(query)) await read(this.#host, { type: 'all', query });
     }
     for (const [id, { row }] of this.judge.rows) {
-      for (const tab of row['file'] ? this.#users.keys() : []) await this.step({ type: 'file', id, tab });
+      for (const tab of row['file'] ? this.#users.keys() : []) {
+        await this.step({ type: 'file', id, tab });
+      }
     }
     await this.step({ type: 'rest' });
     if (this.tabs.differences[0]) throw this.tabs.differences[0];

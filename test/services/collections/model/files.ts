@@ -21,11 +21,9 @@ export async function addFiles({ tab, tabs }: User, step: Step): Promise<void> {
     if (!text.includes(`"file":"${name}"`)) continue;
     const add = async (blob: Blob) => {
       if (tab.device) return (tab.page.store as Client).files.add(blob);
-      // A peer needs a connection for this, and may attach the file of another.
-      const files = await openFiles((tab.isCut ? tabs.host : tab).ring);
-      const file = await files.add(blob);
-      await files.kept(file.id);
-      return file;
+      // A peer needs a connection for this. Tab 0 adds it too, so that a copy is always online.
+      if (!tab.isCut && tab !== tabs.host) await (await openFiles(tab.ring)).add(blob);
+      return (await openFiles(tabs.host.ring)).add(blob);
     };
     const { id, size } = await tabs.inTime(add(new Blob([bytesOf(name)])), () => 'adding a file');
     tabs.aliases.set(name, { id, size });

@@ -1,49 +1,29 @@
-import fc, { type Arbitrary } from 'fast-check';
-import { A_DATE, INFINITY, MODES, QUERY_FIELDS, ROOMS, UNDEFINED } from './program.ts';
-import type { Mode, Program, Query, Row, Schema, Step, Style } from './program.ts';
-
 /*
- * Values come from small sets, so that calls meet each other. Each program uses only some kinds of steps: a program
- * with all of them would seldom repeat one.
+ * Each program uses only some kinds of steps: a program with all of them would seldom repeat one.
  */
 
-type Shape = Readonly<Record<string, Arbitrary<unknown>>>;
+import fc, { type Arbitrary } from 'fast-check';
+import { MODES, ROOMS } from './program.ts';
+import type { Mode, Program, Row, Schema, Step, Style } from './program.ts';
+import {
+  files,
+  ids,
+  itemIds,
+  listIds,
+  notes,
+  rooms,
+  schemas,
+  valuesOf,
+  maybe,
+  record,
+  several,
+  typed,
+  weighted,
+  yes,
+  type Shape,
+} from './values.ts';
 
 const { constant, constantFrom: pick } = fc;
-const yes = constant(true);
-
-/** The value in this percentage of cases; `record` leaves it out otherwise. */
-function maybe<T>(percent: number, value: Arbitrary<T>): Arbitrary<T | undefined> {
-  return weighted<T | undefined>([percent, value], [100 - percent, constant(undefined)]);
-}
-
-function weighted<T>(...choices: readonly (readonly [number, Arbitrary<T>])[]): Arbitrary<T> {
-  return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
-}
-
-function record<T = object>(shape: Shape): Arbitrary<T> {
-  return fc.record(shape).map(value => JSON.parse(JSON.stringify(value)) as T);
-}
-
-const typed = (type: string, shape: Shape = {}) => record({ type: constant(type), ...shape });
-const several = <T>(value: Arbitrary<T>, minLength: number, maxLength: number) =>
-  fc.array(value, { minLength, maxLength, size: 'max' });
-
-const rule = (shape: Shape) => maybe(60, record({ isLate: maybe(30, yes), ...shape }));
-const schemas = record<Schema>({
-  isZod: maybe(50, yes),
-  hasDefault: maybe(50, yes),
-  hasTransform: maybe(50, yes),
-  unique: rule({ isFolded: maybe(30, yes) }),
-  noOverlap: rule({ openEnd: maybe(30, yes) }),
-  list: rule({ cascades: maybe(40, yes) }),
-  parent: maybe(60, rule({ cascades: maybe(40, yes) })),
-  indexes: fc.subarray([...QUERY_FIELDS], { maxLength: 2 }),
-  newIndex: maybe(30, pick(...QUERY_FIELDS)),
-  renamed: maybe(70, pick('code', 'room', 'to', 'list', 'price', 'note')),
-  hasColor: maybe(30, yes),
-  hasNewActions: maybe(30, yes),
-});
 
 /** What all calls of a program have in common. */
 type Flavour = { readonly isIso: boolean; readonly style?: Style };
@@ -51,90 +31,6 @@ const flavours = record<Flavour>({
   isIso: fc.boolean(),
   style: maybe(40, pick('changed', 'reactive')),
 });
-
-const itemIds = pick('a', 'b', 'c', 'd');
-const listIds = pick(1, 2);
-const ids = weighted<string | number>([4, itemIds], [1, listIds]);
-const codes = pick('x', 'X', 'xy', 'y');
-const rooms = pick('hall', 'hall', 'hall', 'attic');
-const files = pick('empty', 'short', 'short', 'long', 'long', 'long', 'huge');
-const notes = pick('roof', 'new roof', 'cellar');
-
-/** The hour, as a number or in one of three spellings of an ISO time. */
-function timeOf(hour: number, spelling: number | null): string | number {
-  if (spelling === null) return hour;
-  const endings = [`${hour}:00:00Z`, `${hour}:00:00.000Z`, `${hour + 2}:00:00+02:00`];
-  return `2027-03-01T${endings[spelling]}`;
-}
-
-function valuesOf(schema: Schema, isIso: boolean) {
-  const spellings = isIso ? pick(0, 1, 2) : constant(null);
-  const hours = fc.integer({ min: 10, max: 15 });
-  const times = fc.tuple(hours, spellings).map(([hour, spelling]) => timeOf(hour, spelling));
-  const lengths = pick(
-    1,
-    1,
-    1,
-    1,
-    2,
-    2,
-    2,
-    4,
-    4,
-    0,
-    null,
-    isIso || schema.noOverlap?.isLate ? 1 : INFINITY,
-  );
-  const intervals = fc.tuple(hours, lengths, spellings, spellings).map(([hour, length, a, b]) => ({
-    from: timeOf(hour, a),
-    to: typeof length === 'number' ? timeOf(hour + length, b) : length,
-  }));
-  const fields = (percent: number, blank: readonly unknown[]): Arbitrary<Row> => {
-    const field = (value: Arbitrary<unknown>, share = 1, none = blank) =>
-      maybe(
-        Math.round(percent * share),
-        none.length > 0 ? weighted([5, value], [1, pick(...none)]) : value,
-      );
-    const own = record<Row>({
-      id: itemIds,
-      code: field(weighted<unknown>([25, codes], [1, constant(7)]), 1, [null, ...blank]),
-      room: field(rooms, schema.hasGroups ? 1.9 : 1.5),
-      file: field(files, schema.hasFiles ? 1.5 : 0, [null, ...blank]),
-      list: field(listIds, 1, [null, ...blank]),
-      parent: field(itemIds, schema.parent ? 0.7 : 0.1, [null, ...blank]),
-      price: field(pick(1, 2, 5)),
-      note: field(notes),
-      meta: field(record({ tags: several(notes, 0, 2), rank: maybe(30, constant(2)) }), 0.6),
-      extra: maybe(2, constant(A_DATE)),
-      color: field(constant('red'), schema.hasColor ? 1 : 0),
-    });
-    return fc
-      .tuple(own, maybe(1.5 * percent, intervals))
-      .map(([row, span]) => ({ ...row, ...span }));
-  };
-  const query = (by: string, values: Arbitrary<unknown>, shape: Shape = {}, prefix?: string) => {
-    const bounds = record({ from: maybe(60, values), to: maybe(40, values) });
-    const range = prefix ? weighted<object>([3, bounds], [1, constant({ prefix })]) : bounds;
-    const is = by === 'id' ? values : weighted([4, values], [1, constant(null)]);
-    const base = { by: constant(by), reverse: maybe(25, yes), ...shape };
-    const lists = {
-      among: several(is, 0, 3),
-      ...('room' in shape && { rooms: maybe(50, several(pick('hall', 'attic', null), 1, 3)) }),
-    };
-    const merged = 'room' in shape ? [{ range, rooms: constant(['hall', 'attic']) }] : [];
-    return fc.oneof(
-      ...[{}, { is }, { range }, lists, ...merged].map(more => record<Query>({ ...base, ...more })),
-    );
-  };
-  const queries = fc.oneof(
-    query('id', itemIds),
-    query('code', codes, {}, 'x'),
-    query('list', listIds),
-    query('price', pick(2, 5, 200, 500), { room: maybe(85, rooms) }),
-    query('from', times, { room: rooms }),
-  );
-  return { schema, items: fields(50, []), patches: fields(24, [UNDEFINED]), queries };
-}
 
 function callsOf({ schema, items, patches, queries }: ReturnType<typeof valuesOf>) {
   const lists = record<Row>({ id: listIds, note: maybe(50, notes) });
@@ -208,7 +104,10 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   const join = typed('live', { query: fc.oneof(queries, constant({ by: 'id' })) });
   const both = fc.tuple(listIds, notes).map(([list, note]) => ({
     type: 'transaction',
-    operations: [{ id: list, note }, { id: 'a', room: 'hall', note }].map(row => ({ type: 'put', row })),
+    operations: [
+      { id: list, note },
+      { id: 'a', room: 'hall', note },
+    ].map(row => ({ type: 'put', row })),
   }));
   const calls = {
     groups: fc.oneof({ weight: 4, arbitrary: one(group()) }, { weight: 1, arbitrary: swaps }),
@@ -248,10 +147,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       typed('race', { write: writes, other: others, ms: fc.integer({ min: 0, max: 120 }) }),
     ),
     views: one(typed('observe', { view }), typed('rest')),
-    lives: row(
-      join,
-      several(elsewhere(fc.oneof(group(), writes)), 1, 4),
-    ),
+    lives: row(join, several(elsewhere(fc.oneof(group(), writes)), 1, 4)),
   };
   const events = {
     absences: row(
@@ -295,27 +191,67 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     ),
     // The files of the second network would leave with its only tab.
     merges: one(
-      typed('merge', { rows: several(rows.map(own => ({ ...own, file: undefined })), 1, 4) }),
+      typed('merge', {
+        rows: several(
+          rows.map(own => ({ ...own, file: undefined })),
+          1,
+          4,
+        ),
+      }),
     ),
   };
   const level = maybe(65, pick('reader', 'writer', 'writer'));
   const member = typed('member', { room: pick(...ROOMS), level });
   const memberships = fc.oneof(
     row(
-      maybe(50, fc.oneof(join, typed('observe', { view }))),
+      maybe(
+        60,
+        pick(
+          { type: 'live', query: { by: 'id' } },
+          { type: 'observe', view: { query: { by: 'id' } } },
+        ),
+      ),
       member,
       maybe(50, elsewhere(replacement)),
       several(fc.oneof(writes, reads), 1, 3),
       maybe(50, typed('rest')),
     ),
-    row(disconnect, away, member, maybe(30, typed('reload')), reconnect, maybe(40, row(member, typed('retry')))),
+    row(
+      disconnect,
+      away,
+      member,
+      maybe(30, typed('reload')),
+      reconnect,
+      maybe(40, row(member, typed('retry'))),
+    ),
   );
-  const file = typed('file', { id: itemIds, from: maybe(30, pick(2, 2_900)), to: maybe(30, constant(2_950)) });
-  const attach = record({ type: pick('put', 'put', 'update'), row: record({ id: itemIds, room: rooms, file: files }) });
-  const attachments = fc.oneof(
-    row(fc.oneof(attach, elsewhere(attach), writes), file, maybe(40, row(fc.oneof(removal, member), file))),
-    row(disconnect, attach, maybe(50, away), maybe(30, typed('reload')), file, reconnect, elsewhere(file)),
-  ).map(steps => focused(steps, 'a'));
+  const file = typed('file', {
+    id: constant('a'),
+    from: maybe(30, pick(2, 2_900)),
+    to: maybe(30, constant(2_950)),
+  });
+  const attach = record({
+    type: pick('put', 'put', 'update'),
+    row: record({ id: constant('a'), room: rooms, file: files }),
+  });
+  const attachments = fc
+    .oneof(
+      row(
+        fc.oneof(attach, elsewhere(attach), writes),
+        file,
+        maybe(40, row(fc.oneof(removal, member), file)),
+      ),
+      row(
+        disconnect,
+        attach,
+        maybe(50, away),
+        maybe(30, typed('reload')),
+        file,
+        reconnect,
+        elsewhere(file),
+      ),
+    )
+    .map(steps => focused(steps, 'a'));
   return {
     start: several(typed('put', { row: items }), 2, 4),
     joins: one(join),
@@ -329,7 +265,10 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
     basic: one(rowWrites, reads),
     calls,
     events,
-    features: [...(schema.hasGroups ? [memberships] : []), ...(schema.hasFiles ? [attachments] : [])],
+    features: [
+      ...(schema.hasGroups ? [memberships] : []),
+      ...(schema.hasFiles ? [attachments] : []),
+    ],
   };
 }
 
@@ -341,8 +280,14 @@ function focused(steps: object[], focus: string | undefined): object[] {
   ) as object[];
 }
 
-function stepsOf(schema: Schema, { isIso, style }: Flavour, modes: readonly Mode[]): Arbitrary<Step[]> {
-  const { start, joins, narrowPages, basic, calls, events, features } = kindsOf(valuesOf(schema, isIso));
+function stepsOf(
+  schema: Schema,
+  { isIso, style }: Flavour,
+  modes: readonly Mode[],
+): Arbitrary<Step[]> {
+  const { start, joins, narrowPages, basic, calls, events, features } = kindsOf(
+    valuesOf(schema, isIso),
+  );
   const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: modes.length })]);
   const styles = maybe(50, constant(style));
   const inOneTab = (sequence: Arbitrary<object[]>) =>
@@ -357,7 +302,7 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, modes: readonly Mode
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
     const sequences = weighted(
       [7, basic],
-      ...features.map(kind => [7, kind] as const),
+      ...features.map(kind => [14, kind] as const),
       ...own.map(kind => [3, kind] as const),
       ...rare.map(kind => [kind === events.merges ? 1 : 3, kind] as const),
     );
@@ -368,7 +313,10 @@ function stepsOf(schema: Schema, { isIso, style }: Flavour, modes: readonly Mode
         start,
         maybe(35, inOneTab(joins)),
         maybe(offlineTab > 0 ? 20 : 0, narrowed),
-        several(inOneTab(sequences), 4, 12),
+        // The sequences of these features are long.
+        features.length > 0
+          ? several(inOneTab(sequences), 3, 6)
+          : several(inOneTab(sequences), 4, 12),
       )
       .map(
         ([first = [], second, third = [], fourth = [], rest]) =>
@@ -384,19 +332,17 @@ const modeLists = weighted(
   ),
 );
 
-/** Groups need a client. Their field cannot be renamed, and a unique index would have to include it. */
-function withGroups({ unique: _unique, renamed, ...schema }: Schema, [first, ...others]: Mode[]) {
-  return {
-    schema: { ...schema, hasGroups: true, ...(renamed && renamed !== 'room' && { renamed }) },
-    modes: [first!.replace('peer', 'client') as Mode, ...others],
-  };
+/** The group's field cannot be renamed, and a unique index would have to include it. */
+function withGroups({ unique: _unique, renamed, ...schema }: Schema): Schema {
+  return { ...schema, hasGroups: true, ...(renamed && renamed !== 'room' && { renamed }) };
 }
 
 export function generate(seed: number): Program {
-  const [hasGroups, hasFiles] = [seed % 5 === 1, seed % 7 === 2];
+  const [hasGroups, hasFiles] = [seed % 9 === 2, seed % 8 === 3];
   const programs = fc.tuple(schemas, flavours, modeLists).chain(([plain, flavour, given]) => {
-    const own = { ...plain, ...(hasFiles && { hasFiles }) };
-    const { schema, modes } = hasGroups ? withGroups(own, given) : { schema: own, modes: given };
+    const schema = { ...(hasGroups ? withGroups(plain) : plain), ...(hasFiles && { hasFiles }) };
+    const client = given[0]!.replace('peer', 'client') as Mode;
+    const modes = hasGroups || hasFiles ? given.with(0, client) : given;
     return stepsOf(schema, flavour, modes).map(steps => ({ schema, modes, steps }));
   });
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });

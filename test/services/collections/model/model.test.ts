@@ -20,6 +20,23 @@ const EXPECTED = [
 
 /** Programs that have shown a fault of the library or of the model. */
 const KEPT: Record<string, Program> = {
+  'a join shows no half of a commit that only one open copy has got': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      {
+        tab: 1,
+        type: 'narrow',
+        only: 'lists',
+        write: {
+          type: 'transaction',
+          operations: [1, 'a'].map(id => ({ type: 'put', row: { id } })),
+        },
+      },
+      { type: 'live', query: { by: 'id' } },
+    ],
+  },
   'the pages of a copy have all rows that share the value of a new unique index': {
     seed: 2234,
     schema: { unique: { isLate: true } },

@@ -124,7 +124,9 @@ export class Page {
       for (const at of [1, 2]) onId(`${group.token}.${at}`, tx.id());
       return this.#run(tx, group);
     };
-    this.#actions = versions.map(version => actions(store, 'all', { run, inRoom: run }, { version }));
+    this.#actions = versions.map(version =>
+      actions(store, 'all', { run, inRoom: run }, { version }),
+    );
     this.undo = isClient ? null : new UndoManager(store);
     outbox(store, { onError });
   }
@@ -283,7 +285,9 @@ export class Page {
   /** Replaces the aliases in a part of a program. */
   #real<Part>(part: Part): Part {
     if (this.#aliases.size === 0) return part;
-    return JSON.parse(JSON.stringify(part, (_, own: unknown) => this.#aliases.get(own) ?? own)) as Part;
+    return JSON.parse(
+      JSON.stringify(part, (_, own: unknown) => this.#aliases.get(own) ?? own),
+    ) as Part;
   }
 
   #name(field: string): string {
@@ -297,7 +301,9 @@ export class Page {
 
   #rowOptions(): object {
     const { renamed, hasColor, hasFiles } = this.#schema;
-    const { object, key, text, value, price, meta, extra, file, color } = validatorsOf(this.#schema);
+    const { object, key, text, value, price, meta, extra, file, color } = validatorsOf(
+      this.#schema,
+    );
     const fields = {
       ...{ id: key, code: text, room: text, note: text, price, meta, extra },
       ...{ from: value, to: value, list: value, parent: value, count: value },

@@ -161,7 +161,12 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
    * An offline tab loads a page that opens one collection, and tab 0 writes. The tab is disconnected, and opens the other
    * collection too: in a new page, unless it `stays`.
    */
-  | { readonly type: 'narrow'; readonly only: Name; readonly write: Write; readonly stays?: boolean }
+  | {
+      readonly type: 'narrow';
+      readonly only: Name;
+      readonly write: Write;
+      readonly stays?: boolean;
+    }
   /** A client loads release 1 before its gateway does, and puts this row. */
   | { readonly type: 'ahead'; readonly row: Row }
   /** A second network with these rows merges with the first. */
