@@ -33,7 +33,7 @@ export function underGroups(
   const outcomes = isGroup
     ? attempt(rows)
     : ofRow(rows, 'row' in write ? write.row.id : write.id, levels, attempt);
-  return outcomes.flatMap(outcome => {
+  return outcomes.flatMap<Outcome>(outcome => {
     if (outcome.code) return outcome;
     const held = (outcome.changes ?? []).flatMap(sidesOf).map(row => levelIn(levels, row));
     const codes = [
