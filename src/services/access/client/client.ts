@@ -139,12 +139,13 @@ export class Client extends Resource {
       const needsNonce = call.type === 'invite' || call.type === 'setLevel';
       const sent = needsNonce ? { ...call, nonce: randomHex(environment, 16) } : call;
       const isOwn = 'id' in call && (call.id === device || call.id === this.#user.id);
-      return isOwn ? this.#callAfterEdits(sent, options) : connection.call(sent, options);
+      // As with `forget`, edits must not keep a device from signing out in time.
+      return isOwn ? this.#callAfterEdits(sent, options, 0.5) : connection.call(sent, options);
     });
     this.groups = new Groups((call, options) => {
       const sent = { type: 'groups', call, nonce: randomHex(environment, 16) } as const;
       const isOwn = call.type === 'leave' || ('person' in call && call.person === this.#user.id);
-      return isOwn ? this.#callAfterEdits(sent, options) : connection.call(sent, options);
+      return isOwn ? this.#callAfterEdits(sent, options, 1) : connection.call(sent, options);
     });
     this.#files = new FilesOnDemand(this, connection);
     this.files = this.#files.calls;
@@ -276,14 +277,19 @@ export class Client extends Resource {
     throw unsupported('transactions');
   }
 
-  /** For a call that can take rights from this user, which the pending edits may need. */
-  async #callAfterEdits(call: Call, options: WaitOptions): Promise<Answer> {
+  /** For a call that can take rights from this user, which the pending edits may need. They get `share` of the time. */
+  async #callAfterEdits(call: Call, options: WaitOptions, share: number): Promise<Answer> {
     const { signal, timeoutMs } = checks.wait(options);
     const startMs = this.environment.now();
-    const limitMs = (timeoutMs ?? Infinity) / 2;
+    const limitMs = (timeoutMs ?? Infinity) * share;
     await sendLastEdits(this, this.#connection, { signal, force: true, limitMs });
-    const spentMs = Math.floor(this.environment.now() - startMs);
-    const restMs = timeoutMs && Math.max(timeoutMs - spentMs, 1);
+    const restMs = timeoutMs && timeoutMs - Math.floor(this.environment.now() - startMs);
+    if (timeoutMs && (restMs ?? 0) <= 1) {
+      throw new AccessError(
+        'timeout',
+        'the call was not sent, because earlier edits are still pending',
+      );
+    }
     return this.#connection.call(call, { signal, timeoutMs: restMs });
   }
 

@@ -82,6 +82,7 @@ describe('an attachment of a client', () => {
         await openArchive(client).folders.get('none');
         const written = openArchive(client).scores.insert({ id: 'a', group, file });
         await club.sim.sleep(1);
+        expect(await codeOf(client.groups.leave(group, { timeoutMs: 3_000 }))).to.equal('timeout');
         if (way === 'leaves the group') await client.groups.leave(group);
         else if (way === 'removes itself') await client.people.removeDevice(client.device);
         else expect(await client.forget()).to.deep.equal([]);

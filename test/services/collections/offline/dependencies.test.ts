@@ -40,6 +40,13 @@ function appOf(ring: Tabring) {
       if (!(await seats.in(tx).get(8))) await seats.in(tx).insert({ id: 8, name: 'Ann' });
       return kind === 'with a report' ? isTaken : null;
     },
+    async queue(tx) {
+      const seat = await seats.in(tx).get(7);
+      await seats
+        .in(tx)
+        .put(seat ? { ...seat, name: `${seat.name}, Ann` } : { id: 7, name: 'Ann' });
+      return seat ? 'waiting' : 'booked';
+    },
     async tally(tx, id: number) {
       const { name = '' } = (await seats.in(tx).get(id)) ?? {};
       await seats.in(tx).put({ id, name: `${name}|` });
@@ -169,6 +176,16 @@ describe('an offline edit', () => {
         expect(outcome).to.deep.equal(applies ? [[], 'beans'] : [[DEPENDS], 'fish']);
       }));
   }
+
+  it('does not apply to the row on whose waiting list an action has ended up', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
+      const { committed } = ann.calls.queue();
+      await ann.seats.delete(7);
+      await reconnect();
+      const outcome = [await committed, ann.codes(), (await bob.get(7))?.name];
+      expect(outcome).to.deep.equal(['waiting', [DEPENDS], 'Bob, Ann']);
+    }));
 
   it('is rejected with an action of another tab, also after that is dismissed', () =>
     offline([], async ({ household, browser, ann, bob, reconnect }) => {

@@ -101,12 +101,9 @@ export class Mirror {
     return this.#viewTurns.take(async () => {
       const run = await this.#overlay.run(called);
       if (!accepts(run)) return { run, action: null };
-      const seen = await this.#overlay.seenBy(called, run);
-      const ensures = await this.#overlay.ensuredBy(called, run);
       const first = {
         ...called,
-        ...(seen.length > 0 && { seen }),
-        ...(ensures.length > 0 && { ensures }),
+        ...(await this.#overlay.rowsOf(called, run)),
         ...baseOf(called, run.written),
         ...(called.kind === 'named' && run.changes[0] && { deletes: hashOfDeleted(run.changes) }),
       };

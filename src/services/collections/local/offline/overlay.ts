@@ -1,11 +1,11 @@
 import type { Environment } from '../../../../index.ts';
 import { rowKey, type RowId } from '../../model/index-entry.ts';
 import { creationsOf } from '../../model/values/creation.ts';
-import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { nameOf, rowName, type RowChange } from '../../support/row-changes.ts';
 import { within } from '../../support/waiting.ts';
 import type { Catalog } from './catalog.ts';
+import { judgeCreations } from './creation-trials.ts';
 import { guarded } from './dependencies.ts';
 import { DraftRun, notLocal } from './draft.ts';
 import { idOf, type Action, type SeenRow } from './records.ts';
@@ -13,8 +13,6 @@ import { referencesOf } from '../../model/constraints/constraint.ts';
 
 /** An action that takes longer on local rows waits for something else, and would hold back all views. */
 const RUN_MS_MAX = 1_000;
-/** Each takes a further run of a new action. */
-const ENSURED_TRIAL_COUNT_MAX = 8;
 
 /** Keeps the effects of the pending actions on top of the committed rows. Calls must not overlap. */
 export class Overlay {
@@ -50,17 +48,26 @@ export class Overlay {
     return run;
   }
 
-  /** The rows that a new action has written in this run, as they were before, and the pending rows that it refers to. The run must not be shown yet. */
-  async seenBy(action: Action, run: DraftRun): Promise<SeenRow[]> {
+  /** What a new action stores about the rows of this run, which must not be shown yet. */
+  async rowsOf(action: Action, run: DraftRun): Promise<Pick<Action, 'seen' | 'ensures'>> {
+    const { ensures, claims } = await judgeCreations(run, rows => this.run(action, rows));
+    const seen = await this.#seenBy(action, run, claims);
+    return { ...(seen.length > 0 && { seen }), ...(ensures.length > 0 && { ensures }) };
+  }
+
+  /**
+   * The rows that the action has written, as they were before, and the pending rows that it refers to. It leaves out
+   * `claims`, so that another person's row under such a key never counts as the one that this action has created.
+   */
+  async #seenBy(action: Action, run: DraftRun, claims: readonly string[]): Promise<SeenRow[]> {
     const parents = run.written.flatMap(change => this.#pendingParentsOf(change));
     if (action.kind === 'row' && action.name === 'insert') return parents; // It never changes an existing row.
     const changes = new Map<string, RowChange>();
     for (const change of run.written) {
       if (!changes.has(nameOf(change))) changes.set(nameOf(change), change);
     }
-    for (const name of await this.#upserted(action, run, [...changes.values()])) {
-      changes.delete(name);
-    }
+    const upserted = await this.#upserted(action, run, [...changes.values()]);
+    for (const name of [...upserted, ...claims]) changes.delete(name);
     const written = Array.from(changes, ([name, { context, id, before }]) => {
       const by = before && this.#creators.get(name);
       const creation = before && !this.#ensured.has(name) ? (creationsOf(before)[0] ?? '') : null;
@@ -74,28 +81,6 @@ export class Overlay {
       ...written,
       ...[...others].flatMap(([name, row]) => (changes.has(name) ? [] : row)),
     ];
-  }
-
-  /**
-   * The names of the rows that a new action creates if they are missing, on the way to other writes. With such a row in
-   * place, it has the same result and writes the same other rows. An action that writes nothing else may be a claim.
-   */
-  async ensuredBy(action: Action, run: DraftRun): Promise<string[]> {
-    const created = run.written.filter(one => !one.before && run.hasGot(one.context, one.id));
-    if (run.failure || !created[0]) return [];
-    const areEnsured = async (rows: readonly RowChange[]): Promise<boolean> => {
-      const names = new Set(rows.map(nameOf));
-      const others = run.written.map(nameOf).filter(name => !names.has(name));
-      if (others.length === 0) return false;
-      const { failure, result, written } = await this.run(action, rows);
-      return !failure && isSameValue([result, written.map(nameOf)], [run.result, others]);
-    };
-    if (await areEnsured(created)) return created.map(nameOf);
-    const ensured: string[] = [];
-    for (const row of created[1] ? created.slice(0, ENSURED_TRIAL_COUNT_MAX) : []) {
-      if (await areEnsured([row])) ensured.push(nameOf(row));
-    }
-    return ensured;
   }
 
   show(action: Action, run: DraftRun): void {
