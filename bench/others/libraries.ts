@@ -45,10 +45,10 @@ export const LIBRARY: Readonly<Record<string, Library>> = {
     serve: serveTabring,
     isConfirming: true,
     promises: [
-      'a majority of its 4 replicas has it on disk',
+      'a majority of its replicas has it on disk',
       'the last value: linearizable',
       'one after the other; transactions of several keys',
-      'on disk, in 4 tabs',
+      'on disk, once in each of up to 4 browsers',
     ],
   },
   yjs: {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,10 +11,11 @@ import { installOthers } from './install.ts';
 import type { OthersOptions } from './options.ts';
 import { othersTable } from './table.ts';
 
-/** Builds the page of a library as `⟨name⟩.js`; where the others are installed. */
+/** Builds the page of a library as `⟨name⟩.js`, once for all rounds. Resolves to the folder of the installed libraries. */
 async function prepare(pages: string, name: string, folder: string): Promise<string> {
   const isOurs = name === 'tabring';
   const installed = isOurs ? '' : await installOthers(tell);
+  if (existsSync(join(folder, `${name}.js`))) return installed;
   const ours = fileURLToPath(new URL(`${pages}/tabring.ts`, import.meta.url));
   await buildPage(isOurs ? ours : join(installed, `${pages}/${name}.js`), name, folder);
   return installed;

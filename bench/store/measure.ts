@@ -37,10 +37,6 @@ async function manyItems(lab: Lab, count: number): Promise<Row[]> {
   await tab.evaluate(bytes => window.storeBench.read(20, bytes), SMALL_BYTES);
   const sibling = await browser.openTab(`/${PAGE}`);
   await sibling.evaluate(() => window.storeBench.open());
-  await sibling.waitFor(all => window.storeBench.itemCount() === all, {
-    arg: count,
-    timeoutMs: 120_000,
-  });
   const adoption = await withTasks(sibling, async () => {
     await tab.close();
     return sibling.evaluate(() => window.storeBench.adopt());

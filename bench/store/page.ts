@@ -64,8 +64,6 @@ const storeBench = {
     return times;
   },
 
-  itemCount: (): number => ring.snapshot().replicas.items,
-
   /** Resolves when this page runs the peer of a closed sibling. */
   adopt: (): Promise<number> =>
     timed(async () => {
