@@ -58,7 +58,7 @@ type Found = Map<string, StoredRow | undefined>;
  *
  * 1. A row that this tab has written, or that is suspected, is read by its key.
  * 2. An observation can lag behind such a read, and would take the row back in time. So a change of that row is read
- *    too, until the observation has had the time to catch up, and agrees.
+ *    too, until the observation has caught up with a majority, or has had the time for that and agrees.
  */
 export class RowCache extends RowCopy implements RowSource {
   readonly ports: CachePorts;
@@ -123,9 +123,9 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   /** Calls at the same time share one update, which begins after the last of them. Throws `aborted` after `stop`. */
-  async refresh(): Promise<void> {
+  async refresh(isRepeated = false): Promise<void> {
     await this.#refreshing?.catch(() => {}); // Its own caller hears why.
-    this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = undefined));
+    this.#refreshing ??= this.#refresh(isRepeated).finally(() => (this.#refreshing = undefined));
     await this.#refreshing;
     this.#checkOpen();
   }
@@ -147,7 +147,7 @@ export class RowCache extends RowCopy implements RowSource {
     return [...this.#parts.values()].filter(({ isStale, due }) => isStale || due.size > 0);
   }
 
-  async #refresh(): Promise<void> {
+  async #refresh(isRepeated: boolean): Promise<void> {
     this.#checkOpen();
     await this.open(false);
     this.#checkOpen();
@@ -162,7 +162,7 @@ export class RowCache extends RowCopy implements RowSource {
     const due = this.#dueParts();
     for (let at = 0; at < due.length; at += RUNS_AT_ONCE) {
       // All must have ended when the refresh fails, or they would change rows during the next one.
-      const updates = due.slice(at, at + RUNS_AT_ONCE).map(part => this.#update(part));
+      const updates = due.slice(at, at + RUNS_AT_ONCE).map(part => this.#update(part, isRepeated));
       await Promise.allSettled(updates);
       await Promise.all(updates);
     }
@@ -230,14 +230,21 @@ export class RowCache extends RowCopy implements RowSource {
       const ahead = this.#ahead.get(key);
       return !ahead || !isSameValue(ahead.row, observed.content.get(key));
     };
+    const beginCatchUp = (): (() => void) => {
+      const before = [...this.#ahead].filter(([, ahead]) => ahead.part === part);
+      return () => {
+        for (const [key, ahead] of before)
+          if (this.#ahead.get(key) === ahead) this.#ahead.delete(key);
+      };
+    };
     const part: Part = {
-      ...{ map, run, observed, lacks, isStale: true },
+      ...{ map, run, observed, lacks, beginCatchUp, isStale: true },
       ...{ keys: new Set(), due: new Map(), reported: [], taken: null },
     };
     this.#parts.set(run.name, part);
   }
 
-  async #update(part: Part): Promise<void> {
+  async #update(part: Part, isRepeated: boolean): Promise<void> {
     const { environment } = this.#layout;
     if (part.isStale) await within(environment, part.observed.begun.reached, FIRST_CHANGE_MS);
     if (this.#isStopped) return;
@@ -250,7 +257,9 @@ export class RowCache extends RowCopy implements RowSource {
       const [row, ahead] = [observed.content.get(key), this.#ahead.get(key)];
       // A row that leaves the run in a split is not deleted.
       const isTrusted = bounds && isWithin(key, bounds) && (!ahead || isSameValue(row, ahead.row));
-      if (mustRead || (!isTrusted && !isStale)) toRead.add(key);
+      const isPostponed = mustRead && isRepeated && isTrusted && !isStale;
+      if (isPostponed) part.due.set(key, true);
+      if ((mustRead && !isPostponed) || (!isTrusted && !isStale)) toRead.add(key);
       else if (!isStale) found.set(key, structuredClone(row as StoredRow | undefined));
     }
     try {

@@ -14,11 +14,14 @@ export interface CachedRun {
   taken: { readonly commits: Set<string>; readonly readKeys: Set<string> } | null;
   /** Whether the cache lacks the reported value of this key. */
   lacks(key: string): boolean;
+  /** Called before the observation catches up. The result is called when it has, so that the cache trusts it again. */
+  beginCatchUp(): () => void;
 }
 
 interface Cache {
   readonly runs: Iterable<CachedRun>;
-  refresh(): Promise<void>;
+  /** With `isRepeated`, it need not look for this tab's writes since the first call. */
+  refresh(isRepeated: boolean): Promise<void>;
 }
 
 /**
@@ -29,9 +32,9 @@ interface Cache {
  * reported it once they have caught up. The caches are whole unless one of those reports is such a share.
  */
 export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
-  for (;;) {
+  for (let isRepeated = false; ; isRepeated = true) {
     // All must have ended when one fails, or they would change rows later.
-    const refreshes = caches.map(cache => cache.refresh());
+    const refreshes = caches.map(cache => cache.refresh(isRepeated));
     await Promise.allSettled(refreshes);
     await Promise.all(refreshes);
     const runs = caches.flatMap(cache => [...cache.runs]);
@@ -43,12 +46,16 @@ export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
     const isReported = [...(first.taken?.readKeys ?? [])].every(key => !first.lacks(key));
     // One report or one reading of a run has its whole share.
     const hasShare = changed.length === 1 && (first.taken ? isReported : runs.length === 1);
-    await catchUp(runs.filter(run => !(hasShare && run === first)));
+    const checked = runs.filter(run => !(hasShare && run === first));
+    const ends = checked.map(run => run.beginCatchUp());
+    const hasCaughtUp = await catchUp(checked);
     const isTorn = !(hasShare && !first.taken) && mayBeTorn(runs);
     for (const run of runs) {
       run.taken = { commits: new Set(), readKeys: new Set() };
       run.reported = run.reported.filter(({ key }) => run.lacks(key));
     }
+    // A row that is read may be of any later commit, so a cache that keeps reading a busy row is never whole.
+    if (hasCaughtUp) for (const end of ends) end();
     if (!isTorn) return;
   }
 }

@@ -1,9 +1,15 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { allow, serve } from '../../../../src/services/access/gateway/index.ts';
-import { collection, type PartitionStore } from '../../../../src/services/collections/index.ts';
+import {
+  collection,
+  live,
+  outbox,
+  type PartitionStore,
+} from '../../../../src/services/collections/index.ts';
 import { SPREAD, untilWhole, World } from '../../../support/world.ts';
 import { delayReports } from '../late-reports.ts';
+import { statesOf } from '../live/planner.ts';
 
 /*
  * Goal: an offline copy never holds a part of a commit, so it cannot be cut off with one. Method: a peer moves money
@@ -86,3 +92,55 @@ for (const isClient of [false, true]) {
     });
   });
 }
+
+describe('the offline copies of a peer with round trips of 200 ms', () => {
+  for (const kind of ['an always-on peer', 'their own tab', 'large rows'] as const) {
+    it(`keep up with constant commits of ${kind}, and send their edits`, () => {
+      const latency = { type: 'uniform', minMs: 95, maxMs: 105 } as const;
+      const world = new World({ slotCount: 4, network: { latency } });
+      const { sim } = world;
+      return sim.drive(async () => {
+        const host = await world.join({ role: 'always-on' });
+        const reader = await world.join({ role: 'guest' });
+        const writer = kind === 'their own tab' ? reader : host;
+        const own = open(writer);
+        let [count, isOver] = [0, false];
+        const write = (): Promise<void> =>
+          writer.transaction(async tx => {
+            const row = {
+              id: 0,
+              owner: 'ann',
+              cents: count,
+              note: kind === 'large rows' ? 'x'.repeat(70_000) : '',
+            };
+            await Promise.all([own.accounts.in(tx).put(row), own.till.in(tx).put(row)]);
+          });
+        await write();
+        const writing = (async () => {
+          for (count = 1; !isOver; count++)
+            await Promise.all([write(), sim.sleep(kind === 'large rows' ? 250 : 67)]);
+        })();
+        const { accounts, till } = open(reader, true);
+        const states = statesOf(
+          live(reader, tx =>
+            Promise.all([accounts, till].map(async one => (await one.in(tx).get(0))?.cents)),
+          ),
+        );
+        await sim.sleep(3_000);
+        for (const id of [1, 2]) {
+          const goal = count;
+          await till.insert({ id, owner: 'bob', cents: 0 });
+          await world.until(
+            () => (states.at(-1)?.value?.[0] ?? 0) >= goal && !outbox(reader).state.pending[0],
+            5_000,
+          );
+        }
+        isOver = true;
+        await writing;
+        expect(states.filter(({ value, error }) => error ?? new Set(value).size > 1)).to.deep.equal(
+          [],
+        );
+      });
+    });
+  }
+});
