@@ -112,10 +112,14 @@ export class User {
     const saw = this.queues(write) ? this.rows() : null;
     const edit = editOf({ name, write, release: this.release }, saw, this.#terms);
     const blind = localTerms(this.judge.deployment.blindTermsOf(this.release));
+    // An old page's action may be refused by upgraded local rows. It then shows nothing, and is still saved.
+    const excuses =
+      saw && 'operations' in write ? this.judge.deployment.excuses(write, this.release, saw) : [];
     const isClear =
       !saw ||
       !this.tab.isCut ||
       (!this.isVague &&
+        !excuses.includes('outdated') &&
         isDeepStrictEqual(this.localOutcomes(edit), outcomesOf(saw, write, blind, name)));
     return this.isKnown && isClear ? edit : { ...edit, isPlain: false, isVague: true };
   }
