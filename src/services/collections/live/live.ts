@@ -21,7 +21,7 @@ import { shareParts } from './share-parts.ts';
  * If each change makes the function read other rows, and changes come faster than these arrive, every run is torn. After
  * this many, it follows the collections of those rows whole, if they are small, until it has not needed that for a while.
  */
-const TORN_COUNT_MAX = 3;
+const TORN_COUNT_MAX = 2;
 const [WIDE_SIZE, WIDE_MS] = [5_000, 30_000];
 
 /** Reads collections with `in(tx)`, and returns any value. It runs often, so it must have no other effect. */
