@@ -53,9 +53,9 @@ export async function sendLastEdits(
   });
   try {
     let state = await read();
-    while (state.pending.length > 0 && hasProgress && !signal?.aborted) {
+    while (state.pending.length > 0 && hasProgress) {
       const timeoutMs = Math.floor(Math.min(STALL_MS, endMs - environment.now()));
-      if (timeoutMs <= 0) break;
+      if (timeoutMs <= 0 || signal?.aborted) break;
       const count = state.pending.length;
       hasProgress = false;
       // The state tells the outcome.

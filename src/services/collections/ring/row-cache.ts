@@ -233,8 +233,9 @@ export class RowCache extends RowCopy implements RowSource {
     const beginCatchUp = (): (() => void) => {
       const before = [...this.#ahead].filter(([, ahead]) => ahead.part === part);
       return () => {
-        for (const [key, ahead] of before)
+        for (const [key, ahead] of before) {
           if (this.#ahead.get(key) === ahead) this.#ahead.delete(key);
+        }
       };
     };
     const part: Part = {

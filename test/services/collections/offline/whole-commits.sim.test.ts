@@ -104,7 +104,8 @@ describe('the offline copies of a peer with round trips of 200 ms', () => {
         const reader = await world.join({ role: 'guest' });
         const writer = kind === 'their own tab' ? reader : host;
         const own = open(writer);
-        let [count, isOver] = [0, false];
+        const over = new AbortController();
+        let count = 0;
         const write = (): Promise<void> =>
           writer.transaction(async tx => {
             const row = {
@@ -117,8 +118,9 @@ describe('the offline copies of a peer with round trips of 200 ms', () => {
           });
         await write();
         const writing = (async () => {
-          for (count = 1; !isOver; count++)
+          for (count = 1; !over.signal.aborted; count++) {
             await Promise.all([write(), sim.sleep(kind === 'large rows' ? 250 : 67)]);
+          }
         })();
         const { accounts, till } = open(reader, true);
         const states = statesOf(
@@ -135,7 +137,7 @@ describe('the offline copies of a peer with round trips of 200 ms', () => {
             5_000,
           );
         }
-        isOver = true;
+        over.abort();
         await writing;
         expect(states.filter(({ value, error }) => error ?? new Set(value).size > 1)).to.deep.equal(
           [],
