@@ -18,6 +18,16 @@ export const copiesArea: Area = {
       },
     },
     'src/services/collections/ring/whole-commits.ts': {
+      'copy-keeps-reading-busy-row': {
+        source: `if (hasCaughtUp) for`,
+        replacement: `if (false) for`,
+        why: 'A copy and its outbox stall beside a writer that is faster than their round trip.',
+      },
+      'copy-chases-own-writes': {
+        source: `cache.refresh(isRepeated)`,
+        replacement: `cache.refresh(false)`,
+        why: 'A copy stalls while its own tab commits transactions without a pause.',
+      },
       'copy-with-half-a-commit': {
         source: `if (!isTorn) return;`,
         replacement: `return;`,

@@ -50,6 +50,18 @@ export const offlineArea: Area = {
         why: "An edit goes to another person's row, which only the outbox has met.",
       },
     },
+    'src/services/collections/local/offline/creation-trials.ts': {
+      'lost-claim-adopts-row': {
+        source: `return 'claims';`,
+        replacement: `return null;`,
+        why: "After an action has ended on a waiting list, later edits change the winner's row.",
+      },
+      'silent-claim-ensures-row': {
+        source: `others.length > 0 && `,
+        replacement: ``,
+        why: "After an action has found its row taken and done nothing, later edits change another person's row.",
+      },
+    },
     'src/services/collections/local/offline/dependencies.ts': {
       'edit-of-another-row': {
         source: `if (before && known && isAnotherRow(before, known, own))`,

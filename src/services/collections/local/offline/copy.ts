@@ -1,6 +1,6 @@
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowContext } from '../../support/backend.ts';
-import type { RowChanges, TableNews } from './disk.ts';
+import type { RowChanges, TableNews } from './disk-tables.ts';
 import { RingCopy } from './ring-copy.ts';
 
 /** The committed rows of one collection in memory, between the ring and the disk. */

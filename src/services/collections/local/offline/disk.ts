@@ -1,10 +1,20 @@
 import * as v from 'valibot';
 import { CollectionError } from '../../model/errors.ts';
-import type { LatestVersion } from '../../model/schema-record.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { Caller } from './contract.ts';
 import type { Device, DiskTransaction } from './device.ts';
+import {
+  dropTable,
+  pagesKey,
+  readTable,
+  superseded,
+  tableNames,
+  tableOf,
+  writeTable,
+  type LatestPort,
+  type RowChanges,
+  type TableNews,
+} from './disk-tables.ts';
 import { OutboxError } from './errors.ts';
 import { putJoin, putReading, readJoins, type Joins, type Reading } from './joins.ts';
 import {
@@ -15,8 +25,6 @@ import {
   parseRecord,
   rejectionSchema,
   resultSchema,
-  rowRecordSchema,
-  tableSchema,
   type Action,
   type Meta,
   type PagesRecord,
@@ -36,15 +44,9 @@ import {
   type Waiting,
 } from './waiting.ts';
 
-/** A tab that has missed more revisions of a table, or a larger one, reads all its rows. */
-const LOG_LENGTH_MAX = 16;
-const LOG_KEYS_MAX = 200;
 const DISMISSED_COUNT_MAX = 256;
 /** A result waits for its tab, which may be frozen, while this many later actions are settled: a full outbox. */
 const RESULT_AGE_MAX = 10_000;
-
-/** The lineage of a copy that was deleted. Its record stays, so that other tabs see a new revision. */
-const DROPPED = '';
 
 const META = 'meta';
 const RIGHTS = 'rights';
@@ -52,23 +54,6 @@ const padded = (position: number): string => String(position).padStart(16, '0');
 const actionKey = (position: number): string => `action/${padded(position)}`;
 const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
 const resultKey = (position: number): string => `result/${padded(position)}`;
-const tableKey = (name: string): string => `table/${name}`;
-const pagesKey = (name: string): string => `pages/${name}`;
-const rowPrefix = (name: string): string => `row/${JSON.stringify(name)}`;
-const rowKeyOf = (name: string, key: string): string => `${rowPrefix(name)}/${key}`;
-
-/** Rows by their keys; undefined for a deleted one. */
-export type RowChanges = ReadonlyMap<string, StoredRow | undefined>;
-
-export interface TableNews {
-  readonly revision: number;
-  /** Null if the disk has no copy. */
-  readonly lineage: string | null;
-  /** Whether `rows` has all rows, not only the changed ones. */
-  readonly isWhole: boolean;
-  readonly rows: RowChanges;
-  readonly latest?: LatestVersion | undefined;
-}
 
 /** What a tab has read so far. */
 export interface Known {
@@ -105,9 +90,6 @@ export interface Settlement {
   /** All copies that were read, with their revisions after this write. */
   readonly reading: Reading;
 }
-
-/** Tells the tab the latest version of a collection that is on disk, and returns the one that the tab knows. */
-type LatestPort = (name: string, stored: LatestVersion | undefined) => LatestVersion | undefined;
 
 /** The outbox and the local copies on disk. Each method is one transaction. */
 export class Disk {
@@ -277,8 +259,7 @@ export class Disk {
       const stored = await tx.get(RIGHTS);
       if (!isSameValue(stored, user)) tx.put(RIGHTS, user);
       if (!hasLostRights(stored, user)) return false;
-      for (const key of await tx.keys(tableKey(''), 'table0')) {
-        const name = key.slice(tableKey('').length);
+      for (const name of await tableNames(tx)) {
         if (!current.includes(name)) await dropTable(tx, name);
       }
       return true;
@@ -394,10 +375,6 @@ function checkUnchanged(meta: Meta, known: Meta): void {
   if (fields.some(field => meta[field] !== known[field])) throw superseded();
 }
 
-function superseded(): CollectionError {
-  return new CollectionError('aborted', 'another tab has taken over the outbox');
-}
-
 /** Reads only the new rejections unless one was dismissed, so that a long series of them takes linear time. */
 async function readRejected(
   tx: DiskTransaction,
@@ -419,58 +396,4 @@ async function listRejected(tx: DiskTransaction, from: number): Promise<Rejectio
 async function listResults(tx: DiskTransaction, from: number, to: number): Promise<Result[]> {
   const records = await tx.list(resultKey(from), resultKey(to));
   return records.map(record => parseRecord(resultSchema, record));
-}
-
-async function tableOf(tx: DiskTransaction, name: string) {
-  const record = await tx.get(tableKey(name));
-  return record === undefined
-    ? { revision: 0, lineage: null, log: [], latest: undefined }
-    : parseRecord(tableSchema, record);
-}
-
-/** Null if the table is at the known revision. */
-async function readTable(
-  tx: DiskTransaction,
-  name: string,
-  known: number,
-): Promise<TableNews | null> {
-  const { revision, lineage, log, latest } = await tableOf(tx, name);
-  if (revision === known) return null;
-  const isWhole = known <= 0 || known > revision || revision - known > log.length;
-  const keys = isWhole ? [] : [...new Set(log.slice(known - revision).flat())];
-  const records = await (isWhole
-    ? tx.list(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)
-    : Promise.all(keys.map(key => tx.get(rowKeyOf(name, key)))));
-  const rows = new Map<string, StoredRow | undefined>(keys.map(key => [key, undefined]));
-  for (const record of records) {
-    if (record !== undefined) rows.set(...parseRecord(rowRecordSchema, record));
-  }
-  return { revision, lineage: lineage === DROPPED ? null : lineage, isWhole, rows, latest };
-}
-
-async function dropTable(tx: DiskTransaction, name: string): Promise<void> {
-  const { revision } = await tableOf(tx, name);
-  for (const key of await tx.keys(`${rowPrefix(name)}/`, `${rowPrefix(name)}0`)) tx.delete(key);
-  tx.delete(pagesKey(name));
-  tx.put(tableKey(name), { revision: revision + 1, lineage: DROPPED, log: [] });
-}
-
-async function writeTable(
-  tx: DiskTransaction,
-  name: string,
-  lineage: string,
-  { revision, rows }: { readonly revision: number; readonly rows: RowChanges },
-  latestOf: LatestPort,
-): Promise<void> {
-  const before = await tableOf(tx, name);
-  if (before.revision !== revision) throw superseded();
-  for (const [key, row] of rows) {
-    if (row) tx.put(rowKeyOf(name, key), [key, row]);
-    else tx.delete(rowKeyOf(name, key));
-  }
-  tx.delete(pagesKey(name)); // They may have a deleted row.
-  const log = rows.size > LOG_KEYS_MAX ? [] : [...before.log, [...rows.keys()]];
-  const record = { revision: revision + 1, lineage, log: log.slice(-LOG_LENGTH_MAX) };
-  const latest = latestOf(name, before.latest);
-  tx.put(tableKey(name), latest ? { ...record, latest } : record);
 }

@@ -7,7 +7,7 @@ import type { RowContext } from '../../support/backend.ts';
 import { latestVersion } from '../../support/latest-version.ts';
 import type { SourcePorts } from '../../support/row-copy.ts';
 import { Copy } from './copy.ts';
-import type { RowChanges } from './disk.ts';
+import type { RowChanges } from './disk-tables.ts';
 import { RingCopy } from './ring-copy.ts';
 
 /** A row, or the key of the row that has a unique value. */
