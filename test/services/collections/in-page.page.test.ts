@@ -10,6 +10,7 @@ import {
 // oxlint-disable-next-line import/no-unassigned-import -- It defines the element.
 import '../../../src/services/collections/elements/index.ts';
 import { Tabring } from '../../../src/index.ts';
+import { isLong } from '../../support/scale.ts';
 import { codeOf, task, TASK, tasksOf, until } from './tasks.ts';
 
 /** Each feature once on real peers. documentation.page.test.ts adds undo and SQL. */
@@ -54,7 +55,8 @@ describe('two peers in a page', () => {
     expect(await query.all({ consistency: 'local' })).to.deep.equal(shown);
   });
 
-  it('delete a list with 1,000 cards in one transaction', async () => {
+  it('delete a list with hundreds of cards in one transaction', async () => {
+    const count = isLong ? 1_000 : 200; // Both exceed the 256 keys of an ordinary plan.
     const [mine, theirs] = [here, there].map(ring => {
       const lists = collection(ring, 'lists');
       const options = {
@@ -67,12 +69,12 @@ describe('two peers in a page', () => {
     await lists.insert({ id: 'list' });
     const card = { list: 'list', state: 'new', title: 'x'.repeat(500) };
     const filling = here.transaction(async tx => {
-      for (let id = 0; id < 1_000; id++) await cards.in(tx).insert({ ...card, id, rank: id });
+      for (let id = 0; id < count; id++) await cards.in(tx).insert({ ...card, id, rank: id });
     });
     await Promise.all([filling, theirs!.lists.update('list', { title: 'edited meanwhile' })]);
-    expect(await theirs!.cards.where({ state: 'new' }).count()).to.equal(1_000);
+    expect(await theirs!.cards.where({ state: 'new' }).count()).to.equal(count);
     await here.transaction(async tx => {
-      for (let id = 0; id < 1_000; id++) await cards.in(tx).delete(id);
+      for (let id = 0; id < count; id++) await cards.in(tx).delete(id);
       await lists.in(tx).delete('list');
     });
     expect(await theirs!.cards.where({ list: 'list' }).count()).to.equal(0);
