@@ -23,6 +23,11 @@ export const copiesArea: Area = {
         replacement: `if (false) for`,
         why: 'A copy and its outbox stall beside a writer that is faster than their round trip.',
       },
+      'copy-chases-gaps': {
+        source: `store && gapCount === GAP_COUNT_MAX`,
+        replacement: `false`,
+        why: 'A copy stalls while its own replica lags behind a fast writer.',
+      },
       'copy-chases-own-writes': {
         source: `cache.refresh(isRepeated)`,
         replacement: `cache.refresh(false)`,

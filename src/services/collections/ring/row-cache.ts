@@ -3,12 +3,19 @@ import { compareKeys } from '../model/sort-key.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 import { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.ts';
+import type { StoreTransaction } from '../support/store.ts';
 import { within } from '../support/waiting.ts';
 import type { Layout } from './layout.ts';
 import { isPlain, observeRun, type ObservedRun } from './runs/observed-runs.ts';
 import { isWithin, type RunEntry } from './runs/run-directory.ts';
 import { asBounds, BOUNDS } from './runs/run-upkeep.ts';
-import { RUNS_AT_ONCE, WHOLE, type MapRange, type SortedMap } from './runs/sorted-map.ts';
+import {
+  RUNS_AT_ONCE,
+  WHOLE,
+  type MapPage,
+  type MapRange,
+  type SortedMap,
+} from './runs/sorted-map.ts';
 import { catchUp, refreshWhole, type CachedRun } from './whole-commits.ts';
 
 /** By then an observer has heard of what this tab has written or read, or it was never committed. */
@@ -119,7 +126,7 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   refreshTogether(all: readonly this[]): Promise<void> {
-    return refreshWhole(all);
+    return refreshWhole(all, this.#layout.store);
   }
 
   /** Calls at the same time share one update, which begins after the last of them. Throws `aborted` after `stop`. */
@@ -240,6 +247,7 @@ export class RowCache extends RowCopy implements RowSource {
     };
     const part: Part = {
       ...{ map, run, observed, lacks, beginCatchUp, isStale: true },
+      readIn: tx => this.#readIn(tx, part),
       ...{ keys: new Set(), due: new Map(), reported: [], taken: null },
     };
     this.#parts.set(run.name, part);
@@ -297,6 +305,22 @@ export class RowCache extends RowCopy implements RowSource {
       : await Promise.all(Array.from(keys, async key => [key, await map.get(key, {})] as const));
     for (const [key, row] of entries) found.set(key, row as StoredRow | undefined);
     return found;
+  }
+
+  async #readIn(tx: StoreTransaction, part: Part): Promise<() => void> {
+    const found: Found = new Map(Array.from(part.keys, key => [key, undefined]));
+    let rest: MapPage['rest'] = { from: part.run.low, to: part.run.high };
+    while (rest) {
+      const page: MapPage = await part.map.readIn(tx, { ...rest, limit: Infinity });
+      for (const [key, row] of page.entries) {
+        found.set(key, await this.ports.present(row as StoredRow, key));
+      }
+      ({ rest } = page);
+    }
+    return () => {
+      part.isStale = true; // Its reports may be older than these rows.
+      this.#take(part, found);
+    };
   }
 
   #take(part: Part, found: Found): void {

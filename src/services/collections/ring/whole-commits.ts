@@ -1,7 +1,12 @@
+import { codeOf } from '../../../kit/errors.ts';
+import { asService } from '../../../kit/transactions.ts';
+import type { PartitionStore, StoreTransaction } from '../support/store.ts';
 import type { ObservedRun } from './runs/observed-runs.ts';
 
 /** Runs that are compared with a majority at the same time. */
 const CHECKS_AT_ONCE = 64;
+/** After this many refreshes that a gap has spoiled, a transaction reads the busy runs. */
+const GAP_COUNT_MAX = 2;
 
 /** What a cache has of a run. */
 export interface CachedRun {
@@ -16,6 +21,8 @@ export interface CachedRun {
   lacks(key: string): boolean;
   /** Called before the observation catches up. The result is called when it has, so that the cache trusts it again. */
   beginCatchUp(): () => void;
+  /** Reads all its rows. The result puts them into the cache. */
+  readIn(tx: StoreTransaction): Promise<() => void>;
 }
 
 interface Cache {
@@ -30,8 +37,15 @@ interface Cache {
  *
  * Each run reports its share of a commit by itself. A commit of which a cache has a share is decided, so all runs have
  * reported it once they have caught up. The caches are whole unless one of those reports is such a share.
+ *
+ * An owner that lags behind a fast writer reports with gaps, which hide such shares. With `store`, a transaction then
+ * reads the runs that keep changing.
  */
-export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
+export async function refreshWhole(
+  caches: readonly Cache[],
+  store?: PartitionStore,
+): Promise<void> {
+  let gapCount = 0;
   for (let isRepeated = false; ; isRepeated = true) {
     // All must have ended when one fails, or they would change rows later.
     const refreshes = caches.map(cache => cache.refresh(isRepeated));
@@ -57,6 +71,29 @@ export async function refreshWhole(caches: readonly Cache[]): Promise<void> {
     // A row that is read may be of any later commit, so a cache that keeps reading a busy row is never whole.
     if (hasCaughtUp) for (const end of ends) end();
     if (!isTorn) return;
+    if (runs.some(({ isStale }) => isStale)) gapCount += 1;
+    if (store && gapCount === GAP_COUNT_MAX) {
+      if (await readBusyRuns(store, runs)) return;
+      gapCount += 1;
+    }
+  }
+}
+
+/** Brings the caches to the moment of a transaction, which gets its turn. False if the runs are too many for one. */
+async function readBusyRuns(store: PartitionStore, runs: readonly CachedRun[]): Promise<boolean> {
+  const isBusy = ({ isStale, reported }: CachedRun): boolean => isStale || reported.length > 0;
+  for (;;) {
+    const [busy, quiet] = [runs.filter(isBusy), runs.filter(run => !isBusy(run))];
+    const takes = await asService(store)
+      .transaction(tx => Promise.all(busy.map(run => run.readIn(tx))))
+      .catch((error: unknown) => {
+        if (codeOf(error) !== 'invalid-argument') throw error;
+      });
+    if (!takes || !(await catchUp(quiet))) return false;
+    // Otherwise the others are as they were at that moment.
+    if (quiet.some(isBusy)) continue;
+    for (const take of takes) take();
+    return true;
   }
 }
 

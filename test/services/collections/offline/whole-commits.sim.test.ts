@@ -94,32 +94,32 @@ for (const isClient of [false, true]) {
 }
 
 describe('the offline copies of a peer with round trips of 200 ms', () => {
-  for (const kind of ['an always-on peer', 'their own tab', 'large rows'] as const) {
+  for (const kind of [
+    'an always-on peer',
+    'their own tab',
+    'a peer that their replica lags behind',
+  ] as const) {
     it(`keep up with constant commits of ${kind}, and send their edits`, () => {
       const latency = { type: 'uniform', minMs: 95, maxMs: 105 } as const;
       const world = new World({ slotCount: 4, network: { latency } });
       const { sim } = world;
       return sim.drive(async () => {
         const host = await world.join({ role: 'always-on' });
-        const reader = await world.join({ role: 'guest' });
+        const reader = await world.join({ role: kind.startsWith('a peer') ? 'member' : 'guest' });
         const writer = kind === 'their own tab' ? reader : host;
         const own = open(writer);
         const over = new AbortController();
         let count = 0;
         const write = (): Promise<void> =>
           writer.transaction(async tx => {
-            const row = {
-              id: 0,
-              owner: 'ann',
-              cents: count,
-              note: kind === 'large rows' ? 'x'.repeat(70_000) : '',
-            };
+            const row = { id: 0, owner: 'ann', cents: count };
             await Promise.all([own.accounts.in(tx).put(row), own.till.in(tx).put(row)]);
           });
         await write();
+        await sim.sleep(8_000); // A member gets its replica meanwhile.
         const writing = (async () => {
           for (count = 1; !over.signal.aborted; count++) {
-            await Promise.all([write(), sim.sleep(kind === 'large rows' ? 250 : 67)]);
+            await Promise.all([write(), sim.sleep(67)]);
           }
         })();
         const { accounts, till } = open(reader, true);
@@ -134,7 +134,7 @@ describe('the offline copies of a peer with round trips of 200 ms', () => {
           await till.insert({ id, owner: 'bob', cents: 0 });
           await world.until(
             () => (states.at(-1)?.value?.[0] ?? 0) >= goal && !outbox(reader).state.pending[0],
-            5_000,
+            kind.startsWith('a peer') ? 20_000 : 5_000, // Gaps make each round read whole runs.
           );
         }
         over.abort();
