@@ -14,6 +14,7 @@ const COUNTERS = [
   'peerCrashes',
   'serverRestarts',
   'waitsForPeer',
+  'longOutagesWithGuest',
   'joinsWithoutServer',
   'checkIns',
   'bookings',

@@ -16,12 +16,14 @@ const RARE = new Set([
 
 /* More seeds: `npm run sim -- month --count 200`. */
 describe("a team's month", () => {
-  // With seed 9 no member happens to leave for good.
-  for (const seed of seedsTo(11).filter(each => each !== 9)) {
+  for (const seed of seedsTo(11)) {
     it(`loses no confirmed write, gives no unique value twice and keeps one network (seed ${seed})`, async () => {
       const { violations, counts } = await runMonth(seed);
       expect(violations).to.deep.equal([]);
-      for (const [name, count] of Object.entries(counts)) {
+      const { waitsForPeer, longOutagesWithGuest, ...others } = counts;
+      // A newcomer that finds a guest joins it, and does not wait for the always-on peer.
+      if (longOutagesWithGuest === 0) expect(waitsForPeer, 'waitsForPeer').to.be.above(0);
+      for (const [name, count] of Object.entries(others)) {
         if (!RARE.has(name)) expect(count, name).to.be.above(0);
       }
     });

@@ -158,17 +158,19 @@ class Month {
     );
   }
 
-  /** The whole team comes, and leaves within a second. */
-  #meet(): Promise<unknown> {
+  /** The whole team comes, and leaves within a second. One person never returns. */
+  async #meet(): Promise<void> {
     const random = this.#random;
     this.#history.counts.meetings += 1;
-    return Promise.all(
+    await Promise.all(
       this.#team.map(device => {
         const fromMs = random.between(0, MORNING_MS);
         const endMs = MORNING_MS + STAY_MS_MAX + random.between(0, 1_000);
         return this.#visit(device, { fromMs, forMs: endMs - fromMs });
       }),
     );
+    this.#team[0]!.end('close');
+    this.#replace(0);
   }
 
   /** People leave before, during or after the outages, and a new device visits in each. */
@@ -204,6 +206,7 @@ class Month {
   /** The team is away, and two new devices stay until the always-on peer is back. */
   #longOutage(): Promise<unknown> {
     for (const device of this.#team) device.end('close');
+    if (this.#office.hasGuest) this.#history.counts.longOutagesWithGuest += 1;
     const stay = { fromMs: 1_000, forMs: LONG_OUTAGE_MS + STAY_MS_MAX };
     return Promise.all([
       this.#restartPeer({ fromMs: 0, forMs: LONG_OUTAGE_MS }),
@@ -249,8 +252,12 @@ class Month {
     }
     if (way === 'crash') counts.crashes += 1;
     device.end(way === 'crash' ? 'crash' : 'close');
-    if (index < 0 || this.#random.next() >= FOR_GOOD_SHARE) return;
-    counts.departuresForGood += 1;
+    if (index >= 0 && this.#random.next() < FOR_GOOD_SHARE) this.#replace(index);
+  }
+
+  /** A new person takes a place in the team. */
+  #replace(index: number): void {
+    this.#history.counts.departuresForGood += 1;
     this.#team[index] = this.#office.newDevice(['auto', 'member']);
   }
 

@@ -64,6 +64,10 @@ export class Workplace implements Office {
     return isOlder;
   }
 
+  get hasGuest(): boolean {
+    return Boolean(this.#spreadGuest?.page);
+  }
+
   /** Runs a part of the month, unless an earlier part has found a violation. */
   phase(work: () => Promise<void>, withinMs: number): Promise<void> {
     return this.#storm.phase(work, withinMs);
