@@ -282,13 +282,11 @@ export class Client extends Resource {
     const { signal, timeoutMs } = checks.wait(options);
     const startMs = this.environment.now();
     const limitMs = (timeoutMs ?? Infinity) * share;
-    await sendLastEdits(this, this.#connection, { signal, force: true, limitMs });
+    const unsent = await sendLastEdits(this, this.#connection, { signal, force: true, limitMs });
     const restMs = timeoutMs && timeoutMs - Math.floor(this.environment.now() - startMs);
     if (timeoutMs && (restMs ?? 0) <= 1) {
-      throw new AccessError(
-        'timeout',
-        'the call was not sent, because earlier edits are still pending',
-      );
+      const cause = unsent.length > 0 ? ', because earlier edits are not committed' : '';
+      throw new AccessError('timeout', `the call was not sent within ${timeoutMs} ms${cause}`);
     }
     return this.#connection.call(call, { signal, timeoutMs: restMs });
   }
