@@ -55,6 +55,13 @@ export const liveArea: Area = {
         why: 'An edit shows only when it is committed.',
       },
     },
+    'src/services/collections/local/offline/table-feed.ts': {
+      'observer-misses-version': {
+        source: `version === this.#version &&`,
+        replacement: ``,
+        why: 'An old page shows no rows for a renamed field, and no error.',
+      },
+    },
     'src/services/collections/live/live-run.ts': {
       'live-shares-rows': {
         source: `rows: rows.map(copyOf), end`,

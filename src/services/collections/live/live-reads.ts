@@ -8,6 +8,7 @@ import { invalid } from '../model/errors.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
+import { unlessOutdated } from '../support/latest-version.ts';
 import { rowOrderOf } from '../support/query-steps.ts';
 import type { PartitionStore } from '../support/store.ts';
 import type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';
@@ -169,11 +170,20 @@ export class LiveReads {
     this.#deleting = drawn.deleting;
     for (const entry of this.#entries.values()) {
       const [page, former] = [drawn.pages.get(entry), this.snapshot.get(entry)];
-      const outcome = page ? { page } : this.#taken.get(entry);
+      const outcome = checked(entry, page ? { page } : this.#taken.get(entry));
       if (outcome) snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
     }
     this.snapshot = snapshot;
     this.listeners.emit();
+  }
+}
+
+/** A query of a field that a new version has replaced may have the same rows as before, such as none. */
+function checked({ context, query }: Read, outcome: Outcome | undefined): Outcome | undefined {
+  try {
+    return outcome && unlessOutdated(context, query, outcome);
+  } catch (error) {
+    return { error };
   }
 }
 

@@ -32,7 +32,6 @@ export class LiveRun {
   readonly #stopped = new Deferred<undefined>();
   #snapshot: Snapshot;
   #news: Deferred<void> | undefined;
-  #isOver = false;
 
   /** `wide` has reads of whole collections, which answer other reads without a later snapshot. */
   constructor(reads: LiveReads, wide: ReadonlyMap<RowContext, Read>) {
@@ -60,7 +59,7 @@ export class LiveRun {
 
   /** Reads that still wait never settle: a rejection that nothing awaits would be an unhandled one. */
   end(): void {
-    this.#isOver = this.#draft.isShown = true;
+    this.#draft.isShown = true;
     this.#news = undefined;
   }
 
@@ -92,7 +91,8 @@ export class LiveRun {
   }
 
   async #read(wanted: Read, needsNoCursor: boolean): Promise<RowPage> {
-    if (this.#isOver) throw invalid('a live function must await its reads before it returns');
+    if (this.#draft.isShown)
+      throw invalid('a live function must await its reads before it returns');
     const read = this.#reads.add(wanted);
     if (this.used.size >= READ_COUNT_MAX && !this.used.has(read)) {
       throw invalid(

@@ -7,6 +7,7 @@ import { CollectionError } from '../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowPage } from '../model/queries/row-order.ts';
 import { decodeKey } from '../model/sort-key.ts';
+import { latestVersion } from '../support/latest-version.ts';
 import type { Outcome, Read, Snapshot } from '../support/watch.ts';
 
 export type OrderedRead = Read & { readonly order: RowOrder };
@@ -135,6 +136,7 @@ export class TableWatch {
       table && [
         table.hasCopy || codeOf(roundError),
         codeOf(table.failure),
+        latestVersion(table.context.store, table.name)?.version,
         this.#followed.get(table.name)?.table === table,
       ];
     const all = this.#names.map(name => statusOf(tables.get(name)));

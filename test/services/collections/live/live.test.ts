@@ -88,6 +88,7 @@ for (const { isClient, copies, name } of MODES) {
 
 describe('a live function of an old page', () => {
   const [id, count] = [v.number(), v.number()];
+  const OLD = { row: v.object({ id, pos: count }), indexes: { byPos: ['pos'] } } as const;
   const renamed = (store: PartitionStore) =>
     collection(store, 'cards', {
       row: v.object({ id, rank: count }),
@@ -126,6 +127,36 @@ describe('a live function of an old page', () => {
       },
       { rules: (_, ring) => [allow(renamed(ring), { read: 'visitor' })] },
     ));
+
+  for (const mode of ['peer', 'client', 'offline peer', 'offline client']) {
+    for (const kind of ['live function', 'observer']) {
+      it(`learns of a renamed field although its query has no rows (${kind}, ${mode})`, () =>
+        Club.run(
+          async (club, post) => {
+            const store = mode.endsWith('peer') ? await club.join() : (await club.connect()).client;
+            const cards = collection(store, 'cards', {
+              ...OLD,
+              offline: mode.startsWith('offline'),
+            });
+            const seen = new Set<unknown>();
+            const onError = (error: unknown) => seen.add(codeOf(error));
+            if (kind === 'observer') {
+              cards.where({ pos: 3 }).observe(rows => seen.add(rows.length), { onError });
+            } else {
+              const source = live(store, tx => cards.in(tx).where({ pos: 3 }).count());
+              source.listen(() => seen.add(codeOf(source.state.error) ?? source.state.value));
+            }
+            await club.until(() => seen.size > 0);
+            const theirs = renamed(post.ring);
+            await theirs.ready();
+            await theirs.insert({ id: 1, rank: 3 });
+            await club.until(() => seen.size > 1);
+            expect([...seen]).to.deep.equal([0, 'outdated']);
+          },
+          { rules: (_, ring) => [allow(collection(ring, 'cards', OLD), { read: 'visitor' })] },
+        ));
+    }
+  }
 });
 
 describeInLabs('a live function', (it, lab) => {

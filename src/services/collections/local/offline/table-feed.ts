@@ -1,6 +1,7 @@
 import { rowKey } from '../../model/index-entry.ts';
 import type { RowPage } from '../../model/queries/row-order.ts';
 import type { RowFeed, RowSink } from '../../support/backend.ts';
+import { latestVersion } from '../../support/latest-version.ts';
 import type { ObserveRequest } from './contract.ts';
 import { selectRows } from './local-rows.ts';
 import type { Mirror } from './mirror.ts';
@@ -27,6 +28,8 @@ export class TableFeed implements RowFeed {
   /** The page that was told last, and the keys of its rows. */
   #page: RowPage | null = null;
   #keys: ReadonlySet<string> = new Set();
+  /** The collection's latest version. A new one may have replaced a field of the query, although the page is the same. */
+  #version: number | undefined;
   #error: unknown = null;
   #direct: Promise<RowFeed | void> | null = null;
   #isDue = false;
@@ -84,7 +87,12 @@ export class TableFeed implements RowFeed {
     const { order, size, isOptimistic } = this.#request;
     const { status, error: ringError } = this.#ports.synchronizer;
     const [table, told] = [this.#table, this.#page];
-    const isKept = told !== null && ![...keys].some(key => this.#mayChangePage(key));
+    const version = latestVersion(table.context.store, table.name)?.version;
+    const isKept =
+      told !== null &&
+      version === this.#version &&
+      ![...keys].some(key => this.#mayChangePage(key));
+    this.#version = version;
     const page = isKept ? told : selectRows(table, { order, window: { size } }, isOptimistic);
     // Without a copy, no rows would mean that there are none.
     const isAnswer = table.hasCopy || page.rows.length > 0 || told !== null;
