@@ -15,7 +15,10 @@ export function endOf(call: () => Promise<unknown>): Promise<End> {
   return new Promise(resolve => resolve(call())).then(
     value => ({ value }),
     (error: Error & { code?: string }) => ({
-      code: error.code ?? error.name,
+      // A gateway reports a passing failure as `unreachable`, and names the cause.
+      code: error.message.endsWith('(index-building)')
+        ? 'index-building'
+        : (error.code ?? error.name),
       message: error.message,
     }),
   );

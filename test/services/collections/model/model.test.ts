@@ -88,6 +88,17 @@ const KEPT: Record<string, Program> = {
       { type: 'put', row: { id: 'b', parent: 'b' } },
     ],
   },
+  "an old page's live function learns that the field of its empty query is renamed": {
+    seed: 649,
+    schema: { indexes: ['from'], renamed: 'room' },
+    modes: ['client', 'offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 1 } },
+      { tab: 2, type: 'live', query: { by: 'from', room: 'hall' } },
+      { tab: 0, type: 'upgrade' },
+      { type: 'insert', row: { id: 'b', room: 'hall' } },
+    ],
+  },
 };
 
 describe('Collections and their model', () => {
