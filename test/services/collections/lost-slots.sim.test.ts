@@ -65,7 +65,8 @@ function isInGap(id: number, gaps: readonly RowGap[]): boolean {
 }
 
 describe('a collection whose network continues for good without some slots', () => {
-  for (let seed = 1; seed <= (isLong ? 5 : 1); seed++) {
+  // With seed 2, nothing is left of one collection, and an object that has never seen it checks it first.
+  for (let seed = 1; seed <= (isLong ? 5 : 2); seed++) {
     it(`serves the rows that are left, reports the gaps, and takes in rows that return (seed ${seed})`, () => {
       const world = new World({ seed, slotCount: 16, join: { ...JOIN, placement: 'spread' } });
       const { sim } = world;

@@ -17,6 +17,7 @@ import { environmentOf, type BackgroundOptions } from '../support/environment.ts
 import {
   BACKGROUND,
   checkName,
+  perStore,
   type PartitionStore,
   type StoreCallOptions,
   type StoreTransaction,
@@ -40,6 +41,8 @@ export const SCHEMA = 'schema';
 /** Where each founding is noted, beside the schema: where two networks meet, only one of them keeps its schema. */
 const [FOUNDINGS, FOUNDINGS_END] = ['rows/', 'rows0'];
 
+const seenOf = /* @__PURE__ */ perStore<Layout['seen']>();
+
 /** Where a collection is kept, and by which schema. */
 export class Layout {
   readonly store: PartitionStore;
@@ -49,8 +52,8 @@ export class Layout {
   readonly #collection: string;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
-  /** Whether this tab has ever read a stored schema. */
-  hasExisted = false;
+  /** Whether this tab has ever read a stored schema, through any of its objects for the collection. */
+  readonly seen: { hasExisted: boolean };
 
   constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
     checkName(name);
@@ -58,6 +61,7 @@ export class Layout {
     this.#collection = name;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
+    this.seen = seenOf(store, name, () => ({ hasExisted: false }));
   }
 
   /** The rows, once the schema is known. */
@@ -85,7 +89,7 @@ export class Layout {
     const value = await this.store.partition(this.name).get(SCHEMA, options);
     this.#known = asSchema(value);
     latestVersion(this.store, this.#collection, this.#known.latest);
-    this.hasExisted ||= value !== undefined;
+    this.seen.hasExisted ||= value !== undefined;
     return this.#known;
   }
 

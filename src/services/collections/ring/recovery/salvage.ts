@@ -126,7 +126,8 @@ export class Salvage {
     const layout = this.#layout;
     const schema = await layout.readSchema();
     const survivors = await readSurvivors(layout.store, due, `${layout.name}/`);
-    const wasKnown = layout.hasExisted && due.some(({ id }) => id === layout.store.lineage?.id);
+    const wasKnown =
+      layout.seen.hasExisted && due.some(({ id }) => id === layout.store.lineage?.id);
     const damage = await findDamage(layout, { schema, survivors, wasKnown });
     const checked = [...state.checked, ...due.map(({ id }) => id)];
     const step: Step = work =>
