@@ -114,8 +114,9 @@ describe('snapshots in real browsers', () => {
           .catch((error: { code: string }) => error.code),
       );
       assert.equal(refusal, 'other-release');
-      // Its peer is adopted, so that one page runs two peers of the former network.
-      const sibling = await openJoined(browser, address(PAGE), current.page.context());
+      // It has replicas of its own. Its peer is adopted, so that one page runs two peers of the former network.
+      const spread = address(PAGE, { placement: 'spread' });
+      const sibling = await openJoined(browser, spread, current.page.context());
       await untilCells(sibling, 1_024);
       await sibling.close();
       const { tab, lineage } = await replace(file);

@@ -44,6 +44,8 @@ export class Hosts {
     const [socket, wrapper] = [join(this.#folder, host), join(this.#folder, `${host}.sh`)];
     ip(`netns add ${host}`, `-n ${host} link set lo up`, `-n ${host} tuntap add ${inner} mode tap`);
     ip(`-n ${host} address add 198.18.0.${10 + number}/24 dev ${inner}`);
+    // A link-local IPv6 address becomes valid later. Chromium takes that for another network, and aborts its requests.
+    if (existsSync('/proc/sys/net/ipv6')) ip(`-n ${host} link set ${inner} addrgenmode none`);
     ip(`-n ${host} link set ${inner} up`, `-n ${host} route add default via ${HUB}`);
     ip(`tuntap add ${outer} mode tap`, `link set ${outer} master hub up`);
     if (line.isIsolated) execFileSync('bridge', ['link', 'set', 'dev', outer, 'isolated', 'on']);
