@@ -40,8 +40,13 @@ let count = 0;
 let isWriting = false;
 let writing: Promise<void> = Promise.resolve();
 
+const committed = (title: string) =>
+  ring.transaction(tx => wiki.pages.in(tx).get(title.toLowerCase()));
+
 async function change(name: string, title: string): Promise<void> {
-  const page = await wiki.pages.get(title.toLowerCase());
+  const { rows, isLocal } = await wiki.pages.where({ id: title.toLowerCase() }).page();
+  // If the ring is slow, the offline copy answers. It may not have the newest pages yet.
+  const page = rows[0] ?? (isLocal ? await committed(title) : undefined);
   if (!page) throw new Error(`${title} is not there`);
   const line = `${name} has been here, the ${count + 1}. time.`;
   const old = page.text.split('\n');
@@ -92,7 +97,7 @@ window.writer = {
     if (!isComplete) throw new Error('the copy for the search is not complete');
     return { titles: hits.map(({ row }) => row.title), ms: performance.now() - sinceMs };
   },
-  text: async title => (await wiki.pages.get(title.toLowerCase()))?.text,
+  text: async title => (await committed(title))?.text,
   async gaps() {
     const revisions = new Set((await wiki.revisions.where({}).all()).map(({ id }) => id));
     const numbers = new Map<string, number[]>();
