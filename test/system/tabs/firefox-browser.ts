@@ -112,7 +112,11 @@ export class Firefox {
       evaluate: async code => {
         const expression = `Promise.resolve(${code}).then(value => JSON.stringify({ value }))`;
         const params = { expression, target: { context }, awaitPromise: true };
-        const { result, exceptionDetails } = await this.#send<Evaluated>('script.evaluate', params);
+        const { result, exceptionDetails } = await this.#send<Evaluated>(
+          'script.evaluate',
+          params,
+          `in Firefox: ${code.slice(0, 200)}`,
+        );
         if (!result) throw new Error(`in Firefox: ${exceptionDetails?.text}`);
         return (JSON.parse(result.value) as { value?: unknown }).value;
       },
@@ -151,11 +155,11 @@ export class Firefox {
     throw new Error(`Firefox does not start:${said}`);
   }
 
-  async #send<Result>(method: string, params: object): Promise<Result> {
+  async #send<Result>(method: string, params: object, what = method): Promise<Result> {
     const id = ++this.#lastId;
     const answer = new Promise<Answer>(resolve => this.#waiting.set(id, resolve));
     this.#socket!.send(JSON.stringify({ id, method, params }));
-    const { error, message, result } = await within(method, TIMEOUT_MS, answer);
+    const { error, message, result } = await within(what, TIMEOUT_MS, answer);
     if (error !== undefined) throw new Error(`${method}: ${error}: ${message}`);
     return result as Result;
   }
