@@ -1,6 +1,11 @@
 import { expect } from 'chai';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
-import type { Plan, TransactionId, Vote } from '../../../src/core/replication/locks/plan.ts';
+import {
+  URGENT_ATTEMPT,
+  type Plan,
+  type TransactionId,
+  type Vote,
+} from '../../../src/core/replication/locks/plan.ts';
 import type { TransactionDecide } from '../../../src/core/transaction/transaction-message.ts';
 import {
   ballotOf,
@@ -158,6 +163,14 @@ describe('Participant', () => {
     expect(ask(own, idOf(3), plans[2]!)).to.equal(null);
     own.ask('X', decide(idOf(1), plans[0]!, null), 'transaction.decideOk');
     expect(said(own, idOf(3))).to.deep.equal(YES);
+  });
+
+  it('refuses further readers while the note of a merge waits for their key', () => {
+    const own = world();
+    const reading = planFor({ op: 'read' });
+    expect(ask(own, idOf(1), reading)).to.deep.equal(YES);
+    expect(ask(own, idOf(3), planFor({}, URGENT_ATTEMPT))).to.equal(null);
+    expect(ask(own, idOf(4), reading)).to.deep.equal(NO);
   });
 
   it('refuses what half of the cells have refused, and frees it for others', () => {

@@ -23,6 +23,11 @@ const mutants = mutantsOf({
     },
   },
   'src/core/replication/views/last-words.ts': {
+    'ballot-below-those-of-the-goodbyes': {
+      source: `higher(above, this.#notes.get(owner)?.promised ?? null)`,
+      replacement: `null`,
+      why: 'What one of those had accepted is taken for later than what was chosen.',
+    },
     'goodbye-to-a-former-run-counts': {
       source: `const isForThisRun = to === this.#ring.self.incarnation;`,
       replacement: `const isForThisRun = to >= 0;`,
@@ -76,11 +81,6 @@ const mutants = mutantsOf({
       source: `return remaining.replicas.every(replica => votes.has(replica));`,
       replacement: `return remaining.replicas.some(replica => votes.has(replica));`,
       why: 'The others are a majority with whoever comes back, and know of nothing.',
-    },
-    'ballot-below-those-of-the-goodbyes': {
-      source: `if (!remaining || compareBallots(ballot, remaining.above) < 0) return false;`,
-      replacement: `if (!remaining) return false;`,
-      why: 'What one of those had accepted is taken for later than what was chosen.',
     },
     'told-before-it-is-written': {
       source: `    this.#parts.whenKept(() => {

@@ -6,6 +6,7 @@ const HAS_ERROR = "answer.kind === 'done' && answer.replies?.some(({ error }) =>
 export const objectsArea: Area = {
   name: 'objects',
   tests: [
+    'test/services/objects/rivalry.test.ts',
     'test/services/objects/hosts.test.ts',
     'test/services/objects/calls.test.ts',
     'test/services/objects/due.test.ts',

@@ -5,6 +5,7 @@ export const readsArea: Area = {
   name: 'reads',
   tests: [
     'test/api/own-reads.test.ts',
+    'test/core/transaction/participant.test.ts',
     'test/api/copy-reads.test.ts',
     'test/services/collections/offline/lineages.test.ts',
     'test/services/collections/merges.sim.test.ts',

@@ -16,8 +16,15 @@ const mutants = mutantsOf({
       why: "The owner that has not confirmed goes on by the senior's goodbye.",
     },
     'half-without-the-senior': {
-      source: `if (seniorOf(view) !== ring.self.peer) return false;`,
-      replacement: `if (!view.owners.includes(ring.self.peer)) return false;`,
+      source: `.filter(({ view }) => seniorOf(view) === ring.self.peer);
+    for (const known of own.flatMap(alike => alike.slots)) {
+      const { slot, view } = known;
+      if (!this.#isSenior(known)) continue;`,
+      replacement: `;
+    for (const known of own.flatMap(alike => alike.slots)) {
+      const { slot, view, cells } = known;
+      if (cells.size === 0 || cells.size >= placement.majority || view.isClosed) continue;
+      if (slots.votingEpoch(slot) === null || holdingReplicas(known).length < cells.size) continue;`,
       why: 'Both sides of a partition go on.',
     },
   },
