@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { actions, collection, outbox } from '../../../../src/services/collections/index.ts';
+import { Draft } from '../../../../src/services/collections/support/row-steps.ts';
 import { codeOf } from '../tasks.ts';
 import { Household } from './household.ts';
 
@@ -72,6 +73,26 @@ describe('a read of an offline collection', () => {
 });
 
 describe('an edit in the outbox', () => {
+  it('is sent by only one of the tabs of its browser', () =>
+    Household.withHost(async household => {
+      const [browser, first] = await household.open('ann');
+      const senders = new Set<Tabring>();
+      const load = async (ring: Tabring) => {
+        const { items } = await open(ring);
+        return actions(ring, 'shop', {
+          async add(tx, id: number) {
+            await items.in(tx).insert({ id });
+            if (tx instanceof Draft) return;
+            senders.add(ring);
+            await household.sim.sleep(500);
+          },
+        });
+      };
+      const [shop] = [await load(first), await load(await browser.open())];
+      await shop.add(1).committed;
+      expect(senders.size).to.equal(1);
+    }));
+
   it('never commits once cancel has said so, also if its transaction has begun', () =>
     Household.withHost(async (household, host) => {
       const [, ring] = await household.open('ann');
