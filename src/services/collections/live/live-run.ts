@@ -91,8 +91,9 @@ export class LiveRun {
   }
 
   async #read(wanted: Read, needsNoCursor: boolean): Promise<RowPage> {
-    if (this.#draft.isShown)
+    if (this.#draft.isShown) {
       throw invalid('a live function must await its reads before it returns');
+    }
     const read = this.#reads.add(wanted);
     if (this.used.size >= READ_COUNT_MAX && !this.used.has(read)) {
       throw invalid(
