@@ -3,17 +3,19 @@ import { Peer } from '../../src/core/peer/peer.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { olderCores } from './older-core.ts';
 
-describe('the core of release 10975ca3', () => {
-  it('shares a simulated ring and its data with the current one', async () => {
-    const sim = new Simulation({ seed: 1, slotCount: 4, coreOf: olderCores('10975ca3') });
-    await sim.drive(async () => {
-      const first = await sim.join({ network: 'test' });
-      const second = await sim.join({ network: 'test' });
-      const areCurrent = [first, second].map(ring => sim.tabOf(ring).peer instanceof Peer);
-      expect(areCurrent).to.have.members([true, false]);
-      await first.put('count', 1);
-      await second.transaction(async tx => tx.put('count', Number(await tx.get('count')) + 1));
-      expect(await first.get('count')).to.equal(2);
+for (const release of ['10975ca3', '56a692f7'] as const) {
+  describe(`the core of release ${release}`, () => {
+    it('shares a simulated ring and its data with the current one', async () => {
+      const sim = new Simulation({ seed: 1, slotCount: 4, coreOf: olderCores(release) });
+      await sim.drive(async () => {
+        const first = await sim.join({ network: 'test' });
+        const second = await sim.join({ network: 'test' });
+        const areCurrent = [first, second].map(ring => sim.tabOf(ring).peer instanceof Peer);
+        expect(areCurrent).to.have.members([true, false]);
+        await first.put('count', 1);
+        await second.transaction(async tx => tx.put('count', Number(await tx.get('count')) + 1));
+        expect(await first.get('count')).to.equal(2);
+      });
     });
   });
-});
+}

@@ -3,7 +3,13 @@ import { gunzipSync } from 'node:zlib';
 import { withBrowser, type BrowserOptions, type BrowserTest } from '../tabs/harness.ts';
 
 /** The earlier releases that are kept; `README.md` says how they were built. */
-export type Released = 'protocol-1' | 'protocol-2' | '9cdab27' | '849a641' | '10975ca3';
+export type Released =
+  | 'protocol-1'
+  | 'protocol-2'
+  | '9cdab27'
+  | '849a641'
+  | '10975ca3'
+  | '56a692f7';
 
 /** A page like `test/system/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {
