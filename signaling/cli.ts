@@ -11,7 +11,8 @@ Runs the signaling server, through which tabs of different browsers find each ot
   --host NAME    address to listen on (default 127.0.0.1, this machine only; 0.0.0.0 for all interfaces)
   --path PATH    base path of all routes (default /signaling)
   --grace-ms N   how long founding a network is delayed after the server starts or loses a member,
-                 so that existing members can reconnect first (default 3000)
+                 so that existing members can reconnect first (default 3000); a new device waits
+                 three times as long after the last page with data has closed
   --always-on NAME
                  marks a network as having an always-on peer: a new device waits for a member instead
                  of founding an empty network; may be repeated

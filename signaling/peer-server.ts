@@ -54,6 +54,8 @@ export type PeerServerOptions = {
   readonly probeMs: number;
   readonly now: () => number;
   readonly onHeard: (id: string) => void;
+  /** A page has sent `LEAVE` to the server itself. */
+  readonly onLeave: (id: string) => void;
   /** A websocket is gone; `isGoodbye` if its page wanted that. */
   readonly onGone: (id: string, isGoodbye: boolean) => void;
 };
@@ -214,6 +216,7 @@ export class PeerServer {
     const target = isAddressed ? this.#pages.get(dst) : undefined;
     if (target && isKnownType) relay(message, target.socket);
     else if (type === 'OFFER' && isAddressed) client.send({ type: 'EXPIRE', src: dst });
+    else if (type === 'LEAVE' && dst === undefined) this.#options.onLeave(client.getId());
     Object.assign(message, { type: 'DROPPED' });
   }
 

@@ -70,7 +70,12 @@ export type RendezvousRequest = v.InferOutput<typeof requestSchema>;
 export type RendezvousAnswer =
   | { readonly type: 'found'; readonly renewMs: number }
   | { readonly type: 'join'; readonly members: readonly string[] }
-  | { readonly type: 'wait'; readonly waitMs: number; readonly isAlwaysOnAway?: true }
+  | {
+      readonly type: 'wait';
+      readonly waitMs: number;
+      readonly isAlwaysOnAway?: true;
+      readonly isHolderAway?: true;
+    }
   | { readonly type: 'registered'; readonly isListed: boolean; readonly isTokenAccepted?: true }
   | { readonly type: 'members'; readonly members: readonly string[] }
   | { readonly type: 'withdrawn' };

@@ -6,7 +6,7 @@ export type RendezvousConfig = {
   readonly collectMs: number;
   /**
    * How long founding is delayed after the server starts, and after a possible member is lost without a goodbye. Live
-   * pages reconnect within two seconds, hidden tabs within three.
+   * pages reconnect within two seconds, hidden tabs within three. See also `RELOAD_GRACES`.
    */
   readonly graceMs: number;
   /** The lease of founders, candidates and joiners. One that is silent for this long is dropped. */
@@ -64,7 +64,12 @@ export type MemberClaims = {
 export type Introduction =
   | { readonly type: 'found'; readonly renewMs: number }
   | { readonly type: 'join'; readonly members: readonly string[] }
-  | { readonly type: 'wait'; readonly waitMs: number; readonly isAlwaysOnAway?: true };
+  | {
+      readonly type: 'wait';
+      readonly waitMs: number;
+      readonly isAlwaysOnAway?: true;
+      readonly isHolderAway?: true;
+    };
 
 /** The server has no room for a further network. */
 export type Full = { readonly type: 'full' };
@@ -83,7 +88,14 @@ type Network = {
   founder: Founder | null;
   /** No founder is named before this time. */
   quietUntil: number;
+  /** The connected pages that have the network's data, also while they are isolated or restart. */
+  readonly holders: Set<string>;
+  /** Until when a holder whose websocket has closed is expected back. */
+  reservedUntil: number;
 };
+
+/** A page that reloads must fetch its code and open its store, so it is expected for this many times `graceMs`. */
+const RELOAD_GRACES = 3;
 
 /** A waiting page asks again at least this often, so that its lease lasts and it hears of members. */
 const WAIT_MS_MAX = 1_000;
@@ -102,6 +114,7 @@ const WAIT_MS_MIN = 20;
  * 3. A page is in one network, and in it one of: candidate, joiner, founder, member.
  * 4. Networks, members and candidates are bounded; a network that nobody is in is forgotten.
  * 5. In a marked network, only an always-on peer or a page with a store is named founder.
+ * 6. While a page with the network's data is connected, or has just closed, only a page with a store is named founder.
  *
  * A founder is taken for dead when its lease has run out. If it was only asleep, and says later that
  * it is a member, there may be two rings: it is listed, so that they can find each other.
@@ -143,6 +156,8 @@ export class Rendezvous {
     if (network === null) return { type: 'full' };
     this.#tidy(network, now);
     network.members.delete(subject.id);
+    if (subject.holdsStore) network.holders.add(subject.id);
+    else network.holders.delete(subject.id);
     if (network.members.size > 0) return this.#sendToMembers(network, subject.id, now);
     if (network.founder?.id === subject.id) return this.#renew(network.founder, now);
     network.joiners.delete(subject.id);
@@ -173,6 +188,7 @@ export class Rendezvous {
     if (network === null) return { type: 'full' };
     const reachedCount = network.members.get(subject.id)?.reachedCount ?? 0;
     this.#remove(network, subject.id);
+    network.holders.add(subject.id);
     const isRoom = network.members.size < this.#config.memberCountMax;
     for (const id of new Set(subject.reached)) {
       const member = network.members.get(id);
@@ -190,8 +206,21 @@ export class Rendezvous {
     return network === undefined ? [] : this.#pick(network, subject.id, now);
   }
 
-  /** A page says that it wants nothing any more, or its websocket was closed with a goodbye. */
+  /** A page says that it is no member or candidate any more. It may only be isolated, so its data still counts. */
   withdraw(id: string, now: number): void {
+    const network = this.#networks.get(this.#networkOf.get(id) ?? '');
+    if (network?.holders.has(id)) this.#remove(network, id);
+    else this.#leave(id, now);
+  }
+
+  /** A page says that it will not return with the network's data. */
+  renounce(id: string, now: number): void {
+    this.#networks.get(this.#networkOf.get(id) ?? '')?.holders.delete(id);
+    this.#leave(id, now);
+  }
+
+  /** A page's websocket was closed with a goodbye, perhaps for a reload. */
+  close(id: string, now: number): void {
     this.#leave(id, now);
   }
 
@@ -231,7 +260,7 @@ export class Rendezvous {
   tidy(now: number): void {
     for (const [name, network] of this.#networks) {
       this.#tidy(network, now);
-      if (isEmpty(network) && now >= network.quietUntil) this.#networks.delete(name);
+      if (isOver(network, now)) this.#networks.delete(name);
     }
   }
 
@@ -249,6 +278,8 @@ export class Rendezvous {
         joiners: new Map(),
         founder: null,
         quietUntil,
+        holders: new Set(),
+        reservedUntil: 0,
       };
       this.#networks.set(subject.network, network);
     }
@@ -262,7 +293,9 @@ export class Rendezvous {
     this.#networkOf.delete(id);
     if (name === undefined || network === undefined) return;
     this.#remove(network, id);
-    if (isEmpty(network) && now >= network.quietUntil) this.#networks.delete(name);
+    if (network.holders.delete(id))
+      network.reservedUntil = now + RELOAD_GRACES * this.#config.graceMs;
+    if (isOver(network, now)) this.#networks.delete(name);
   }
 
   #remove(network: Network, id: string): void {
@@ -318,6 +351,9 @@ export class Rendezvous {
     if (best.rank === RANKS.newDevice && this.#isMarked(name)) {
       return { type: 'wait', waitMs: WAIT_MS_MAX, isAlwaysOnAway: true };
     }
+    if (best.rank < RANKS.holder && expectsHolder(network, now)) {
+      return { type: 'wait', waitMs: pollMs, isHolderAway: true };
+    }
     if (best.id !== id) return wait(pollMs);
     network.candidates.delete(id);
     network.founder = { id, renewedAt: now };
@@ -339,8 +375,15 @@ export class Rendezvous {
   }
 }
 
-function isEmpty({ members, candidates, joiners, founder }: Network): boolean {
-  return members.size + candidates.size + joiners.size === 0 && founder === null;
+function expectsHolder({ holders, reservedUntil }: Network, now: number): boolean {
+  return holders.size > 0 || now < reservedUntil;
+}
+
+/** Whether no page is in the network, and none is expected back. */
+function isOver(network: Network, now: number): boolean {
+  const { members, candidates, joiners, founder, quietUntil } = network;
+  const isEmpty = members.size + candidates.size + joiners.size === 0 && founder === null;
+  return isEmpty && now >= quietUntil && !expectsHolder(network, now);
 }
 
 function wait(waitMs: number): Introduction {

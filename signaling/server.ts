@@ -136,8 +136,9 @@ class Signaling {
       probeMs,
       now: () => performance.now(),
       onHeard: id => this.#rendezvous.hear(id, performance.now()),
+      onLeave: id => this.#rendezvous.renounce(id, performance.now()),
       onGone: (id, isGoodbye) => {
-        if (isGoodbye) this.#rendezvous.withdraw(id, performance.now());
+        if (isGoodbye) this.#rendezvous.close(id, performance.now());
         else this.#rendezvous.lose(id, performance.now());
       },
     });

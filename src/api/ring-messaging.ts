@@ -17,6 +17,7 @@ import type {
 import type { ConnectOptions, Pipe, PipeHandler } from './pipes/pipe.ts';
 import { RingData } from './ring-data.ts';
 import type { RingParts } from './ring-parts.ts';
+import { deadlineClock } from '../runtime/wait.ts';
 
 /** The methods of a `Tabring` that reach other peers. */
 export abstract class RingMessaging extends RingData {
@@ -99,10 +100,11 @@ export abstract class RingMessaging extends RingData {
   ): Promise<NoInfer<Reply>>;
   requestOwner(key: string, payload: Value, options?: RequestOptions): Promise<Value>;
   async requestOwner(key: string, payload: Value, options: RequestOptions = {}): Promise<Value> {
-    const endMs = this.#parts.environment.now() + checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
+    const clock = deadlineClock(this.#parts.environment);
+    const endMs = clock.now() + checkTimeout(options.timeoutMs, CALL_TIMEOUT_MS);
     const left = (): RequestOptions => ({
       ...options,
-      timeoutMs: Math.max(1, endMs - this.#parts.environment.now()),
+      timeoutMs: Math.max(1, endMs - clock.now()),
     });
     for (;;) {
       const op = { type: 'lookup', key: idOf(checkKey(key)), needsHandlers: true } as const;
@@ -112,7 +114,7 @@ export abstract class RingMessaging extends RingData {
         return await this.#parts.services.request(found.owner.peer, payload, left());
       } catch (error) {
         const isGone = error instanceof TabringError && error.code === 'unreachable';
-        if (!isGone || this.#parts.environment.now() >= endMs) throw error;
+        if (!isGone || clock.now() >= endMs) throw error;
       }
     }
   }

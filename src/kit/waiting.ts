@@ -1,9 +1,9 @@
 import type { CallOptions, Environment } from '../index.ts';
 import { onAbort } from '../runtime/abort.ts';
-import { unlessAborted } from '../runtime/wait.ts';
+import { unlessAborted, deadlineClock } from '../runtime/wait.ts';
 
 export { onAbort } from '../runtime/abort.ts';
-export { Deferred, unlessAborted } from '../runtime/wait.ts';
+export { deadlineClock, Deferred, unlessAborted } from '../runtime/wait.ts';
 
 type Timers = Pick<Environment, 'after'>;
 
@@ -41,10 +41,11 @@ export function sleep(timers: Timers, delayMs: number, signal?: AbortSignal): Pr
 
 /** Options for the steps of one call. Each step that reads `timeoutMs` gets the time that is left of the deadline. */
 export function sharedDeadline<Options extends WaitOptions>(
-  clock: Pick<Environment, 'now'>,
+  environment: Pick<Environment, 'now'>,
   options: Options,
 ): Options {
   if (options.timeoutMs === undefined) return options;
+  const clock = deadlineClock(environment);
   const endMs = clock.now() + options.timeoutMs;
   return {
     ...options,
@@ -93,7 +94,8 @@ export async function withTimeout<T>(
   controller.signal.throwIfAborted();
   const expire = (): void =>
     controller.abort(new WaitError('timeout', `the call timed out after ${timeoutMs} ms`));
-  const cancel = timeoutMs === undefined ? undefined : timers.after(timeoutMs, expire);
+  const cancel =
+    timeoutMs === undefined ? undefined : deadlineClock(timers).after(timeoutMs, expire);
   try {
     return await unlessAborted(work(controller.signal), controller.signal, reason => reason);
   } finally {

@@ -1,6 +1,6 @@
 import { messageOf, TabringError } from '../core/kernel/errors.ts';
 import { remember, type PeerId } from '../core/kernel/machine.ts';
-import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
+import type { Bootstrap, ConnectOptions, Contact } from './bootstrap/bootstrap.ts';
 import { NoRoute } from './bootstrap/no-route.ts';
 import { pause } from './wait.ts';
 import type { Clock } from './clock.ts';
@@ -85,14 +85,15 @@ export class ContactFinder {
   async contact(
     contacts: readonly Contact[],
     own: Promise<PeerDriver>,
-    signal: AbortSignal,
+    options: ConnectOptions,
   ): Promise<boolean> {
+    const { signal } = options;
     const { onTrace } = this.#options;
     let isMet = false;
     let openCount = 0;
     const connect = async (contact: Contact): Promise<PeerId> => {
       remember(this.#unopened, contact.label, null, UNOPENED_COUNT_MAX);
-      const link = await contact.connect({ signal }).catch((error: unknown) => {
+      const link = await contact.connect(options).catch((error: unknown) => {
         if (error instanceof NoRoute && !isMet) this.#refuse(error, signal);
         throw error;
       });
@@ -143,7 +144,8 @@ export class ContactFinder {
   async onIsolated(): Promise<void> {
     const { bootstrap, ended, own } = this.#options;
     const isIsolated = (): boolean => own()?.peer.ring.state.standing === 'isolated';
-    bootstrap.setMember(false); // No page should join through a peer that has no ring.
+    // No page should join through a peer that has no ring. The server still keeps new devices from founding.
+    bootstrap.setMember(false);
     for (let asked = 0; asked < ISOLATED_ASKS; asked++) {
       // The other members may answer again soon, or turn out to be gone: then no restart is needed.
       await this.#pause(ISOLATED_ASK_MS);
@@ -173,7 +175,8 @@ export class ContactFinder {
       const chosen = [...strangers.slice(start), ...strangers.slice(0, start)];
       const signal = AbortSignal.any([this.#options.ended, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
       const own = this.#options.own();
-      if (own) await this.contact(chosen.slice(0, CONTACTS_AT_ONCE), Promise.resolve(own), signal);
+      if (own)
+        await this.contact(chosen.slice(0, CONTACTS_AT_ONCE), Promise.resolve(own), { signal });
     } catch {
       // Ended or timed out: the ring asks again as long as a peer is missing.
     } finally {

@@ -1,11 +1,12 @@
 import { TabringError } from '../core/kernel/errors.ts';
 import { randomId } from '../core/kernel/identifier.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
-import { parsePlace, PLACE_KEY } from '../core/peer/place.ts';
 import type { AdoptedPeer } from './adoption/adopted-peer.ts';
-import type { Bootstrap } from './bootstrap/bootstrap.ts';
+import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
 import type { Clock } from './clock.ts';
 import type { ContactFinder } from './contact-finder.ts';
+import type { PeerDriver } from './driver.ts';
+import type { PageProfile } from './page-profile.ts';
 import type { HolderElection } from './holder/holder-election.ts';
 import type { HostedPeer } from './hosted-peer.ts';
 import type { Siblings } from './lifecycle/siblings.ts';
@@ -15,14 +16,19 @@ import type { LazyImage, PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
 import { openStore } from './open-store.ts';
 import { pause, unlessAborted } from './wait.ts';
+import { hasMajority, placeIn } from './store/stored-majority.ts';
+import { NoRoute } from './bootstrap/no-route.ts';
 
 /** Pause between two attempts to join. */
 const RETRY_MS = 300;
 /** Interval of the checks for stores that other tabs have. */
 const LOOK_MS = 100;
 
-/** A tab that has had a store of the network for this long, and neither joins nor releases it, is frozen. */
-const IN_USE_MS = 10_000;
+/**
+ * The server lists a sleeping laptop for half a minute. A page that needs no other peer waits only this long for any
+ * member to answer. It does ask, because its network may have been restored or continued meanwhile.
+ */
+const ANSWER_MS = 1_000;
 
 /** The head start of offline rows. Each of their requests would otherwise queue behind those of a large store. */
 const FIRST_ROWS_MS = 60;
@@ -47,6 +53,7 @@ export type EntryOptions = {
   readonly finder: ContactFinder;
   readonly siblings: Siblings;
   readonly election?: HolderElection;
+  readonly profile?: PageProfile;
   readonly store: OwnStore;
   /** Fires when the session is over. */
   readonly ended: AbortSignal;
@@ -54,6 +61,8 @@ export type EntryOptions = {
   readonly isReturning: boolean;
   /** `join` resolves at `onClaimed`, and the page then reads its offline rows. */
   readonly isEarly?: boolean;
+  /** Reads the store of this browser's holder; null if that is the page's own peer, or there is none. */
+  readHolder(): Promise<StoreImage | null>;
   /** Begins a run of the page's own peer. */
   run(store: PeerStore, image: StoreImage): HostedPeer;
   /**
@@ -72,7 +81,8 @@ export type EntryOptions = {
 /**
  * The only way into a network, for pages that are opened and for those that restart: through a member if there is
  * one; otherwise with a store of this browser whose peer has a place, because then the network exists; and only if
- * there is neither, by founding it. A network that has an always-on peer is founded by that peer alone.
+ * there is neither, by founding it. A network that has an always-on peer is founded by that peer alone. No
+ * page founds while another one has the network's data, however long that one takes.
  */
 export class Entry {
   readonly #options: EntryOptions;
@@ -81,7 +91,6 @@ export class Entry {
   #own: HostedPeer | null = null;
   /** The page's own peer, while it starts and afterwards. */
   #running: Promise<HostedPeer> | null = null;
-  #inUseSinceMs: number | null = null;
   /** False after this browser's other stores have turned out to be unusable. */
   #mayInherit = true;
   #obstacle: TabringError | null = null;
@@ -95,7 +104,7 @@ export class Entry {
     return this.#own;
   }
 
-  /** Set while the page waits for the always-on peer. */
+  /** Set while the page waits for the always-on peer, or for another page with the network's data. */
   get obstacle(): TabringError | null {
     return this.#obstacle;
   }
@@ -107,7 +116,9 @@ export class Entry {
   async enter(signal: AbortSignal): Promise<boolean> {
     const opening = this.#open(signal);
     try {
-      return await this.#enter(opening, signal);
+      const isAlone = await this.#enter(opening, signal);
+      this.#obstacle = null;
+      return isAlone;
     } finally {
       // The session releases the store and the peer after this, when it ends.
       await opening.catch(() => {});
@@ -124,21 +135,25 @@ export class Entry {
       holdsStore.catch(() => {}); // `opening` reports it, too; and with members it is not needed.
       const introduction = await bootstrap.introduce({ holdsStore, isReturning, signal });
       signal.throwIfAborted();
-      if (introduction.role !== 'waiter') this.#obstacle = null;
       if (introduction.role === 'joiner') {
+        this.#obstacle = null;
         this.#running = opening.then(opened => this.#run(opened, signal));
-        if (await this.#join(this.#running, introduction.contacts, signal)) return false;
-        continue;
+        const outcome = await this.#join(this.#running, opening, introduction.contacts, signal);
+        if (outcome === 'again') continue;
+        return outcome === 'alone';
       }
       let opened = await opening;
       const placed = opened.hasPlace ? null : await this.#findPlaced(signal);
       if (placed === 'inUse') {
         bootstrap.setMember(false); // The tab that has the store may have to found first.
-        await pause(this.#options.clock, LOOK_MS, signal);
+        await this.#waitFor(holderAway('another tab of this browser'), LOOK_MS, signal);
       } else if (introduction.role === 'waiter') {
         // With a store of its browser the page is no new device, and asks again.
         if (!placed) {
-          await this.#awaitAlwaysOn(introduction.waitMs, signal);
+          const obstacle = introduction.isAlwaysOnAway
+            ? alwaysOnAway()
+            : holderAway('a page on another device');
+          await this.#waitFor(obstacle, introduction.waitMs, signal);
         } else if (isReturning) {
           this.#mayInherit = true;
           await release(placed);
@@ -166,13 +181,18 @@ export class Entry {
     }
   }
 
-  async #awaitAlwaysOn(waitMs: number, signal: AbortSignal): Promise<void> {
+  /** Pauses before the page asks again. */
+  async #waitFor(obstacle: TabringError, waitMs: number, signal: AbortSignal): Promise<void> {
     const { mayFound, clock, onAlwaysOnAway, onTrace } = this.#options;
-    if (mayFound === false) throw nobodyThere();
-    if (!this.#obstacle) {
-      this.#obstacle = alwaysOnAway();
-      onTrace('bootstrap', 'no members found: waiting for the always-on peer');
-      onAlwaysOnAway?.(this.#obstacle);
+    const isAlwaysOnAway = obstacle.code === 'always-on-away';
+    if (isAlwaysOnAway && mayFound === false) throw nobodyThere();
+    if (this.#obstacle?.message !== obstacle.message) {
+      this.#obstacle = obstacle;
+      onTrace(
+        'bootstrap',
+        `no members found: ${isAlwaysOnAway ? 'waiting for the always-on peer' : obstacle.message}`,
+      );
+      if (isAlwaysOnAway) onAlwaysOnAway?.(obstacle);
     }
     await pause(clock, waitMs, signal);
   }
@@ -201,8 +221,7 @@ export class Entry {
     signal.throwIfAborted();
     // The claim outlives this session, and must not keep it in memory.
     claim.lost.addEventListener('abort', onStoreTaken, { once: true, signal: ended });
-    const place = image.records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY);
-    return { store: claim.store, image, hasPlace: parsePlace(place?.value) !== null };
+    return { store: claim.store, image, hasPlace: placeIn(image) !== null };
   }
 
   #run({ store, image }: Opened, signal: AbortSignal): HostedPeer {
@@ -215,41 +234,77 @@ export class Entry {
     return own;
   }
 
-  /** Joins through the contacts. False if none of them answers or gives a place: they may have just left. */
+  /** Joins through the contacts. `again` if none of them answers or gives a place: they may have just left. */
   async #join(
     running: Promise<HostedPeer>,
-    contacts: Parameters<ContactFinder['contact']>[0],
+    opening: Promise<Opened>,
+    contacts: readonly Contact[],
     signal: AbortSignal,
-  ): Promise<boolean> {
-    const { finder, clock, isReturning, onTrace } = this.#options;
+  ): Promise<'joined' | 'alone' | 'again'> {
+    const { clock, isReturning, onTrace } = this.#options;
     const driver = running.then(own => own.driver);
     driver.catch(() => {}); // Reported by `running`.
     // Other peers would wait in vain for a newcomer that cannot make links. A returning page may be offline.
     const loaded = isReturning ? null : unlessAborted(webRtcPart.load(), signal);
     // A store that cannot be opened is reported at once, even while contacts are being called.
-    const [isMet, own] = await Promise.all([
-      finder.contact(contacts, driver, signal),
+    const [contact, own] = await Promise.all([
+      this.#contact(contacts, driver, opening, signal),
       running,
       loaded,
     ]);
-    if (isMet) {
-      if (await own.join(signal)) return true;
+    signal.throwIfAborted();
+    if (contact === 'needless' && own.foundAgain()) {
+      onTrace('bootstrap', 'no member can be reached: starting with the majority in this browser');
+      return 'alone';
+    }
+    if (contact === 'met') {
+      if (await own.join(signal)) return 'joined';
       onTrace('bootstrap', 'the join was not accepted: looking for members again');
     }
     await pause(clock, RETRY_MS, signal); // The bootstrap will soon know whether they have left.
-    return false;
+    return 'again';
+  }
+
+  /** `needless`: no contact can be reached, but this browser has a majority. A link that opens later merges the rings. */
+  async #contact(
+    contacts: readonly Contact[],
+    driver: Promise<PeerDriver>,
+    opening: Promise<Opened>,
+    signal: AbortSignal,
+  ): Promise<'met' | 'failed' | 'needless'> {
+    const { finder, clock } = this.#options;
+    let isAnyAlive = false;
+    const meeting = finder.contact(contacts, driver, {
+      signal,
+      onAlive: () => (isAnyAlive = true),
+    });
+    const isLate = await Promise.race([
+      meeting.then(() => false),
+      pause(clock, ANSWER_MS, signal).then(() => true),
+    ]);
+    const isSilent = (): boolean => isLate && !isAnyAlive;
+    if (isSilent() && (await this.#hasMajority(opening)) && isSilent()) return 'needless';
+    if (await meeting) return 'met';
+    return finder.refusal instanceof NoRoute && (await this.#hasMajority(opening))
+      ? 'needless'
+      : 'failed';
+  }
+
+  async #hasMajority(opening: Promise<Opened>): Promise<boolean> {
+    const { profile, readHolder } = this.#options;
+    const { image, hasPlace } = await opening;
+    // The folder of an always-on peer may have been rolled back, which only other members can tell.
+    if (!hasPlace || profile?.role === 'always-on') return false;
+    // A holder's store that cannot be read serves no cells. Its adoption reports the cause.
+    return hasMajority((await readHolder().catch(() => null)) ?? image);
   }
 
   /** Finds a store of this browser whose peer has a place; none for a page that keeps nothing on disk. */
   async #findPlaced(signal: AbortSignal): Promise<LockedStoreClaim | 'inUse' | null> {
-    const { network, store, clock, onTrace } = this.#options;
+    const { network, store } = this.#options;
     if (!store.isOnDisk) return null;
     const placed = await claimPlaced({ network, except: this.#failed });
-    if (placed === 'inUse') {
-      onTrace('store', 'a store of the network is locked by a tab that is starting or closing');
-      this.#inUseSinceMs ??= clock.now();
-      return clock.now() - this.#inUseSinceMs < IN_USE_MS ? 'inUse' : null;
-    }
+    if (placed === 'inUse') return placed;
     if (signal.aborted && placed) await release(placed);
     signal.throwIfAborted();
     return placed;
@@ -295,9 +350,9 @@ export class Entry {
 
   /** Founds a ring of one: that of the store, if it belongs to one. */
   #found(own: HostedPeer): void {
-    const { degree, slotCount, clock, onTrace } = this.#options;
+    const { degree, slotCount, onTrace } = this.#options;
     onTrace('bootstrap', 'no members found: founding the ring');
-    const foundedAtMs = Math.floor(performance.timeOrigin + clock.now());
+    const foundedAtMs = Math.floor(performance.timeOrigin + performance.now());
     own.found({ degree, slotCount, founder: own.id, foundedAtMs }, randomId(Math.random));
   }
 }
@@ -305,6 +360,11 @@ export class Entry {
 async function release(claim: LockedStoreClaim): Promise<void> {
   await claim.store.close().catch(() => {}); // Nothing was read or written yet.
   claim.release();
+}
+
+function holderAway(holder: string): TabringError {
+  const text = `${holder} has the data of this network, but is loading, reconnecting or paused`;
+  return new TabringError('unreachable', text);
 }
 
 export function nobodyThere(): TabringError {

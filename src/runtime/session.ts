@@ -97,6 +97,7 @@ export class PageSession implements Session {
       finder: this.#finder,
       siblings: this.#siblings,
       ended: this.#ended.signal,
+      readHolder: () => this.readHolder(),
       run: (ownStore, image) => this.#run(ownStore, image),
       bringBack: (claim, own) => this.#adoptionBy(own).bringBack(claim),
       onStoreTaken: () => this.#onStoreTaken(),
@@ -213,6 +214,7 @@ export class PageSession implements Session {
    * everything.
    */
   async endWithGoodbye(): Promise<void> {
+    if (this.storage === 'memory') this.#options.bootstrap.renounce?.();
     this.#sayGoodbye();
     const ended = this.#stop();
     interruptWrites();
@@ -234,6 +236,7 @@ export class PageSession implements Session {
   async leave(signal: AbortSignal): Promise<void> {
     const { bootstrap, store, onTrace } = this.#options;
     bootstrap.setMember(false);
+    bootstrap.renounce?.();
     // Peers of this page alone could only hand over to each other: all of their stores stay.
     if (this.hosted.length > 0 && !this.#page.haveOthers) return this.end();
     await this.#drainAdopted(signal);

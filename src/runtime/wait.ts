@@ -40,6 +40,11 @@ export function unlessAborted<T>(
   });
 }
 
+/** The clock on which the deadlines of this environment run: see `Environment.running`. */
+export function deadlineClock<T>(environment: T & { readonly running?: Clock }): T | Clock {
+  return environment.running ?? environment;
+}
+
 /** A signal that fires after this delay. Call `stop` when it is no longer needed. */
 export function deadline(clock: Clock, delayMs: number): { signal: AbortSignal; stop: () => void } {
   const controller = new AbortController();

@@ -23,7 +23,7 @@ describe('ContactFinder', () => {
     } as unknown as ContactFinderOptions);
     const contacts = [hanging('a'), hanging('b'), open] as unknown as Contact[];
     const own = Promise.resolve({ addLink: async () => 'peer-c' } as unknown as PeerDriver);
-    expect(await finder.contact(contacts, own, signal)).to.equal(true);
+    expect(await finder.contact(contacts, own, { signal })).to.equal(true);
     expect(finder.failedContacts).to.equal('no first contact opened with (a), (b)');
   });
 

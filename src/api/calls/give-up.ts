@@ -3,6 +3,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
+import { deadlineClock } from '../../runtime/wait.ts';
 
 /** The peer itself reports a timeout. If it is too busy to do so, the page ends the call this much later. */
 const GRACE_MS = 250;
@@ -40,8 +41,9 @@ export function checkCall({ timeoutMs, signal }: CallOptions, defaultMs = CALL_T
 export function giveUpAfter(
   timeoutMs: number,
   signal: AbortSignal | undefined,
-  clock: Clock,
+  environment: Clock,
 ): GivingUp {
+  const clock = deadlineClock(environment);
   let rejectNow: (error: TabringError) => void = () => undefined;
   const givenUp = new Promise<never>((_, reject) => (rejectNow = reject));
   givenUp.catch(() => undefined); // It may reject when no call awaits it any more.

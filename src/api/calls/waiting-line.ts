@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import type { GivingUp } from './give-up.ts';
+import { deadlineClock } from '../../runtime/wait.ts';
 
 /** Interval of the checks whether the peer still reports that calls wait. */
 const LOOK_MS = 1_000;
@@ -14,8 +15,8 @@ export class WaitingLine {
   readonly #clock: Clock;
   #signMs = 0;
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(environment: Clock) {
+    this.#clock = deadlineClock(environment);
   }
 
   /** Returns a function that ends the waiting. */

@@ -1,5 +1,6 @@
 import type { Absence } from '../../core/replication/replica-contract.ts';
 import type { Clock } from '../../runtime/clock.ts';
+import { deadlineClock } from '../../runtime/wait.ts';
 
 /** Interval of the checks whether keys wait for peers that are away. */
 const LOOK_MS = 500;
@@ -37,7 +38,7 @@ export class MajorityWatch {
 
   #look(): void {
     const { clock, afterMs, awaited, onLost } = this.#options;
-    const nowMs = clock.now();
+    const nowMs = deadlineClock(clock).now();
     if (!awaited()?.share) this.#sinceMs = null;
     else this.#sinceMs ??= nowMs;
     if (this.#sinceMs === null || nowMs - this.#sinceMs < afterMs) return;

@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerRef } from '../../core/kernel/machine.ts';
 import type { PeerOp } from '../../core/peer/contract.ts';
 import type { Session } from '../../runtime/session-contract.ts';
-import { pause } from '../../runtime/wait.ts';
+import { pause, deadlineClock } from '../../runtime/wait.ts';
 import { checkPeerRef, checkTimeout } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
 import type { Calls } from '../calls/calls.ts';
@@ -24,10 +24,10 @@ export async function mergeWith(
   const { environment } = calls;
   const target = checkPeerRef(ref);
   const timeoutMs = checkTimeout(options.timeoutMs, MERGE_TIMEOUT_MS);
-  const untilMs = environment.now() + timeoutMs;
+  const untilMs = deadlineClock(environment).now() + timeoutMs;
   let asked: Session | null = null;
   for (;;) {
-    const leftMs = untilMs - environment.now();
+    const leftMs = untilMs - deadlineClock(environment).now();
     if (leftMs <= 0) {
       const text = `the ring of ${target.peer} did not merge with this one before the timeout`;
       throw new TabringError('unreachable', text);

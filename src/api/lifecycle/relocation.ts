@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { SPACE, type Id } from '../../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../../core/kernel/machine.ts';
-import { pause } from '../../runtime/wait.ts';
+import { pause, deadlineClock } from '../../runtime/wait.ts';
 import { invalid, JOIN_TIMEOUT_MS } from '../arguments.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
@@ -64,7 +64,9 @@ async function quiet({ calls, session }: Relocatable): Promise<void> {
   for (;;) {
     await pause(environment, POLL_MS);
     const waitedMs = environment.now() - sinceMs;
-    const isSettled = !session?.driver?.peer.transactions?.manager.owedCount(environment.now());
+    const isSettled = !session?.driver?.peer.transactions?.manager.owedCount(
+      deadlineClock(environment).now(),
+    );
     if (calls.unrepeatableCount === 0 && (isSettled || waitedMs >= SETTLE_MS_MAX)) return;
     if (waitedMs >= QUIET_MS_MAX) {
       throw new TabringError('busy', 'the tab cannot move while its writes or requests continue');

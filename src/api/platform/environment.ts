@@ -9,7 +9,12 @@ export interface Environment {
   wallMs(): number;
   /** Like `setTimeout`, but not throttled in hidden tabs. Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void;
-  /** Like `AbortSignal.timeout`. */
+  /**
+   * The clock for deadlines. It stands still while a dialog, a breakpoint or a long task pauses the page. Where it is
+   * absent, deadlines use `now` and `after`.
+   */
+  readonly running?: Pick<Environment, 'now' | 'after'>;
+  /** Like `AbortSignal.timeout`, on the clock for deadlines. */
   timeout(delayMs: number): AbortSignal;
   /** A number in `[0, 1)`, like `Math.random()`. Not for secrets. */
   random(): number;

@@ -3,6 +3,7 @@ import { IceCache, type IceLease } from '../../runtime/bootstrap/ice-cache.ts';
 import { pageClock } from '../../runtime/clock.ts';
 import { unlessAborted } from '../../runtime/wait.ts';
 import { invalid } from '../arguments.ts';
+import { runningClock } from '../../runtime/running-clock.ts';
 
 /** STUN and TURN servers, or a function that provides them with fresh credentials. */
 export type IceServersOption =
@@ -28,7 +29,7 @@ export function iceServersOf(
 ): readonly RTCIceServer[] | IceCache | null {
   if (typeof option !== 'function') return option;
   const load = async (): Promise<IceLease> => {
-    const late = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    const late = runningClock.timeout(CALL_TIMEOUT_MS);
     let iceServers: readonly RTCIceServer[];
     try {
       iceServers = await unlessAborted(Promise.resolve(option()), late);

@@ -22,6 +22,7 @@ import { aborted } from '../calls/give-up.ts';
 import { iceServersOf } from './ice-servers.ts';
 import { checkOptions, type CheckedOptions } from '../options.ts';
 import type { Platform, SessionRequest, Tab, TabListener } from './platform.ts';
+import { runningClock } from '../../runtime/running-clock.ts';
 
 /** Number of slots of a new network: with four replicas, enough cells to balance up to some hundred peers. */
 const SLOT_COUNT = 1_024;
@@ -41,7 +42,8 @@ export const PAGE_ENVIRONMENT: Environment = {
   now: () => performance.now(),
   wallMs: () => Date.now(),
   after: (delayMs, callback) => pageClock().after(delayMs, callback),
-  timeout: delayMs => AbortSignal.timeout(delayMs),
+  running: runningClock,
+  timeout: delayMs => runningClock.timeout(delayMs),
   random: () => Math.random(),
   randomBytes: bytes => crypto.getRandomValues(bytes),
   reportError: error => reportError(error),
@@ -122,7 +124,7 @@ class PageTab implements Tab {
       network,
       degree,
       slotCount: SLOT_COUNT,
-      clock: pageClock(),
+      clock: runningClock,
       iceServers,
       localLinks,
       ...(version !== null && { version }),

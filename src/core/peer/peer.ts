@@ -48,7 +48,8 @@ export class Peer {
   readonly calls: PeerCalls;
   readonly #modules: PeerModules;
   readonly #out: PeerOutbox;
-  /** The time of this peer's last step. */
+  readonly #wallMs: () => number;
+  /** The time of day of this peer's last step: its own clock may stand still while the page is paused. */
   #awakeMs = Infinity;
   /** Whether it has said goodbye: other peers rely on its last messages, so it must do nothing more. */
   #hasSaidGoodbye = false;
@@ -61,6 +62,7 @@ export class Peer {
     );
     this.#modules = modules;
     this.#out = modules.out;
+    this.#wallMs = environment.wallMs?.bind(environment) ?? (() => this.#out.now);
     this.ring = modules.ring;
     this.links = modules.links;
     this.relays = modules.relays;
@@ -100,8 +102,9 @@ export class Peer {
   /** Handles one input completely, and returns its effects. */
   step(input: PeerInput): readonly PeerEffect[] {
     this.#out.begin();
-    const sleptMs = this.#out.now - this.#awakeMs;
-    this.#awakeMs = this.#out.now;
+    const wallMs = this.#wallMs();
+    const sleptMs = wallMs - this.#awakeMs;
+    this.#awakeMs = wallMs;
     if (sleptMs > FROZEN_MS) this.messaging.onAlive(this.#out);
     this.detector.onStep(this.#out);
     this.#handle(input);

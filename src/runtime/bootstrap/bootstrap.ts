@@ -1,5 +1,11 @@
 import type { Link } from '../link/link.ts';
 
+export type ConnectOptions = {
+  readonly signal: AbortSignal;
+  /** Called when the other page is known to be there, which can be seconds before the link opens. */
+  readonly onAlive?: () => void;
+};
+
 /** A live member of the network, through which a page can join. */
 export interface Contact {
   /** Names the tab or server entry in logs. */
@@ -7,17 +13,17 @@ export interface Contact {
   /** The bootstrap's id of its page; null if unknown before connecting. */
   readonly page: string | null;
   /** Rejects with `TabringError` `unreachable`, `timeout` or `aborted`. */
-  connect(options: { readonly signal: AbortSignal }): Promise<Link>;
+  connect(options: ConnectOptions): Promise<Link>;
 }
 
 /**
  * The answer to a newcomer: found the ring, or join through one of these contacts (at least one). A founder counts as
- * founding until it calls `setMember(true)` or is gone. A `waiter` is a new device in a network whose always-on peer is
- * away: it must not found, and may ask again after `waitMs`.
+ * founding until it calls `setMember(true)` or is gone. A `waiter` is a new device, while the always-on peer or a page
+ * with the network's data is expected: it must not found, and may ask again after `waitMs`.
  */
 export type Introduction =
   | { readonly role: 'founder' }
-  | { readonly role: 'waiter'; readonly waitMs: number }
+  | { readonly role: 'waiter'; readonly waitMs: number; readonly isAlwaysOnAway: boolean }
   | { readonly role: 'joiner'; readonly contacts: readonly Contact[] };
 
 export type IntroduceOptions = {
@@ -71,4 +77,7 @@ export interface Bootstrap {
 
   /** Stops answering, at once and for good; pending calls reject with `aborted`. */
   close(): void;
+
+  /** Called before `close` by a page that will not return with the network's data: new devices need not wait for it. */
+  renounce?(): void;
 }

@@ -1,5 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
-import { pageClock, type Clock } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import type { LocalLinksChoice } from '../link/local-links.ts';
 import { BallotElection, type BallotConfig } from './ballot-election.ts';
@@ -14,6 +14,7 @@ import { TabLinks, type TabLinksConfig } from './tab-links.ts';
 import { pageLocks } from '../page-locks.ts';
 import { TabLocks, type HeldLock } from './tab-locks.ts';
 import { pause, Deferred, throwIfAborted, unlessAborted } from '../wait.ts';
+import { runningClock } from '../running-clock.ts';
 
 export type BroadcastBootstrapConfig = TabLinksConfig &
   BallotConfig & {
@@ -87,7 +88,7 @@ export class BroadcastBootstrap implements TabsBootstrap {
   #introducedAtMs = -Infinity;
 
   constructor(options: BroadcastBootstrapOptions) {
-    const { network, page = newPageId(), clock = pageClock(), locks = pageLocks() } = options;
+    const { network, page = newPageId(), clock = runningClock, locks = pageLocks() } = options;
     this.page = page;
     this.#clock = clock;
     const config = { ...BROADCAST_BOOTSTRAP_CONFIG, ...options.config };
@@ -262,8 +263,10 @@ export class BroadcastBootstrap implements TabsBootstrap {
     return pages.slice(0, CONTACTS_MAX).map(page => ({
       label: `${shortId(page)}, a tab of this browser`,
       page,
-      connect: ({ signal: given }) =>
-        this.#connect(page, AbortSignal.any([given, this.#closed.signal])),
+      connect: ({ signal: given, onAlive }) => {
+        onAlive?.(); // It has answered the query, or holds its lock.
+        return this.#connect(page, AbortSignal.any([given, this.#closed.signal]));
+      },
     }));
   }
 

@@ -1,10 +1,11 @@
 import { TabringError } from '../../core/kernel/errors.ts';
-import { pageClock, type Clock } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
-import type { Contact, IntroduceOptions, Introduction } from './bootstrap.ts';
+import type { ConnectOptions, Contact, IntroduceOptions, Introduction } from './bootstrap.ts';
 import { NoRoute } from './no-route.ts';
 import type { PageBootstrap, PageContact, TabsBootstrap } from './page-bootstrap.ts';
 import { deadline, throwIfAborted, unlessAborted } from '../wait.ts';
+import { runningClock } from '../running-clock.ts';
 
 /** Maximum number of members named by the server that are tried when no tab of this browser can be reached. */
 const SERVER_CONTACTS_MAX = 3;
@@ -33,7 +34,7 @@ export class CombinedBootstrap implements PageBootstrap {
     readonly server: PageBootstrap;
     readonly clock?: Clock;
   }) {
-    this.#clock = parts.clock ?? pageClock();
+    this.#clock = parts.clock ?? runningClock;
     this.page = parts.tabs.page;
     this.#tabs = parts.tabs;
     this.#server = parts.server;
@@ -74,6 +75,10 @@ export class CombinedBootstrap implements PageBootstrap {
 
   iceServers(): Promise<readonly RTCIceServer[]> {
     return this.#server.iceServers();
+  }
+
+  renounce(): void {
+    this.#server.renounce?.();
   }
 
   close(): void {
@@ -118,7 +123,7 @@ export class CombinedBootstrap implements PageBootstrap {
     const tabs = contacts.map(contact => ({
       label: contact.label,
       page: contact.page,
-      connect: (options: { readonly signal: AbortSignal }): Promise<Link> => {
+      connect: (options: ConnectOptions): Promise<Link> => {
         const attempt = contact.connect(options);
         attempts.push(attempt);
         return attempt;

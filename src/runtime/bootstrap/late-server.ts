@@ -45,6 +45,10 @@ export class LateServer implements PageBootstrap {
     return (await this.#loaded).iceServers();
   }
 
+  renounce(): void {
+    this.#server?.renounce();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#server?.close();

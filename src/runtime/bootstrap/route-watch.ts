@@ -17,12 +17,14 @@ export class RouteWatch {
   #hasRelay = false;
   #isRefused = false;
 
-  constructor(connection: RTCPeerConnection, clock: Clock) {
+  constructor(connection: RTCPeerConnection, clock: Clock, onAnswer?: () => void) {
     this.#clock = clock;
     const { iceServers = [] } = connection.getConfiguration();
     this.#hasTurn = iceServers.flatMap(({ urls }) => urls).some(url => url.startsWith('turn'));
     connection.addEventListener('signalingstatechange', () => {
-      if (connection.signalingState === 'stable') this.#answeredAtMs = clock.now();
+      if (connection.signalingState !== 'stable') return;
+      this.#answeredAtMs = clock.now();
+      onAnswer?.();
     });
     connection.addEventListener('icecandidate', ({ candidate }) => {
       this.#hasRelay ||= candidate?.candidate.includes(' typ relay') ?? false;

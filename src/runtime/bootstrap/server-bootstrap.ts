@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { pageClock, type Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
-import type { IntroduceOptions, Introduction } from './bootstrap.ts';
+import type { ConnectOptions, IntroduceOptions, Introduction } from './bootstrap.ts';
 import { IceCache, type IceLease } from './ice-cache.ts';
 import type { PageBootstrap, PageContact } from './page-bootstrap.ts';
 import { newPageId, shortId } from './page-id.ts';
@@ -14,6 +14,7 @@ import {
 import { parseSignalingAddress } from './signaling-address.ts';
 import { invalid, NotConnected, type SignalingAnswer } from './signaling-answer.ts';
 import { deadline, pause, throwIfAborted } from '../wait.ts';
+import { runningClock } from '../running-clock.ts';
 
 export type ServerBootstrapConfig = ServerConnectionConfig & {
   /** Timeout of one HTTP request. */
@@ -103,13 +104,18 @@ export class ServerBootstrap implements PageBootstrap {
   #lastRequest: Promise<unknown> = Promise.resolve();
 
   constructor(options: ServerBootstrapOptions) {
-    const { network, signaling, iceServers, page = newPageId(), clock = pageClock() } = options;
+    const { network, signaling, iceServers, page = newPageId(), clock = runningClock } = options;
     this.page = page;
     this.#config = { ...SERVER_BOOTSTRAP_CONFIG, ...options.config };
     this.#clock = clock;
     this.#onTrace = options.onTrace ?? (() => {});
     const load = (): Promise<IceLease> => this.#hello(this.#closed.signal);
-    this.#issued = new IceCache({ load, clock, waitMs: this.#config.iceMs });
+    // Credentials also expire while the page is paused.
+    this.#issued = new IceCache({
+      load,
+      clock: options.clock ?? pageClock(),
+      waitMs: this.#config.iceMs,
+    });
     this.#ice = iceServers ?? this.#issued;
     const address = parseSignalingAddress(signaling);
     const { requestMs: timeoutMs } = this.#config;
@@ -154,8 +160,9 @@ export class ServerBootstrap implements PageBootstrap {
           return { role: 'founder' };
         }
         if (answer.type !== 'wait') throw invalid('its response does not match the request');
-        if (answer.isAlwaysOnAway) return { role: 'waiter', waitMs: answer.waitMs };
-        await pause(this.#clock, answer.waitMs, signal);
+        const { waitMs, isAlwaysOnAway = false, isHolderAway } = answer;
+        if (isAlwaysOnAway || isHolderAway) return { role: 'waiter', waitMs, isAlwaysOnAway };
+        await pause(this.#clock, waitMs, signal);
       }
     } catch (error) {
       this.#withdraw(); // No other page should wait for one that has given up.
@@ -182,11 +189,15 @@ export class ServerBootstrap implements PageBootstrap {
     return this.#ice instanceof IceCache ? this.#ice.get() : this.#ice;
   }
 
+  renounce(): void {
+    this.#connection.sayLeave();
+  }
+
   close(): void {
     this.#stand('none');
     this.#closed.abort();
     this.#cancelRenewal();
-    this.#connection.close(); // The server takes this as leaving.
+    this.#connection.close(); // The server stops listing this page.
     this.onLink = null;
   }
 
@@ -297,9 +308,9 @@ export class ServerBootstrap implements PageBootstrap {
 
   #contact(id: string): PageContact {
     const label = `${shortId(id)}, through the signaling server`;
-    const connect = async ({ signal }: { readonly signal: AbortSignal }): Promise<Link> => {
+    const connect = async ({ signal, onAlive }: ConnectOptions): Promise<Link> => {
       try {
-        const link = await this.#connection.connect(id, signal);
+        const link = await this.#connection.connect(id, signal, onAlive);
         this.#reached = [id, ...this.#reached].slice(0, FAILED_COUNT_MAX);
         return link;
       } catch (error) {

@@ -160,7 +160,7 @@ export class ServerConnection {
   }
 
   /** Opens a link to another page on the same server. Rejects with `TabringError`. */
-  async connect(page: string, signal: AbortSignal): Promise<Link> {
+  async connect(page: string, signal: AbortSignal, onAnswer?: () => void): Promise<Link> {
     const both = AbortSignal.any([signal, this.#closed.signal]);
     await this.open(both);
     await unlessAborted(this.#renewIceServers(), both);
@@ -170,7 +170,8 @@ export class ServerConnection {
     let watch: RouteWatch | undefined;
     try {
       const connection = this.#peer?.connect(page, PEERJS_LINK_OPTIONS);
-      watch = connection && new RouteWatch(connection.peerConnection, this.#options.clock);
+      watch =
+        connection && new RouteWatch(connection.peerConnection, this.#options.clock, onAnswer);
       return await linkFromDataConnection(connection, {
         timeoutMs: this.#options.config.linkMs,
         signal: AbortSignal.any([both, call.signal]),
@@ -187,6 +188,11 @@ export class ServerConnection {
       calls.delete(call);
       if (calls.size === 0) this.#calls.delete(page);
     }
+  }
+
+  /** Uses the websocket, because a request could arrive after that has closed. */
+  sayLeave(): void {
+    if (this.isOpen) this.#peer?.socket.send({ type: 'LEAVE' });
   }
 
   /** Closes the websocket, at once and for good. Links stay. */

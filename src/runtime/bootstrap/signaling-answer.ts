@@ -44,7 +44,11 @@ function answer<Type extends string, Fields extends v.ObjectEntries>(type: Type,
 const answerSchema = v.variant('type', [
   answer('found', { renewMs: milliseconds }),
   answer('join', { members: v.pipe(members, v.minLength(1)) }),
-  answer('wait', { waitMs: milliseconds, isAlwaysOnAway: v.exactOptional(v.boolean()) }),
+  answer('wait', {
+    waitMs: milliseconds,
+    isAlwaysOnAway: v.exactOptional(v.boolean()),
+    isHolderAway: v.exactOptional(v.boolean()),
+  }),
   answer('registered', { isListed: v.boolean(), isTokenAccepted: v.exactOptional(v.boolean()) }),
   answer('members', { members }),
   answer('withdrawn', {}),

@@ -1,5 +1,6 @@
 import { whenAborted } from '../abort.ts';
 import { PAGE_ID_PATTERN } from './page-id.ts';
+import { waitForLock } from '../page-locks.ts';
 
 /**
  * The role that a page shows by holding a lock. `member`: on the ring. `joiner`: was given members, and may be on
@@ -57,7 +58,7 @@ export class TabLocks {
    */
   async whenOver(role: Role, page: string, signal: AbortSignal): Promise<void> {
     // Shared, so that pages that wait for the same one do not wait for each other.
-    await this.#locks.request(this.#prefix(role) + page, { mode: 'shared', signal }, () => {});
+    await waitForLock(this.#locks, this.#prefix(role) + page, { mode: 'shared', signal }, () => {});
   }
 
   #prefix(role: Role): string {
@@ -73,7 +74,7 @@ export class TabLocks {
         return whenAborted(signal);
       };
       // Rejects when it is released before it was granted, or when the page may not have locks.
-      this.#locks.request(name, { signal }, hold).catch(reject);
+      waitForLock(this.#locks, name, { signal }, hold).catch(reject);
     });
     granted.catch(() => {}); // A caller that releases it early does not await it.
     return { granted, release: () => released.abort() };

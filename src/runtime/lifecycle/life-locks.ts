@@ -1,6 +1,6 @@
 import { whenAborted } from '../abort.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import { heldLocks } from '../page-locks.ts';
+import { heldLocks, waitForLock } from '../page-locks.ts';
 
 /** One run of one peer. */
 type Run = { readonly peer: PeerId; readonly incarnation: number };
@@ -84,7 +84,7 @@ export class LifeLocks {
         lock => lock !== null,
       );
       if (isFree || signal.aborted) return; // The peer runs in another profile.
-      const over = locks.request(name, { mode: 'shared', signal }, () => undefined);
+      const over = waitForLock(locks, name, { mode: 'shared', signal }, () => undefined);
       onHeld();
       await over;
     } catch {

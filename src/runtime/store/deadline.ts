@@ -1,4 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { runningClock } from '../running-clock.ts';
 
 /** Timeout for the browser's storage, which answers within milliseconds or, with a faulty disk, perhaps never. */
 export const STORAGE_MS_MAX = 20_000;
@@ -14,18 +15,18 @@ export function withinDeadline<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     let isLate = false;
-    const timer = setTimeout(() => {
+    const cancel = runningClock.after(STORAGE_MS_MAX, () => {
       isLate = true;
       const text = `${what}: the browser's storage did not answer within ${STORAGE_MS_MAX} ms`;
       reject(new TabringError('store-failed', text));
-    }, STORAGE_MS_MAX);
+    });
     const inTime = (value: T): void => {
-      clearTimeout(timer);
+      cancel();
       if (isLate) late(value);
       else resolve(value);
     };
     const failed = (reason: unknown): void => {
-      clearTimeout(timer);
+      cancel();
       reject(reason);
     };
     answer.then(inTime, failed);

@@ -1,7 +1,7 @@
 import { deleteDB } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import { pageLocks } from '../page-locks.ts';
+import { pageLocks, waitForLock } from '../page-locks.ts';
 import { browserKey } from '../page-profile.ts';
 import { withinDeadline } from './deadline.ts';
 import { announceForget, forgetNameOf } from './forget-notice.ts';
@@ -12,6 +12,7 @@ import { clearFormer } from './own-store.ts';
 import { storeError } from './peer-database.ts';
 import { listStores } from './store-claims.ts';
 import { peerOfStoreName, storeNameOf } from './store-name.ts';
+import { runningClock } from '../running-clock.ts';
 
 /**
  * How long tabs get to leave and release their stores. After that their locks are stolen: a suspended tab, or one of a
@@ -28,7 +29,7 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
   const locks = pageLocks();
   const forget = async (): Promise<void> => {
     if (locks && !isForced) await checkOutbox(network);
-    const patience = AbortSignal.timeout(RELEASE_MS);
+    const patience = runningClock.timeout(RELEASE_MS);
     await announceForget(network);
     // A page without Web Locks has no stores on disk.
     if (locks) await deleteStores(locks, network, patience);
@@ -37,7 +38,7 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
     clearLocalStorage(network);
   };
   try {
-    await (locks ? locks.request(forgetNameOf(network), forget) : forget());
+    await (locks ? waitForLock(locks, forgetNameOf(network), {}, forget) : forget());
   } catch (error) {
     throw storeError(error, 'the data of the network cannot be removed');
   }

@@ -1,5 +1,5 @@
 import { openPageChannel } from '../page-channel.ts';
-import { pageLocks } from '../page-locks.ts';
+import { pageLocks, waitForLock } from '../page-locks.ts';
 
 type Watcher = { readonly network: string; readonly leave: () => Promise<void> };
 
@@ -37,7 +37,9 @@ export async function announceForget(network: string): Promise<void> {
 /** Waits while a page of this browser is forgetting the network, or until `signal` fires. Never rejects. */
 export async function afterForget(network: string, signal: AbortSignal): Promise<void> {
   try {
-    await pageLocks()?.request(forgetNameOf(network), { mode: 'shared', signal }, () => {});
+    const locks = pageLocks();
+    if (locks)
+      await waitForLock(locks, forgetNameOf(network), { mode: 'shared', signal }, () => {});
   } catch {
     // Aborted, or the browser refuses locks: the join that follows reports either.
   }

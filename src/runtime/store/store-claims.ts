@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { COLOUR_COUNT, colourIndexOf } from '../../core/kernel/peer-colour.ts';
-import { pageLocks } from '../page-locks.ts';
+import { pageLocks, waitForLock } from '../page-locks.ts';
 import { tryStorage } from '../web-storage.ts';
 import { withinDeadline } from './deadline.ts';
 import { IndexedDbStore } from './indexeddb-store.ts';
@@ -351,7 +351,7 @@ function requestLock(
       resolve(null);
       return null;
     };
-    locks.request(name, options, hold).catch((error: unknown) => {
+    waitForLock(locks, name, options, hold).catch((error: unknown) => {
       lost.abort(); // If the lock was granted, it has been stolen; if not, no code has the signal.
       reject(error);
     });

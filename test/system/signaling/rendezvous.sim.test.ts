@@ -67,8 +67,8 @@ class Visitors {
     const page = pages[Math.floor(this.random() * pages.length)];
     if (page === undefined || this.random() > 0.03) return;
     const dice = this.random();
-    if (dice < 0.3) this.#remove(page, 'goodbye');
-    else if (dice < 0.6) this.#remove(page, 'crash');
+    if (dice < 0.3) this.remove(page, 'goodbye');
+    else if (dice < 0.6) this.remove(page, 'crash');
     else if (dice < 0.7 && page.state.type === 'founding') this.#freeze(page);
     else this.#blip(page);
   }
@@ -101,12 +101,12 @@ class Visitors {
     page.connectedAt = page.nextAt = this.#now + this.#between(50, RETURN_MS_MAX);
   }
 
-  #remove(page: Page, how: 'goodbye' | 'crash'): void {
+  remove(page: Page, how: 'goodbye' | 'crash'): void {
     this.pages.delete(page.id);
     if (how === 'crash') this.counts.crashes++;
     if (page.connectedAt > this.#now) return;
     if (how === 'crash') this.#rendezvous.lose(page.id, this.#now);
-    else this.#rendezvous.withdraw(page.id, this.#now);
+    else this.#rendezvous.close(page.id, this.#now);
   }
 
   /** Its websocket stays open, and it says nothing any more. */
@@ -192,7 +192,7 @@ describe('Rendezvous (simulated)', () => {
       const { founded, joined, blips, crashes } = world.counts;
       assert.ok(founded > 1 && joined > 3 && blips > 3 && crashes > 3, 'too mild a storm');
       for (const page of world.pages.values()) {
-        if (page.state.type === 'frozen') world.pages.delete(page.id);
+        if (page.state.type === 'frozen') world.remove(page, 'crash');
       }
       world.run(STORM_MS + CALM_MS, false);
       for (const { id, state } of world.pages.values()) assert.equal(state.type, 'member', id);

@@ -24,6 +24,8 @@ function create(config: Partial<RendezvousConfig> = {}) {
     find: (id: string, network = 'net') => rendezvous.find(on(id, network), now),
     report: (id: string, failed: string[]) => rendezvous.report(on(id), failed, now),
     withdraw: (id: string) => rendezvous.withdraw(id, now),
+    close: (id: string) => rendezvous.close(id, now),
+    renounce: (id: string) => rendezvous.renounce(id, now),
     lose: (id: string) => rendezvous.lose(id, now),
     hear: (id: string) => rendezvous.hear(id, now),
     tidy: () => rendezvous.tidy(now),
@@ -97,10 +99,9 @@ describe('Rendezvous', () => {
   it('replaces a founder that said goodbye at once', () => {
     const { introduce, withdraw, advance } = create();
     assert.equal(introduce('a', true).type, 'found');
-    introduce('b');
-    advance(collectMs);
+    introduce('b', true);
     withdraw('a');
-    assert.equal(introduce('b').type, 'found');
+    assert.equal(introduce('b', true).type, 'found');
   });
 
   it('replaces a founder whose websocket is gone after it had time to return', () => {
@@ -109,9 +110,9 @@ describe('Rendezvous', () => {
     introduce('b');
     lose('a');
     advance(graceMs - 1);
-    assert.equal(introduce('b').type, 'wait');
+    assert.equal(introduce('b', true).type, 'wait');
     advance(1);
-    assert.equal(introduce('b').type, 'found');
+    assert.equal(introduce('b', true).type, 'found');
   });
 
   it('replaces a founder that neither renews nor becomes a member', () => {
@@ -120,16 +121,18 @@ describe('Rendezvous', () => {
     advance(leaseMs);
     assert.equal(renew('a').type, 'found', 'in time');
     advance(leaseMs);
-    introduce('b');
-    advance(collectMs);
-    assert.equal(introduce('b').type, 'found');
+    assert.equal(introduce('b', true).type, 'wait');
+    advance(1);
+    assert.equal(introduce('b', true).type, 'found');
     assert.equal(renew('a').type, 'wait', 'too late');
   });
 
   it('does not wait for a candidate that has stopped asking', () => {
     const { introduce, advance } = create();
-    introduce('a', true);
-    introduce('b', true);
+    introduce('a');
+    advance(collectMs);
+    assert.equal(introduce('a').type, 'found');
+    introduce('b');
     introduce('c');
     advance(leaseMs + 1); // Now neither `a`, the founder, nor `b`, which would be next, is there.
     assert.equal(introduce('c').type, 'wait', 'it had stopped asking itself');
@@ -174,6 +177,45 @@ describe('Rendezvous', () => {
     register('m');
     withdraw('m');
     assert.equal(introduce('a', true).type, 'found');
+  });
+
+  it('lets no new device found while an isolated member is connected', () => {
+    const { introduce, register, withdraw, advance, tidy } = create();
+    register('m');
+    withdraw('m');
+    advance(3_600_000);
+    tidy();
+    introduce('n');
+    advance(collectMs);
+    assert.deepEqual(introduce('n'), { type: 'wait', waitMs: 200, isHolderAway: true });
+    register('m');
+    assert.deepEqual(introduce('n'), { type: 'join', members: ['m'] });
+  });
+
+  for (const end of ['close', 'lose'] as const) {
+    it(`lets no new device found while the last member may be reloading (${end})`, () => {
+      const { introduce, register, advance, tidy, ...ends } = create();
+      register('m');
+      ends[end]('m');
+      advance(2 * graceMs);
+      tidy();
+      introduce('n');
+      advance(graceMs - 1);
+      assert.equal(introduce('n').type, 'wait');
+      advance(1);
+      assert.equal(introduce('n').type, 'found');
+    });
+  }
+
+  it('does not wait for a page that has given up its data', () => {
+    const { introduce, register, renounce, close, advance } = create();
+    register('left');
+    register('emptied');
+    renounce('left');
+    close('left');
+    introduce('emptied');
+    advance(collectMs);
+    assert.equal(introduce('emptied').type, 'found');
   });
 
   it('waits for a page that may have joined when the last member says goodbye', () => {
@@ -246,15 +288,15 @@ describe('Rendezvous', () => {
   });
 
   it('forgets networks that nobody is in', () => {
-    const { rendezvous, introduce, register, lose, withdraw, advance, tidy } = create();
+    const { rendezvous, introduce, register, lose, renounce, advance, tidy } = create();
     introduce('a', true, 'one');
-    withdraw('a');
+    renounce('a');
     assert.equal(rendezvous.networkCount, 0);
     register('b', 'two');
     lose('b');
     tidy();
     assert.equal(rendezvous.networkCount, 1, 'its member may come back');
-    advance(graceMs);
+    advance(3 * graceMs);
     tidy();
     assert.equal(rendezvous.networkCount, 0);
     introduce('c', false, 'three');

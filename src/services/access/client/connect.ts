@@ -1,3 +1,5 @@
+import type { Environment } from '../../../index.ts';
+import { RunningClock } from '../../../kit/running-clock.ts';
 import type { IceServersOption } from '../../../index.ts';
 import { testHook } from '../../../kit/test-hook.ts';
 import { environmentOf } from '../../collections/remote/client-side.ts';
@@ -60,10 +62,18 @@ async function open(options: ConnectOptions): Promise<Client> {
     network,
     version,
     address: () => address,
-    environment:
-      'reportError' in globalThis ? environmentOf() : { ...environmentOf(), reportError: logError },
+    environment: clientEnvironment(),
     dialer,
   });
+}
+
+function clientEnvironment(): Environment {
+  const globals = environmentOf();
+  return {
+    ...globals,
+    ...('document' in globalThis && { running: new RunningClock(globals) }),
+    ...(!('reportError' in globalThis) && { reportError: logError }),
+  };
 }
 
 /** Checks the options that say which gateways a client is for. */

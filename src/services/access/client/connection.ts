@@ -8,6 +8,7 @@ import {
   withSignals,
   withTimeout,
   type WaitOptions,
+  deadlineClock,
 } from '../../../kit/waiting.ts';
 import type { Dialer } from '../channels/channel.ts';
 import { AccessError } from '../errors.ts';
@@ -183,7 +184,7 @@ export class Connection {
     };
     const resume = (): void => {
       if (isFixed || isOver) return;
-      cancel ??= this.environment.after(limitMs, () =>
+      cancel ??= deadlineClock(this.environment).after(limitMs, () =>
         answer.fail(new AccessError('timeout', `the call timed out after ${limitMs} ms`)),
       );
     };

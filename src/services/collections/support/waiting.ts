@@ -8,6 +8,7 @@ import {
   unlessAborted as unlessFired,
   withTimeout,
   type WaitOptions,
+  deadlineClock,
 } from '../../../kit/waiting.ts';
 
 /** How long a call waits for a ring that answered until just now, before it uses the local copy. */
@@ -26,7 +27,9 @@ export function within(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const late = new Deferred<boolean>();
-  const cancel = environment.after(Math.min(timeoutMs, TIMER_MS_MAX), () => late.reach(false));
+  const cancel = deadlineClock(environment).after(Math.min(timeoutMs, TIMER_MS_MAX), () =>
+    late.reach(false),
+  );
   const first = Promise.race([promise.then(() => true), late.reached]);
   return unlessAborted(first, signal).finally(cancel);
 }

@@ -1,4 +1,5 @@
 import { onAbort } from '../../../kit/waiting.ts';
+import { waitForLock } from '../../../kit/locks.ts';
 
 /** The Web Locks of one disk. */
 export class WebLocks {
@@ -20,7 +21,7 @@ export class WebLocks {
       granted();
       await new Promise<void>(resolve => onAbort(signal, resolve));
     };
-    this.#track(navigator.locks.request(this.#prefix + name, { mode, signal }, held)).catch(
+    this.#track(waitForLock(navigator.locks, this.#prefix + name, { mode, signal }, held)).catch(
       (error: unknown) => signal.aborted || this.#onError(error),
     );
     return () => ending.abort();

@@ -1,7 +1,7 @@
 import { randomName } from '../../../kit/claims/index.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { hasLeft } from '../../../kit/errors.ts';
-import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
+import { backoffMs, onAbort, sleep, deadlineClock } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { aborted } from '../arguments.ts';
 import { fromErrorData, hasCode, ObjectsError, toErrorData } from '../errors.ts';
@@ -75,7 +75,9 @@ export class Link {
     if (!call.isRead) checkWritable(this.#tab);
     this.#queue.push(call);
     call.cleanups.push(
-      this.#tab.environment.after(timeoutMs, () => this.#giveUp(call, this.#lateError(timeoutMs))),
+      deadlineClock(this.#tab.environment).after(timeoutMs, () =>
+        this.#giveUp(call, this.#lateError(timeoutMs)),
+      ),
     );
     if (signal) call.cleanups.push(onAbort(signal, () => this.#giveUp(call, aborted(signal))));
     call.awaitArguments(failure => {

@@ -11,6 +11,7 @@ import type { Tab } from '../tab.ts';
 import type { Ref, Target } from '../types.ts';
 import { clone, isSame, pack, packSlot, type Packed } from '../values.ts';
 import type { Outgoing } from './write-object.ts';
+import { deadlineClock } from '../../../kit/waiting.ts';
 
 /** The object that a method runs on. */
 export interface Subject {
@@ -177,7 +178,7 @@ export async function withinLimit<T>(
 ): Promise<T> {
   let cancel = (): void => undefined;
   const late = new Promise<never>((_, reject) => {
-    cancel = environment.after(LIMITS.methodMs, () => reject(onTimeout()));
+    cancel = deadlineClock(environment).after(LIMITS.methodMs, () => reject(onTimeout()));
   });
   const startMs = environment.now();
   try {

@@ -7,6 +7,7 @@ import type { Connection } from '../connection.ts';
 import { SavedFiles } from './saved-files.ts';
 import { Transfers, type ReplacedRows, type Upload } from './transfers.ts';
 import { WaitingRoom } from './waiting-room.ts';
+import { waitForLock } from '../../../../kit/locks.ts';
 
 /** The attachments of one client. */
 export interface Attachments {
@@ -34,7 +35,7 @@ export async function openAttachments(
   // One tab of the browser sends a file. The others then learn from the gateway that it is there.
   const upload = (id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void> =>
     prefix
-      ? navigator.locks.request(`${prefix}upload/${id}`, { signal }, () =>
+      ? waitForLock(navigator.locks, `${prefix}upload/${id}`, { signal }, () =>
           transfers.upload(id, rows, signal),
         )
       : transfers.upload(id, rows, signal);

@@ -3,6 +3,7 @@ import type { Environment } from '../../../../index.ts';
 import { CollectionError } from '../../model/errors.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { leftError, OutboxError } from './errors.ts';
+import { waitForLock } from '../../../../kit/locks.ts';
 
 /** `Tabring.forget` knows this name and that of the database, and that the keys of pending actions begin with `action/`. */
 const STORE = 'records';
@@ -52,7 +53,7 @@ export class PageDevice implements Device {
     const patience = (this.#patience = new AbortController());
     const cancel = this.#environment.after(STEAL_AFTER_MS, () => patience.abort());
     try {
-      await navigator.locks.request(this.#name, { signal: patience.signal }, () => {
+      await waitForLock(navigator.locks, this.#name, { signal: patience.signal }, () => {
         cancel();
         return work();
       });

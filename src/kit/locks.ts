@@ -1,0 +1,1 @@
+export { waitForLock } from '../runtime/page-locks.ts';

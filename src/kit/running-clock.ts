@@ -1,0 +1,1 @@
+export { RunningClock } from '../runtime/running-clock.ts';
