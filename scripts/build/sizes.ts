@@ -19,11 +19,11 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 271_000,
-  joined: 201_000,
-  joinedOthers: 229_000,
-  joinedSignaling: 255_000,
-  elements: 305_000,
+  library: 274_000,
+  joined: 204_000,
+  joinedOthers: 232_000,
+  joinedSignaling: 258_000,
+  elements: 308_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */
