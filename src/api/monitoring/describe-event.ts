@@ -74,7 +74,11 @@ export function describeEvent(event: PeerEvent): Line | null {
     case 'version.outdated':
       return line(event, 'lifecycle', `most tabs run version ${event.version} of the page`);
     case 'replica.drained':
-      return line(event, 'store', 'handed over its replicas');
+      return line(
+        event,
+        'store',
+        event.isComplete ? 'handed over its replicas' : 'could not hand over all its replicas',
+      );
     default:
       return null;
   }

@@ -1,26 +1,40 @@
+import type { CopyServer } from './content/copy-server.ts';
 import type { ReplicaOut } from './replica-contract.ts';
 import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
+import type { Slot } from './views/slot-table.ts';
 import type { Steward } from './views/steward.ts';
 import type { ViewChanger } from './views/view-changer.ts';
 
 /** How many times longer a leaving peer stays that holds no data, but is needed for a transaction. */
 const NEEDED_FACTOR = 10;
 
-/** Keeps a leaving peer until other peers have taken over its cells, or have stopped making progress. */
+/**
+ * Keeps a leaving peer until other peers have taken over its cells, or have stopped making progress. All slots move
+ * together, so the first cell is released only at the end. Each portion of a copy, and each phase of a view change,
+ * therefore counts as progress, too.
+ */
 export class Drain {
   readonly #parts: ReplicaParts;
   readonly #ports: KeeperPorts;
   readonly #steward: Steward;
   readonly #changer: ViewChanger;
+  readonly #copies: CopyServer;
   #isDrained = false;
-  /** What other peers still have to take over, and when they last took something. */
-  #progress = { heldCount: Infinity, sinceMs: 0 };
+  /** What other peers still have to take over, when they last took a cell, and when they last ended a phase. */
+  #progress = { heldCount: Infinity, phaseCount: Infinity, sinceMs: 0, phaseMs: 0 };
 
-  constructor(parts: ReplicaParts, ports: KeeperPorts, steward: Steward, changer: ViewChanger) {
+  constructor(
+    parts: ReplicaParts,
+    ports: KeeperPorts,
+    steward: Steward,
+    changer: ViewChanger,
+    copies: CopyServer,
+  ) {
     this.#parts = parts;
     this.#ports = ports;
     this.#steward = steward;
     this.#changer = changer;
+    this.#copies = copies;
   }
 
   /** Emits `replica.drained` when the peer may go. Returns whether another check is needed. */
@@ -28,12 +42,19 @@ export class Drain {
     const { ring, slots, config } = this.#parts;
     if (ring.standing !== 'handedOver' || this.#isDrained) return false;
     let heldCount = 0;
-    for (const { cells, retained } of slots.all()) {
+    let phaseCount = 0;
+    for (const slot of slots.all()) {
+      const { cells, retained } = slot;
+      phaseCount += cells.size * phasesLeft(slot);
       // A learning cell is named in a view, too: without it the group has one member less.
       for (const state of cells.values()) if (state !== 'lost') heldCount += 1;
       heldCount += retained?.replicas.length ?? 0;
     }
-    if (heldCount < this.#progress.heldCount) this.#progress = { heldCount, sinceMs: out.now };
+    if (heldCount < this.#progress.heldCount) {
+      this.#progress = { heldCount, phaseCount, sinceMs: out.now, phaseMs: out.now };
+    } else if (phaseCount < this.#progress.phaseCount) {
+      this.#progress = { ...this.#progress, phaseCount, phaseMs: out.now };
+    }
     // If other peers finish its old proposals, these may name it the owner of more cells.
     this.#steward.settle(out);
     const isSure = this.#changer.isIdle && this.#changer.doubts().length === 0;
@@ -41,7 +62,8 @@ export class Drain {
     const isComplete = isTaken && !this.#ports.isNeeded();
     // Coming back for the sake of a transaction would disturb all peers, so it rather waits for the outcome.
     const patienceMs = config.drainMs * (isTaken ? NEEDED_FACTOR : 1);
-    const isStuck = !this.#ports.isConnected() || out.now - this.#progress.sinceMs >= patienceMs;
+    const idleMs = out.now - Math.max(this.#progress.phaseMs, this.#copies.sentMs);
+    const isStuck = !this.#ports.isConnected() || idleMs >= patienceMs;
     if (!isComplete && !isStuck) {
       // The peer that should take a cell over may not know that this peer owns it.
       if (out.now - this.#progress.sinceMs >= config.requestTimeoutMs) {
@@ -53,4 +75,10 @@ export class Drain {
     out.emit({ type: 'replica.drained', isComplete });
     return false;
   }
+}
+
+/** How many of the promise, the acceptance and the choice of the next view are yet to come. */
+function phasesLeft({ promised, accepted }: Slot): number {
+  if (accepted) return 1;
+  return promised ? 2 : 3;
 }

@@ -95,7 +95,7 @@ export type ReplicaConfig = {
   readonly frozenMs: number;
   /** After this time without a majority the peer reports that it waits. */
   readonly waitingMs: number;
-  /** A leaving peer ends when none of its data was taken over for this time. */
+  /** A leaving peer ends when the takeover of its cells has made no progress for this time. */
   readonly drainMs: number;
   /** Interval at which replicas are compared in the background, one group's slots at a time. */
   readonly repairMs: number;

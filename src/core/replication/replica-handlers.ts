@@ -70,7 +70,7 @@ export function handleDelivery(
     case 'replica.pull':
       return servers.copies.onPull(payload, delivery, out);
     case 'replica.fetch':
-      return servers.copies.onFetch(payload, delivery);
+      return servers.copies.onFetch(payload, delivery, out);
     case 'replica.read':
       return servers.content.onRead(payload, delivery, out);
     case 'replica.readMany':

@@ -233,7 +233,8 @@ export class ReplicaKeeper {
       isConnected: () => ports.isConnected(),
     });
     this.#stored = new StoredItems(this.parts, copier, this.observed, records.damagedKeys);
-    this.#drain = new Drain(this.parts, ports, this.#steward, this.#changer);
+    const copies = new CopyServer(this.parts);
+    this.#drain = new Drain(this.parts, ports, this.#steward, this.#changer, copies);
     this.#waiting = new WaitingWatch(this.parts, this.#steward);
     this.#servers = {
       parts: this.parts,
@@ -242,7 +243,7 @@ export class ReplicaKeeper {
       planner: this.#planner,
       retainer: this.#retainer,
       content: new ContentServer(this.parts),
-      copies: new CopyServer(this.parts),
+      copies,
       reader: new ManyReader(this.parts),
       holderReads: this.holderReads,
       upkeep: this.upkeep,

@@ -37,6 +37,8 @@ type Holder = { readonly epoch: number; readonly replicas: readonly number[] };
 
 /** Answers the requests of other owners for copies, from active and frozen cells. */
 export class CopyServer {
+  /** When it last sent a portion of data that the asker lacked. */
+  sentMs = -Infinity;
   readonly #parts: ReplicaParts;
 
   constructor(parts: ReplicaParts) {
@@ -101,6 +103,7 @@ export class CopyServer {
       }
     }
     slots.flush(out);
+    if (different.length > 0) this.sentMs = out.now;
     const ends = pull.wantsEnds && this.#parts.knownEnds();
     this.#answerPull(from, changed, different, {
       type: 'replica.pullOk',
@@ -154,7 +157,7 @@ export class CopyServer {
     });
   }
 
-  onFetch({ keys }: ReplicaFetch, from: From): void {
+  onFetch({ keys }: ReplicaFetch, from: From, out: ReplicaOut): void {
     const { items, values, router, config } = this.#parts;
     const found: HeldItem[] = [];
     let bytes = 0;
@@ -167,6 +170,7 @@ export class CopyServer {
       found.push(item);
       bytes += itemBytes(item);
     }
+    if (found.length > 0) this.sentMs = out.now;
     values.load(found, filled =>
       answer(router, from, { type: 'replica.fetchOk', items: filled, asked }),
     );
