@@ -151,6 +151,11 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
    * a TURN server (`unreachable`); or an always-on peer that is not online (`always-on-away`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
+  /**
+   * Whether the browser asks before it unloads the page while a write is neither saved nor committed, or while the page
+   * has the only copy of a file. Default true.
+   */
+  readonly confirmClose?: boolean | undefined;
   /** Overrides the protocols' constants, for tests and experiments. Not stable between releases. */
   readonly config?: PeerConfig | undefined;
 }
@@ -178,6 +183,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly config: PeerConfig | null;
   readonly secret: string | Uint8Array | null;
   readonly mayFound: boolean;
+  readonly confirmClose: boolean;
   readonly version: string | null;
   readonly onObstacle: ((error: TabringError) => void) | null;
   readonly onLineageConflict: LineageConflictHandler | null;
@@ -204,6 +210,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   mayFound: true,
   version: true,
   onObstacle: true,
+  confirmClose: true,
   config: true,
   signal: true,
   timeoutMs: true,
@@ -237,6 +244,8 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   if (options.signalingToken !== undefined && options.role !== 'always-on') {
     throw invalid("signalingToken needs the role 'always-on'");
   }
+  const { confirmClose = true } = options;
+  if (typeof confirmClose !== 'boolean') throw invalid('confirmClose must be a boolean');
   if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
     network: checkNetwork(options.network),
@@ -252,6 +261,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     config: options.config ?? null,
     secret: checkSecret(options.secret),
     mayFound: options.mayFound ?? true,
+    confirmClose: confirmClose && isInPage,
     version: checkVersion(options.version),
     onObstacle,
     onLineageConflict,

@@ -17,6 +17,7 @@ import type { Commit, Transaction, TransactionOptions } from './data/transaction
 import { parseTransactionName } from './data/transaction-name.ts';
 import type { ReplicaSnapshot } from './monitoring/snapshot.ts';
 import type { RingParts } from './ring-parts.ts';
+import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
 
 /** The methods of a `Tabring` that read and write its data. */
 export abstract class RingData extends EventTarget {
@@ -26,6 +27,7 @@ export abstract class RingData extends EventTarget {
   protected constructor(parts: RingParts) {
     super();
     this.#parts = parts;
+    setWrites(this, parts.writes);
   }
 
   /**
@@ -45,7 +47,9 @@ export abstract class RingData extends EventTarget {
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<T> {
-    return runTransaction(this.#parts.calls, this.#scoped(work, options), options);
+    return this.#transact(work, options, scoped =>
+      runTransaction(this.#parts.calls, scoped, options),
+    );
   }
 
   /**
@@ -56,7 +60,31 @@ export abstract class RingData extends EventTarget {
     work: (transaction: Transaction) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<Commit<T>> {
-    return commitTransaction(this.#parts.calls, this.#scoped(work, options), options);
+    return this.#transact(work, options, scoped =>
+      commitTransaction(this.#parts.calls, scoped, options),
+    );
+  }
+
+  /** Counts an application's transaction as a write, unless its function has returned without one. */
+  #transact<T, Result>(
+    work: (transaction: Transaction) => Promise<T> | T,
+    options: TransactionOptions,
+    begin: (scoped: (transaction: Transaction) => Promise<T>) => Promise<Result>,
+  ): Promise<Result> {
+    const scoped = this.#scoped(work, options);
+    if (isByLibrary(options)) return begin(scoped);
+    let returned: (Transaction & { readonly hasWrites?: boolean }) | null = null;
+    const watched = async (transaction: Transaction): Promise<T> => {
+      returned = null;
+      const result = await scoped(transaction);
+      returned = transaction;
+      return result;
+    };
+    return trackWrite(
+      this,
+      () => begin(watched),
+      () => returned?.hasWrites ?? true,
+    );
   }
 
   #scoped<T>(
@@ -107,7 +135,7 @@ export abstract class RingData extends EventTarget {
   async put(key: string, value: Value, options: CallOptions = {}): Promise<void> {
     if (!isOwnName(key)) reportOutsideWrite('ring.put', { instead: 'tx.put', options });
     const bytes = encodeValue(value);
-    await this.#parts.calls.write({ type: 'put', key: checkKey(key), value: bytes }, options);
+    await this.#write(key, bytes, options);
   }
 
   /**
@@ -135,7 +163,12 @@ export abstract class RingData extends EventTarget {
   /** Removes the value stored under a key, if there is one. Rejects as `put` does. */
   async delete(key: string, options: CallOptions = {}): Promise<void> {
     if (!isOwnName(key)) reportOutsideWrite('ring.delete', { instead: 'tx.delete', options });
-    await this.#parts.calls.write({ type: 'put', key: checkKey(key), value: null }, options);
+    await this.#write(key, null, options);
+  }
+
+  #write(key: string, value: Uint8Array | null, options: CallOptions): Promise<void> {
+    const written = this.#parts.calls.write({ type: 'put', key: checkKey(key), value }, options);
+    return isOwnName(key) ? written : trackWrite(this, written);
   }
 
   /**

@@ -21,6 +21,7 @@ import { closedAtLeave } from './lifecycle/closing.ts';
 import { withProblems } from './platform/reporting.ts';
 import { Services } from './messages/services.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
+import { setWrites, type OpenWrites } from './lifecycle/open-writes.ts';
 
 /** Maximum number of peers whose wrong suspicions are counted. */
 const SUSPECT_COUNT_MAX = 1_024;
@@ -36,6 +37,11 @@ export class RingParts implements ClockSource {
   readonly services: Services;
   readonly observations: Observations;
   readonly lineage: LineageWatch;
+  readonly writes: OpenWrites = {
+    ends: new Set(),
+    // An always-on peer has no user who could answer.
+    asks: () => this.options.confirmClose && this.tab.role !== 'always-on',
+  };
   readonly steadyMs: () => number;
   /** The target of events. It is created after its parts. */
   ring: EventTarget | undefined;
@@ -76,6 +82,7 @@ export class RingParts implements ClockSource {
       environment,
       tab,
       dispatch,
+      writes: this.writes,
       mergeAnswers: this.services.mergeAnswers,
       onEvent: event => this.#onEvent(event),
       onMedia: (from, bytes) => this.services.onMedia(from, bytes),
@@ -108,6 +115,7 @@ export class RingParts implements ClockSource {
     });
     this.supervisor = supervisor;
     this.calls = supervisor.calls;
+    setWrites(this.calls, this.writes);
     this.lineage = new LineageWatch(this.calls);
     const originMs = environment.wallMs() - environment.now();
     this.steadyMs = () => originMs + environment.now();

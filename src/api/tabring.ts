@@ -40,7 +40,7 @@ import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
 import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
 import { testHook } from './platform/test-hook.ts';
-import { asyncDispose } from './lifecycle/closing.ts';
+import { asyncDispose, type Closing } from './lifecycle/closing.ts';
 import { RingMessaging } from './ring-messaging.ts';
 import { RingParts } from './ring-parts.ts';
 import { callerStamp, warnOfHotReload } from './platform/hot-reload.ts';
@@ -429,7 +429,7 @@ export class Tabring extends RingMessaging {
 
   /**
    * Calls `callback` once after `delayMs`, measured by `environment.now`. Unlike `setTimeout` it is not throttled in
-   * hidden tabs, and it runs in virtual time in a simulation. Returns a function that cancels the timer; `leave` does
+   * hidden tabs, and it runs in virtual time in a simulation. Returns a function that cancels the timer; `close` does
    * not. Throws TabringError `invalid-argument`.
    */
   after(delayMs: number, callback: () => void): () => void {
@@ -448,16 +448,28 @@ export class Tabring extends RingMessaging {
   }
 
   /**
-   * Leaves the ring gracefully: when it resolves, other peers have this peer's data, and its store has been removed.
-   * If that exceeds the timeout, or no other peer is online, the store stays in this browser for the next tab. It
-   * closes all services that were opened on this ring. Calling it again does nothing.
+   * Ends this ring as a closing tab does: the store stays in this browser for the next `join`. Writes and transactions
+   * that were already called finish first, within the timeout. A tab without a disk, or a host with an odd replication
+   * degree, then hands its data over. All services of this ring are closed, and `status` becomes `'left'`.
+   *
+   * A further `close` or `leave` only waits for the first. Throws TabringError `invalid-argument`.
    */
-  leave(options: CallOptions = {}): Promise<void> {
-    return this.#parts.supervisor.leave(options);
+  close(options: CallOptions = {}): Closing {
+    const closed = this.#parts.supervisor.end('close', options);
+    return closed.catch((error: unknown) => this.environment.reportError(error)) as Closing;
   }
 
-  /** Calls `leave`, for `await using`. */
+  /**
+   * Gives up this peer's share of the data. Like `close`, but it always hands the data over to other peers. The store is
+   * then removed if members with a disk have all its data; browsers on probation do not count. Otherwise, and at the
+   * timeout, the data stays in this browser for the next tab.
+   */
+  async leave(options: CallOptions = {}): Promise<void> {
+    await this.#parts.supervisor.end('leave', options);
+  }
+
+  /** Calls `close`, for `await using`. */
   [asyncDispose](): Promise<void> {
-    return this.leave();
+    return this.close();
   }
 }

@@ -38,6 +38,8 @@ export interface ReactElements {
     | 'version'
     | 'timeoutMs'
     | 'config'
+    | 'confirmClose'
+    | 'defer'
   > & {
     readonly 'replication-degree'?: number | string | undefined;
     readonly 'ring-role'?: TabRing['ringRole'];
@@ -46,6 +48,7 @@ export interface ReactElements {
     readonly 'on-majority-loss'?: TabRing['onMajorityLoss'];
     readonly 'continue-after-ms'?: number | string | undefined;
     readonly 'may-found'?: 'true' | 'false' | undefined;
+    readonly 'confirm-close'?: 'true' | 'false' | undefined;
     readonly 'timeout-ms'?: number | string | undefined;
     readonly onringready?: Listener<RingReadyEvent>;
     readonly onringerror?: Listener<RingErrorEvent>;

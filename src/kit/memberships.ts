@@ -1,6 +1,8 @@
-import { Tabring, type JoinOptions } from '../index.ts';
+import { checkLabel } from '../api/lifecycle/roles.ts';
+import { partsOfRings } from '../api/tabring.ts';
+import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
 
-/* The rings that the components of a page share, for `useRing` of React and Vue. */
+/* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
 /** The result of `useRing`. */
 export interface RingState {
@@ -13,88 +15,190 @@ export interface RingState {
 export const JOINING: RingState = { ring: null, error: null };
 
 /**
- * Delay before the ring is left: a component that is mounted again, by StrictMode or after an edit, finds the same
- * ring.
+ * Delay before the ring is closed: a component that is mounted again, by StrictMode, by another route or after an edit,
+ * finds the same ring.
  */
-const LEAVE_AFTER_MS = 1_000;
+const CLOSE_AFTER_MS = 1_000;
 
-/** One network, which all components of the page share. */
-interface Membership {
-  state: RingState;
-  /** The options of the latest rendering, for their callbacks. */
-  options: JoinOptions;
-  readonly listeners: Set<() => void>;
-  leaving: ReturnType<typeof setTimeout> | undefined;
-}
+const CALLBACKS = ['onObstacle', 'onLineageConflict'] as const;
+
+type Join = (options: JoinOptions) => Promise<Tabring>;
 
 /** Kept on `globalThis`, because hot reload replaces modules. */
-const REGISTRY = Symbol.for('tabring/react');
+const REGISTRY = Symbol.for('tabring/memberships');
 const shared = globalThis as { [REGISTRY]?: Map<string, Membership> };
 export const memberships = (shared[REGISTRY] ??= new Map<string, Membership>());
 
-const storeIds = new WeakMap<object, number>();
+const identities = new WeakMap<object, number>();
 
-/** Equal for options that share a ring. */
-export function keyOf({ store, ...others }: JoinOptions): string {
-  const isOwn = typeof store === 'object' && store !== null;
-  if (isOwn && !storeIds.has(store)) storeIds.set(store, Math.random());
-  return JSON.stringify(
-    { ...others, signal: undefined, store: isOwn ? storeIds.get(store) : store },
-    (_name, value: unknown) => {
-      if (typeof value === 'function') return true;
-      if (value instanceof Uint8Array) return [...value];
-      if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-      return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
-    },
-  );
+/** Stands for an object that cannot be compared by content. */
+export function identityOf(object: object): number {
+  const identity = identities.get(object) ?? Math.random();
+  identities.set(object, identity);
+  return identity;
 }
 
-/** The options, with callbacks that call those of the latest rendering. */
-function withLatestCallbacks(membership: Membership): JoinOptions {
-  type Callbacks = Record<string, (...values: unknown[]) => unknown>;
-  const callbacks = Object.entries(membership.options)
-    .filter(([, value]) => typeof value === 'function')
-    .map(([name]) => [
-      name,
-      (...values: unknown[]) => (membership.options as unknown as Callbacks)[name]?.(...values),
-    ]);
-  return { ...membership.options, ...Object.fromEntries(callbacks) };
+/** Equal for options that share a ring. An invalid label or callback counts, so that `join` reports it. */
+export function keyOf(options: JoinOptions): string {
+  const { store, label } = options;
+  const compared: Record<string, unknown> = { ...options, signal: undefined };
+  if (typeof store === 'object' && store !== null) compared['store'] = identityOf(store);
+  if (isLabel(label)) delete compared['label'];
+  for (const name of CALLBACKS) if (typeof options[name] === 'function') delete compared[name];
+  return JSON.stringify(compared, (_name, value: unknown) => {
+    if (typeof value === 'function') return true;
+    if (value instanceof Uint8Array) return [...value];
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  });
 }
 
-/** Adds a component. Returns a function for its unmounting; the last component also leaves the ring. */
-export function enter(key: string, options: JoinOptions, listener: () => void): () => void {
-  const known = memberships.get(key);
-  // A failed join is repeated, for all components that wait for it.
-  const membership = known?.state.error === null ? known : join(key, options, known?.listeners);
-  clearTimeout(membership.leaving);
-  membership.listeners.add(listener);
-  return () => {
-    membership.listeners.delete(listener);
-    if (membership.listeners.size > 0) return;
-    // A component that was mounted later may have joined anew, after a failure.
-    const current = memberships.get(key) ?? membership;
-    current.leaving = setTimeout(() => leave(key, current), LEAVE_AFTER_MS);
-  };
+function isLabel(label: JoinOptions['label']): boolean {
+  try {
+    checkLabel(label);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
-function join(key: string, options: JoinOptions, listeners = new Set<() => void>()): Membership {
-  const membership: Membership = { state: JOINING, options, listeners, leaving: undefined };
+/** Adds a component to the membership with this key, which joins if it has no ring. */
+export function enter(
+  key: string,
+  options: JoinOptions,
+  listener: () => void,
+  join: Join = given => Tabring.join(given),
+): Membership {
+  for (const [its, other] of memberships) {
+    // After a change of options, the new ring needs the store that the former one still has.
+    const isObsolete = its === key ? other.isOver : other.network === options.network;
+    if (isObsolete && !other.isUsed) other.close();
+  }
+  const membership = memberships.get(key) ?? new Membership(key, options, join);
   memberships.set(key, membership);
-  const change = (state: RingState): void => {
-    membership.state = state;
-    for (const listener of membership.listeners) listener();
-  };
-  Tabring.join(withLatestCallbacks(membership)).then(
-    ring => {
-      if (memberships.get(key) === membership) return change({ ring, error: null });
-      void ring.leave(); // All components were unmounted before it had joined.
-    },
-    (error: unknown) => change({ ring: null, error }),
-  );
+  membership.add(listener, options);
   return membership;
 }
 
-function leave(key: string, membership: Membership): void {
-  if (memberships.get(key) === membership) memberships.delete(key);
-  void membership.state.ring?.leave();
+/** One ring, from its first component until shortly after its last. Each component is known by its listener. */
+export class Membership {
+  state: RingState = JOINING;
+  /** The problem that has ended the ring; null while it runs, and if the page has ended it. */
+  fatal: TabringError | null = null;
+  readonly #key: string;
+  readonly #join: Join;
+  /** The latest options of each component. */
+  readonly #components = new Map<() => void, JoinOptions>();
+  #options: JoinOptions;
+  #joining: AbortController | null = null;
+  #stops: (() => void)[] = [];
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(key: string, options: JoinOptions, join: Join) {
+    this.#key = key;
+    this.#options = options;
+    this.#join = join;
+  }
+
+  get network(): string {
+    return this.#options.network;
+  }
+
+  get isUsed(): boolean {
+    return this.#components.size > 0;
+  }
+
+  /** Whether the ring has ended, or only waits for its last writes. */
+  get isOver(): boolean {
+    const { ring } = this.state;
+    return !!ring && (ring.status === 'left' || !!partsOfRings.get(ring)?.supervisor.isEnding);
+  }
+
+  add(listener: () => void, options: JoinOptions): void {
+    clearTimeout(this.#timer);
+    this.#components.set(listener, options);
+    this.update(listener, options);
+    // A failed join is repeated, for all components that wait for it.
+    if (!this.state.ring && !this.#joining) void this.#begin();
+  }
+
+  /** Takes the label and callbacks of a component's latest rendering. Other components supply those that it lacks. */
+  update(listener: () => void, options: JoinOptions): void {
+    if (!this.#components.has(listener)) return;
+    this.#components.set(listener, options);
+    const entries = [...this.#components.values()].flatMap(each => Object.entries(each));
+    const given = entries.filter(([name, value]) => value !== undefined && name !== 'signal');
+    this.#options = { ...options, ...Object.fromEntries(given) };
+    this.#applyLabel();
+  }
+
+  /** Removes a component. The ring is closed unless another one comes soon. */
+  remove(listener: () => void): void {
+    if (!this.#components.delete(listener) || this.isUsed) return;
+    this.#timer = setTimeout(() => this.close(), CLOSE_AFTER_MS);
+  }
+
+  /** Closes the ring, or cancels the join, without a delay. */
+  close(): void {
+    clearTimeout(this.#timer);
+    memberships.delete(this.#key);
+    this.#components.clear();
+    this.#joining?.abort();
+    for (const stop of this.#stops) stop();
+    void this.state.ring?.close();
+  }
+
+  async #begin(): Promise<void> {
+    this.state = JOINING;
+    const { signal: closed } = (this.#joining = new AbortController());
+    const state = await this.#attempt(closed).then(
+      ring => ({ ring, error: null }),
+      (error: unknown) => ({ ring: null, error }),
+    );
+    this.#joining = null;
+    if (closed.aborted) return state.ring?.close(); // It may have joined before the abort took effect.
+    this.state = state;
+    if (state.ring) this.#watch(state.ring);
+    this.#applyLabel();
+    this.#tell();
+  }
+
+  /** Joins with callbacks that call those of the latest rendering. */
+  async #attempt(closed: AbortSignal): Promise<Tabring> {
+    type Callbacks = Record<string, ((...values: unknown[]) => unknown) | undefined>;
+    const latest = (): Callbacks => this.#options as unknown as Callbacks;
+    const given = Object.keys(latest()).filter(name => typeof latest()[name] === 'function');
+    const callbacks = [...given, ...CALLBACKS.filter(name => !latest()[name])].map(name => [
+      name,
+      (...values: unknown[]) => latest()[name]?.(...values),
+    ]);
+    const signal = this.#options.signal ? AbortSignal.any([this.#options.signal, closed]) : closed;
+    return this.#join({ ...this.#options, ...Object.fromEntries(callbacks), signal });
+  }
+
+  #watch(ring: Tabring): void {
+    let cause: TabringError | null = null;
+    this.#stops = [
+      ring.on('problem', ({ error }) => {
+        // A problem that ends the ring is reported in the same task as the end; other problems do not end it.
+        cause = error;
+        void Promise.resolve().then(() => (cause = null));
+      }),
+      ring.on('statuschange', ({ status }) => {
+        if (status !== 'left') return;
+        for (const stop of this.#stops) stop();
+        this.fatal = cause;
+        this.#tell();
+      }),
+    ];
+  }
+
+  #applyLabel(): void {
+    const parts = this.state.ring && partsOfRings.get(this.state.ring);
+    parts?.tab.setLabel(checkLabel(this.#options.label));
+  }
+
+  #tell(): void {
+    for (const listener of this.#components.keys()) listener();
+  }
 }

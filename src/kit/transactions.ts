@@ -1,3 +1,4 @@
+import { BY_LIBRARY } from '../api/lifecycle/open-writes.ts';
 import type { TransactionOptions } from '../index.ts';
 
 export { checkNesting } from '../api/data/nesting.ts';
@@ -5,11 +6,12 @@ export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';
 export { isInTransaction, Scope } from '../api/data/transaction-scope.ts';
 
 type Method = 'transaction' | 'commit';
-type Begin = (work: unknown, options: TransactionOptions) => unknown;
+type Begin = (work: unknown, options: TransactionOptions & { [BY_LIBRARY]?: true }) => unknown;
 
 /**
  * The ring for a service's own transactions, which are never refused as nested. A user's function may wait for any of
- * them, such as the one that builds an index. The service's public calls use `reportOutsideWrite` instead.
+ * them, such as the one that builds an index. The service's public calls use `reportOutsideWrite` and
+ * `trackWrite` instead.
  */
 export function asService<Ring extends { transaction: unknown }>(
   ring: Ring,
@@ -17,7 +19,11 @@ export function asService<Ring extends { transaction: unknown }>(
   const outside =
     (method: Method): Begin =>
     (work, options) =>
-      (ring as unknown as Record<Method, Begin>)[method](work, { ...options, outside: true });
+      (ring as unknown as Record<Method, Begin>)[method](work, {
+        ...options,
+        outside: true,
+        [BY_LIBRARY]: true,
+      });
   const methods = { transaction: outside('transaction'), commit: outside('commit') };
   return methods as unknown as Pick<Ring, Method & keyof Ring>;
 }

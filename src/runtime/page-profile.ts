@@ -37,12 +37,14 @@ export class PageProfile {
   readonly #key: string;
   readonly #changes = new EventTarget();
   #role: Role;
+  #label: string | null;
   #record: BrowserRecord;
 
   constructor(options: PageProfileOptions) {
     this.#options = options;
     this.#key = browserKey(options.network);
     this.#role = options.role;
+    this.#label = options.label;
     const browser = crypto.getRandomValues(new Uint32Array(2)).join('-');
     const stored = this.#read();
     const tenure = { sinceMs: Date.now(), servedMs: null, founder: null };
@@ -59,8 +61,14 @@ export class PageProfile {
     this.#changes.dispatchEvent(new Event('change'));
   }
 
+  setLabel(label: string | null): void {
+    if (label === this.#label) return;
+    this.#label = label;
+    this.#changes.dispatchEvent(new Event('change'));
+  }
+
   get current(): Profile {
-    const { label, hasDisk, placement } = this.#options;
+    const { hasDisk, placement } = this.#options;
     const { userAgent, maxTouchPoints } = navigator;
     // An iPad calls itself a Macintosh.
     const isMobile =
@@ -72,11 +80,11 @@ export class PageProfile {
       placement,
       isReliable: !isMobile && !userAgent.includes('Firefox/'),
       isLasting: hasDisk && !isMobile,
-      ...(label !== null && { label }),
+      ...(this.#label !== null && { label: this.#label }),
     };
   }
 
-  /** Calls back when the role is set, or another tab of this browser has changed the record. */
+  /** Calls back when the role or the label is set, or another tab of this browser has changed the record. */
   watch(onChange: () => void, signal: AbortSignal): void {
     this.#changes.addEventListener('change', onChange, { signal });
     const onStorage = ({ key }: StorageEvent): void => void (key === this.#key && onChange());

@@ -1,6 +1,6 @@
 import { computed, shallowRef, toValue, watchEffect, type MaybeRefOrGetter, type Ref } from 'vue';
 import type { JoinOptions, Tabring } from '../index.ts';
-import { enter, JOINING, keyOf, memberships } from '../kit/memberships.ts';
+import { enter, JOINING, keyOf } from '../kit/memberships.ts';
 
 /** The result of `useRing`. */
 export interface RingRefs {
@@ -11,7 +11,7 @@ export interface RingRefs {
 }
 
 /**
- * Joins a network, and leaves it after the last component that uses it is unmounted. Components with equal options share
+ * Joins a network, and closes the ring after the last component that uses it is unmounted. Components with equal options share
  * one ring; other options give another ring. Pass null while the options are not known.
  */
 export function useRing(options: MaybeRefOrGetter<JoinOptions | null | undefined>): RingRefs {
@@ -20,9 +20,9 @@ export function useRing(options: MaybeRefOrGetter<JoinOptions | null | undefined
     const given = toValue(options);
     state.value = JOINING;
     if (!given) return;
-    const key = keyOf(given);
-    const show = (): void => void (state.value = memberships.get(key)?.state ?? JOINING);
-    onCleanup(enter(key, { ...given }, show));
+    const show = (): void => void (state.value = membership.state);
+    const membership = enter(keyOf(given), { ...given }, show);
+    onCleanup(() => membership.remove(show));
     show();
   });
   return { ring: computed(() => state.value.ring), error: computed(() => state.value.error) };

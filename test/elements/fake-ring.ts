@@ -109,8 +109,10 @@ export class FakeRing extends EventTarget {
     return this.state.members;
   }
 
-  async leave(): Promise<void> {
-    this.#call('leave');
+  setRole(): void {}
+
+  async close(): Promise<void> {
+    this.#call('close');
     this.state = { ...this.state, status: 'left' };
   }
 
@@ -140,6 +142,6 @@ export class FakeRing extends EventTarget {
 
   #call(text: string): void {
     this.calls.push(text);
-    if (this.failure !== undefined && !['survey', 'leave'].includes(text)) throw this.failure;
+    if (this.failure !== undefined && !['survey', 'close'].includes(text)) throw this.failure;
   }
 }

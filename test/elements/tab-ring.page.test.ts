@@ -76,7 +76,7 @@ describe('<tab-ring>', () => {
       version: '2',
       'timeout-ms': '9000',
     });
-    const { signal, onObstacle: _, ...options } = joins.asked[0]!;
+    const { signal, onObstacle: _, onLineageConflict: _conflict, ...options } = joins.asked[0]!;
     expect(signal).to.be.instanceOf(AbortSignal);
     expect(options).to.deep.equal({
       network: 'demo',
@@ -98,14 +98,14 @@ describe('<tab-ring>', () => {
 
   it('leaves out what it was not given, so that defaults are those of the library', async () => {
     await page.add(make()).ready;
-    expect(joins.asked[0]).to.have.all.keys('network', 'onObstacle', 'signal');
+    expect(joins.asked[0]).to.have.all.keys('network', 'onLineageConflict', 'onObstacle', 'signal');
   });
 
   it('takes an attribute that is taken away for one that was never there', async () => {
     const element = await joined({ network: 'demo', 'replication-degree': '5' });
     element.removeAttribute('replication-degree');
     await until(() => joins.asked.length === 2, 'joined anew');
-    expect(joins.asked[1]).to.have.all.keys('network', 'onObstacle', 'signal');
+    expect(joins.asked[1]).to.have.all.keys('network', 'onLineageConflict', 'onObstacle', 'signal');
   });
 
   it('has its ring, and says so, once it has joined', async () => {
@@ -138,18 +138,18 @@ describe('<tab-ring>', () => {
     const ring = await element.ready;
     page.add(document.createElement('section')).append(element);
     await frames();
-    expect(joins.rings[0]!.calls).not.to.include('leave');
+    expect(joins.rings[0]!.calls).not.to.include('close');
     expect(joins.asked).to.have.length(1);
     expect(element.ring).to.equal(ring);
     expect(view.ring, 'still provided').to.equal(ring);
   });
 
-  it('leaves when it is removed, and joins again when it comes back', async () => {
+  it('closes when it is removed, and joins again when it comes back', async () => {
     const element = page.add(make());
     const view = element.appendChild(new RingView());
     const first = await element.ready;
     element.remove();
-    await until(() => joins.rings[0]!.calls.includes('leave'), 'leave');
+    await until(() => joins.rings[0]!.calls.includes('close'), 'close');
     expect(element.ring).to.equal(undefined);
     expect(joins.rings[0]!.listenerCount, 'listeners left on').to.equal(0);
     page.add(element);
@@ -162,7 +162,7 @@ describe('<tab-ring>', () => {
     const element = page.add(make());
     const first = await element.ready;
     element.remove();
-    await frames();
+    await until(() => joins.rings[0]!.calls.includes('close'), 'close');
     page.add(element);
     const second = await element.ready;
     expect(second).not.to.equal(first);
@@ -171,6 +171,45 @@ describe('<tab-ring>', () => {
     const third = await element.ready;
     expect(third).not.to.equal(second);
     expect(third).to.equal(element.ring);
+  });
+
+  it('passes its ring to an element with equal options that replaces it', async () => {
+    const former = await joined();
+    const { ring } = former;
+    const next = make();
+    page.add(next);
+    former.remove();
+    expect(await next.ready).to.equal(ring);
+    expect(joins.asked).to.have.length(1);
+  });
+
+  it('is a peer of its own beside an element with equal options', async () => {
+    const [first, second] = await Promise.all([joined(), joined()]);
+    expect(first.ring).not.to.equal(second.ring);
+  });
+
+  it('keeps its ring for equal content, a new label and a first callback', async () => {
+    const fresh = () => ({ iceServers: [{ urls: 'stun:localhost' }], secret: Uint8Array.of(1, 2) });
+    const element = page.add(Object.assign(make(), fresh()));
+    const ring = await element.ready;
+    await update(element, { ...fresh(), label: 'Till', onLineageConflict: () => 'chosen' });
+    expect(await element.ready).to.equal(ring);
+    expect(joins.asked[0]!.onLineageConflict!('key', 1, 2)).to.equal('chosen');
+    await update(element, { secret: Uint8Array.of(1, 3) });
+    expect(await element.ready).not.to.equal(ring);
+  });
+
+  it('waits for late options without an error while it is deferred', async () => {
+    const element = page.add(make({ defer: '' }));
+    const { ready } = element;
+    await frames();
+    await update(element, { network: 'demo' });
+    await frames();
+    expect([joins.asked, all(element, '[role=alert]')]).to.deep.equal([[], []]);
+    element.secret = 'late';
+    element.removeAttribute('defer');
+    expect(await ready).to.equal(element.ring);
+    expect(joins.asked.map(({ secret }) => secret)).to.deep.equal(['late']);
   });
 
   it('calls a join off when it is removed meanwhile', async () => {
@@ -183,23 +222,23 @@ describe('<tab-ring>', () => {
     expect(joins.asked[0]!.signal!.aborted).to.equal(true);
   });
 
-  it('leaves a ring that arrives when nobody wants it any more', async () => {
+  it('closes a ring that arrives when nobody wants it any more', async () => {
     const open = joins.hold();
     const element = page.add(make());
     await until(() => joins.asked.length === 1, 'asked');
     element.remove();
     await tabringErrorOf(element.ready);
     open();
-    await until(() => joins.rings[0]?.calls.includes('leave') === true, 'leave');
+    await until(() => joins.rings[0]?.calls.includes('close') === true, 'close');
     expect(element.ring).to.equal(undefined);
   });
 
-  it('leaves the old ring and joins the new one when its attributes change', async () => {
+  it('closes the old ring and joins the new one when its attributes change', async () => {
     const element = await joined();
     element.network = 'other';
     await update(element, { signaling: 'http://localhost:9000' });
     const ring = await element.ready;
-    expect(joins.rings[0]!.calls).to.include('leave');
+    expect(joins.rings[0]!.calls).to.include('close');
     expect(joins.asked.map(({ network }) => network)).to.deep.equal(['demo', 'other']);
     expect(element.ring).to.equal(ring);
   });
@@ -227,7 +266,7 @@ describe('<tab-ring>', () => {
     const ring = await ready;
     expect(ring).to.equal(element.ring);
     await until(() => joins.rings.length === 2, 'both arrived');
-    expect(joins.rings[0]!.calls, 'the ring nobody wants').to.include('leave');
+    expect(joins.rings[0]!.calls, 'the ring nobody wants').to.include('close');
   });
 
   it('shows why it could not join, and tries again when told to', async () => {

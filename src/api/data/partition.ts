@@ -16,6 +16,7 @@ import type { Observations, ObservedRowChange, ObserveOptions } from './observat
 import type { CallOptions, GetOptions } from '../options.ts';
 import type { RangePage } from './range-page.ts';
 import { runTransaction } from './transaction.ts';
+import { trackWrite } from '../lifecycle/open-writes.ts';
 
 /** How full a partition is, in the units of its limits. */
 export interface PartitionSize {
@@ -105,13 +106,13 @@ export class RingPartition<T = Value> implements Partition<T> {
   async put(sortKey: string, value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
     this.#reportIfOutside('put', options);
     const key = this.#keyOf(sortKey);
-    await this.#ports.write({ type: 'put', key, value: encodeValue(value) }, options);
+    await this.#write(key, encodeValue(value), options);
   }
 
   async delete(sortKey: string, options: CallOptions = {}): Promise<void> {
     this.#reportIfOutside('delete', options);
     const key = this.#keyOf(sortKey);
-    await this.#ports.write({ type: 'put', key, value: null }, options);
+    await this.#write(key, null, options);
   }
 
   /** Reads through a transaction, which need not commit if the range was read as a snapshot. */
@@ -144,6 +145,11 @@ export class RingPartition<T = Value> implements Partition<T> {
     });
     const { entries, next } = await ranges.read(partitionKey(this.name), options, new Map());
     return { entries: entries.map(([key, value]) => [key, decodeValue(value) as T]), next };
+  }
+
+  #write(key: string, value: Uint8Array | null, options: CallOptions): Promise<void> {
+    const written = this.#ports.write({ type: 'put', key, value }, options);
+    return isOwnName(this.name) ? written : trackWrite(this.#ports, written);
   }
 
   #reportIfOutside(method: string, options: CallOptions): void {

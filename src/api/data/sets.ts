@@ -1,4 +1,4 @@
-import { reportOutsideWrite } from './outside-calls.ts';
+import { isOwnName, reportOutsideWrite } from './outside-calls.ts';
 import { isBytes } from '../../core/kernel/flaw.ts';
 import { assert } from '../../core/kernel/machine.ts';
 import type { Storable, Value } from '../../core/kernel/value.ts';
@@ -6,6 +6,7 @@ import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
 import { elementKey, setKey } from '../../core/replication/content/set-key.ts';
 import { checkKey, decodeValue, encodeValue } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
+import { trackWrite } from '../lifecycle/open-writes.ts';
 
 /** A set of values within a transaction. */
 export interface TransactionSet<T = Value> {
@@ -43,14 +44,19 @@ export class RingSet<T = Value> {
     reportOutsideWrite('set.add', { instead: 'tx.set(name).add', options });
     const bytes = encodeElement(value);
     const key = elementKey(this.#set, bytes);
-    await this.#ports.write({ type: 'put', key, value: bytes }, options);
+    await this.#write(key, bytes, options);
   }
 
   /** Removes a value. Removing one that is not in the set is not an error. Rejects as `Tabring.put` does. */
   async remove(value: T & Storable<T>, options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('set.remove', { instead: 'tx.set(name).remove', options });
     const key = elementKey(this.#set, encodeElement(value));
-    await this.#ports.write({ type: 'put', key, value: null }, options);
+    await this.#write(key, null, options);
+  }
+
+  #write(key: string, value: Uint8Array | null, options: CallOptions): Promise<void> {
+    const written = this.#ports.write({ type: 'put', key, value }, options);
+    return isOwnName(this.key) ? written : trackWrite(this.#ports, written);
   }
 
   /**

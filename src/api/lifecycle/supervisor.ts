@@ -26,13 +26,14 @@ import {
 } from '../events.ts';
 import { settleConflicts } from './lineage-conflicts.ts';
 import { MajorityWatch } from './majority-watch.ts';
+import { writesEnded, type OpenWrites } from './open-writes.ts';
 import type { CallOptions, CheckedOptions } from '../options.ts';
 import type { PipePorts } from '../pipes/ports.ts';
 import type { Tab } from '../platform/platform.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
 import { describeEvent } from '../monitoring/describe-event.ts';
 
-/** Default timeout of `leave`, within which the peer hands its data over. */
+/** Default timeout of `close` and `leave`, within which the peer finishes its writes and hands its data over. */
 const LEAVE_TIMEOUT_MS = 10_000;
 
 /** How long a tab hands its data over to other peers when its network is forgotten. */
@@ -41,6 +42,7 @@ const FORGET_LEAVE_MS = 4_000;
 export interface SupervisorPorts {
   readonly environment: Environment;
   readonly tab: Tab;
+  readonly writes: OpenWrites;
   readonly mergeAnswers: MergeAnswers;
   /** Fires an event at the `Tabring`. */
   dispatch(event: Event): void;
@@ -104,6 +106,8 @@ export class Supervisor {
   #destination: PeerConfig['destination'] | null = null;
   #endNotice: PeerConfig['endNotice'] | null = null;
   #ending: Promise<void> = Promise.resolve();
+  /** The result of the first `close` or `leave`. */
+  #closed: Deferred<void> | null = null;
 
   constructor(options: CheckedOptions, ports: SupervisorPorts) {
     const { environment, tab } = ports;
@@ -125,7 +129,7 @@ export class Supervisor {
       onPause: why => this.#pause(why),
       onResume: () => this.#resume(),
       // A store that cannot be closed is deleted all the same, by the page that forgets the network.
-      onForgotten: () => this.leave({ timeoutMs: FORGET_LEAVE_MS }).catch(() => {}),
+      onForgotten: () => this.end('leave', { timeoutMs: FORGET_LEAVE_MS }).catch(() => {}),
       onStorageChanged: () => this.changed(),
       onProblem: error => this.#reportOnceJoined(error),
     });
@@ -264,15 +268,50 @@ export class Supervisor {
     }
   }
 
-  /** See `Tabring.leave`. */
-  async leave(options: CallOptions): Promise<void> {
-    const { environment, tab } = this.#ports;
-    const deadline = environment.timeout(checkTimeout(options.timeoutMs, LEAVE_TIMEOUT_MS));
-    const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
+  /** Whether `close` or `leave` has been called. */
+  get isEnding(): boolean {
+    return this.#closed !== null;
+  }
+
+  /** See `Tabring.close` and `Tabring.leave`. */
+  end(how: 'close' | 'leave', options: CallOptions): Promise<void> {
+    const timeoutMs = checkTimeout(options.timeoutMs, LEAVE_TIMEOUT_MS);
+    if (this.#closed) return this.#closed.reached;
+    // Set first, because a listener of `statuschange` may call this or `join`.
+    const closed = (this.#closed = new Deferred<void>());
+    this.#ports.tab.onClosing?.(closed.reached);
+    this.#end(how, timeoutMs, options.signal).then(
+      () => closed.reach(),
+      (error: unknown) => closed.fail(error),
+    );
+    return closed.reached;
+  }
+
+  /** Whether a goodbye would lose this peer's copy, or leave the others without a majority. */
+  get #mustHandOver(): boolean {
+    const degree = this.#session?.driver?.peer.ring.state.terms?.degree ?? 0;
+    return (
+      this.#session?.storage === 'memory' || (this.#ports.tab.role === 'host' && degree % 2 === 1)
+    );
+  }
+
+  async #end(how: 'close' | 'leave', timeoutMs: number, given?: AbortSignal): Promise<void> {
+    const { environment, tab, writes } = this.#ports;
+    const within = (limitMs: number): AbortSignal =>
+      given ? AbortSignal.any([given, environment.timeout(limitMs)]) : environment.timeout(limitMs);
+    const signal = within(timeoutMs);
+    const handsOver = how === 'leave' || this.#mustHandOver;
+    if (writes.ends.size > 0 && !this.#isOver()) {
+      // A blocked write must leave time for the handover.
+      const patience = handsOver ? within(Math.ceil(timeoutMs / 2)) : signal;
+      await unlessAborted(writesEnded(writes), patience).catch(() => {}); // Late writes reject below.
+    }
     const session = this.#session;
     if (this.#status === 'left') return this.#ending;
     this.#finish(null);
-    const ended = (session?.leave(signal) ?? Promise.resolve()).then(() => tab.store.close());
+    // Not `endWithGoodbye`, which aborts the writes of all stores of the page.
+    const stopped = handsOver ? session?.leave(signal) : session?.endKeepingStore();
+    const ended = Promise.resolve(stopped).then(() => tab.store.close());
     const closed = unlessAborted(this.#ports.servicesClosed(), signal).catch((error: unknown) => {
       // A service that is late keeps closing in the background.
       if (!signal.aborted) environment.reportError(error);

@@ -23,6 +23,7 @@ import { iceServersOf } from './ice-servers.ts';
 import { checkOptions, type CheckedOptions } from '../options.ts';
 import type { Platform, SessionRequest, Tab, TabListener } from './platform.ts';
 import { runningClock } from '../../runtime/running-clock.ts';
+import { afterClosings, noteClosing } from './closing-rings.ts';
 
 /** Number of slots of a new network: with four replicas, enough cells to balance up to some hundred peers. */
 const SLOT_COUNT = 1_024;
@@ -65,7 +66,9 @@ export const PAGE_PLATFORM: Platform = {
     if (signal?.aborted) throw aborted(signal);
     const closed = await closedNetworkOf(options.network, options.secret);
     return async deadline => {
-      await afterForget(closed?.network ?? options.network, deadline);
+      const network = closed?.network ?? options.network;
+      await afterClosings(network, deadline);
+      await afterForget(network, deadline);
       return new PageTab(options, closed);
     };
   },
@@ -111,6 +114,14 @@ class PageTab implements Tab {
 
   set role(role: Role) {
     this.#profile.role = role;
+  }
+
+  setLabel(label: string | null): void {
+    this.#profile.setLabel(label);
+  }
+
+  onClosing(closed: Promise<void>): void {
+    if (this.#options.store !== 'memory') noteClosing(this.network, closed);
   }
 
   openSession(request: SessionRequest): Session {

@@ -36,6 +36,10 @@ export interface Tab {
   readonly storage: StorageState;
   readonly hasWebLocks: boolean;
   role: Role;
+  /** Changes the name that other tabs show. */
+  setLabel(label: string | null): void;
+  /** The ring has begun to close or leave, and has released its store when this settles. */
+  onClosing?(closed: Promise<void>): void;
   /** Creates a session with this tab's store and links. */
   openSession(request: SessionRequest): Session;
   /** See `Tabring.persist`. */

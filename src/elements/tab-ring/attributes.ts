@@ -16,7 +16,7 @@ export const NUMBER: Format = {
   parse: text => (text.trim() === '' || Number.isNaN(Number(text)) ? undefined : Number(text)),
 };
 
-/** Not a boolean attribute of HTML, because the default is true. */
+/** Not a boolean attribute of HTML, because the default may be true, and React 18 writes `false` as text. */
 export const TRUE_OR_FALSE: Format = {
   expected: '"true" or "false"',
   parse: text => (text === 'false' ? false : text === 'true' || text === '' ? true : undefined),

@@ -1,33 +1,9 @@
-import { LitElement, type PropertyValues } from 'lit';
+import { LitElement } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PlacementOption, Role } from '../../core/ring/traits.ts';
 import { attribute, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
-
-/** A change of one of these needs a new join. */
-const JOIN_PROPERTIES = [
-  'network',
-  'signaling',
-  'iceServers',
-  'localLinks',
-  'replicationDegree',
-  'placement',
-  'label',
-  'store',
-  'onLineageConflict',
-  'onMajorityLoss',
-  'continueAfterMs',
-  'secret',
-  'mayFound',
-  'version',
-  'config',
-] as const satisfies readonly (keyof JoinOptionsElement)[];
-
-/** Templates create a new function at each render, which is no reason to join again. */
-function hasChangedUnlessFunction(value: unknown, old: unknown): boolean {
-  return value !== old && !(typeof value === 'function' && typeof old === 'function');
-}
 
 /** The options of `Tabring.join` as attributes and properties: the base class of `<tab-ring>`. */
 export abstract class JoinOptionsElement extends LitElement {
@@ -38,7 +14,7 @@ export abstract class JoinOptionsElement extends LitElement {
   @property() signaling?: string;
 
   /** STUN and TURN servers. The attribute is a JSON array; the property may also be a function. */
-  @property({ ...attribute('ice-servers', JSON_ARRAY), hasChanged: hasChangedUnlessFunction })
+  @property(attribute('ice-servers', JSON_ARRAY))
   iceServers?: NonNullable<JoinOptions['iceServers']>;
 
   /** When tabs of one browser are linked without WebRTC: `always`, `fallback` or `never`. */
@@ -56,14 +32,14 @@ export abstract class JoinOptionsElement extends LitElement {
   /** Where replicas are kept: `auto` or `spread`. */
   @property() placement?: PlacementOption;
 
-  /** A name for this tab, which other tabs show while they wait for it. */
+  /** A name for this tab, which other tabs show while they wait for it. A change takes effect without joining again. */
   @property() label?: string;
 
   /** Where replicas are stored: `indexeddb`, `memory`, or (as a property) a custom store. */
   @property() store?: NonNullable<JoinOptions['store']>;
 
   /** Chooses a key's value when two networks are merged and both have one. */
-  @property({ attribute: false, hasChanged: hasChangedUnlessFunction })
+  @property({ attribute: false })
   onLineageConflict?: NonNullable<JoinOptions['onLineageConflict']>;
 
   /** What this tab does when too few tabs are left for a majority: `wait` or `continue`. */
@@ -90,17 +66,11 @@ export abstract class JoinOptionsElement extends LitElement {
   /** Called with the reason while a join has to wait. The element shows the reason as well. */
   @property({ attribute: false }) onObstacle?: (error: TabringError) => void;
 
-  /** The constants of the protocols, for tests and experiments. Compared by content. */
-  @property({
-    attribute: false,
-    hasChanged: (value, old) => JSON.stringify(value) !== JSON.stringify(old),
-  })
-  config?: NonNullable<JoinOptions['config']>;
+  /** The constants of the protocols, for tests and experiments. */
+  @property({ attribute: false }) config?: NonNullable<JoinOptions['config']>;
 
-  /** Whether these changes need a new join. */
-  protected hasNewOptions(changed: PropertyValues): boolean {
-    return JOIN_PROPERTIES.some(name => changed.has(name));
-  }
+  /** If false, the page does not ask before it unloads with unsaved writes. The attribute is `true` or `false`. */
+  @property(attribute('confirm-close', TRUE_OR_FALSE)) confirmClose?: boolean;
 
   /** The options that are set. Throws `invalid-argument` for text that cannot be read; `join` checks the values. */
   protected joinOptions(): JoinOptions {
@@ -108,31 +78,26 @@ export abstract class JoinOptionsElement extends LitElement {
       const text = '<tab-ring> needs a "network" attribute: tabs with the same name form one ring';
       throw new TabringError('invalid-argument', text);
     }
-    const iceServers = this.#iceServers();
-    const { onLineageConflict } = this;
     // The type makes the compiler check that no option is missing. The server's token does not belong in a page.
     type Name = Exclude<keyof JoinOptions, 'signal' | 'onObstacle' | 'signalingToken'>;
     const options: Record<Name, unknown> = {
       network: this.network,
       signaling: this.signaling || undefined,
-      iceServers: typeof iceServers === 'function' ? () => this.#currentIceServers() : iceServers,
+      iceServers: readValue(this.iceServers, 'ice-servers', JSON_ARRAY),
       localLinks: this.localLinks || undefined,
       replicationDegree: readValue(this.replicationDegree, 'replication-degree', NUMBER),
       role: this.ringRole || undefined,
       placement: this.placement || undefined,
       label: this.label || undefined,
       store: this.store || undefined,
-      onLineageConflict:
-        typeof onLineageConflict === 'function'
-          ? (...args: Parameters<typeof onLineageConflict>) =>
-              (this.onLineageConflict ?? onLineageConflict)(...args)
-          : onLineageConflict,
+      onLineageConflict: this.onLineageConflict,
       onMajorityLoss: this.onMajorityLoss || undefined,
       continueAfterMs: readValue(this.continueAfterMs, 'continue-after-ms', NUMBER),
       secret: this.secret,
       mayFound: readValue(this.mayFound, 'may-found', TRUE_OR_FALSE),
       version: this.version || undefined,
       timeoutMs: readValue(this.timeoutMs, 'timeout-ms', NUMBER),
+      confirmClose: readValue(this.confirmClose, 'confirm-close', TRUE_OR_FALSE),
       config: this.config,
     };
     // A removed attribute is null. A null secret is passed on: a mistake must not open the network.
@@ -140,14 +105,5 @@ export abstract class JoinOptionsElement extends LitElement {
       ([name, value]) => value !== undefined && (value !== null || name === 'secret'),
     );
     return { ...Object.fromEntries(given), network: this.network };
-  }
-
-  #iceServers(): JoinOptions['iceServers'] {
-    return readValue(this.iceServers, 'ice-servers', JSON_ARRAY);
-  }
-
-  #currentIceServers(): readonly RTCIceServer[] | Promise<readonly RTCIceServer[]> {
-    const current = this.#iceServers();
-    return typeof current === 'function' ? current() : (current ?? []);
   }
 }

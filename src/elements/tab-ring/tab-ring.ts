@@ -5,28 +5,33 @@ import type { JoinOptions } from '../../api/options.ts';
 import { Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { ROLES } from '../../core/ring/traits.ts';
+import { enter, identityOf, keyOf, memberships, type Membership } from '../../kit/memberships.ts';
 import { joinStateContext, ringContext } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
 import { controls, theme } from '../shared/theme.ts';
+import { attribute, readValue, TRUE_OR_FALSE } from './attributes.ts';
 import { JoinOptionsElement } from './join-options-element.ts';
 import { Ready } from './ready.ts';
 import { RingErrorEvent } from './ring-error-event.ts';
 import { RingReadyEvent } from './ring-ready-event.ts';
 import { styles } from './tab-ring.styles.ts';
 
-/** The state of the element. `left`: its ring has ended although the element is still in the page. */
+/** What the element shows. `left`: its ring has ended although the element is still in the page. */
 type Standing =
   | { readonly mode: 'idle' | 'left' }
   /** `obstacle`: why it has to wait. */
-  | { readonly mode: 'joining'; readonly abort: AbortController; readonly obstacle?: TabringError }
-  | { readonly mode: 'joined'; readonly ring: Tabring; readonly stop: () => void }
+  | { readonly mode: 'joining'; readonly obstacle?: TabringError }
+  | { readonly mode: 'joined'; readonly ring: Tabring }
   | { readonly mode: 'failed'; readonly error: TabringError };
 
+const joinRing = (options: JoinOptions): Promise<Tabring> => Tabring.join(options);
+
 /**
- * Holds one peer: joins the ring when it is inserted into a document, leaves it when it is removed, and provides the
- * peer to the elements inside it. Moving it within the page does neither. Its attributes and properties are the
- * options of `Tabring.join`; when they change, it leaves the old ring and joins the new one.
+ * Holds one peer: joins the ring when it is inserted into a document, and provides the peer to the elements inside it.
+ * The ring is closed a second after the element is removed, unless an element with equal options takes it over. Its
+ * attributes and properties are the options of `Tabring.join`; when their content changes, it closes the old ring and
+ * joins the new one.
  *
  * @summary Joins a ring of tabs and provides it to the elements inside.
  * @slot - Elements that use the ring, and anything else.
@@ -43,7 +48,10 @@ export class TabRing extends JoinOptionsElement {
 
   /** The function that joins a ring. Tests, and pages that already have a ring, can replace it. */
   @property({ attribute: false })
-  joinRing: (options: JoinOptions) => Promise<Tabring> = options => Tabring.join(options);
+  joinRing: (options: JoinOptions) => Promise<Tabring> = joinRing;
+
+  /** While it is true, the element does not join, and `ready` waits. Use it for options that arrive late, such as `secret`. */
+  @property(attribute('defer', TRUE_OR_FALSE)) defer?: boolean;
 
   readonly #provider = new ContextProvider(this, { context: ringContext });
   readonly #joinState = new ContextProvider(this, {
@@ -52,6 +60,9 @@ export class TabRing extends JoinOptionsElement {
   });
   readonly #ready = new Ready();
   #standing: Standing = { mode: 'idle' };
+  #membership: Membership | null = null;
+  /** Stands for the options in effect; null while the element is outside a document. */
+  #key: string | null = null;
 
   /** The peer, once it has joined; undefined before, and after it has left or failed. */
   get ring(): Tabring | undefined {
@@ -69,13 +80,10 @@ export class TabRing extends JoinOptionsElement {
     return isStale ? this.updateComplete.then(() => this.#ready.promise) : this.#ready.promise;
   }
 
-  /** Leaves the ring, if there is one, and joins again. */
+  /** Closes the ring, if there is one, and joins again. */
   retry(): void {
-    const former = this.#stop();
-    const abort = new AbortController();
-    this.#become({ mode: 'joining', abort });
-    this.#ready.begin();
-    void this.#join(former, abort.signal);
+    this.#key = null;
+    this.#follow();
   }
 
   override connectedCallback(): void {
@@ -88,22 +96,17 @@ export class TabRing extends JoinOptionsElement {
     super.disconnectedCallback();
     // A move within the page removes the element and inserts it again before microtasks run.
     queueMicrotask(() => {
-      if (!this.isConnected) this.#leave();
+      if (!this.isConnected) this.#onRemoved();
     });
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (!this.isConnected) return;
-    const hasNewOptions =
-      this.hasNewOptions(changed) || (changed.has('timeoutMs') && this.#standing.mode === 'failed');
-    const { ring } = this;
-    const role = this.ringRole || 'auto';
-    // Joining again reports an invalid role like any other invalid option.
-    const isSettable = ring !== undefined && ROLES.includes(role);
     const hasNewRole = changed.has('ringRole');
-    if (this.#standing.mode === 'idle' || hasNewOptions || (hasNewRole && !isSettable)) {
-      this.retry();
-    } else if (hasNewRole) ring?.setRole(role);
+    const hasNewTimeout = changed.has('timeoutMs') && this.#standing.mode === 'failed';
+    if (hasNewTimeout || (hasNewRole && !this.ring)) return this.retry();
+    if (changed.size > 0 || this.#key === null) this.#follow();
+    if (hasNewRole) this.ring?.setRole(this.ringRole || 'auto');
   }
 
   protected override render(): TemplateResult {
@@ -124,58 +127,75 @@ export class TabRing extends JoinOptionsElement {
 
   #become(standing: Standing): void {
     this.#standing = standing;
+    this.#provider.setValue(this.ring);
     const isWaiting = standing.mode === 'joining' && standing.obstacle?.code === 'always-on-away';
     this.#joinState.setValue(isWaiting ? 'waiting' : standing.mode);
     this.requestUpdate();
   }
 
-  async #join(former: Promise<void>, signal: AbortSignal): Promise<void> {
-    await former;
-    if (signal.aborted) return;
+  /** Holds the membership that the options ask for. */
+  #follow(): void {
+    const wanted = this.#wanted();
+    const hasOptions = wanted !== 'deferred' && !(wanted instanceof TabringError);
+    const key = hasOptions ? keyOfElement(wanted) : String(wanted);
+    if (key === this.#key) {
+      if (hasOptions) this.#membership?.update(this.#show, wanted);
+      return;
+    }
+    this.#key = key;
+    this.#membership?.close();
+    this.#membership = null;
+    this.#ready.begin();
+    this.#become({ mode: 'joining' });
+    // Later, so that an element that was replaced by this one has given its ring up.
+    queueMicrotask(() => {
+      if (this.#key !== key || this.#membership) return;
+      if (hasOptions) this.#enter(key, wanted);
+      else if (wanted !== 'deferred') this.#fail(wanted);
+    });
+  }
+
+  #wanted(): JoinOptions | TabringError | 'deferred' {
     try {
-      const onObstacle = (obstacle: TabringError): void => {
-        const standing = this.#standing;
-        if (signal.aborted || standing.mode !== 'joining') return;
-        this.#become({ ...standing, obstacle });
-        this.onObstacle?.(obstacle);
-      };
-      const ring = await this.joinRing({ ...this.joinOptions(), onObstacle, signal });
-      if (signal.aborted) return await leaveQuietly(ring); // It had joined before the abort took effect.
-      this.#arrive(ring);
+      if (readValue(this.defer, 'defer', TRUE_OR_FALSE)) return 'deferred';
+      return { ...this.joinOptions(), onObstacle: obstacle => this.#onObstacle(obstacle) };
     } catch (thrown) {
-      // After an abort another attempt may be under way, which this failure must not affect.
-      if (!signal.aborted) this.#fail(toTabringError(thrown));
+      return toTabringError(thrown);
     }
   }
 
-  #arrive(ring: Tabring): void {
-    let cause: TabringError | undefined;
-    const stops = [
-      ring.on('problem', ({ error }) => {
-        // A problem that ends the ring is reported in the same task as the end; other problems do not end it.
-        cause = error;
-        queueMicrotask(() => (cause = undefined));
-      }),
-      ring.on('statuschange', ({ status }) => {
-        if (status === 'left') this.#onLeft(cause);
-      }),
-    ];
-    const stop = (): void => stops.forEach(each => each());
-    this.#become({ mode: 'joined', ring, stop });
-    this.#provider.setValue(ring);
-    this.#ready.resolve(ring);
-    this.dispatchEvent(new RingReadyEvent(ring));
+  /** Elements that are in the page at the same time are separate peers, so each takes a free seat. */
+  #enter(key: string, options: JoinOptions): void {
+    const keyAt = (seat: number): string => `${identityOf(this.joinRing)} ${seat} ${key}`;
+    let seat = 0;
+    while (memberships.get(keyAt(seat))?.isUsed) seat += 1;
+    this.#membership = enter(keyAt(seat), options, this.#show, given => this.joinRing(given));
+    this.#membership.state.ring?.setRole(options.role ?? 'auto');
+    this.#show();
   }
 
-  /** Handles a ring that was not ended by the element: the page called `leave`, or another tab took over. */
-  #onLeft(cause: TabringError | undefined): void {
-    if (this.#standing.mode !== 'joined') return;
-    this.#standing.stop();
-    this.#provider.setValue(undefined);
-    this.#ready.begin();
-    if (cause === undefined) return this.#become({ mode: 'left' });
-    this.#fail(cause);
+  #onObstacle(obstacle: TabringError): void {
+    if (this.#standing.mode !== 'joining') return;
+    this.#become({ mode: 'joining', obstacle });
+    this.onObstacle?.(obstacle);
   }
+
+  readonly #show = (): void => {
+    if (!this.#membership) return;
+    const {
+      state: { ring, error },
+      fatal,
+    } = this.#membership;
+    if (error !== null) return this.#fail(toTabringError(error));
+    if (!ring) return;
+    if (ring.status === 'left') {
+      this.#ready.begin();
+      return fatal ? this.#fail(fatal) : this.#become({ mode: 'left' });
+    }
+    this.#become({ mode: 'joined', ring });
+    this.#ready.resolve(ring);
+    this.dispatchEvent(new RingReadyEvent(ring));
+  };
 
   #fail(error: TabringError): void {
     this.#become({ mode: 'failed', error });
@@ -183,29 +203,23 @@ export class TabRing extends JoinOptionsElement {
     this.dispatchEvent(new RingErrorEvent(error));
   }
 
-  #leave(): void {
+  #onRemoved(): void {
     if (this.#standing.mode === 'joining') {
       this.#ready.reject(new TabringError('aborted', '<tab-ring> was removed before it joined'));
     }
-    if (this.#standing.mode === 'joined') this.#ready.begin();
-    void this.#stop();
+    if (this.ring) {
+      this.#ready.begin();
+      this.#membership?.remove(this.#show);
+    } else this.#membership?.close();
+    this.#membership = null;
+    this.#key = null;
     this.#become({ mode: 'idle' });
-  }
-
-  /** Ends the current attempt or ring; resolves when the old ring has been left, so that a new one may be joined. */
-  #stop(): Promise<void> {
-    const standing = this.#standing;
-    if (standing.mode === 'joining') standing.abort.abort();
-    if (standing.mode !== 'joined') return Promise.resolve();
-    standing.stop();
-    this.#provider.setValue(undefined);
-    return leaveQuietly(standing.ring);
   }
 }
 
-/** Leaves a ring, and ignores a failure to do so gracefully: the other peers will notice. */
-async function leaveQuietly(ring: Tabring): Promise<void> {
-  await ring.leave().catch(() => {});
+/** A new timeout or role needs no new ring. An invalid role counts, so that `join` reports it. */
+function keyOfElement({ timeoutMs: _, role = 'auto', ...others }: JoinOptions): string {
+  return keyOf(ROLES.includes(role) ? others : { ...others, role });
 }
 
 declare global {

@@ -3,6 +3,7 @@ import { closing, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import {
   checkOptions,
   declarations,
@@ -269,7 +270,10 @@ export class Collection<Row, Input = Row> extends Resource {
   /** Removes the conflicts of a row from the list, for all tabs, and returns whether it had any. The row is not changed. */
   async resolveConflict(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
     this.#checkOutside();
-    return this.#ring(ring => ring.resolveConflict(checkId(id, this.key), callOptions(options)));
+    return trackWrite(
+      this.#context.store,
+      this.#ring(ring => ring.resolveConflict(checkId(id, this.key), callOptions(options))),
+    );
   }
 
   /**
@@ -397,14 +401,17 @@ export class Collection<Row, Input = Row> extends Resource {
     step.catch(() => {}); // The write reports it.
     const written = this.#rows.use(rows => rows.write(call, step, options));
     pendingOf(this.#context).add(this.#context, call, step, written);
-    return (await written) as Result;
+    // A client's write is safe once it is in the outbox, which its backend tracks.
+    const { isRemote, store } = this.#context;
+    return (await (isRemote ? written : trackWrite(store, written))) as Result;
   }
 
   /** Runs a write of many rows, which the outbox cannot take. */
   #bulk<T>(work: (ring: RingBackend) => Promise<T>, options: StoreCallOptions): Promise<T> {
     this.#checkOutside();
     const direct = (): Promise<T> => this.#ring(work);
-    return this.#offline?.use(rows => rows.bypass(direct, callOptions(options))) ?? direct();
+    const written = this.#offline?.use(rows => rows.bypass(direct, callOptions(options)));
+    return trackWrite(this.#context.store, written ?? direct());
   }
 
   /** A write of its own would be repeated with each attempt of the transaction around it. */

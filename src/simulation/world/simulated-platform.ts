@@ -97,6 +97,13 @@ class SimulatedTab implements Tab {
     if (!isOver) this.#world.setProfile(host, { ...host.profile, role });
   }
 
+  setLabel(label: string | null): void {
+    const { host, isOver } = this.#page;
+    const { label: former = null, ...others } = host.profile;
+    if (isOver || label === former) return;
+    this.#world.setProfile(host, label === null ? others : { ...others, label });
+  }
+
   openSession(request: SessionRequest): Session {
     const { degree, version, store } = this.#options;
     const storage = store === 'memory' ? store : 'indexeddb';

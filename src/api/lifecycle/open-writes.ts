@@ -1,0 +1,65 @@
+/*
+ * The application's writes that are neither saved nor committed. `close` and `leave` wait for them, and the page asks
+ * before it unloads. A write counts from its public call, because it may wait for code, a validator or its turn before
+ * it reaches the ring.
+ */
+
+import { guardUnload } from './unload-guard.ts';
+
+/** A registered symbol, because a service may come from another bundle than its ring. */
+const WRITES = Symbol.for('tabring/writes');
+
+/** Marks the options of a call that the library makes itself. Such a call does not count. */
+export const BY_LIBRARY = Symbol.for('tabring/by-library');
+
+export interface OpenWrites {
+  /** Each resolves when its write has ended, in whatever way. */
+  readonly ends: Set<Promise<void>>;
+  /** Whether the page asks before it unloads. */
+  asks(): boolean;
+}
+
+/** Makes `owner`, such as a ring or a client, count its writes. */
+export function setWrites(owner: object, writes: OpenWrites): void {
+  Object.defineProperty(owner, WRITES, { value: writes });
+}
+
+/** Undefined for an owner that counts none, such as an application's own `PartitionStore`. */
+export function writesOf(owner: object | undefined): OpenWrites | undefined {
+  return owner && (Reflect.get(owner, WRITES) as OpenWrites | undefined);
+}
+
+/** Whether these options have the mark `BY_LIBRARY`. */
+export function isByLibrary(options: unknown): boolean {
+  return BY_LIBRARY in Object(options);
+}
+
+/** Counts a write until it settles, and settles like it. The page does not ask for it while `isDue` is false. */
+export async function trackWrite<T>(
+  owner: object | undefined,
+  write: Promise<T> | (() => Promise<T>),
+  isDue?: () => boolean,
+): Promise<T> {
+  const writes = writesOf(owner);
+  const release = writes?.asks() ? guardUnload(isDue) : undefined;
+  // A promise of its own: a second handler on the write would hide an unhandled rejection.
+  let end = (): void => {};
+  const ended = new Promise<void>(resolve => (end = resolve));
+  writes?.ends.add(ended);
+  try {
+    return await (typeof write === 'function' ? write() : write);
+  } finally {
+    writes?.ends.delete(ended);
+    release?.();
+    end();
+  }
+}
+
+/**
+ * Resolves when the present writes have ended, and those that began meanwhile: an edit that is saved only in memory is
+ * followed by its commit. It waits no longer, because a page may write without a pause.
+ */
+export async function writesEnded({ ends }: OpenWrites): Promise<void> {
+  await Promise.all(ends);
+  await Promise.all(ends);
+}
