@@ -14,7 +14,7 @@ import { untilEnded, within } from './processes.ts';
 import { Tab } from './tab.ts';
 
 /** Every tab has a renderer process of its own as long as there are fewer than this. */
-const RENDERER_PROCESS_LIMIT = '--renderer-process-limit=100';
+export const RENDERER_PROCESS_LIMIT = '--renderer-process-limit=100';
 
 const LAUNCH_TIMEOUT_MS = 60_000;
 const END_TIMEOUT_MS = 10_000;

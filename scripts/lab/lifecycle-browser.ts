@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { chromium, type Browser, type ConnectOverCDPTransport } from 'playwright-core';
 import { readMessages, writeMessage } from '../../member/devtools.ts';
@@ -22,6 +22,28 @@ export interface LifecycleLaunch {
   readonly executablePath: string;
   readonly profile: string;
   readonly args: readonly string[];
+  /** Starts a process group, so that one signal reaches all processes of the browser. */
+  readonly detached?: boolean;
+}
+
+interface ChromiumProcess {
+  readonly child: ChildProcess;
+  /** The DevTools pipe that the browser reads. */
+  readonly input: Writable;
+  /** The DevTools pipe that the browser writes. */
+  readonly output: Readable;
+}
+
+/** Starts the browser of `launchForLifecycle`, without connecting Playwright to it. */
+export function spawnChromium(launch: LifecycleLaunch): ChromiumProcess {
+  const { executablePath, profile, args, detached = false } = launch;
+  const own = [`--user-data-dir=${profile}`, '--remote-debugging-pipe'];
+  const child = spawn(executablePath, [...QUIET_FLAGS, ...args, ...own, 'about:blank'], {
+    // The pipes end with this process, however it ends, and the browser ends with them.
+    stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
+    detached,
+  });
+  return { child, input: child.stdio[3] as Writable, output: child.stdio[4] as Readable };
 }
 
 /**
@@ -30,18 +52,12 @@ export interface LifecycleLaunch {
  * that it has the focus.
  */
 export async function launchForLifecycle(launch: LifecycleLaunch): Promise<Browser> {
-  const { executablePath, profile, args } = launch;
-  const own = [`--user-data-dir=${profile}`, '--remote-debugging-pipe'];
-  const child = spawn(executablePath, [...QUIET_FLAGS, ...args, ...own, 'about:blank'], {
-    // The pipes end with this process, however it ends, and the browser ends with them.
-    stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
-  });
+  const { child, input, output } = spawnChromium(launch);
   const failed = new Promise<never>((_, reject) => {
     child.once('error', reject);
     child.once('exit', code => reject(new Error(`Chromium ended with code ${code}`)));
   });
-  // Descriptors 3 and 4: what the browser reads, and what it writes.
-  const transport = pipeTransport(child.stdio[3] as Writable, child.stdio[4] as Readable);
+  const transport = pipeTransport(input, output);
   const options = { noDefaults: true, isLocal: true, timeout: LAUNCH_TIMEOUT_MS };
   try {
     return await Promise.race([chromium.connectOverCDP(transport, options), failed]);

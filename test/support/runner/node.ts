@@ -25,7 +25,7 @@ const FLOODING = /^test\/system\/signaling\/server\.test\.ts$/;
 
 /** Files that use the built package. */
 const OF_PACKAGE =
-  /\/(application\/|releases\/|(api-report|build|embed|member|offline-page|policy|streams-elements)\.(node\.)?test)/;
+  /\/(application\/|monkey\/|releases\/|(api-report|build|embed|member|offline-page|policy|streams-elements)\.(node\.)?test)/;
 
 // Built once for all files, and before two of them write to dist/ at the same time.
 const hasBrowsers = files.some(isSystemTest);

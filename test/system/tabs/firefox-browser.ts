@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { on, once } from 'node:events';
+import { EventEmitter, on, once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -36,10 +36,13 @@ const OFF = [
   'browser.aboutwelcome.enabled',
   'browser.preonboarding.enabled',
   'browser.shell.checkDefaultBrowser',
+  // A profile that is used again after a kill starts without its former tabs.
+  'browser.sessionstore.resume_from_crash',
 ];
 
 const PREFERENCES = {
   'media.autoplay.default': 0, // Sound may start without a click.
+  'toolkit.startup.max_resumed_crashes': -1, // No safe mode after several kills.
   ...Object.fromEntries(OFF.map(name => [name, false])),
   // Whatever else Firefox looks for, it finds only this machine.
   'network.dns.forceResolve': '127.0.0.1',
@@ -48,6 +51,7 @@ const PREFERENCES = {
 };
 
 type Answer = { id?: number; error?: string; message?: string; result?: unknown };
+type Notice = { method?: string; params?: unknown };
 type Evaluated = { result?: { value: string }; exceptionDetails?: { text: string } };
 
 /** What the tests need of a tab, in either browser. */
@@ -58,17 +62,29 @@ export interface AnyTab {
   close(): Promise<void>;
 }
 
+interface FirefoxOptions {
+  /** The profile folder; by default a new one. */
+  readonly profile?: string;
+  /** Starts a process group, so that one signal reaches all processes of the browser. */
+  readonly detached?: boolean;
+}
+
 /** An installed Firefox, driven over WebDriver BiDi; Playwright needs a patched build. */
 export class Firefox {
+  /** Emits the events that `session.subscribe` has asked for, by their method. */
+  readonly events = new EventEmitter();
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
-  readonly #profile = newProfile();
+  readonly #profile: string;
   readonly #waiting = new Map<number | undefined, (answer: Answer) => void>();
   #socket: WebSocket | undefined;
   #lastId = 0;
 
-  private constructor(executable: string) {
-    const profile = this.#profile;
+  private constructor(
+    executable: string,
+    { profile = newProfile(), detached = false }: FirefoxOptions,
+  ) {
+    this.#profile = profile;
     const lines = Object.entries(PREFERENCES).map(
       ([name, value]) => `user_pref("${name}", ${JSON.stringify(value)});\n`,
     );
@@ -77,13 +93,20 @@ export class Firefox {
     this.#child = spawn(executable, [...flags, 'about:blank'], {
       env: { ...process.env, HOME: profile, MOZ_CRASHREPORTER_DISABLE: '1' },
       stdio: ['ignore', 'ignore', 'pipe'],
+      detached,
     });
     this.#ended = once(this.#child, 'close');
-    process.once('exit', () => this.#child.kill('SIGKILL'));
+    const kill = (): void => void this.#child.kill('SIGKILL');
+    process.once('exit', kill);
+    this.#child.once('exit', () => process.off('exit', kill));
   }
 
-  static async launch(executable = findFirefox()!): Promise<Firefox> {
-    const firefox = new Firefox(executable);
+  get child(): ChildProcess {
+    return this.#child;
+  }
+
+  static async launch(executable = findFirefox()!, options: FirefoxOptions = {}): Promise<Firefox> {
+    const firefox = new Firefox(executable, options);
     try {
       await within('the start of Firefox', TIMEOUT_MS, firefox.#connect());
       return firefox;
@@ -104,15 +127,15 @@ export class Firefox {
   }
 
   async openTab(url: string): Promise<AnyTab> {
-    const { context } = await this.#send<{ context: string }>('browsingContext.create', {
+    const { context } = await this.send<{ context: string }>('browsingContext.create', {
       type: 'tab',
     });
-    await this.#send('browsingContext.navigate', { context, url, wait: 'complete' });
+    await this.send('browsingContext.navigate', { context, url, wait: 'complete' });
     return {
       evaluate: async code => {
         const expression = `Promise.resolve(${code}).then(value => JSON.stringify({ value }))`;
         const params = { expression, target: { context }, awaitPromise: true };
-        const { result, exceptionDetails } = await this.#send<Evaluated>(
+        const { result, exceptionDetails } = await this.send<Evaluated>(
           'script.evaluate',
           params,
           `in Firefox: ${code.slice(0, 200)}`,
@@ -120,7 +143,7 @@ export class Firefox {
         if (!result) throw new Error(`in Firefox: ${exceptionDetails?.text}`);
         return (JSON.parse(result.value) as { value?: unknown }).value;
       },
-      close: () => this.#send('browsingContext.close', { context, promptUnload: true }),
+      close: () => this.send('browsingContext.close', { context, promptUnload: true }),
     };
   }
 
@@ -136,12 +159,18 @@ export class Firefox {
     const socket = new WebSocket(`${await this.#address()}/session`);
     this.#socket = socket;
     socket.on('message', (data: Buffer) => {
-      const answer = JSON.parse(data.toString()) as Answer;
+      const answer = JSON.parse(data.toString()) as Answer & Notice;
+      if (answer.method !== undefined) this.events.emit(answer.method, answer.params);
       this.#waiting.get(answer.id)?.(answer);
       this.#waiting.delete(answer.id);
     });
+    socket.on('close', () => {
+      for (const answer of this.#waiting.values()) {
+        answer({ error: 'closed', message: 'the browser has ended' });
+      }
+    });
     await once(socket, 'open');
-    await this.#send('session.new', { capabilities: {} });
+    await this.send('session.new', { capabilities: {} });
   }
 
   async #address(): Promise<string> {
@@ -155,7 +184,8 @@ export class Firefox {
     throw new Error(`Firefox does not start:${said}`);
   }
 
-  async #send<Result>(method: string, params: object, what = method): Promise<Result> {
+  /** Sends a command of WebDriver BiDi. */
+  async send<Result>(method: string, params: object, what = method): Promise<Result> {
     const id = ++this.#lastId;
     const answer = new Promise<Answer>(resolve => this.#waiting.set(id, resolve));
     this.#socket!.send(JSON.stringify({ id, method, params }));

@@ -1,0 +1,132 @@
+import type { ChildProcess } from 'node:child_process';
+import { BROWSER_SESSION, DevTools } from '../../../member/devtools.ts';
+import { CHROMIUM_FLAGS, findChromium, ONLY_THIS_MACHINE } from '../../../scripts/chromium.ts';
+import { RENDERER_PROCESS_LIMIT } from '../../../scripts/lab/browser.ts';
+import { spawnChromium } from '../../../scripts/lab/lifecycle-browser.ts';
+import { Firefox } from '../tabs/firefox-browser.ts';
+
+/* Both browsers behind one interface. Playwright is not used, because it does not support the back/forward cache. */
+
+export interface TabListener {
+  onConsole(line: string): void;
+  /** The page has asked before unloading. The driver accepts. */
+  onDialog(): void;
+}
+
+export interface TabDriver {
+  /** Awaits an expression that gives a string. It counts as a user's gesture, which a page needs to open a dialog. */
+  evaluate(expression: string): Promise<string>;
+  activate(): Promise<void>;
+  close(): Promise<void>;
+  crash?(): Promise<void>;
+}
+
+export interface BrowserDriver {
+  /** The leader of the browser's process group. */
+  readonly child: ChildProcess;
+  open(url: string, listener: TabListener): Promise<TabDriver>;
+}
+
+export type Launch = (profile: string) => Promise<BrowserDriver>;
+
+interface Evaluated {
+  readonly result: { readonly value: string };
+  readonly exceptionDetails?: { readonly text: string };
+}
+
+function valueOf({ result, exceptionDetails }: Evaluated): string {
+  if (exceptionDetails) throw new Error(exceptionDetails.text);
+  return result.value;
+}
+
+let chromiumPath: Promise<string> | undefined;
+
+export const launchChromium: Launch = async profile => {
+  const executablePath = await (chromiumPath ??= findChromium({ report: () => {} }));
+  const args = [...CHROMIUM_FLAGS, ONLY_THIS_MACHINE, RENDERER_PROCESS_LIMIT];
+  const { child, input, output } = spawnChromium({ executablePath, profile, args, detached: true });
+  const tools = new DevTools(output, input);
+  await tools.send(BROWSER_SESSION, 'Browser.getVersion');
+  return { child, open: (url, listener) => openInChromium(tools, url, listener) };
+};
+
+async function openInChromium(
+  tools: DevTools,
+  url: string,
+  listener: TabListener,
+): Promise<TabDriver> {
+  const target = await tools.send<object>(BROWSER_SESSION, 'Target.createTarget', {
+    url: 'about:blank',
+  });
+  const { sessionId } = await tools.send<{ sessionId: string }>(
+    BROWSER_SESSION,
+    'Target.attachToTarget',
+    { ...target, flatten: true },
+  );
+  const send = <Result>(method: string, params?: object): Promise<Result> =>
+    tools.send(sessionId, method, params);
+  /** A command that ends the page may get no answer, so an event tells that it has worked. */
+  const end = (method: string, event: string): Promise<void> =>
+    new Promise((resolve, reject) => {
+      tools.on(sessionId, event, () => resolve());
+      send(method).catch(reject);
+    });
+  tools.on<{ args: { value?: unknown; description?: string }[] }>(
+    sessionId,
+    'Runtime.consoleAPICalled',
+    ({ args }) =>
+      listener.onConsole(
+        args.map(({ value, description }) => description ?? String(value)).join(' '),
+      ),
+  );
+  tools.on(sessionId, 'Page.javascriptDialogOpening', () => {
+    listener.onDialog();
+    // The tab may close before it answers. A dialog that stays open fails the event that caused it.
+    send('Page.handleJavaScriptDialog', { accept: true }).catch(error =>
+      listener.onConsole(String(error)),
+    );
+  });
+  await Promise.all([send('Runtime.enable'), send('Page.enable')]);
+  await send('Page.navigate', { url });
+  return {
+    evaluate: async expression =>
+      valueOf(
+        await send('Runtime.evaluate', { expression, awaitPromise: true, userGesture: true }),
+      ),
+    activate: () => tools.send(BROWSER_SESSION, 'Target.activateTarget', target),
+    close: () => end('Page.close', 'detached'),
+    async crash() {
+      await end('Page.crash', 'Inspector.targetCrashed');
+      await tools.send(BROWSER_SESSION, 'Target.closeTarget', target);
+    },
+  };
+}
+
+export const launchFirefox: Launch = async profile => {
+  const firefox = await Firefox.launch(undefined, { profile, detached: true });
+  const listeners = new Map<string, TabListener>();
+  firefox.events
+    .on('log.entryAdded', ({ source, text }: { source: { context: string }; text: string }) =>
+      listeners.get(source.context)?.onConsole(text),
+    )
+    // WebDriver accepts a question before unloading by default.
+    .on('browsingContext.userPromptOpened', ({ context }: { context: string }) =>
+      listeners.get(context)?.onDialog(),
+    );
+  await firefox.send('session.subscribe', { events: firefox.events.eventNames() });
+  const open: BrowserDriver['open'] = async (url, listener) => {
+    const { context } = await firefox.send<{ context: string }>('browsingContext.create', {
+      type: 'tab',
+    });
+    listeners.set(context, listener);
+    await firefox.send('browsingContext.navigate', { context, url, wait: 'complete' });
+    const options = { target: { context }, awaitPromise: true, userActivation: true };
+    return {
+      evaluate: async expression =>
+        valueOf(await firefox.send('script.evaluate', { expression, ...options })),
+      activate: () => firefox.send('browsingContext.activate', { context }),
+      close: () => firefox.send('browsingContext.close', { context, promptUnload: true }),
+    };
+  };
+  return { child: firefox.child, open };
+};
