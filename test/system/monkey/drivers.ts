@@ -109,7 +109,7 @@ export const launchFirefox: Launch = async profile => {
     .on('log.entryAdded', ({ source, text }: { source: { context: string }; text: string }) =>
       listeners.get(source.context)?.onConsole(text),
     )
-    // WebDriver accepts a question before unloading by default.
+    // Under WebDriver, Firefox runs the handlers of `beforeunload`, and leaves without an answer from us.
     .on('browsingContext.userPromptOpened', ({ context }: { context: string }) =>
       listeners.get(context)?.onDialog(),
     );
