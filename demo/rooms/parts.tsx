@@ -19,7 +19,7 @@ let savingCount = 0;
 
 const askToStay = (event: Event): void => event.preventDefault();
 
-/** A change is shown before it is on disk, and a photo is scaled first. Until then, leaving the page would lose it. */
+/** A photo is scaled before tabring gets it, so the library's own guard would begin too late. */
 function countSaving(step: 1 | -1): void {
   savingCount += step;
   document.body.classList.toggle('saving', savingCount > 0);

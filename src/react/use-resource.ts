@@ -1,4 +1,5 @@
-import { useEffect, useMemo, useState, type DependencyList } from 'react';
+import { useEffect, useMemo, useRef, useState, type DependencyList } from 'react';
+import { afterWrites } from '../kit/writes.ts';
 
 /** The result of a hook that opens a service. */
 export interface ResourceState<T> {
@@ -20,8 +21,10 @@ export function useResource<T extends object>(
 ): ResourceState<T> {
   const request = useMemo(() => open && { open }, [open === null, ...dependencies]);
   const [known, setKnown] = useState<{ of: unknown; state: ResourceState<T> } | null>(null);
+  const closeFormer = useRef(() => {});
   useEffect(() => {
     if (!request) return undefined;
+    closeFormer.current(); // A service may refuse other options while it is open.
     const controller = new AbortController();
     const { signal } = controller;
     let opened: T | undefined;
@@ -43,7 +46,7 @@ export function useResource<T extends object>(
     }
     return () => {
       controller.abort();
-      close(opened);
+      closeFormer.current = afterWrites(opened, () => close(opened));
       setKnown(null);
     };
   }, [request]);

@@ -11,6 +11,7 @@ import { LocalLinks } from './link/local-links.ts';
 import type { PagePeers } from './page-peers.ts';
 import { noteRollback } from './store/rollback-notes.ts';
 import { retire } from './store/set-aside.ts';
+import type { KeptSlots } from '../core/replication/views/last-copies.ts';
 
 export type HostedPeerOptions = Omit<DriverOptions, 'negotiate' | 'life' | 'onStoreLost'> & {
   /** The peers of this page: links among them need no connection. */
@@ -99,6 +100,11 @@ export class HostedPeer {
     return standing === 'member' && !isPredSuspected && keeper?.isSteady === true;
   }
 
+  /** Whether its store must stay although all its cells were handed over. */
+  get hasLastCopy(): boolean {
+    return this.driver.peer.keeper?.lastCopies?.isNeeded ?? false;
+  }
+
   /** Fires when the run has ended. */
   get stopped(): AbortSignal {
     return this.#stopped.signal;
@@ -146,7 +152,7 @@ export class HostedPeer {
    * Hands everything over to other peers; true when they have it. False when some data is still only here, because
    * there are no other peers, the run has ended, or `signal` has fired. The caller then stops the run.
    */
-  async leave(signal: AbortSignal): Promise<boolean> {
+  async leave(signal: AbortSignal, keeps?: KeptSlots): Promise<boolean> {
     const either = AbortSignal.any([signal, this.stopped]);
     if (either.aborted) return false;
     this.#options.election?.resign(this.id);
@@ -157,7 +163,7 @@ export class HostedPeer {
     return new Promise(resolve => {
       either.addEventListener('abort', () => resolve(false), { once: true });
       this.#onDrained = resolve;
-      this.driver.step({ type: 'command', command: { type: 'leave' } });
+      this.driver.step({ type: 'command', command: { type: 'leave', keeps } });
     });
   }
 

@@ -21,6 +21,8 @@ export type PageProfileOptions = {
   readonly placement: PlacementOption;
   readonly label: string | null;
   readonly hasDisk: boolean;
+  /** Whether the store ends with the page, which is also the case without Web Locks. */
+  readonly isInMemory?: boolean;
 };
 
 /** The key in local storage of this browser's id and tenure in a network. */
@@ -68,7 +70,7 @@ export class PageProfile {
   }
 
   get current(): Profile {
-    const { hasDisk, placement } = this.#options;
+    const { hasDisk, isInMemory, placement } = this.#options;
     const { userAgent, maxTouchPoints } = navigator;
     // An iPad calls itself a Macintosh.
     const isMobile =
@@ -80,6 +82,7 @@ export class PageProfile {
       placement,
       isReliable: !isMobile && !userAgent.includes('Firefox/'),
       isLasting: hasDisk && !isMobile,
+      ...(isInMemory && { isInMemory }),
       ...(this.#label !== null && { label: this.#label }),
     };
   }

@@ -3,6 +3,7 @@ import type { PeerId } from '../core/kernel/machine.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { DriverOptions, PeerDriver } from './driver.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import type { KeptSlots } from '../core/replication/views/last-copies.ts';
 
 /** What the API uses of the code that runs a peer. */
 export type SessionDriver = Pick<
@@ -39,8 +40,8 @@ export interface Session {
   endWithGoodbye(): Promise<void>;
   /** Ends the session, but keeps the store for the next one. */
   endKeepingStore(): Promise<void>;
-  /** Hands everything over and ends the session. The store is removed if other peers have all its data. */
-  leave(signal: AbortSignal): Promise<void>;
+  /** Hands everything over and ends the session. The store is then removed, unless `keeps` leaves data in it. */
+  leave(signal: AbortSignal, keeps?: KeptSlots): Promise<void>;
   /** Ends at once, and releases the store. May be called repeatedly. */
   end(): Promise<void>;
   /** One of the peers of `hosted`. Absent in a simulation, which knows all its peers. */

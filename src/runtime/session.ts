@@ -22,6 +22,7 @@ import type { OwnStore } from './store/own-store.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import { lookInto } from './store/store-claims.ts';
 import { interruptWrites } from './store/write-group.ts';
+import type { KeptSlots } from '../core/replication/views/last-copies.ts';
 
 /** How long a founder waits for its siblings' peers to be adopted before the start is complete. */
 const FIRST_ADOPTION_MS = 5_000;
@@ -230,20 +231,21 @@ export class PageSession implements Session {
   }
 
   /**
-   * Hands everything over and ends the session. The store is removed if other peers have all its data; otherwise it
-   * stays in the browser.
+   * Hands everything over and ends the session. The store is removed if other peers have all its data, and `keeps`
+   * leaves none in it.
    */
-  async leave(signal: AbortSignal): Promise<void> {
+  async leave(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
     const { bootstrap, store, onTrace } = this.#options;
     bootstrap.setMember(false);
     bootstrap.renounce?.();
     // Peers of this page alone could only hand over to each other: all of their stores stay.
     if (this.hosted.length > 0 && !this.#page.haveOthers) return this.end();
-    await this.#drainAdopted(signal);
-    const isHandedOver = (await this.#own?.leave(signal)) ?? false;
+    await this.#drainAdopted(signal, keeps);
+    const isHandedOver = (await this.#own?.leave(signal, keeps)) ?? false;
+    const isKept = keeps === 'all' || this.#own?.hasLastCopy;
     this.#sayGoodbye();
     await this.#stop();
-    if (!isHandedOver) return store.letGo();
+    if (!isHandedOver || isKept) return store.letGo();
     try {
       await store.destroy();
     } catch {
@@ -258,13 +260,16 @@ export class PageSession implements Session {
   }
 
   /** Lets the adopted peers leave. Those that do not finish in time are adopted by siblings, or by the next tab. */
-  async #drainAdopted(signal: AbortSignal): Promise<void> {
+  async #drainAdopted(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
     const { clock, election } = this.#options;
     const hasHolder = this.hosted.some(({ isHolder }) => isHolder);
     // An adopted holder stays the holder if another tab can adopt it. Otherwise it has the data that `leave` is about.
     if (this.#own) election?.resign(this.#own.id);
     const patience = deadline(clock, DRAIN_MS);
-    await this.#adoption?.drain(hasHolder ? signal : AbortSignal.any([signal, patience.signal]));
+    await this.#adoption?.drain(
+      hasHolder ? signal : AbortSignal.any([signal, patience.signal]),
+      keeps,
+    );
     patience.stop();
     await this.#adoption?.end();
   }

@@ -15,6 +15,7 @@ import type {
   User,
 } from '../services/access/client/index.ts';
 import type { Gateway } from '../services/access/gateway/index.ts';
+import { afterWrites } from '../kit/writes.ts';
 
 /** The options of `connect`, or with `gateway` those of `gateway.connect`. */
 export type ClientOptions =
@@ -64,7 +65,7 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
       const stops = EVENTS.map(type => client.on(type, () => triggerRef(opened)));
       signal.addEventListener('abort', () => {
         for (const stop of stops) stop();
-        void client.close();
+        afterWrites(client, () => void client.close());
       });
       opened.value = client;
     };

@@ -282,6 +282,20 @@ describe('the hooks for React', () => {
     await isShown('1 a');
   });
 
+  it('let a write finish that was called just before the unmount', async () => {
+    const ring = await join();
+    let save = (): Promise<{ name: string }> | undefined => undefined;
+    show(() => {
+      const { value: home } = useDrive(useFiles(ring).value, 'home');
+      save = () => home?.write('/last.txt', 'text');
+      return home ? 'open' : 'opening';
+    });
+    await isShown('open');
+    const saved = save();
+    root?.unmount();
+    expect((await saved)?.name).to.equal('last.txt');
+  });
+
   it('join a ring once for all components, and leave it with the last', async () => {
     const rings = new Set<Tabring>();
     const Part = (): ReactNode => {

@@ -136,7 +136,9 @@ describe("the holder of a browser's cells", function () {
     await untilAdopted(ring);
     const { ring: other } = await open({ store: 'memory', role: 'member' });
     await ring.leave();
-    expect(await storeNames(network)).to.deep.equal([]);
+    // That tab has no disk, so the holder's store stays.
+    const names = await storeNames(network);
+    expect(names.map(name => name.includes(first.ring.id))).to.deep.equal([true]);
     expect(await other.get('key')).to.equal('value');
   });
 

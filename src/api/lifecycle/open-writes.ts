@@ -34,23 +34,30 @@ export function isByLibrary(options: unknown): boolean {
   return BY_LIBRARY in Object(options);
 }
 
-/** Counts a write until it settles, and settles like it. The page does not ask for it while `isDue` is false. */
-export async function trackWrite<T>(
-  owner: object | undefined,
-  write: Promise<T> | (() => Promise<T>),
-  isDue?: () => boolean,
-): Promise<T> {
+/** Counts a write until the returned function is called. The page does not ask for it while `isDue` is false. */
+export function beginWrite(owner: object | undefined, isDue?: () => boolean): () => void {
   const writes = writesOf(owner);
   const release = writes?.asks() ? guardUnload(isDue) : undefined;
-  // A promise of its own: a second handler on the write would hide an unhandled rejection.
   let end = (): void => {};
   const ended = new Promise<void>(resolve => (end = resolve));
   writes?.ends.add(ended);
+  return () => {
+    writes?.ends.delete(ended);
+    release?.();
+    end();
+  };
+}
+
+/** Counts a write until it settles, and settles like it. */
+export async function trackWrite<T>(
+  owner: object | undefined,
+  write: Promise<T> | (() => Promise<T> | T),
+  isDue?: () => boolean,
+): Promise<T> {
+  const end = beginWrite(owner, isDue);
   try {
     return await (typeof write === 'function' ? write() : write);
   } finally {
-    writes?.ends.delete(ended);
-    release?.();
     end();
   }
 }

@@ -309,8 +309,10 @@ export class Supervisor {
     const session = this.#session;
     if (this.#status === 'left') return this.#ending;
     this.#finish(null);
+    const onDisk = how === 'close' ? 'all' : 'atRisk';
+    const keeps = session?.storage === 'memory' ? undefined : onDisk;
     // Not `endWithGoodbye`, which aborts the writes of all stores of the page.
-    const stopped = handsOver ? session?.leave(signal) : session?.endKeepingStore();
+    const stopped = handsOver ? session?.leave(signal, keeps) : session?.endKeepingStore();
     const ended = Promise.resolve(stopped).then(() => tab.store.close());
     const closed = unlessAborted(this.#ports.servicesClosed(), signal).catch((error: unknown) => {
       // A service that is late keeps closing in the background.

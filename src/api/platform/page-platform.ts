@@ -96,7 +96,11 @@ class PageTab implements Tab {
     const { role, label, placement } = options;
     const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
     this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
-    this.#profile = new PageProfile({ network, role, placement, label, hasDisk });
+    const isInMemory =
+      typeof options.store === 'object'
+        ? options.store.kind === 'memory'
+        : !hasDisk || !this.hasWebLocks;
+    this.#profile = new PageProfile({ network, role, placement, label, hasDisk, isInMemory });
     keepProcessForGoodbye();
   }
 

@@ -3,6 +3,7 @@ import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import type { Files } from '../../services/files/index.ts';
 import type { CallOptions } from '../../index.ts';
 import { waitOf } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import { Backup } from './backup.ts';
 import { BackupError, checks } from './errors.ts';
 import { Keys } from './keys.ts';
@@ -35,20 +36,23 @@ export async function createBackup(
   options: CreateBackupOptions,
 ): Promise<{ readonly backup: Backup; readonly passphrase: string }> {
   reportOutsideWrite('createBackup');
-  const account = accountOf(files, options);
-  const { environment } = files.ring;
-  const passphrase = generatePassphrase(environment);
-  const keys = await Keys.generate(environment);
-  const sealed = await keys.seal(passphrase);
-  const sortKey = SEALED_KEYS.prefix + base64url.encode(environment.randomBytes(new Uint8Array(9)));
-  await asService(files.ring).transaction(async tx => {
-    const partition = tx.partition(partitionOf(account));
-    if ((await partition.range(SEALED_KEYS)).entries.length > 0) {
-      throw new BackupError('exists', `the account "${account}" already exists`);
-    }
-    partition.put(sortKey, sealed);
-  }, callOf(options));
-  return { backup: new Backup(files, account, keys), passphrase };
+  return trackWrite(files, async () => {
+    const account = accountOf(files, options);
+    const { environment } = files.ring;
+    const passphrase = generatePassphrase(environment);
+    const keys = await Keys.generate(environment);
+    const sealed = await keys.seal(passphrase);
+    const sortKey =
+      SEALED_KEYS.prefix + base64url.encode(environment.randomBytes(new Uint8Array(9)));
+    await asService(files.ring).transaction(async tx => {
+      const partition = tx.partition(partitionOf(account));
+      if ((await partition.range(SEALED_KEYS)).entries.length > 0) {
+        throw new BackupError('exists', `the account "${account}" already exists`);
+      }
+      partition.put(sortKey, sealed);
+    }, callOf(options));
+    return { backup: new Backup(files, account, keys), passphrase };
+  });
 }
 
 /** Opens an account, in any browser of the network. */

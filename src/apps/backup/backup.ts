@@ -2,6 +2,7 @@ import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { FileId, Files } from '../../services/files/index.ts';
 import type { CallOptions } from '../../index.ts';
 import { waitOf, withDeadline } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import { BackupError, checks } from './errors.ts';
 import type { Keys } from './keys.ts';
 import { missing, Records, type SnapshotRecord } from './records.ts';
@@ -45,11 +46,14 @@ export class Backup {
     const { label = '' } = checks.wait(options);
     checkSave(folder, label);
     const [files, keys, records] = [this.#files, this.#keys, this.#records];
-    return withDeadline(files.ring.environment, options, BackupError, async call => {
-      const save = { files, keys, records, id: records.newId(), label, call };
-      const { record, failures } = await saveFolder(save, folder, { ...options, ...call });
-      return { ...toSnapshot(record), failures };
-    });
+    return trackWrite(
+      this.#files,
+      withDeadline(files.ring.environment, options, BackupError, async call => {
+        const save = { files, keys, records, id: records.newId(), label, call };
+        const { record, failures } = await saveFolder(save, folder, { ...options, ...call });
+        return { ...toSnapshot(record), failures };
+      }),
+    );
   }
 
   /** The snapshots, the newest first. */
@@ -92,10 +96,12 @@ export class Backup {
   /** Deletes a snapshot. The packs that no other snapshot uses are freed at once. */
   async forget(snapshot: Snapshot | string, options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('backup.forget');
-    const id = idOf(snapshot);
-    const didExist = await this.#records.forget(id, 'saved', options);
-    await this.#records.tidy(options);
-    if (!didExist) throw missing(id);
+    return trackWrite(this.#files, async () => {
+      const id = idOf(snapshot);
+      const didExist = await this.#records.forget(id, 'saved', options);
+      await this.#records.tidy(options);
+      if (!didExist) throw missing(id);
+    });
   }
 
   /** The index of a snapshot, with only the paths at and below `path`. */

@@ -9,6 +9,7 @@ import {
   withDeadline,
   type WaitOptions,
 } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
 import type { FileData, Files, ReadOptions } from '../../services/files/index.ts';
 import { edit, type Edit } from './edit.ts';
@@ -139,31 +140,33 @@ export class Drive extends Resource {
   /** Creates a file or adds a version, and creates missing folders. Unchanged content adds no version. */
   async write(path: string, data: FileData, options: WriteOptions = {}): Promise<FileEntry> {
     reportOutsideWrite('drive.write');
-    const { folder, name, names } = parseEntryPath(path);
-    const { ifVersion, keepBoth, modifiedAt = this.#time.now(), onProgress, ...given } = options;
-    if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
-      const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
-      throw new DriveError('invalid-argument', text);
-    }
-    const call = this.#begin(given);
-    // With a name, the pin of `add` can end with this write, and does not keep a deleted file for a day.
-    const pin = `drive/${this.name}/new/${this.#tree.newId()}`;
-    const adding = { ...waitOf(call), pin, ...(onProgress && { onProgress }) };
-    const { id: file, size } = await this.files.add(data, adding);
-    const row = await this.#edit(call, async tx => {
-      await tx.endPin(file, pin);
-      const parent = await tx.folder(folder, { create: true });
-      let target = await tx.child(parent, name, { isLikelyFree: typeof ifVersion !== 'string' });
-      const current = target?.versions[0];
-      const isStale = ifVersion !== undefined && ifVersion !== (current?.version ?? null);
-      if (target && current?.file === file && (keepBoth || !isStale)) return target;
-      if (isStale || (target && !current)) {
-        if (!keepBoth) throw pathError(target && !current ? 'not-a-file' : 'changed', names);
-        target = tx.newRow(parent, await tx.freeName(parent.id, name));
+    return trackWrite(this.files, async () => {
+      const { folder, name, names } = parseEntryPath(path);
+      const { ifVersion, keepBoth, modifiedAt = this.#time.now(), onProgress, ...given } = options;
+      if (!isTime(modifiedAt) || typeof (ifVersion ?? '') !== 'string') {
+        const text = 'modifiedAt must be a time in ms, and ifVersion a version string or null';
+        throw new DriveError('invalid-argument', text);
       }
-      return tx.addVersion(target ?? tx.newRow(parent, name), { file, size, modifiedAt });
+      const call = this.#begin(given);
+      // With a name, the pin of `add` can end with this write, and does not keep a deleted file for a day.
+      const pin = `drive/${this.name}/new/${this.#tree.newId()}`;
+      const adding = { ...waitOf(call), pin, ...(onProgress && { onProgress }) };
+      const { id: file, size } = await this.files.add(data, adding);
+      const row = await this.#edit(call, async tx => {
+        await tx.endPin(file, pin);
+        const parent = await tx.folder(folder, { create: true });
+        let target = await tx.child(parent, name, { isLikelyFree: typeof ifVersion !== 'string' });
+        const current = target?.versions[0];
+        const isStale = ifVersion !== undefined && ifVersion !== (current?.version ?? null);
+        if (target && current?.file === file && (keepBoth || !isStale)) return target;
+        if (isStale || (target && !current)) {
+          if (!keepBoth) throw pathError(target && !current ? 'not-a-file' : 'changed', names);
+          target = tx.newRow(parent, await tx.freeName(parent.id, name));
+        }
+        return tx.addVersion(target ?? tx.newRow(parent, name), { file, size, modifiedAt });
+      });
+      return toEntry(row, folder) as FileEntry;
     });
-    return toEntry(row, folder) as FileEntry;
   }
 
   /** Writes the contents of a folder, several files at a time. Each file is a transaction of its own. */
@@ -174,44 +177,53 @@ export class Drive extends Resource {
   ): Promise<WriteAllResult> {
     reportOutsideWrite('drive.writeAll');
     const call = this.#begin(checks.wait(options));
-    return withDeadline(this.files.ring.environment, call, DriveError, wait =>
-      new FolderWriter(this, parsePath(path), { ...options, ...wait }).run(folder),
+    return trackWrite(
+      this.files,
+      withDeadline(this.files.ring.environment, call, DriveError, wait =>
+        new FolderWriter(this, parsePath(path), { ...options, ...wait }).run(folder),
+      ),
     );
   }
 
   /** Creates a folder and the missing ones above it. An existing folder is not an error. */
   async mkdir(path: string, options: StoreCallOptions = {}): Promise<Entry> {
     reportOutsideWrite('drive.mkdir');
-    const names = parsePath(path);
-    const row = await this.#edit(options, tx => tx.folder(names, { create: true }));
-    return toEntry(row, names.slice(0, -1));
+    return trackWrite(this.files, async () => {
+      const names = parsePath(path);
+      const row = await this.#edit(options, tx => tx.folder(names, { create: true }));
+      return toEntry(row, names.slice(0, -1));
+    });
   }
 
   /** Moves or renames an entry, with all that it contains. `to` is its new path, which must be free. */
   async move(from: string, to: string, options: StoreCallOptions = {}): Promise<Entry> {
     reportOutsideWrite('drive.move');
-    const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
-    const moved = await this.#edit(options, async tx => {
-      const row = await tx.entry(source.folder, source.name);
-      const ancestors = await tx.folders(target.folder);
-      if (ancestors.some(({ id }) => id === row.id)) throw pathError('cycle', source.names);
-      const parent = ancestors.at(-1)?.id ?? ROOT;
-      const other = await tx.child({ id: parent }, target.name);
-      if (other && other.id !== row.id) throw pathError('exists', target.names);
-      return tx.put(placed(row, parent, target.name));
+    return trackWrite(this.files, async () => {
+      const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
+      const moved = await this.#edit(options, async tx => {
+        const row = await tx.entry(source.folder, source.name);
+        const ancestors = await tx.folders(target.folder);
+        if (ancestors.some(({ id }) => id === row.id)) throw pathError('cycle', source.names);
+        const parent = ancestors.at(-1)?.id ?? ROOT;
+        const other = await tx.child({ id: parent }, target.name);
+        if (other && other.id !== row.id) throw pathError('exists', target.names);
+        return tx.put(placed(row, parent, target.name));
+      });
+      return toEntry(moved, target.folder);
     });
-    return toEntry(moved, target.folder);
   }
 
   /** Moves an entry to the trash, where it stays for 30 days. */
   async remove(path: string, options: StoreCallOptions = {}): Promise<TrashEntry> {
     reportOutsideWrite('drive.remove');
-    const { folder, name } = parseEntryPath(path);
-    return toTrashEntry(
-      await this.#edit(options, async tx =>
-        tx.put(trashed(await tx.entry(folder, name), folder, this.files)),
-      ),
-    );
+    return trackWrite(this.files, async () => {
+      const { folder, name } = parseEntryPath(path);
+      return toTrashEntry(
+        await this.#edit(options, async tx =>
+          tx.put(trashed(await tx.entry(folder, name), folder, this.files)),
+        ),
+      );
+    });
   }
 
   /** The last 20 versions of a file, the current one first. */
@@ -223,16 +235,18 @@ export class Drive extends Resource {
   /** Adds a new version that has the content of an older one. */
   async restore(path: string, version: string, options: StoreCallOptions = {}): Promise<FileEntry> {
     reportOutsideWrite('drive.restore');
-    const { folder, name, names } = parseEntryPath(path);
-    const restored = await this.#edit(options, async tx => {
-      const row = await tx.entry(folder, name);
-      if (isFolder(row)) throw pathError('not-a-file', names);
-      const old = row.versions.find(each => each.version === version);
-      if (!old) throw new DriveError('not-found', `"${path}" has no version ${version}`);
-      if (old.file === row.versions[0]?.file) return row;
-      return tx.addVersion(row, { file: old.file, size: old.size, modifiedAt: this.#time.now() });
+    return trackWrite(this.files, async () => {
+      const { folder, name, names } = parseEntryPath(path);
+      const restored = await this.#edit(options, async tx => {
+        const row = await tx.entry(folder, name);
+        if (isFolder(row)) throw pathError('not-a-file', names);
+        const old = row.versions.find(each => each.version === version);
+        if (!old) throw new DriveError('not-found', `"${path}" has no version ${version}`);
+        if (old.file === row.versions[0]?.file) return row;
+        return tx.addVersion(row, { file: old.file, size: old.size, modifiedAt: this.#time.now() });
+      });
+      return toEntry(restored, folder) as FileEntry;
     });
-    return toEntry(restored, folder) as FileEntry;
   }
 
   /** The removed entries, the latest first. */
@@ -248,22 +262,29 @@ export class Drive extends Resource {
   ): Promise<Entry> {
     reportOutsideWrite('drive.undelete');
     const { to, ...call } = options;
-    return this.#edit(call, async tx => {
-      const row = await tx.get(id);
-      if (row?.parent !== TRASH) throw new DriveError('not-found', `the trash has no entry ${id}`);
-      const folder = to === undefined ? (row.removed?.from ?? []) : parsePath(to);
-      const parent = await tx.folder(folder, { create: true });
-      const back: Row = placed(row, parent.id, await tx.freeName(parent.id, row.name));
-      return toEntry(await tx.put(back), folder);
-    });
+    return trackWrite(
+      this.files,
+      this.#edit(call, async tx => {
+        const row = await tx.get(id);
+        if (row?.parent !== TRASH) {
+          throw new DriveError('not-found', `the trash has no entry ${id}`);
+        }
+        const folder = to === undefined ? (row.removed?.from ?? []) : parsePath(to);
+        const parent = await tx.folder(folder, { create: true });
+        const back: Row = placed(row, parent.id, await tx.freeName(parent.id, row.name));
+        return toEntry(await tx.put(back), folder);
+      }),
+    );
   }
 
   /** Deletes the entries of the trash for good, and returns their number. Contents without another pin are freed at once. */
   async emptyTrash(options: StoreCallOptions = {}): Promise<number> {
     reportOutsideWrite('drive.emptyTrash');
-    const call = this.#begin(options);
-    await this.#run().upkeep.beforeWrite(call);
-    return emptyTrash(this.#tree, () => true, call);
+    return trackWrite(this.files, async () => {
+      const call = this.#begin(options);
+      await this.#run().upkeep.beforeWrite(call);
+      return emptyTrash(this.#tree, () => true, call);
+    });
   }
 
   /** Stops this handle's observers and background work. A later call starts that work again. Its files stay open. */

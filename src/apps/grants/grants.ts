@@ -2,6 +2,7 @@ import { type Closing, Resource } from '../../kit/closing.ts';
 import { sharedTime, type SharedTime } from '../../kit/time/index.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import type { BackgroundOptions, StoreCallOptions } from '../../services/collections/index.ts';
 import { base64url } from 'jose';
 import * as v from 'valibot';
@@ -97,32 +98,36 @@ export class Grants extends Resource {
   /** Signs and stores a grant. Rejects with `not-allowed` if `check` would not accept it. */
   async issue(terms: GrantTerms, options: StoreCallOptions = {}): Promise<Grant> {
     reportOutsideWrite('grants.issue');
-    const { environment } = this.#ring;
-    const claims = claimsOf(terms, (await this.#readyTime(options)).now());
-    // Without a random `jti`, equal terms would repeat the id of a revoked grant.
-    const jti = base64url.encode(environment.randomBytes(new Uint8Array(12)));
-    const signing = this.#tokens.sign('tabring-grant', { ...claims, jti });
-    const { id, token } = await environment.external(signing);
-    const grant = toGrant(id, this.key, claims);
-    const decision = await this.#judge(grant, options);
-    if (decision.status === 'denied') {
-      throw new GrantError('not-allowed', ISSUE_FAULTS[decision.reason]);
-    }
-    await this.#store.add(grant, token, options);
-    return grant;
+    return trackWrite(this.#ring, async () => {
+      const { environment } = this.#ring;
+      const claims = claimsOf(terms, (await this.#readyTime(options)).now());
+      // Without a random `jti`, equal terms would repeat the id of a revoked grant.
+      const jti = base64url.encode(environment.randomBytes(new Uint8Array(12)));
+      const signing = this.#tokens.sign('tabring-grant', { ...claims, jti });
+      const { id, token } = await environment.external(signing);
+      const grant = toGrant(id, this.key, claims);
+      const decision = await this.#judge(grant, options);
+      if (decision.status === 'denied') {
+        throw new GrantError('not-allowed', ISSUE_FAULTS[decision.reason]);
+      }
+      await this.#store.add(grant, token, options);
+      return grant;
+    });
   }
 
   /** Revokes a grant, and so all that were delegated from it. Any issuer of its chain may do this. */
   async revoke(grant: Grant | string, options: StoreCallOptions = {}): Promise<void> {
     reportOutsideWrite('grants.revoke');
-    const id = idOf('grant', grant);
-    const stored = await this.#store.get(id, options);
-    if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
-    const chain = await this.#store.chainOf(stored, options);
-    if (!chain.some(({ issuer }) => issuer === this.key)) {
-      throw new GrantError('not-allowed', "only an issuer in a grant's chain may revoke it");
-    }
-    await this.#store.revoke(stored, options);
+    return trackWrite(this.#ring, async () => {
+      const id = idOf('grant', grant);
+      const stored = await this.#store.get(id, options);
+      if (!stored) throw new GrantError('not-found', `no grant has the id ${id}`);
+      const chain = await this.#store.chainOf(stored, options);
+      if (!chain.some(({ issuer }) => issuer === this.key)) {
+        throw new GrantError('not-allowed', "only an issuer in a grant's chain may revoke it");
+      }
+      await this.#store.revoke(stored, options);
+    });
   }
 
   /** Decides whether a key may do this action. It sees every revocation that completed before the call. */
@@ -203,8 +208,10 @@ export class Grants extends Resource {
   /** Deletes the grants that expired more than a day ago, and returns their number. */
   async prune(options: StoreCallOptions = {}): Promise<number> {
     reportOutsideWrite('grants.prune');
-    const cutoffMs = (await this.#readyTime(options)).cutoff(EXPIRED_KEPT_MS);
-    return this.#store.prune(Math.max(cutoffMs, Number.MIN_SAFE_INTEGER), options);
+    return trackWrite(this.#ring, async () => {
+      const cutoffMs = (await this.#readyTime(options)).cutoff(EXPIRED_KEPT_MS);
+      return this.#store.prune(Math.max(cutoffMs, Number.MIN_SAFE_INTEGER), options);
+    });
   }
 
   /** Stops background work. A later call starts it again, as with a collection. */

@@ -1,6 +1,7 @@
 import { guarded, reporterOf } from '../../kit/listeners.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { withDeadline, type Wait, type WaitOptions } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import type { Files } from '../../services/files/index.ts';
 import { checks, SitesError } from './errors.ts';
 import { checkName } from './paths.ts';
@@ -17,6 +18,7 @@ export function openSites(files: Files, { onError }: SitesOptions = {}): Sites {
   const reporter = reporterOf(ring.environment, onError);
   const call = async <T>(options: WaitOptions = {}, work: (wait: Wait) => Promise<T>): Promise<T> =>
     withDeadline(ring.environment, checks.wait(options), SitesError, work);
+  const write: typeof call = (options, work) => trackWrite(files, call(options, work));
   const publisherOf = (name: string, wait: Wait): Publisher => {
     reportOutsideWrite('change of a site');
     return new Publisher(files, checkName(name), wait, reporter);
@@ -25,9 +27,9 @@ export function openSites(files: Files, { onError }: SitesOptions = {}): Sites {
     recordOf(name, await ring.get(keyOf(checkName(name)), wait));
   return {
     publish: (name, folder, options) =>
-      call(options, wait => publisherOf(name, wait).publish(folder, options ?? {})),
-    rollback: (name, id, options) => call(options, wait => publisherOf(name, wait).rollback(id)),
-    remove: (name, options) => call(options, wait => publisherOf(name, wait).remove()),
+      write(options, wait => publisherOf(name, wait).publish(folder, options ?? {})),
+    rollback: (name, id, options) => write(options, wait => publisherOf(name, wait).rollback(id)),
+    remove: (name, options) => write(options, wait => publisherOf(name, wait).remove()),
     async versions(name, options) {
       const { versions, current } = await call(options, wait => read(name, wait));
       return versions.map(each => versionOf(each, current));

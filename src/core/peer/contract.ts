@@ -57,6 +57,7 @@ import type { TurnRequest, TurnResult } from '../transaction/turns/turn-client.t
 import type { BulkReport } from './bulk-queue.ts';
 import type { Waited } from './call-queue.ts';
 import type { Lineage } from '../replication/views/view.ts';
+import type { KeptSlots } from '../replication/views/last-copies.ts';
 import type * as upkeep from './upkeep.ts';
 import type { StoredContent, StoredRecords } from './records.ts';
 import type { PaceConfig } from './pace.ts';
@@ -71,7 +72,7 @@ export type PeerCommand =
   | { readonly type: 'actAlone' }
   /** Merges this ring with the one that `ref` is on. */
   | { readonly type: 'merge'; readonly ref: PeerRef }
-  | { readonly type: 'leave' }
+  | { readonly type: 'leave'; readonly keeps?: KeptSlots | undefined }
   | { readonly type: 'goodbye' }
   | {
       readonly type: 'call';

@@ -205,6 +205,7 @@ export class Peer {
       case 'merge':
         return this.ring.merge(command.ref, out);
       case 'leave':
+        if (command.keeps) this.keeper?.lastCopies?.keep(command.keeps);
         return this.ring.leave(out);
       case 'goodbye':
         return this.#sayGoodbye();

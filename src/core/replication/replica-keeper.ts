@@ -64,6 +64,7 @@ import { ViewChanger } from './views/view-changer.ts';
 import { ViewFinder } from './views/view-finder.ts';
 import { ViewServer } from './views/view-server.ts';
 import { firstView, isSameLineage, type View } from './views/view.ts';
+import { LastCopies } from './views/last-copies.ts';
 import { inactiveCellCount, WaitingWatch } from './waiting-watch.ts';
 
 /**
@@ -111,6 +112,8 @@ export class ReplicaKeeper {
   readonly #ownerLinks: OwnerLinks | null;
   readonly #learner: Learner;
   readonly #retainer: Retainer;
+  /** Null in the explorers. */
+  readonly lastCopies: LastCopies | null;
   readonly quorums: Quorums;
   /** Records of another network, to be deleted. */
   #strange: ReplicaRecords | null;
@@ -199,6 +202,7 @@ export class ReplicaKeeper {
       patienceMs: () => this.#changer.patienceMs(),
     });
     this.#retainer = new Retainer(this.parts);
+    this.lastCopies = placing ? new LastCopies(this.#slots, placing.roster) : null;
     this.quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.quorums);
     this.partitions = new PartitionReader(this.parts, this.quorums, this.register);
@@ -522,6 +526,7 @@ export class ReplicaKeeper {
   /** Drops items of slots that other peers own now and that are not retained for them. */
   #sweep(out: ReplicaOut): void {
     if (this.upkeep.value?.gatherer.isBusy) return;
+    this.lastCopies?.tidy(out);
     const strange: number[] = [];
     for (const slot of this.items.slots()) {
       const known = this.#slots.get(slot);

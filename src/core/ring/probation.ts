@@ -34,10 +34,17 @@ export class Probation {
   }
 
   get traits(): Traits {
-    const { browser, sinceMs, joinedMs, isReliable, label, isSibling } = this.#profile;
+    const { browser, sinceMs, joinedMs, isReliable, label, isSibling, isInMemory } = this.#profile;
     const role = this.#role;
     const optional = { ...(label && { label }), ...(joinedMs !== undefined && { joinedMs }) };
-    const traits = { browser, sinceMs, role, isReliable, ...optional };
+    const traits = {
+      browser,
+      sinceMs,
+      role,
+      isReliable,
+      ...optional,
+      ...(isInMemory && { isInMemory }),
+    };
     if (role === 'guest' || role === 'always-on') return traits;
     if (isSibling) return { ...traits, role: 'guest', siblingRole: role };
     return this.#profile.role === 'host' ? { ...traits, isHost: true } : traits;

@@ -43,6 +43,8 @@ export const traits = v.object({
   isReliable: v.boolean(),
   /** It has given up its place, and waits for other peers to take its replicas. */
   isLeaving: flag,
+  /** Its store ends with its page. Earlier releases do not tell. */
+  isInMemory: flag,
   /** A member with the role `'host'`. */
   isHost: flag,
   /** The real role of a peer that calls itself a guest because another peer holds the cells of its browser. */
@@ -96,6 +98,8 @@ export type Profile = Tenure &
     readonly role: Role;
     /** False for phones and for tabs without a disk: with the role `'auto'` they stay on probation. */
     readonly isLasting: boolean;
+    /** The trait of this name. */
+    readonly isInMemory?: boolean;
     /** Default `'spread'`. It counts only at the start of a run. */
     readonly placement?: PlacementOption;
     /** Another peer holds the cells of this browser. */
@@ -151,6 +155,7 @@ export function isSameTraits(a: Traits | null, b: Traits | null): boolean {
     a.role === b.role &&
     a.isReliable === b.isReliable &&
     a.isLeaving === b.isLeaving &&
+    a.isInMemory === b.isInMemory &&
     a.isHost === b.isHost &&
     a.siblingRole === b.siblingRole &&
     a.placement === b.placement &&

@@ -218,8 +218,8 @@ export class TabRing extends JoinOptionsElement {
 }
 
 /** A new timeout or role needs no new ring. An invalid role counts, so that `join` reports it. */
-function keyOfElement({ timeoutMs: _, role = 'auto', ...others }: JoinOptions): string {
-  return keyOf(ROLES.includes(role) ? others : { ...others, role });
+function keyOfElement({ role = 'auto', ...others }: JoinOptions): string {
+  return keyOf({ ...others, timeoutMs: 0, role: ROLES.includes(role) ? undefined : role });
 }
 
 declare global {

@@ -12,6 +12,7 @@ import { refusePipe } from '../link/pipe-link.ts';
 import type { PagePeers } from '../page-peers.ts';
 import { isRetired } from '../store/set-aside.ts';
 import type { LockedStoreClaim } from '../store/store-claims.ts';
+import type { KeptSlots } from '../../core/replication/views/last-copies.ts';
 
 /** Pause before a failed attempt is repeated; doubles with each further failure. */
 const RETRY_MS = 300;
@@ -100,6 +101,10 @@ export class AdoptedPeer {
     return this.#starting;
   }
 
+  get hasLastCopy(): boolean {
+    return this.#run?.hasLastCopy ?? false;
+  }
+
   /** Links it to another peer of this page. False when it is not running now. */
   async meet(other: HostedPeer): Promise<boolean> {
     const run = this.#run;
@@ -113,21 +118,25 @@ export class AdoptedPeer {
   }
 
   /**
-   * Hands everything over and removes the store; then resolves to true. False if that was not completed: the peer
-   * then returns to the ring, unless it has ended.
+   * Hands everything over and removes the store, unless `keeps` leaves data in it; then resolves to true. False if that
+   * was not completed: the peer then returns to the ring, unless it has ended.
    */
-  async leave(): Promise<boolean> {
+  async leave(keeps?: KeptSlots): Promise<boolean> {
     const run = this.#run;
     if (this.#status !== 'serving' || run === null) return false;
     this.#setStatus('leaving');
     const { clock, claim, onTrace } = this.#options;
     const patience = deadline(clock, LEAVE_PATIENCE_MS);
-    const isDone = await run.leave(AbortSignal.any([patience.signal, this.#ended.signal]));
+    const isDone = await run.leave(AbortSignal.any([patience.signal, this.#ended.signal]), keeps);
     patience.stop();
     if (this.hasEnded || run !== this.#run) return false;
     if (!isDone) {
       this.#again(run, 'not everything could be handed over');
       return false;
+    }
+    if (run.hasLastCopy) {
+      await this.end();
+      return true;
     }
     this.#ended.abort();
     run.stopWithGoodbye();

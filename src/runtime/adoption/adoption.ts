@@ -15,6 +15,7 @@ import {
   type LockedStoreClaim,
 } from '../store/store-claims.ts';
 import { AdoptedPeer, type HostedStatus } from './adopted-peer.ts';
+import type { KeptSlots } from '../../core/replication/views/last-copies.ts';
 
 export type AdoptionConfig = {
   /**
@@ -99,6 +100,8 @@ export class Adoption {
   readonly #ended = new AbortController();
   #isLettingGo = false;
   #isDraining = false;
+  /** What the adopted peers keep when the page leaves. */
+  #keeps: KeptSlots | undefined;
 
   constructor(options: AdoptionOptions) {
     this.#options = options;
@@ -154,7 +157,8 @@ export class Adoption {
   }
 
   /** Tells all adopted peers but the holder to leave; resolves when they have handed over, or `signal` fires. */
-  async drain(signal: AbortSignal): Promise<void> {
+  async drain(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
+    this.#keeps = keeps;
     this.#isDraining = true; // Adopts no more peers, and does not wait for reloaded pages.
     while (this.#passing.length > 0 && !signal.aborted && !this.#ended.signal.aborted) {
       await pause(this.#options.clock, this.#config.lookMs, signal).catch(() => {});
@@ -261,9 +265,11 @@ export class Adoption {
     return [...this.#peers.values()].filter(peer => !peer.isElsewhere(own));
   }
 
-  /** Those of them that are to leave. */
+  /** Those of them that are to leave. A last copy cannot be handed over, so its peer stays. */
   get #passing(): AdoptedPeer[] {
-    return this.#ofOwnNetwork.filter(({ id }) => !this.#isHolder(id));
+    return this.#ofOwnNetwork.filter(
+      peer => !this.#isHolder(peer.id) && (this.#isDraining || !peer.hasLastCopy),
+    );
   }
 
   #isHolder(peer: PeerId): boolean {
@@ -287,7 +293,7 @@ export class Adoption {
 
   async #letGo(adopted: AdoptedPeer): Promise<void> {
     this.#withdraw(adopted.id); // A peer that is leaving cannot be given to another page.
-    if (await adopted.leave()) {
+    if (await adopted.leave(this.#keeps)) {
       this.#options.onTrace(`${shortId(adopted.id)} has handed everything over`);
       takeBack(this.#options.network, adopted.id);
       return this.#remove(adopted.id, 'handedOver');

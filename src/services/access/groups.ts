@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import { checks } from './errors.ts';
 import { WEEK_MS, type Invitation, type InviteOptions, type NewInvitation } from './people.ts';
 import { groupCallSchema, type Answer, type GroupCall } from './protocol/frames.ts';
@@ -50,10 +51,13 @@ export interface GroupInviteOptions extends Omit<InviteOptions, 'level' | 'perso
  */
 export class Groups {
   readonly #send: (call: GroupCall, options: WaitOptions) => Promise<Answer>;
+  /** The ring or the client that counts the writes. */
+  readonly #owner: object | undefined;
 
   /** Use `client.groups` or `gateway.groups`. */
-  constructor(send: (call: GroupCall, options: WaitOptions) => Promise<Answer>) {
+  constructor(send: (call: GroupCall, options: WaitOptions) => Promise<Answer>, owner?: object) {
     this.#send = send;
+    this.#owner = owner;
   }
 
   /** Creates a group. A person becomes its admin, and may create 100 groups. A peer's group begins without members. */
@@ -120,7 +124,7 @@ export class Groups {
 
   async #change(call: GroupCall, options: WaitOptions): Promise<unknown> {
     reportOutsideWrite(`groups.${call.type}`);
-    return (await this.#call(call, options)).value;
+    return (await trackWrite(this.#owner, this.#call(call, options))).value;
   }
 
   #call(call: GroupCall, options: WaitOptions): Promise<Answer> {

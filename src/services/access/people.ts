@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import { AccessError, checks } from './errors.ts';
 import { peopleCallSchema, type Answer, type PeopleCall } from './protocol/frames.ts';
 import type { Level } from './protocol/levels.ts';
@@ -59,10 +60,13 @@ export const WEEK_MS = 7 * 24 * 3_600_000;
 /** The people of a network. Peers and admins manage everyone; other people see and manage only their own devices. */
 export class People {
   readonly #send: (call: PeopleCall, options: WaitOptions) => Promise<Answer>;
+  /** The ring or the client that counts the writes. */
+  readonly #owner: object | undefined;
 
   /** Use `client.people` or `gateway.people`. */
-  constructor(send: (call: PeopleCall, options: WaitOptions) => Promise<Answer>) {
+  constructor(send: (call: PeopleCall, options: WaitOptions) => Promise<Answer>, owner?: object) {
     this.#send = send;
+    this.#owner = owner;
   }
 
   /** Creates an invitation. Put its `secret` in the fragment of a link. */
@@ -79,7 +83,7 @@ export class People {
       throw new AccessError('invalid-argument', 'invite needs either level or person');
     }
     const call = { type: 'invite', level, person, label, uses, expiresInMs } as const;
-    return (await this.#call(call, options)).value as NewInvitation;
+    return (await trackWrite(this.#owner, this.#call(call, options))).value as NewInvitation;
   }
 
   /** The people, with their devices. Unordered. */
@@ -97,7 +101,7 @@ export class People {
   /** Makes an invitation invalid. Does nothing if it is not open. */
   async revoke(id: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('people.revoke');
-    await this.#call({ type: 'revoke', id }, options);
+    await trackWrite(this.#owner, this.#call({ type: 'revoke', id }, options));
   }
 
   /** Changes the level of a person. An admin who loses that level also loses the invitations of others. */
@@ -107,19 +111,19 @@ export class People {
     options: WaitOptions = {},
   ): Promise<void> {
     reportOutsideWrite('people.setLevel');
-    await this.#call({ type: 'setLevel', id, level }, options);
+    await trackWrite(this.#owner, this.#call({ type: 'setLevel', id, level }, options));
   }
 
   /** Removes a person for good. When it resolves, no write of that person can commit any more. */
   async remove(id: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('people.remove');
-    await this.#call({ type: 'remove', id }, options);
+    await trackWrite(this.#owner, this.#call({ type: 'remove', id }, options));
   }
 
   /** Removes the device with this id for good. Its person keeps the other devices. A device that removes itself voids no invitation. */
   async removeDevice(id: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('people.removeDevice');
-    await this.#call({ type: 'removeDevice', id }, options);
+    await trackWrite(this.#owner, this.#call({ type: 'removeDevice', id }, options));
   }
 
   #call(call: PeopleCall, options: WaitOptions): Promise<Answer> {

@@ -401,9 +401,9 @@ export class Collection<Row, Input = Row> extends Resource {
     step.catch(() => {}); // The write reports it.
     const written = this.#rows.use(rows => rows.write(call, step, options));
     pendingOf(this.#context).add(this.#context, call, step, written);
-    // A client's write is safe once it is in the outbox, which its backend tracks.
+    // Such a write of a client resolves at its commit, but is safe once it is in the outbox, which tracks it.
     const { isRemote, store } = this.#context;
-    return (await (isRemote ? written : trackWrite(store, written))) as Result;
+    return (await (isRemote && !this.#offline ? written : trackWrite(store, written))) as Result;
   }
 
   /** Runs a write of many rows, which the outbox cannot take. */

@@ -2,6 +2,7 @@ import type { Tabring } from '../../index.ts';
 import { closing, onLeave, type Closing } from '../../kit/closing.ts';
 import { reporterOf } from '../../kit/listeners.ts';
 import { onAbort } from '../../kit/waiting.ts';
+import { downloadTests, guardUnload, writesOf } from '../../kit/writes.ts';
 import type { Disk } from './disk/disk.ts';
 import { openDisk } from './disk/open-disk.ts';
 import { FilesError } from './errors.ts';
@@ -9,12 +10,12 @@ import { Keeping } from './keeping/keeping.ts';
 import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
 import type { KeepingTiming } from './keeping/timing.ts';
-import { holdPageOf } from './hold-page.ts';
 import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders } from './swarm/search.ts';
 import { Swarm } from './swarm/swarm.ts';
 import { TabFiles, type FilesParts } from './tab-files.ts';
 import type { AccessRequest, FileId, SharingOptions } from './types.ts';
+import { isDownload } from './worker/file-path.ts';
 import { serveFiles } from './worker/tab-side.ts';
 
 /** The checked options of the first open. */
@@ -98,12 +99,14 @@ export class SharedFiles {
     onAbort(signal, () => swarm.close(signal.reason as FilesError));
     const environment = { ...ring.environment, reportError: onError };
     const port = portOf(ring, environment, settings.timing.pollMs);
-    const holdPage = settings.confirmClose ? holdPageOf(ring) : undefined;
+    const asks = settings.confirmClose && (writesOf(ring)?.asks() ?? false);
+    const holdPage = asks ? guardUnload : undefined;
+    downloadTests.add(isDownload);
     const transfer = transferOf(swarm);
     const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage });
     onAbort(signal, () => keeping.close());
     const space = disk.isDurable ? settings.space : 0;
-    const parts = { ring, disk, space, swarm, keeping, holdPage, signal };
+    const parts = { ring, disk, space, swarm, keeping, asks, signal };
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;

@@ -5,6 +5,7 @@ import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
+import { beginWrite, setWrites, trackWrite, writesOf } from '../../kit/writes.ts';
 import { addFile } from './add.ts';
 import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments.ts';
 import type { Disk } from './disk/disk.ts';
@@ -27,8 +28,8 @@ export interface FilesParts {
   readonly space: number;
   readonly swarm: Swarm;
   readonly keeping: Keeping;
-  /** Makes the page ask before it closes, until the returned function is called. */
-  readonly holdPage: (() => () => void) | undefined;
+  /** Whether the page asks before it unloads during a write of the files, or of an app on them. */
+  readonly asks: boolean;
   /** Fires when they are closed for all handles. */
   readonly signal: AbortSignal;
 }
@@ -51,6 +52,8 @@ export class TabFiles extends Resource implements api.Files {
     this.copies = copies;
     this.#parts = parts;
     this.#release = release;
+    const writes = writesOf(parts.ring);
+    if (writes) setWrites(this, { ends: writes.ends, asks: () => parts.asks });
     const stop = onAbort(parts.signal, () => void this.close());
     onAbort(this.#closing.signal, stop);
   }
@@ -62,7 +65,7 @@ export class TabFiles extends Resource implements api.Files {
     checks.optional('function', { onProgress });
     checks.optional('boolean', { cache, elsewhere });
     if (options.pin !== undefined) checkPinName(options.pin);
-    const release = cache ? undefined : this.#parts.holdPage?.();
+    const release = cache ? undefined : beginWrite(this);
     let adding: Promise<api.AddedFile> | undefined;
     try {
       return await this.#transfer(
@@ -144,14 +147,20 @@ export class TabFiles extends Resource implements api.Files {
   ): Promise<void> {
     reportOutsideWrite('files.pin', { instead: 'files.in(tx).pin' });
     const wait = waitOf(checks.wait(options));
-    return asService(this.ring).transaction(tx => this.in(tx).pin(id, name, options), wait);
+    return trackWrite(
+      this,
+      asService(this.ring).transaction(tx => this.in(tx).pin(id, name, options), wait),
+    );
   }
 
   async unpin(id: api.FileId, name: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('files.unpin', { instead: 'files.in(tx).unpin' });
-    return asService(this.ring).transaction(
-      tx => this.in(tx).unpin(id, name),
-      waitOf(checks.wait(options)),
+    return trackWrite(
+      this,
+      asService(this.ring).transaction(
+        tx => this.in(tx).unpin(id, name),
+        waitOf(checks.wait(options)),
+      ),
     );
   }
 

@@ -6,6 +6,7 @@ import { guarded } from '../../kit/listeners.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
 import { onAbort, sharedDeadline } from '../../kit/waiting.ts';
+import { isByLibrary, trackWrite } from '../../kit/writes.ts';
 import { checkAttributes, checkWait, checkWhere } from './arguments.ts';
 import { Callers } from './caller/callers.ts';
 import { Peers } from './caller/peers.ts';
@@ -167,18 +168,27 @@ class RingSpace extends Resource implements Api.Space {
 
   async create(target: Target, options: Api.CreateOptions = {}): Promise<void> {
     reportOutsideWrite('space.create');
-    const [tab, ref] = [this.#open, refOf(target)];
-    const { isStanding } = tab.classes.get(ref.type);
-    const wait = sharedDeadline(tab.environment, checkWait(options));
-    await this.#callers.host(ref, { isBalanced: options.balance === true, needsBirth: true }, wait);
-    await assemble(tab, assembly => assembly.create(ref), wait);
-    if (isStanding) await this.#callers.wake(ref, wait);
+    await this.#track(options, async () => {
+      const [tab, ref] = [this.#open, refOf(target)];
+      const { isStanding } = tab.classes.get(ref.type);
+      const wait = sharedDeadline(tab.environment, checkWait(options));
+      await this.#callers.host(
+        ref,
+        { isBalanced: options.balance === true, needsBirth: true },
+        wait,
+      );
+      await assemble(tab, assembly => assembly.create(ref), wait);
+      if (isStanding) await this.#callers.wake(ref, wait);
+    });
   }
 
   async delete(target: Target, options: Api.WaitOptions = {}): Promise<void> {
     reportOutsideWrite('space.delete');
     const ref = refOf(target);
-    await assemble(this.#open, assembly => assembly.destroy(ref), options);
+    await this.#track(
+      options,
+      assemble(this.#open, assembly => assembly.destroy(ref), options),
+    );
   }
 
   async list<T extends AnyObject>(
@@ -243,7 +253,7 @@ class RingSpace extends Resource implements Api.Space {
     const run = async (assembly: Assembly): Promise<void> => {
       for (const step of steps) await step(assembly);
     };
-    await assemble(this.#tab, run, options);
+    await this.#track(options, assemble(this.#tab, run, options));
   }
 
   async move(target: Target, peer: PeerId, options: Api.WaitOptions = {}): Promise<void> {
@@ -256,12 +266,12 @@ class RingSpace extends Resource implements Api.Space {
 
   async pin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
     reportOutsideWrite('space.pin');
-    await editHead(this.#open, refOf(target), { isPinned: true }, options);
+    await this.#track(options, editHead(this.#open, refOf(target), { isPinned: true }, options));
   }
 
   async unpin(target: Target, options: Api.WaitOptions = {}): Promise<void> {
     reportOutsideWrite('space.unpin');
-    await editHead(this.#open, refOf(target), { isPinned: false }, options);
+    await this.#track(options, editHead(this.#open, refOf(target), { isPinned: false }, options));
   }
 
   async setPlacement(
@@ -273,7 +283,15 @@ class RingSpace extends Resource implements Api.Space {
     if (placement !== null && placement !== 'stationary' && placement !== 'mobile') {
       throw checks.refusal('placement', "'stationary', 'mobile' or null", placement);
     }
-    await editHead(this.#open, refOf(target), { placement }, options);
+    await this.#track(options, editHead(this.#open, refOf(target), { placement }, options));
+  }
+
+  /** Management makes some of these calls in the background. */
+  #track(
+    options: Api.WaitOptions,
+    write: Promise<unknown> | (() => Promise<unknown>),
+  ): Promise<unknown> {
+    return trackWrite(isByLibrary(options) ? undefined : this.ring, write);
   }
 
   async find(

@@ -4,6 +4,7 @@ import { leaveSignal } from '../../kit/closing.ts';
 import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { sizeOf } from '../../kit/value-size.ts';
 import { sleep } from '../../kit/waiting.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import { checkMajority } from './administration.ts';
 import { checkCall, checkName } from './arguments.ts';
 import { Call } from './call.ts';
@@ -49,29 +50,36 @@ export class QueueDeadLetters implements DeadLetters {
 
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
     reportOutsideWrite('queue.dead.retry', { options });
-    const { definition } = this.#sender;
-    const call = new Call(definition.ring, options);
-    await call.wait(() => definition.open());
-    return this.#remove(id, call.options, (tx, value) => this.#resend(tx, id, value));
+    return trackWrite(this.#sender.definition.ring, async () => {
+      const { definition } = this.#sender;
+      const call = new Call(definition.ring, options);
+      await call.wait(() => definition.open());
+      return this.#remove(id, call.options, (tx, value) => this.#resend(tx, id, value));
+    });
   }
 
   async retryAll(options: CallOptions = {}): Promise<number> {
     reportOutsideWrite('queue.dead.retryAll', { options });
-    const { definition } = this.#sender;
-    const call = new Call(definition.ring, options);
-    checkMajority(definition.ring, 'a change of dead letters');
-    await call.wait(() => definition.open());
-    // The letters are listed first: those that fail again get new ids, and must not be retried for ever.
-    const ids = await this.#listIds(call);
-    const fullMsMax = options.timeoutMs ?? FULL_MS_MAX;
-    let count = 0;
-    for (const batch of ids) count += await this.#resendAll(batch, call, fullMsMax);
-    return count;
+    return trackWrite(this.#sender.definition.ring, async () => {
+      const { definition } = this.#sender;
+      const call = new Call(definition.ring, options);
+      checkMajority(definition.ring, 'a change of dead letters');
+      await call.wait(() => definition.open());
+      // The letters are listed first: those that fail again get new ids, and must not be retried for ever.
+      const ids = await this.#listIds(call);
+      const fullMsMax = options.timeoutMs ?? FULL_MS_MAX;
+      let count = 0;
+      for (const batch of ids) count += await this.#resendAll(batch, call, fullMsMax);
+      return count;
+    });
   }
 
   discard(id: string, options: CallOptions = {}): Promise<boolean> {
     reportOutsideWrite('queue.dead.discard', { options });
-    return this.#remove(id, options, () => undefined);
+    return trackWrite(
+      this.#sender.definition.ring,
+      this.#remove(id, options, () => undefined),
+    );
   }
 
   /** The ids of all valid letters, oldest first, in batches of one segment: that fits into any lane that is not full. */

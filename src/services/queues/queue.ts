@@ -4,6 +4,7 @@ import { guarded } from '../../kit/listeners.ts';
 import { Semaphore } from '../../kit/semaphore.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { Administration } from './administration.ts';
 import {
@@ -80,7 +81,9 @@ export class RingQueue implements Queue {
 
   async send(body: Value, options: SendOptions = {}): Promise<SendResult> {
     reportOutsideWrite('queue.send', { instead: 'queue.in(tx).send', options });
-    return this.#sender.send(prepareMessage(this.#ring, { body }, options), options);
+    return trackWrite(this.#ring, () =>
+      this.#sender.send(prepareMessage(this.#ring, { body }, options), options),
+    );
   }
 
   in(tx: Transaction): TransactionQueue {
@@ -112,22 +115,22 @@ export class RingQueue implements Queue {
 
   async pause(options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('queue.pause', { options });
-    await this.#administer(options).setPaused(true);
+    await trackWrite(this.#ring, this.#administer(options).setPaused(true));
   }
 
   async resume(options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('queue.resume', { options });
-    await this.#administer(options).setPaused(false);
+    await trackWrite(this.#ring, this.#administer(options).setPaused(false));
   }
 
   async purge(options: CallOptions = {}): Promise<number> {
     reportOutsideWrite('queue.purge', { options });
-    return this.#administer(options).purge();
+    return trackWrite(this.#ring, this.#administer(options).purge());
   }
 
   async delete(options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('queue.delete', { options });
-    await this.#administer(options).delete();
+    await trackWrite(this.#ring, this.#administer(options).delete());
   }
 
   #administer(options: CallOptions): Administration {

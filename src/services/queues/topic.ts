@@ -1,6 +1,7 @@
 import { tieTo } from '../../kit/unawaited.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
+import { trackWrite } from '../../kit/writes.ts';
 import type { CallOptions, Tabring, Transaction, Value } from '../../index.ts';
 import { checkMajority } from './administration.ts';
 import {
@@ -62,14 +63,16 @@ class SubscriptionQueue extends RingQueue {
 
   override async delete(options: CallOptions = {}): Promise<void> {
     reportOutsideWrite('removal of a subscription', { options });
-    const { ring } = this.#subscriptions;
-    const call = new Call(ring, options);
-    checkMajority(ring, 'delete');
-    await asService(ring).transaction(
-      tx => this.#subscriptions.rows(tx).delete(this.#subscription),
-      call.options,
-    );
-    await super.delete({ ...call.options, outside: true });
+    return trackWrite(this.#subscriptions.ring, async () => {
+      const { ring } = this.#subscriptions;
+      const call = new Call(ring, options);
+      checkMajority(ring, 'delete');
+      await asService(ring).transaction(
+        tx => this.#subscriptions.rows(tx).delete(this.#subscription),
+        call.options,
+      );
+      await super.delete({ ...call.options, outside: true });
+    });
   }
 }
 
@@ -89,7 +92,7 @@ class RingTopic implements Topic {
   async publish(subject: string, body: Value, options: SendOptions = {}): Promise<PublishResult> {
     reportOutsideWrite('topic.publish', { instead: 'topic.in(tx).publish', options });
     const outgoing = prepareMessage(this.#ring, { subject, body }, options);
-    return this.#publisher.publish(outgoing, options);
+    return trackWrite(this.#ring, this.#publisher.publish(outgoing, options));
   }
 
   in(tx: Transaction): TransactionTopic {
@@ -103,30 +106,32 @@ class RingTopic implements Topic {
 
   async subscribe(name: string, options: SubscribeOptions = {}): Promise<Queue> {
     reportOutsideWrite('topic.subscribe', { options });
-    checkName('name', name);
-    checkQueueOptions(options);
-    const { prefix = '', isDroppable = false } = options;
-    const call = new Call(this.#ring, options);
-    if (prefix !== '') checkName('prefix', prefix);
-    checks.type('isDroppable', isDroppable, 'boolean');
-    const subscriptions = this.#subscriptions;
-    // Checked first too, so that a refused subscription leaves no queue behind.
-    const before = await asService(this.#ring).transaction(
-      tx => subscriptions.read(tx),
-      call.options,
-    );
-    this.#checkRoom(before, name);
-    const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
-    const shape = await call.wait(() => definition.verify());
-    const row: SubscriptionRow = { prefix, isDroppable, shape };
-    // Every page subscribes when it starts, and a write would conflict with all publishers.
-    if (!before.some(one => one.name === name && isSameRow(one, row))) {
-      await asService(this.#ring).transaction(async tx => {
-        this.#checkRoom(await subscriptions.read(tx), name);
-        subscriptions.rows(tx).put(name, row);
-      }, call.options);
-    }
-    return new SubscriptionQueue(subscriptions, name, options);
+    return trackWrite(this.#ring, async () => {
+      checkName('name', name);
+      checkQueueOptions(options);
+      const { prefix = '', isDroppable = false } = options;
+      const call = new Call(this.#ring, options);
+      if (prefix !== '') checkName('prefix', prefix);
+      checks.type('isDroppable', isDroppable, 'boolean');
+      const subscriptions = this.#subscriptions;
+      // Checked first too, so that a refused subscription leaves no queue behind.
+      const before = await asService(this.#ring).transaction(
+        tx => subscriptions.read(tx),
+        call.options,
+      );
+      this.#checkRoom(before, name);
+      const { definition } = senderOf(this.#ring, subscriptions.queueName(name), options);
+      const shape = await call.wait(() => definition.verify());
+      const row: SubscriptionRow = { prefix, isDroppable, shape };
+      // Every page subscribes when it starts, and a write would conflict with all publishers.
+      if (!before.some(one => one.name === name && isSameRow(one, row))) {
+        await asService(this.#ring).transaction(async tx => {
+          this.#checkRoom(await subscriptions.read(tx), name);
+          subscriptions.rows(tx).put(name, row);
+        }, call.options);
+      }
+      return new SubscriptionQueue(subscriptions, name, options);
+    });
   }
 
   async unsubscribe(name: string, options: CallOptions = {}): Promise<void> {

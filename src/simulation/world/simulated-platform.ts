@@ -84,6 +84,7 @@ class SimulatedTab implements Tab {
       role,
       placement,
       isLasting,
+      isInMemory: store === 'memory',
       ...(label !== null && { label }),
     });
   }

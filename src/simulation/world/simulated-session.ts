@@ -14,6 +14,7 @@ import type { SessionWorld } from './page-world.ts';
 import { never, type Page } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import { TrafficMeter } from './traffic-meter.ts';
+import type { KeptSlots } from '../../core/replication/views/last-copies.ts';
 
 /** Interval of the checks whether the peer of a former network can hand its data over. */
 const LOOK_MS = 1_000;
@@ -96,19 +97,23 @@ export class SimulatedSession implements Session {
     return this.end();
   }
 
-  async leave(signal: AbortSignal): Promise<void> {
+  async leave(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
     if (this.#page.isOver) return never();
     const run = this.#run;
     let isHandedOver = false;
     if (run?.owner && run.peer.keeper && !run.isOver) {
       run.owner.isLeaving = true;
-      if (this.#world.adoptedBy(run).length > 0) await this.#drainAdopted(run, signal);
+      // The election tells the adopted peers to leave, and knows nothing of this call.
+      const adopted = this.#world.adoptedBy(run);
+      for (const { peer } of [run, ...adopted]) if (keeps) peer?.keeper?.lastCopies?.keep(keeps);
+      if (adopted.length > 0) await this.#drainAdopted(run, signal);
       this.#world.leave(run.host);
       // At the deadline the store stays, with the data that is left in it.
       isHandedOver = await unlessAborted(this.#drained.reached, signal).catch(() => false);
     }
     await this.end();
-    if (run && isHandedOver) this.#world.discard(run.host);
+    const isKept = keeps === 'all' || run?.peer.keeper?.lastCopies?.isNeeded;
+    if (run && isHandedOver && !isKept) this.#world.discard(run.host);
   }
 
   async end(): Promise<void> {

@@ -68,6 +68,7 @@ export class Device implements SimulatedDevice {
       network,
       version,
       address: () => address,
+      writes: { ends: new Set(), asks: () => false },
       environment,
       dialer: async () => ({ dial, close: () => {} }),
       identity: device => this.#identity(JSON.stringify([network, device]), environment),

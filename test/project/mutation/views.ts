@@ -238,7 +238,7 @@ const learners = mutantsOf({
   },
   'src/core/replication/views/slot-table.ts': {
     'replaced-owner-lets-go-at-once': {
-      source: `retained: isNext && given.length > 0 ? { epoch: heldEpoch, replicas: given } : null,`,
+      source: `retained: isNext && given.length > 0 ? { epoch: heldEpoch, replicas: given } : copy,`,
       replacement: `retained: null,`,
       why: 'The new owner has nothing yet, and the old one nothing any more.',
     },

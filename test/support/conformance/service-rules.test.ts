@@ -65,6 +65,10 @@ const DEFECTS: Record<keyof typeof RULES, Partial<Subject>> = {
     (handle, context) =>
       first(context.sim, context.ring) !== context.ring && real.write(handle, context),
   ),
+  'counts no background work as a write that delays `close` or an unload': afterOpen(
+    (_, { ring, sim }) =>
+      void sim.sleep(30_000).then(() => Promise.allSettled([ring.put('tick', 1)])),
+  ),
   'has a React hook': { hook: 'useNothing' },
 };
 

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { CodedError, TabringError, type Closable, type Tabring } from '../../../src/index.ts';
 import * as react from '../../../src/react/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
+import { writesOf } from '../../../src/kit/writes.ts';
 
 /*
  * The contract of docs/services/overview.md, as rules that any service can be held to. A service describes itself as a
@@ -281,6 +282,17 @@ export const RULES = {
       if (subject.storesNothing) expect(found).not.to.deep.equal(written);
       else expect(found).to.deep.equal(written);
       expect(next.reported, 'background errors').to.deep.equal([]);
+    }),
+
+  'counts no background work as a write that delays `close` or an unload': subject =>
+    opened(subject, async (_, probe) => {
+      await probe.sim.sleep(SETTLE_MS);
+      const { ends } = writesOf(probe.ring)!;
+      expect(ends.size, 'open writes').to.equal(0);
+      const origins = new Map<unknown, Error>();
+      ends.add = write => (origins.set(write, new Error('a write')), ends);
+      await probe.sim.sleep(12 * SETTLE_MS);
+      expect(stacksOf(origins), 'writes').to.equal('');
     }),
 
   'has a React hook': async ({ hook }) => {

@@ -19,7 +19,7 @@ const MAIN = `import { ring } from './ring.js';
 (window.rings ??= []).push(ring);
 import.meta.hot.accept();`;
 
-it('a hot reload in Vite warns of the old peer, unless the page leaves it as the tutorial says', async t => {
+it('a hot reload in Vite warns of the old peer, unless the page closes it as the tutorial says', async t => {
   const page = '<script type="module" src="/main.js"></script>';
   const root = createProject({ 'index.html': page, 'main.js': MAIN, 'ring.js': REMEDY });
   const { vite, url } = await startVite({ root, configFile: false, logLevel: 'warn' });

@@ -3,6 +3,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { slotsOf, toRuns } from './slot-runs.ts';
 import { isNewer, isSameEpoch, replicasOf, type View } from './view.ts';
+import { isLastCopy } from './slot-table.ts';
 
 /** The interval at which new owners are asked whether they have the data, and the longest that it grows to. */
 const ASK_MS = 250;
@@ -29,7 +30,9 @@ export class Retainer {
   /** Slots whose data is retained for new owners. */
   get slots(): number[] {
     const slots: number[] = [];
-    for (const { slot, retained } of this.#parts.slots.open()) if (retained) slots.push(slot);
+    for (const known of this.#parts.slots.open()) {
+      if (known.retained && !isLastCopy(known)) slots.push(known.slot);
+    }
     return slots;
   }
 
@@ -109,7 +112,9 @@ export class Retainer {
     }
     if (released.length === 0) return;
     slots.flush(out);
-    const unowned = released.filter(slot => !slots.get(slot)?.cells.size);
+    const unowned = released.filter(
+      slot => !slots.get(slot)?.cells.size && !slots.get(slot)?.retained,
+    );
     this.#parts.empty(unowned, out);
     out.emit({ type: 'replica.changed' });
     this.#parts.wake(out);

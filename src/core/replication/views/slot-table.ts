@@ -23,6 +23,8 @@ import {
   type View,
 } from './view.ts';
 
+const LAST_COPY: Slot['retained'] = { epoch: 0, replicas: [] };
+
 const ALL_SLOTS = Array.from({ length: 65_536 }, (_, slot) => slot);
 
 /**
@@ -45,7 +47,10 @@ export type Slot = {
   promised: Ballot | null;
   /** If not null, the slot is frozen: its cells do not answer in this epoch any more. */
   accepted: Accepted | null;
-  /** Replicas that this peer owned in the epoch before, and retains until all new owners have their data. */
+  /**
+   * Replicas that this peer owned in the epoch before, and retains until all new owners have their data. Without any
+   * replica it marks a last copy; see `LastCopies`.
+   */
   retained: { readonly epoch: number; readonly replicas: readonly number[] } | null;
   /**
    * Deletions up to this counter are forgotten: a key that is missing here counts as having it. That holds only while
@@ -85,6 +90,8 @@ export type SlotDamage = {
  * one and its peer has owned it since, or if it has learned all data.
  */
 export class SlotTable {
+  /** Whether the items of a slot with this view stay as a last copy, once no new owner needs them. */
+  keepsCopy: (view: View) => boolean = () => false;
   readonly #self: PeerId;
   readonly #lineage: Lineage | null;
   readonly #slots = new Map<number, Slot>();
@@ -251,6 +258,9 @@ export class SlotTable {
     }
     const given = held.filter(replica => cells.get(replica) !== 'holding');
     const isNext = heldEpoch === view.epoch - 1;
+    const hasItems = given.length > 0 || Boolean(known?.retained);
+    const isKept = (known && isLastCopy(known)) || (hasItems && this.keepsCopy(view));
+    const copy = isKept ? LAST_COPY : null;
     return {
       slot,
       view,
@@ -259,7 +269,7 @@ export class SlotTable {
       promised: null,
       accepted: null,
       // Data of an older epoch is not needed: a majority that had it has chosen the views after it.
-      retained: isNext && given.length > 0 ? { epoch: heldEpoch, replicas: given } : null,
+      retained: isNext && given.length > 0 ? { epoch: heldEpoch, replicas: given } : copy,
       collected: known?.collected ?? 0,
       raised: known?.raised ?? 0,
       proposedMs: 0,
@@ -344,7 +354,7 @@ export class SlotTable {
   release(slot: number): void {
     const known = this.#slots.get(slot);
     if (!known?.retained) return;
-    known.retained = null;
+    known.retained = this.keepsCopy(known.view) ? LAST_COPY : null;
     this.#dirty.add(slot);
     this.#look(slot);
   }
@@ -433,8 +443,14 @@ function hasLostCell({ cells }: Slot): boolean {
   return false;
 }
 
-function isOpen({ cells, accepted, retained }: Slot): boolean {
-  if (accepted !== null || retained !== null) return true;
+/** Whether the items of the slot are kept although no new owner needs them. */
+export function isLastCopy({ retained }: Slot): boolean {
+  return retained?.replicas.length === 0;
+}
+
+function isOpen(known: Slot): boolean {
+  const { cells, accepted, retained } = known;
+  if (accepted !== null || (retained !== null && !isLastCopy(known))) return true;
   for (const state of cells.values()) if (state !== 'holding') return true;
   return false;
 }

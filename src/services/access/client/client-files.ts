@@ -1,5 +1,6 @@
 import { guarded, Listeners } from '../../../kit/listeners.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { Attachment, PartitionStore } from '../../collections/index.ts';
 import { checks } from '../errors.ts';
 import type { Attachments } from './attachments/attachments.ts';
@@ -32,7 +33,8 @@ export class FilesOnDemand {
     this.#connection = connection;
     this.#listeners = new Listeners(connection.environment);
     this.calls = {
-      add: async (blob, options = {}) => (await this.load()).add(blob, options),
+      add: (blob, options = {}) =>
+        trackWrite(store, async () => (await this.load()).add(blob, options)),
       observe: observer => {
         checks.type('observer', observer, 'function');
         const tell = guarded(connection.environment, () => observer(this.#uploads));

@@ -5,6 +5,7 @@ import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { setWrites, trackWrite, type OpenWrites } from '../../../kit/writes.ts';
 import type { PendingAction } from '../../collections/index.ts';
 import {
   isSameValue,
@@ -39,6 +40,8 @@ export interface DeviceOptions extends WaitOptions {
   readonly keys?: CryptoKeyPair | undefined;
   /** Gets the errors that belong to no call, such as that of a listener. Default: `reportError`. */
   readonly onError?: ((error: unknown) => void) | undefined;
+  /** Whether the browser asks before it unloads the page while a write is neither saved nor committed. Default true. */
+  readonly confirmClose?: boolean | undefined;
 }
 
 /** Options of `accept`. */
@@ -56,6 +59,8 @@ export interface ForgetOptions extends WaitOptions {
 export interface ClientParts {
   readonly network: string;
   readonly version: number;
+  /** Where it counts its writes, if not by itself: a client in the page of its gateway uses those of the ring. */
+  readonly writes?: OpenWrites | undefined;
   readonly environment: Environment;
   address(): string;
   dialer(onError: (error: unknown) => void): Promise<Dialer>;
@@ -71,9 +76,10 @@ type EventType = 'statuschange' | 'userchange' | 'outdated';
 const FIRST_WAIT_MS = 5_000;
 
 export async function openClient(options: DeviceOptions, parts: ClientParts): Promise<Client> {
-  const { device = '', keys, onError } = checks.wait(options);
+  const { device = '', keys, onError, confirmClose = true } = checks.wait(options);
   checks.optional('string', { device });
   checks.optional('function', { onError });
+  checks.optional('boolean', { confirmClose });
   checkCrypto();
   const environment = { ...parts.environment, ...reporterOf(parts.environment, onError) };
   return withTimeout(environment, options, AccessError, async signal => {
@@ -91,6 +97,10 @@ export async function openClient(options: DeviceOptions, parts: ClientParts): Pr
       environment,
     );
     const client = new Client(parts, connection, identity, id);
+    setWrites(client, {
+      ends: parts.writes?.ends ?? new Set(),
+      asks: () => confirmClose && (parts.writes?.asks() ?? true),
+    });
     // `status` and `error` tell the outcome.
     const first = () =>
       withTimeout(environment, { signal, timeoutMs: FIRST_WAIT_MS }, AccessError, () =>
@@ -141,12 +151,12 @@ export class Client extends Resource {
       const isOwn = 'id' in call && (call.id === device || call.id === this.#user.id);
       // As with `forget`, edits must not keep a device from signing out in time.
       return isOwn ? this.#callAfterEdits(sent, options, 0.5) : connection.call(sent, options);
-    });
+    }, this);
     this.groups = new Groups((call, options) => {
       const sent = { type: 'groups', call, nonce: randomHex(environment, 16) } as const;
       const isOwn = call.type === 'leave' || ('person' in call && call.person === this.#user.id);
       return isOwn ? this.#callAfterEdits(sent, options, 1) : connection.call(sent, options);
-    });
+    }, this);
     this.#files = new FilesOnDemand(this, connection);
     this.files = this.#files.calls;
     this.#parts = parts;
@@ -227,7 +237,7 @@ export class Client extends Resource {
     if (typeof name !== 'string' || name.length > 200 || !name.isWellFormed()) {
       throw checks.refusal('name', 'a string of at most 200 characters', name);
     }
-    await this.#connection.call({ type: 'accept', secret, name }, options);
+    await trackWrite(this, this.#connection.call({ type: 'accept', secret, name }, options));
     await this.#remembered;
     return this.#user;
   }

@@ -1,6 +1,7 @@
 import type { Value } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
   hasFunction,
@@ -151,7 +152,10 @@ export class RemoteCollection implements Backend {
 
   async #commit(intent: Promise<Intent>, signal: AbortSignal): Promise<Value | undefined> {
     const [context, { results }] = [this.#context, this.#sender];
-    const ticket = await withEngine(context.store, engine => engine.queue(intent));
+    const ticket = await trackWrite(
+      context.store,
+      withEngine(context.store, engine => engine.queue(intent)),
+    );
     ticket.saved.catch(() => {}); // `committed` rejects, too.
     const id = await ticket.id;
     results.set(id, undefined);

@@ -5,6 +5,7 @@ import { Listeners } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withSignals, withTimeout, type Wait, type WaitOptions } from '../../../kit/waiting.ts';
+import { trackWrite, writesOf } from '../../../kit/writes.ts';
 import { MemoryRecords } from '../../collections/remote/client-side.ts';
 import { isTransient } from '../../collections/remote/gateway-side.ts';
 import type { Acceptor, Channel } from '../channels/channel.ts';
@@ -89,13 +90,14 @@ export class Gateway extends Resource {
       ...sharedRows(ring),
     };
     this.#listeners = new Listeners(reporter);
-    this.people = new People((call, options) =>
-      this.#call(options, wait => registry.run(call, null, wait)),
+    this.people = new People(
+      (call, options) => this.#call(options, wait => registry.run(call, null, wait)),
+      ring,
     );
     this.groups = new Groups((call, options) => {
       const nonce = randomHex(ring.environment, 16);
       return this.#call(options, wait => groups.run(call, { device: null, nonce }, wait));
-    });
+    }, ring);
     const check = (): void => void this.#check();
     this.#stops = [
       ring.observe(ROOT_KEY, check),
@@ -127,11 +129,14 @@ export class Gateway extends Resource {
     options: WaitOptions = {},
   ): Promise<{ readonly address: string; readonly isNew: boolean }> {
     reportOutsideWrite('gateway.create');
-    return this.#call(options, async wait => {
-      const created = await this.#services.authority.create(wait);
-      await this.#check();
-      return created;
-    });
+    return trackWrite(
+      this.#services.ring,
+      this.#call(options, async wait => {
+        const created = await this.#services.authority.create(wait);
+        await this.#check();
+        return created;
+      }),
+    );
   }
 
   /** The same as `people.invite`. */
@@ -147,12 +152,15 @@ export class Gateway extends Resource {
     options: WaitOptions & { readonly newAddress?: boolean | undefined } = {},
   ): Promise<{ readonly address: string }> {
     reportOutsideWrite('gateway.resume');
-    return this.#call(options, async wait => {
-      checks.optional('boolean', { newAddress: options.newAddress });
-      const address = await this.#services.authority.resume(options.newAddress ?? false, wait);
-      await this.#check();
-      return { address };
-    });
+    return trackWrite(
+      this.#services.ring,
+      this.#call(options, async wait => {
+        checks.optional('boolean', { newAddress: options.newAddress });
+        const address = await this.#services.authority.resume(options.newAddress ?? false, wait);
+        await this.#check();
+        return { address };
+      }),
+    );
   }
 
   /** A client in this page, under the same rules as any other. It uses only this gateway, and closes with it. */
@@ -177,6 +185,7 @@ export class Gateway extends Resource {
           version,
           address: () => this.#address ?? '',
           environment: ring.environment,
+          writes: writesOf(ring),
           dialer: async () => ({ dial, close: () => {} }),
           identity:
             ring.storagePrefix === null ? device => memoryIdentity(ring, device) : undefined,

@@ -1,6 +1,7 @@
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { Collection } from '../collection.ts';
-import { environmentOfCollection } from '../support/backend.ts';
+import { contexts, environmentOfCollection } from '../support/backend.ts';
 import type { ExportFileOptions, FileContent, ImportFileOptions } from './options.ts';
 
 /**
@@ -13,9 +14,11 @@ export async function importFile<Row, Input>(
   options: ImportFileOptions = {},
 ): Promise<number> {
   reportOutsideWrite('importFile');
-  const environment = environmentOfCollection(collection);
-  const { importRows } = await environment.external(import('./import-file.ts'));
-  return importRows(collection, content, options);
+  return trackWrite(contexts.get(collection)?.store, async () => {
+    const environment = environmentOfCollection(collection);
+    const { importRows } = await environment.external(import('./import-file.ts'));
+    return importRows(collection, content, options);
+  });
 }
 
 /**

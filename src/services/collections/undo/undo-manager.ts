@@ -4,6 +4,7 @@ import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { asService, checkNesting, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { WaitOptions } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import { firstRunOf, type ActionCall } from '../local/offline/actions.ts';
 import { withEngine } from '../local/offline/on-demand.ts';
 import { checks } from '../model/errors.ts';
@@ -115,7 +116,7 @@ export class UndoManager extends Handle {
     const result = inTime(this.#environment, this.#last, options).then(work);
     // Without their results, which would have those of all before in them.
     this.#last = Promise.allSettled([this.#last, result]).then(() => {});
-    return result;
+    return trackWrite(this.#store, result);
   }
 
   /**

@@ -4,6 +4,7 @@ import { Listeners, type Reporter } from '../../../kit/listeners.ts';
 import { sizeOf } from '../../collections/sql/index.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { CallOptions, PeerId, Tabring, Value } from '../../../index.ts';
 import { checks, isExpected, ManagementError } from '../errors.ts';
 import { quantitySchema, finiteSchema } from '../schemas.ts';
@@ -88,12 +89,18 @@ export class StoredPolicy implements PolicyOf<unknown> {
 
   update(patch: unknown, options: CallOptions = {}): Promise<PolicyVersion> {
     reportOutsideWrite('policy.update', { options });
-    return this.#write(patch, old => old, options);
+    return trackWrite(
+      this.#ring,
+      this.#write(patch, old => old, options),
+    );
   }
 
   replace(value: unknown, options: CallOptions = {}): Promise<PolicyVersion> {
     reportOutsideWrite('policy.replace', { options });
-    return this.#write(value, () => ({}), options);
+    return trackWrite(
+      this.#ring,
+      this.#write(value, () => ({}), options),
+    );
   }
 
   async history(options: CallOptions = {}): Promise<PolicyVersion[]> {

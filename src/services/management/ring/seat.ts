@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { randomName } from '../../../kit/claims/index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { backoffMs, sleep, withSignals } from '../../../kit/waiting.ts';
+import { byLibrary } from '../../../kit/writes.ts';
 import type { PeerId, Tabring, Value } from '../../../index.ts';
 import type { ObjectClass, Remote, Space, WaitOptions } from '../../objects/index.ts';
 import { isExpected } from '../errors.ts';
@@ -45,7 +46,7 @@ export class Seat {
   start(): () => void {
     const { ring, space } = this.#parts;
     const { signal } = this.#parts.runtime;
-    void this.#persist(signal, () => space.create(this.#ledger, { signal }));
+    void this.#persist(signal, () => space.create(this.#ledger, byLibrary({ signal })));
     return ring.handle(HANDLERS.lease, (message: Value) => {
       const sql = v.parse(leaseSchema, message);
       this.prompt();

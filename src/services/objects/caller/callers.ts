@@ -4,6 +4,7 @@ import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { backoffMs, onAbort, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import { Recent } from '../../../kit/recent.ts';
+import { beginWrite } from '../../../kit/writes.ts';
 import { aborted, checkWait } from '../arguments.ts';
 import { checks, hasCode, ObjectsError } from '../errors.ts';
 import { renewLease } from '../operations.ts';
@@ -162,6 +163,10 @@ export class Callers {
     const snapshot = isLocal ? this.#watches.get(keyOf(ref))?.snapshot : null;
     if (!snapshot || !reaches(ref, snapshot.head)) {
       this.#linkOf(ref).add(call, options);
+      // The objects of the library, such as the ledger of management, are written in the background.
+      if (!call.isRead && !call.isEnded && !ref.type.startsWith('tabring.')) {
+        call.cleanups.push(beginWrite(this.#tab.ring));
+      }
       return call.promise;
     }
     runRead(this.#tab, snapshot, call)

@@ -1,5 +1,6 @@
 import { randomName } from '../../../kit/claims/index.ts';
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { Transaction } from '../../../index.ts';
 import { checkPage, checkWait } from '../arguments.ts';
 import type { ErrorData } from '../errors.ts';
@@ -30,17 +31,20 @@ export function deadLetters(tab: Tab, type: string): DeadLetters {
     checkName(id, 'id');
     checkOpen(tab);
     checkWritable(tab);
-    return asService(ring).transaction(async tx => {
-      const row = parseRow('dead', await tx.partition(PLACES.dead(type)).get(id));
-      if (!row) return false;
-      tx.partition(PLACES.dead(type)).delete(id);
-      // A sender of its own: the posts that followed it have not waited.
-      const segment = segmentId(`${randomName(environment)}@${ring.lineage.id}`, 0, 0);
-      if (isRetried) {
-        writeSegment(tx, { type, name: row.name }, segment, [{ ...row.post, bind: null }]);
-      }
-      return true;
-    }, checkWait(options));
+    return trackWrite(
+      ring,
+      asService(ring).transaction(async tx => {
+        const row = parseRow('dead', await tx.partition(PLACES.dead(type)).get(id));
+        if (!row) return false;
+        tx.partition(PLACES.dead(type)).delete(id);
+        // A sender of its own: the posts that followed it have not waited.
+        const segment = segmentId(`${randomName(environment)}@${ring.lineage.id}`, 0, 0);
+        if (isRetried) {
+          writeSegment(tx, { type, name: row.name }, segment, [{ ...row.post, bind: null }]);
+        }
+        return true;
+      }, checkWait(options)),
+    );
   };
   return {
     async list(options = {}) {

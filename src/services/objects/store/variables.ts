@@ -1,6 +1,7 @@
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
 import { Deferred } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import { checkWait } from '../arguments.ts';
 import { checks, fromErrorData, ObjectsError } from '../errors.ts';
 import { checkName } from '../refs.ts';
@@ -28,14 +29,16 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
     name,
     async bind(data, options = {}) {
       reportOutsideWrite('variable.bind');
-      const reply = packSlot(data, 'the value of a variable');
-      checkOpen(tab);
-      checkWritable(tab);
-      const error = await asService(tab.ring).transaction(
-        tx => bindIn(tx, name, reply),
-        checkWait(options),
-      );
-      if (error) throw error;
+      return trackWrite(tab.ring, async () => {
+        const reply = packSlot(data, 'the value of a variable');
+        checkOpen(tab);
+        checkWritable(tab);
+        const error = await asService(tab.ring).transaction(
+          tx => bindIn(tx, name, reply),
+          checkWait(options),
+        );
+        if (error) throw error;
+      });
     },
     async value(options = {}) {
       const { value, error } = parseRow('reply', await untilBound(tab, key, options)) ?? {};
@@ -46,7 +49,7 @@ export function variable<T>(tab: Tab, name: string): Variable<T> {
       reportOutsideWrite('variable.delete');
       checkOpen(tab);
       checkWritable(tab);
-      await tab.ring.delete(key, checkWait(options));
+      await trackWrite(tab.ring, tab.ring.delete(key, checkWait(options)));
     },
   };
 }

@@ -1,5 +1,6 @@
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
 import { sleep } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
 import type { CallOptions } from '../../../index.ts';
 import { checkMajority } from '../administration.ts';
 import { checkCall, checkName, prepareMessage } from '../arguments.ts';
@@ -24,15 +25,17 @@ export class QueueJobs implements RepeatingJobs {
 
   async set(name: string, options: JobOptions): Promise<void> {
     reportOutsideWrite('queue.repeating.set', { options });
-    const definition = this.#definition;
-    const call = new Call(definition.ring, options);
-    const { cron, timeZone = 'UTC', catchUp = 1, key = name } = options;
-    const content = { subject: checkName('name', name), body: options.body };
-    const { body } = prepareMessage(definition.ring, content, { key }).message;
-    checks.integer('catchUp', catchUp, [0, CATCH_UP_MAX]);
-    checkMajority(definition.ring, 'a change of repeating jobs');
-    const [{ putJob }] = await call.wait(() => Promise.all([this.#load(), definition.open()]));
-    await putJob(definition, { name, cron, timeZone, catchUp, body, key }, call.options);
+    return trackWrite(this.#definition.ring, async () => {
+      const definition = this.#definition;
+      const call = new Call(definition.ring, options);
+      const { cron, timeZone = 'UTC', catchUp = 1, key = name } = options;
+      const content = { subject: checkName('name', name), body: options.body };
+      const { body } = prepareMessage(definition.ring, content, { key }).message;
+      checks.integer('catchUp', catchUp, [0, CATCH_UP_MAX]);
+      checkMajority(definition.ring, 'a change of repeating jobs');
+      const [{ putJob }] = await call.wait(() => Promise.all([this.#load(), definition.open()]));
+      await putJob(definition, { name, cron, timeZone, catchUp, body, key }, call.options);
+    });
   }
 
   async list(options: CallOptions = {}): Promise<RepeatingJob[]> {
@@ -47,12 +50,15 @@ export class QueueJobs implements RepeatingJobs {
     const sortKey = JOB_PREFIX + checkName('name', name);
     checkCall(options);
     checkMajority(ring, 'a change of repeating jobs');
-    return asService(ring).transaction(async tx => {
-      const rows = tx.partition(control);
-      if ((await rows.get(sortKey)) === undefined) return false;
-      rows.delete(sortKey);
-      return true;
-    }, options);
+    return trackWrite(
+      this.#definition.ring,
+      asService(ring).transaction(async tx => {
+        const rows = tx.partition(control);
+        if ((await rows.get(sortKey)) === undefined) return false;
+        rows.delete(sortKey);
+        return true;
+      }, options),
+    );
   }
 
   #load(): Promise<typeof JobStore> {

@@ -22,7 +22,7 @@ export function useRing(onProblem: (error: unknown) => void): Tabring | null {
     return () => {
       isOver = true;
       setRing(null);
-      joining.then(joined => joined.leave()).catch(onProblem);
+      joining.then(joined => joined.close()).catch(onProblem);
     };
   }, [onProblem]);
   return ring;

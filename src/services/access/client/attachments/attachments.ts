@@ -45,11 +45,9 @@ export async function openAttachments(
     async add(blob, options) {
       if (!(blob instanceof Blob)) throw checks.refusal('the file', 'a Blob or a File', blob);
       connection.signal.throwIfAborted();
-      return withTimeout(environment, checks.wait(options), AccessError, signal => {
-        const saving = saved.add(blob, signal);
-        ports.device.holdPage?.(saving);
-        return saving;
-      });
+      return withTimeout(environment, checks.wait(options), AccessError, signal =>
+        saved.add(blob, signal),
+      );
     },
     read: (context, call) =>
       readAttachment(context, call, (file, range) =>

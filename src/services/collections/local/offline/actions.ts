@@ -1,5 +1,6 @@
 import { kindOf } from '../../../../kit/checks.ts';
 import { reportOutsideWrite } from '../../../../kit/transactions.ts';
+import { trackWrite } from '../../../../kit/writes.ts';
 import { checks, invalid } from '../../model/errors.ts';
 import { copyInput } from '../../model/input.ts';
 import type { RowChange } from '../../support/row-changes.ts';
@@ -83,7 +84,11 @@ export function actions<
     // A client has no transactions, but its page may have a ring.
     if (ring.isInTransaction === undefined) reportOutsideWrite(`${name}.${action}`);
     const own = copyOf(args);
-    const ticket = withEngine(ring, engine => engine.call(group, action, own));
+    // The outbox tracks the action once its code is loaded.
+    const ticket = trackWrite(
+      ring,
+      withEngine(ring, engine => engine.call(group, action, own)),
+    );
     const commit = ticket.then(({ committed }) => committed);
     commit.catch(() => {}); // `saved` or the outbox reports it.
     const result: ActionCall = {

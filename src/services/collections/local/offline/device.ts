@@ -25,8 +25,6 @@ export interface Device {
   announce(): void;
   /** Sets the listener for the announcements of other tabs. */
   listen(listener: () => void): void;
-  /** Makes the page ask before it unloads, until `saving` has settled. */
-  holdPage?(saving: Promise<unknown>): void;
   /** Also ends a wait for the lock. */
   close(): void;
 }

@@ -98,6 +98,7 @@ export class Engine {
     this.#mirror = mirror;
     this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
     this.#intake = new Intake({
+      owner: ring,
       device,
       mirror,
       environment,

@@ -2,6 +2,7 @@ import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
+import { beginWrite } from '../../../../kit/writes.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { Turns } from '../../support/turns.ts';
 import { unlessAborted } from '../../support/waiting.ts';
@@ -44,7 +45,9 @@ export interface IntakePorts {
   refresh(): Promise<void>;
   /** The result of a write to disk: its error, or null. */
   onSaved(error: unknown): void;
-  readonly device: Pick<Device, 'holdPage'>;
+  readonly device: Pick<Device, 'isDurable'>;
+  /** The ring or the client. */
+  readonly owner: object;
   /** See `Remote`. */
   readonly waitingRoom: Remote['waitingRoom'] | undefined;
 }
@@ -122,11 +125,13 @@ export class Intake {
       }
     });
     const saved = admitted.then(async ({ run, saving }) => saving.then(() => run));
-    this.#ports.device.holdPage?.(saved);
     const committed = admitted.then(async ({ action, saving }) =>
       this.#outcome(action, await saving),
     );
     committed.catch(() => {}); // `saved` or the list of rejected actions reports it.
+    // Without a disk, the outbox ends with the page.
+    const end = beginWrite(this.#ports.owner);
+    saved.then(this.#ports.device.isDurable ? end : () => committed.then(end, end), end);
     const id = admitted.then(({ action }) => idOf(action));
     id.catch(() => {}); // As above.
     return { id, saved, committed };

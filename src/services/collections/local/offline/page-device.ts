@@ -21,8 +21,6 @@ export class PageDevice implements Device {
   /** Ends the current wait for the lock. */
   #patience: AbortController | undefined;
   #isClosed = false;
-  #unsavedCount = 0;
-  readonly #ask = (event: Event): void => event.preventDefault();
 
   constructor(name: string, environment: Environment) {
     this.#name = name;
@@ -70,15 +68,6 @@ export class PageDevice implements Device {
 
   listen(listener: () => void): void {
     this.#channel.onmessage = listener;
-  }
-
-  holdPage(saving: Promise<unknown>): void {
-    // Only for this time: with a listener, Firefox keeps a page out of its back/forward cache.
-    if (this.#unsavedCount++ === 0) addEventListener('beforeunload', this.#ask);
-    const release = (): void => {
-      if (--this.#unsavedCount === 0) removeEventListener('beforeunload', this.#ask);
-    };
-    saving.then(release, release);
   }
 
   close(): void {

@@ -8,6 +8,7 @@ import { isOnRing, numberField } from '../shared.ts';
 import { PROBED_PEERS_MAX, type TabProbe } from '../tab-probe.ts';
 import { keyOf, Traces, type Trace } from './traces.ts';
 import { callers, TAKEOVER_ROUND_TRIPS, whatIf, type Choice, type Site } from './what-if.ts';
+import { byLibrary } from '../../../../kit/writes.ts';
 
 export interface PlacementSettings {
   /** The share of an object's delay that a change must save. Default 0.3. */
@@ -130,7 +131,7 @@ class Planner {
     this.#traces.forget(ref);
     this.#judgements.set(keyOf(ref), NOTHING, 0);
     if (choice.type !== 'move') {
-      return space.setPlacement(ref, choice.type === 'mobile' ? 'mobile' : null);
+      return space.setPlacement(ref, choice.type === 'mobile' ? 'mobile' : null, byLibrary());
     }
     try {
       await space.move(ref, choice.peer as PeerId);

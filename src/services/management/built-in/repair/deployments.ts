@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { asService, reportOutsideWrite } from '../../../../kit/transactions.ts';
 import type { Tabring, Value } from '../../../../index.ts';
 import { sharedDeadline, withTimeout } from '../../../../kit/waiting.ts';
+import { trackWrite } from '../../../../kit/writes.ts';
 import {
   ObjectsError,
   refTo,
@@ -72,23 +73,25 @@ export class Deployments {
 
   async deploy(description: DeploymentDescription, given: WaitOptions = {}): Promise<Deployment> {
     reportOutsideWrite('deploy');
-    checkOpen(this.#closing);
-    const options = sharedDeadline(this.#ring.environment, checks.wait(given));
-    const stored = checkDescription(description);
-    for (const part of Object.values(description.parts)) {
-      for (const Class of [part.class, part.fallback]) {
-        if (Class && !this.#space.classOf(Class.type)) this.#space.register(Class);
+    return trackWrite(this.#ring, async () => {
+      checkOpen(this.#closing);
+      const options = sharedDeadline(this.#ring.environment, checks.wait(given));
+      const stored = checkDescription(description);
+      for (const part of Object.values(description.parts)) {
+        for (const Class of [part.class, part.fallback]) {
+          if (Class && !this.#space.classOf(Class.type)) this.#space.register(Class);
+        }
       }
-    }
-    await this.#store(stored, options);
-    try {
-      await assemble(this.#space, stored, options);
-    } catch (error) {
-      // Another tab has listed the same parts first, so a second look finds nothing to do.
-      if (!(error instanceof ObjectsError && error.code === 'invalid-argument')) throw error;
-      await assemble(this.#space, stored, options);
-    }
-    return this.#handleOf(stored);
+      await this.#store(stored, options);
+      try {
+        await assemble(this.#space, stored, options);
+      } catch (error) {
+        // Another tab has listed the same parts first, so a second look finds nothing to do.
+        if (!(error instanceof ObjectsError && error.code === 'invalid-argument')) throw error;
+        await assemble(this.#space, stored, options);
+      }
+      return this.#handleOf(stored);
+    });
   }
 
   async read(name: string): Promise<Stored | undefined> {

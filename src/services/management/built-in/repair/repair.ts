@@ -16,6 +16,7 @@ import { DEPLOYMENTS_KEY, descriptionsIn, type Deployments } from './deployments
 import { REMEDIES, STORED, typesOf, type Stored } from './description.ts';
 import { faultOf, type Examiner } from './examine.ts';
 import { CLIMBS, FAULT, nextRepair, type Fault, type Repair } from './ladder.ts';
+import { byLibrary } from '../../../../kit/writes.ts';
 
 export interface RepairSettings {
   /** The time between calls of `health` while all deployments match their descriptions. Default 3,000. */
@@ -168,7 +169,7 @@ async function apply(
 ): Promise<void> {
   const stored = await deployments.read(fault.deployment);
   if (!stored || step === 'give-up') return;
-  if (step === 'assemble') return assemble(space, stored, {});
+  if (step === 'assemble') return assemble(space, stored, byLibrary());
   const { instances } = await readArchitecture(space, stored, {});
   const instance = instances.find(
     ({ seat, ref }) => seat.name === fault.seat && ref.name === fault.object,
@@ -177,9 +178,9 @@ async function apply(
   const { seat, ref, view } = instance;
   if (step === 'restart' || step === 'move') {
     const host = step === 'move' ? (fault.freeHost as PeerId | null) : view.host;
-    return host === null ? space.create(ref) : space.move(ref, host);
+    return host === null ? space.create(ref, byLibrary()) : space.move(ref, host);
   }
   const type = (step === 'fallback' && seat.part.fallback) || seat.part.type;
   const by = { type, name: `${seat.first.name}/${idOf(action.id).toString(36)}` };
-  return assemble(space, stored, {}, { seat: seat.name, object: ref.name, by });
+  return assemble(space, stored, byLibrary(), { seat: seat.name, object: ref.name, by });
 }
