@@ -6,7 +6,8 @@ const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
 
 /**
  * Pages of one profile, each with module code of its own, real locks and real IndexedDB. What one
- * leaves the others adopt.
+ * leaves the others adopt. Placement is spread, so that every adopted peer has cells to hand over. For the default
+ * placement see `holder.page.test.ts`.
  */
 describe('adoption', function () {
   this.timeout(60_000);

@@ -163,11 +163,6 @@ describe('a full disk', () => {
           await setQuota(QUOTA_BYTES);
           const tabs = await openRing(browser, tabCount);
           await untilPerfect(tabs);
-          // Each has its part: while owners are changing, a full disk would keep them from that.
-          for (const tab of tabs) {
-            await tab.waitFor(() => (window.ring?.snapshot().replicas.activeCells ?? 0) > 0);
-          }
-          await untilPerfect(tabs);
           const { keys, code } = await fillDisk(tabs[0]!);
           assert.ok(keys.length > 0, 'some fit');
           // A tab that holds no replica of the key only knows that the others did not confirm.

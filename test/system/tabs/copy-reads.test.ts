@@ -35,7 +35,7 @@ function readsOf(tab: Tab): Promise<{ plain: number; transaction: number }> {
 describe('transactions in a browser with a standby copy', () => {
   it('read keys and ranges without asking other browsers, in the holder and in its sibling', () =>
     withLab({ signaling: true }, async lab => {
-      const options = { ...withServer(lab), role: 'member', placement: 'auto' };
+      const options = { ...withServer(lab), role: 'member' };
       const browser = await lab.launch();
       const owners: Tab[] = [];
       while (owners.length < 4) {

@@ -6,7 +6,6 @@ import { withBrowser, type Tab } from './harness.ts';
 import { putAll, readAll } from './many-keys.ts';
 import { get, idOf, openJoined, openPeer, put, untilCells, untilJoined } from './rings.ts';
 
-const DEFAULT = { placement: 'auto' };
 const CELL_COUNT = 4_096;
 
 /** Waits until the tab runs exactly these peers besides its own. */
@@ -31,10 +30,10 @@ function storeCount(tab: Tab): Promise<number> {
 describe('the holder of a browser', () => {
   it('keeps its id in a reload, and stays with a sibling when its tab is killed', () =>
     withBrowser({ profile: true }, async browser => {
-      const first = await openPeer(browser, DEFAULT);
+      const first = await openPeer(browser);
       const id = await idOf(first);
       await put(first, 'note', 'old');
-      const second = await openPeer(browser, DEFAULT);
+      const second = await openPeer(browser);
       await first.page.reload();
       await untilJoined(first);
       assert.equal(await idOf(first), id);
@@ -54,9 +53,9 @@ describe('the holder of a browser', () => {
       await putAll(old[0]!);
       await Promise.all(old.map(tab => tab.kill()));
 
-      const first = await openPeer(browser, DEFAULT);
+      const first = await openPeer(browser);
       assert.deepEqual((await readAll(first)).wrong, []);
-      const second = await openPeer(browser, DEFAULT);
+      const second = await openPeer(browser);
       await untilCells(first, CELL_COUNT);
       for (const tab of [first, second]) await untilHosted(tab);
       await untilCells(second, 0);
@@ -66,10 +65,10 @@ describe('the holder of a browser', () => {
 
   long(it)('is elected again when a tab of 10975ca3 adopts it', () =>
     withRelease('10975ca3', { profile: true }, async browser => {
-      const first = await openPeer(browser, DEFAULT);
+      const first = await openPeer(browser);
       await put(first, 'note', 'kept');
       const old = await openJoined(browser, OLD); // It queues for the store first.
-      const second = await openPeer(browser, DEFAULT);
+      const second = await openPeer(browser);
       await first.close();
       await untilCells(second, CELL_COUNT / 2);
       await old.close();

@@ -4,6 +4,7 @@ import { long } from '../../support/scale.ts';
 import { withBrowser, type Tab, type TabBrowser } from './harness.ts';
 import {
   get,
+  holderFirst,
   openPeer,
   openRing,
   put,
@@ -100,13 +101,13 @@ async function hideAll(browser: TabBrowser, tabs: readonly Tab[]): Promise<Tab> 
   return front;
 }
 
-/** Runs a test with a perfect ring of hidden tabs. */
+/** Runs a test with a perfect ring of hidden tabs. The first tab is the holder. */
 function withHiddenRing(count: number, test: (tabs: Tab[], browser: TabBrowser) => Promise<void>) {
   return withBrowser({ lifecycle: true }, async browser => {
     const tabs = await openRing(browser, count);
     await hideAll(browser, tabs);
     await untilPerfect(tabs);
-    await test(tabs, browser);
+    await test(await holderFirst(tabs), browser);
   });
 }
 

@@ -8,7 +8,7 @@ const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 describe('a meeting of real browsers with the default placement', () => {
   it('leaves the founder working when the others close a tab or vanish, and a host when all vanish', () =>
     withLab({ signaling: true }, async lab => {
-      const options = { ...withServer(lab), placement: 'auto', role: 'member' };
+      const options = { ...withServer(lab), role: 'member' };
       const [here, there] = [await lab.launch(), await lab.launch()];
       const founder = await openPeer(here, options);
       await Promise.all(KEYS.map(key => put(founder, key, key)));

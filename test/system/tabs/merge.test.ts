@@ -15,7 +15,7 @@ import {
 import type {} from './pages/cut.ts';
 import { long } from '../../support/scale.ts';
 
-const PAGE = '/test/system/tabs/pages/cut.html?localLinks=never&placement=spread';
+const PAGE = '/test/system/tabs/pages/cut.html?localLinks=never';
 
 declare global {
   interface Window {
@@ -106,10 +106,11 @@ async function worksAsRing(group: readonly Tab[]): Promise<void> {
 describe('two groups of real tabs that are cut off from each other', () => {
   it('work on as a ring each, and find each other and merge when the cut is over', () =>
     withBrowser({}, async browser => {
-      // One after the other, so that each halves the widest range.
+      // Spread placement gives each group the majority of some keys. The tabs join one after the other, so that each
+      // halves the widest range.
       const tabs: Tab[] = [];
       while (tabs.length < 8) {
-        tabs.push(await openJoined(browser, PAGE));
+        tabs.push(await openJoined(browser, `${PAGE}&placement=spread`));
         await untilPerfect(tabs);
       }
       await untilPerfect(tabs);

@@ -11,6 +11,7 @@ import {
   openPeer,
   put,
   ringPath,
+  SPREAD,
   untilCells,
   untilJoined,
   untilPerfect,
@@ -132,7 +133,8 @@ describe('tabs of an earlier release and of today’s', () => {
         await Promise.all(all.map(tab => untilCells(tab, CELL_COUNT / all.length)));
       };
       const arrive = async (name: string): Promise<void> => {
-        const tab = await browser.openTab(name.startsWith('old') ? OLD : ringPath());
+        // Spread placement makes every new tab an owner, as every old one is.
+        const tab = await browser.openTab(name.startsWith('old') ? OLD : ringPath(SPREAD));
         tabs.set(name, tab);
         await untilJoined(tab);
         await work(tab, name);

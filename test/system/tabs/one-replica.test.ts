@@ -48,6 +48,7 @@ describe('two real browsers with one replica of each key', () => {
   it('leave collections that serve all rows outside their gaps, if one continues for good', () =>
     withLab({ signaling: true }, async lab => {
       const path = '/test/system/tabs/pages/collections.html';
+      // Only spread placement can lose a part of the slots.
       const [stays, leaves] = await openPair(lab, path, { placement: 'spread' });
       for (const tab of [stays, leaves]) await untilCells(tab, 512);
       await stays.evaluate(async length => {

@@ -1,4 +1,5 @@
 import type { BrowserContext } from 'playwright-core';
+import { untilTrue } from '../../../scripts/lab/processes.ts';
 import type { PeerId } from '../../../src/index.ts';
 import {
   withBrowser,
@@ -11,12 +12,12 @@ import type {} from './pages/ring.ts';
 
 type Query = Readonly<Record<string, string>>;
 
-/**
- * Where a ring page is, with its options. These tabs stand for peers that each own cells, so they ask for symmetric
- * placement unless the options say `placement: 'auto'`.
- */
+/** For tests in which several tabs of one browser must own cells. By default, one of them holds all. */
+export const SPREAD = { placement: 'spread' } as const;
+
+/** Where a ring page is, with its options. */
 export function ringPath(options: Query = {}): string {
-  return `/test/system/tabs/pages/ring.html?${new URLSearchParams({ placement: 'spread', ...options })}`;
+  return `/test/system/tabs/pages/ring.html?${new URLSearchParams(options)}`;
 }
 
 /** Options of a page that uses the lab's signaling server. */
@@ -47,7 +48,7 @@ export async function openJoined(browser: TabBrowser, path: string, context?: Br
   return tab;
 }
 
-/** Runs a test with a perfect ring of tabs in one new browser. */
+/** Runs a test with a perfect ring of tabs in one new browser. The first tab is the holder. */
 export function withRing(
   count: number,
   options: BrowserOptions,
@@ -56,8 +57,15 @@ export function withRing(
   return withBrowser(options, async (browser, lab) => {
     const tabs = await openRing(browser, count);
     await untilPerfect(tabs);
-    await test(tabs, browser, lab);
+    await test(await holderFirst(tabs), browser, lab);
   });
+}
+
+/** Any of the tabs that open together may be elected. A test that disturbs the first one must hit the data. */
+export async function holderFirst(tabs: readonly Tab[]): Promise<Tab[]> {
+  const holder = await tabs[0]!.waitFor(() => window.ring?.snapshot().holder);
+  const index = (await idsOf(tabs)).indexOf(String(holder));
+  return [...tabs.slice(index), ...tabs.slice(0, index)];
 }
 
 export async function untilJoined(tab: Tab): Promise<void> {
@@ -68,42 +76,56 @@ export async function untilJoined(tab: Tab): Promise<void> {
   });
 }
 
-/** Waits until the tabs, and nobody else, form one perfect ring with every cell active. */
+/** Waits until the tabs, the holders that they have adopted, and no other peers form one perfect ring with every cell active. */
 export function untilPerfect(tabs: readonly Tab[], timeoutMs = 30_000): Promise<void> {
   return untilRing(tabs, true, timeoutMs);
 }
 
-/** `isServing`: with every cell active, which takes a majority of all groups. */
+/** `isServing`: with every cell active, which takes a majority of all groups, and the holder of each browser. */
 export async function untilRing(
   tabs: readonly Tab[],
   isServing: boolean,
   timeoutMs = 30_000,
 ): Promise<void> {
-  const places = await Promise.all(
-    tabs.map(tab => tab.evaluate(() => ({ id: window.ring?.id, at: window.ring?.position ?? 0 }))),
-  );
-  const ids = places.sort((a, b) => a.at - b.at).map(({ id }) => String(id));
-  const check = ([wanted, serves]: readonly [readonly string[], boolean]): boolean => {
-    const snapshot = window.ring?.snapshot();
-    if (!snapshot?.self || !snapshot.pred || !snapshot.succ) return false;
-    const index = wanted.indexOf(snapshot.self.peer);
-    const count = wanted.length;
-    return (
-      snapshot.succ.peer === wanted[(index + 1) % count] &&
-      snapshot.pred.peer === wanted[(index + count - 1) % count] &&
-      !snapshot.isPredSuspected &&
-      snapshot.branches.length === 0 &&
-      (!serves || snapshot.replicas.learningCells === 0)
-    );
-  };
-  const state = ([wanted]: readonly [readonly string[], boolean]) => ({
-    wanted,
-    snapshot: window.ring?.snapshot(),
-  });
   const what = `the ${tabs.length} tabs form one perfect ring`;
-  await Promise.all(
-    tabs.map(tab => tab.waitFor(check, { arg: [ids, isServing], timeoutMs, what, state })),
-  );
+  const read = (): Promise<Place[]> => Promise.all(tabs.map(placeOf));
+  const places = await untilTrue(read, all => isRing(all, isServing), timeoutMs);
+  if (!isRing(places, isServing)) {
+    throw new Error(`${what}: timed out after ${timeoutMs} ms with ${JSON.stringify(places)}`);
+  }
+}
+
+type Place = Awaited<ReturnType<typeof placeOf>>;
+
+function placeOf(tab: Tab) {
+  return tab.evaluate(() => {
+    if (!window.ring) return null;
+    const { self, pred, succ, isPredSuspected, branches, holder, hosted, replicas } =
+      window.ring.snapshot();
+    return { self, pred, succ, isPredSuspected, branches, holder, hosted, replicas };
+  });
+}
+
+function isRing(places: readonly Place[], isServing: boolean): boolean {
+  const ids = places
+    .flatMap(place => [
+      { id: place?.self?.peer, position: place?.self?.position },
+      ...(place?.hosted.filter(({ isHolder }) => isHolder) ?? []),
+    ])
+    .sort((a, b) => (a.position ?? 0) - (b.position ?? 0))
+    .map(({ id }) => id);
+  return places.every(place => {
+    if (!place?.self || !place.pred || !place.succ) return false;
+    const index = ids.indexOf(place.self.peer);
+    const hasHolder = !place.holder || ids.includes(place.holder);
+    return (
+      place.succ.peer === ids[(index + 1) % ids.length] &&
+      place.pred.peer === ids.at(index - 1) &&
+      !place.isPredSuspected &&
+      place.branches.length === 0 &&
+      (!isServing || (hasHolder && place.replicas.learningCells === 0))
+    );
+  });
 }
 
 /** Waits until the tab owns this many cells, all of them active. */

@@ -17,7 +17,7 @@ function untilKept(tab: Tab, key: string, value: string | null): Promise<unknown
 describe('the standby copy of a member that is no owner', () => {
   it('survives a reload, and is continued when the owners have vanished', () =>
     withLab({ signaling: true }, async lab => {
-      const options = { ...withServer(lab), role: 'member', placement: 'auto' };
+      const options = { ...withServer(lab), role: 'member' };
       const [there, here] = [await lab.launch(), await lab.launch({ profile: true })];
       const owners: Tab[] = [];
       while (owners.length < 4) {

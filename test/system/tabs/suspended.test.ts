@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
 import { withBrowser, type Tab } from './harness.ts';
-import { get, openPeer, openRing, put, runOf, untilPerfect, withServer } from './rings.ts';
+import { get, openPeer, put, runOf, untilPerfect, withServer } from './rings.ts';
 
 /**
  * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. Resolves to a
@@ -83,7 +83,8 @@ function untilServing(tab: Tab, peer: string): Promise<unknown> {
 describe('a tab in a long task', () => {
   long(it)('keeps its peer, although a sibling needs it', () =>
     withBrowser({ profile: true }, async browser => {
-      const [front, busy] = (await openRing(browser, 2)) as [Tab, Tab];
+      const busy = await openPeer(browser); // The first tab is the holder.
+      const front = await openPeer(browser);
       await untilPerfect([front, busy]);
       await put(busy, 'greeting', 'old');
       const before = await runOf(busy);
@@ -103,9 +104,10 @@ describe('a tab in a long task', () => {
 
 describe('a suspended tab that keeps its locks', () => {
   for (const [when, stop, placement] of [
-    ['between two writes', betweenTransactions, 'spread'],
-    ['during a write', inWriteAfterPause, 'spread'],
-    ['as the holder', betweenTransactions, 'auto'],
+    ['between two writes', betweenTransactions, 'auto'],
+    ['during a write', inWriteAfterPause, 'auto'],
+    // An adopted peer that is not the holder would leave, unless its tab is awaited.
+    ['in spread placement', betweenTransactions, 'spread'],
   ] as const) {
     it(`is adopted by its sibling ${when}, and gets its peer back when it wakes up`, () =>
       withBrowser({ signaling: true, profile: true }, async (browser, lab) => {

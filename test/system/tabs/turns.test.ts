@@ -25,7 +25,7 @@ function incrementUntilStopped(tab: Tab): Promise<number[]> {
 describe('transactions on a busy key', () => {
   it('all commit, a long one too, and no number is given twice', () =>
     withLab({ signaling: true }, async lab => {
-      const options = { ...withServer(lab), role: 'member', placement: 'auto' };
+      const options = { ...withServer(lab), role: 'member' };
       const browser = await lab.launch();
       const tabs: Tab[] = [];
       while (tabs.length < 3) {

@@ -18,11 +18,7 @@ function join(tab: Tab, localLinks: 'fallback' | 'never', timeoutMs: number) {
     async options => {
       const beganMs = performance.now();
       try {
-        window.ring = await window.Tabring.join({
-          network: 'test',
-          placement: 'spread',
-          ...options,
-        });
+        window.ring = await window.Tabring.join({ network: 'test', ...options });
         return performance.now() - beganMs;
       } catch (error) {
         return error instanceof window.TabringError ? error.code : String(error);
@@ -51,9 +47,9 @@ await withBrowser({ profile: true, args: HIDES_ADDRESSES }, async browser => {
   for (const tab of tabs) assert.equal(await get(tab, 'greeting'), 'hello');
   for (const tab of tabs) assert.deepEqual(await linkKinds(tab), ['local', 'local']);
 
-  await second.kill();
-  await untilPerfect([first, third]);
+  await first.kill(); // The holder.
+  await untilPerfect([second, third]);
   assert.equal(await get(third, 'greeting'), 'hello');
   await put(third, 'greeting', 'still here');
-  assert.equal(await get(first, 'greeting'), 'still here');
+  assert.equal(await get(second, 'greeting'), 'still here');
 });
