@@ -39,7 +39,7 @@ and --count the number of seeds (1). The layers and their options:
     --no-mark       the control: the server does not know of the always-on peer, so every seed fails
     --log           print each arrival, departure, restart and failed call
   management        a shop with all built-in loops on
-    --placement P   auto or spread (default)
+    --placement P   auto (default) or spread
     --short         end 25 s after the last fault, without the check that the loops come to rest
     --verbose       print every decision
 

@@ -136,7 +136,13 @@ describe('transactions on disks that run full in turn', function () {
   for (const seed of sample([1, 2, 3, 4])) {
     it(`stay strictly serializable (seed ${seed})`, () => {
       const options = { nodes: 2, slotCount: 4, durationMs: 13_000, hasCodec: false };
-      const { found, work } = runOverlay({ ...options, seed, plan, workload: 'append' });
+      const { found, work } = runOverlay({
+        ...options,
+        seed,
+        plan,
+        workload: 'append',
+        placement: 'auto',
+      });
       expect(work['transactionsCommitted'], 'too mild a test').to.be.above(5);
       expect(found).to.deep.equal([]);
     });

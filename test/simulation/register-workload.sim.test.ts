@@ -10,7 +10,7 @@ import {
   type PeerResult,
 } from '../../src/simulation/index.ts';
 import { isLong, sample } from '../support/scale.ts';
-import { anyone, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
+import { anyone, AUTO, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
 
 const RUN: OverlayRunOptions = {
   nodes: 8,
@@ -62,7 +62,14 @@ describe('the register workload', function () {
   for (const degree of [3, 4, 5]) {
     for (const seed of sample([1, 2])) {
       it(`is a register in a storm of all faults (degree ${degree}, seed ${seed})`, () => {
-        const report = runOverlay({ ...RUN, degree, seed, faults: ALL, durationMs: 20_000 });
+        const report = runOverlay({
+          ...RUN,
+          ...AUTO,
+          degree,
+          seed,
+          faults: ALL,
+          durationMs: 20_000,
+        });
         expect(report.found).to.deep.equal([]);
         expect(Object.keys(report.faults)).to.include.members(['crash', 'disk', 'partition']);
         expect(report.work['operationsAcknowledged']).to.be.above(300);

@@ -20,6 +20,7 @@ function expectSound(options: Omit<OverlayRunOptions, 'durationMs'>): void {
     durationMs: 8_000,
     slotCount: 8,
     hasCodec: false,
+    placement: 'auto',
     ...options,
   });
   expect(work['transactionsCommitted'], 'too mild a test').to.be.above(20);
@@ -31,7 +32,15 @@ describe('storms over transactions', function () {
   for (const { degree, nodes, all } of STORMS) {
     for (const seed of all) {
       it(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
-        expectSound({ nodes, seed, degree, faults: FAULTS, workload: 'append' });
+        // Only spread placement gives the keys of one transaction different owners.
+        expectSound({
+          nodes,
+          seed,
+          degree,
+          faults: FAULTS,
+          workload: 'append',
+          placement: 'spread',
+        });
       });
     }
   }

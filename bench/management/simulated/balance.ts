@@ -1,5 +1,5 @@
 import { spreadOf, type Mode } from '../policy.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 export interface BalanceRun {
   readonly seed: number;
@@ -22,7 +22,7 @@ export function runBalance({
   moveMs,
   restMs,
 }: BalanceRun) {
-  const world = new ManagedTabs({ seed, slotCount }, { balance: { mode } });
+  const world = new ManagedTabs({ seed, slotCount }, { balance: { mode } }, SPREAD);
   const { sim } = world;
   const random = sim.random.fork();
   const value = 'x'.repeat(Math.ceil((40_000 * tabCount) / keyCount));

@@ -1,6 +1,6 @@
 import type { CachingSettings } from '../../../src/services/management/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 /** The default weights of the policy. */
 const WEIGHTS = { delay: 1, byte: 0.01, stale: 100 };
@@ -48,7 +48,11 @@ function accesses({ seed, phaseCount, phaseMs }: CachingRun): Access[] {
 
 /** The cost is measured, not replayed: the delays of the calls, the bytes of the whole ring, and the stale results. */
 export function runCaching(run: CachingRun) {
-  const world = new ManagedTabs({ seed: run.seed, hasCodec: true }, { caching: { ...run.policy } });
+  const world = new ManagedTabs(
+    { seed: run.seed, hasCodec: true },
+    { caching: { ...run.policy } },
+    SPREAD,
+  );
   const { sim } = world;
   return world.run(async () => {
     const [writer] = await world.openAll(4);

@@ -19,8 +19,10 @@ import {
 } from '../../../src/simulation/index.ts';
 import { withOnly } from '../policy.ts';
 
-/** The loops for replicas have the most to do in spread placement. */
-export const JOIN = { network: 'managed', role: 'member', placement: 'spread' } as const;
+export const JOIN = { network: 'managed', role: 'member' } as const;
+
+/** The loops for replicas have the most to do in spread placement, so the benchmarks of loops use it. */
+export const SPREAD = { ...JOIN, placement: 'spread' } as const;
 
 export interface ManagedTab {
   readonly ring: Tabring;
@@ -40,9 +42,15 @@ export class ManagedTabs {
   readonly sim: Simulation;
   readonly decisions: (JournalEntry & { readonly simMs: number })[] = [];
   readonly #policy: PolicyPatch;
+  readonly #join: JoinOptions;
   readonly #tabs: ManagedTab[] = [];
 
-  constructor(given: Simulation | SimulationOptions, policy: PolicyPatch) {
+  constructor(
+    given: Simulation | SimulationOptions,
+    policy: PolicyPatch,
+    join: JoinOptions = JOIN,
+  ) {
+    this.#join = join;
     this.sim =
       given instanceof Simulation
         ? given
@@ -65,7 +73,7 @@ export class ManagedTabs {
   }
 
   async open(options: TabOptions = {}): Promise<ManagedTab> {
-    return this.add(await this.sim.join({ ...JOIN, ...options.join }, options.peer), options);
+    return this.add(await this.sim.join({ ...this.#join, ...options.join }, options.peer), options);
   }
 
   /** Gives a ring its space and its manager. */

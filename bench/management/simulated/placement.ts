@@ -1,7 +1,7 @@
 import { Counter } from '../counter.ts';
 import type { Mode } from '../policy.ts';
 import { mean } from '../../quantile.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 /** Tabs with even and odd numbers are in two regions, with a round trip of 80 ms between them. */
 export const TWO_REGIONS = {
@@ -18,6 +18,7 @@ export function runPlacement(run: {
   const world = new ManagedTabs(
     { seed: run.seed, network: TWO_REGIONS },
     { placement: { mode: run.mode } },
+    SPREAD,
   );
   return world.run(async () => {
     const tabs = await world.openAll(6, () => ({ space: { classes: [Counter] } }));

@@ -1,6 +1,6 @@
 import { quantile } from '../../quantile.ts';
 import type { Mode } from '../policy.ts';
-import { didSucceed, ManagedTabs } from './managed-tabs.ts';
+import { didSucceed, ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 export interface ProtectionRun {
   readonly seed: number;
@@ -24,7 +24,7 @@ export function runProtection({
   learnMs,
   measureMs,
 }: ProtectionRun) {
-  const world = new ManagedTabs({ seed }, { protection: { mode } });
+  const world = new ManagedTabs({ seed }, { protection: { mode } }, SPREAD);
   const { sim } = world;
   return world.run(async () => {
     const honest = await world.openAll(tabCount - 1);

@@ -1,6 +1,6 @@
 import { quantile } from '../../quantile.ts';
 import type { Mode } from '../policy.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 const PAUSE_MS = 3_000;
 const CYCLE_MS = 8_000;
@@ -12,7 +12,7 @@ export function runReliability(run: {
   readonly learnMs: number;
   readonly measureMs: number;
 }) {
-  const world = new ManagedTabs({ seed: run.seed }, { reliability: { mode: run.mode } });
+  const world = new ManagedTabs({ seed: run.seed }, { reliability: { mode: run.mode } }, SPREAD);
   const { sim } = world;
   return world.run(async () => {
     const tabs = (await world.openAll(8)).sort((a, b) => a.ring.position - b.ring.position);

@@ -1,6 +1,6 @@
 import type { Mode } from '../policy.ts';
 import { SHOP, SHOP_CLASSES, unlessJammed, type Checkout, type Payment } from './shop.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 /** The tab that hosts a checkout is killed, and five seconds later the payment part jams. Orders go on for `forMs`. */
 export function runRepair(run: {
@@ -8,7 +8,7 @@ export function runRepair(run: {
   readonly mode: Mode;
   readonly forMs: number;
 }) {
-  const world = new ManagedTabs({ seed: run.seed }, { repair: {} });
+  const world = new ManagedTabs({ seed: run.seed }, { repair: {} }, SPREAD);
   const { sim } = world;
   return world.run(async () => {
     const offerOf = (i: number) => ({ zone: i < 4 ? 'office' : 'home' });

@@ -1,5 +1,5 @@
 import type { Mode } from '../policy.ts';
-import { ManagedTabs } from './managed-tabs.ts';
+import { ManagedTabs, SPREAD } from './managed-tabs.ts';
 
 /** Counts the messages of a ring without calls. */
 export function runUpkeep(run: {
@@ -8,7 +8,7 @@ export function runUpkeep(run: {
   readonly tabCount: number;
   readonly measureMs: number;
 }) {
-  const world = new ManagedTabs({ seed: run.seed }, { upkeep: { mode: run.mode } });
+  const world = new ManagedTabs({ seed: run.seed }, { upkeep: { mode: run.mode } }, SPREAD);
   const { sim } = world;
   return world.run(async () => {
     await world.openAll(run.tabCount);

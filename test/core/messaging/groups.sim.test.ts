@@ -6,7 +6,7 @@ import type {
   SimulatedPeer,
   Simulation,
 } from '../../../src/simulation/index.ts';
-import { anyone, bytes, settle } from '../scenario/helpers.ts';
+import { anyone, AUTO, bytes, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { begin, grow, Received, typeOf } from './helpers.ts';
 
@@ -102,7 +102,7 @@ describe('groups (simulated)', function () {
       join(sim, members);
       const received = new Received(sim);
       for (let i = 0; i < 6; i++) {
-        sim.addPeer();
+        sim.addPeer(AUTO);
         settle(sim);
         const leaver = sim.members.find(host => !members.includes(host));
         if (i % 2 === 0) sim.leave(leaver!);

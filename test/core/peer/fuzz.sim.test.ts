@@ -5,7 +5,7 @@ import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { decodeMessage, encodeMessage, type PeerMessage } from '../../../src/core/peer/protocol.ts';
 import type { Peer } from '../../../src/core/peer/peer.ts';
 import { Random, type Simulation } from '../../../src/simulation/index.ts';
-import { anyone, expectAll, fill, grow, settle } from '../scenario/helpers.ts';
+import { anyone, AUTO, expectAll, fill, grow, settle } from '../scenario/helpers.ts';
 
 /** All that a message could have changed: neighbours, fingers, cells, items. */
 function stateOf(peer: Peer): string {
@@ -115,7 +115,7 @@ describe('a peer that is sent garbage over an open link', function () {
     converse(sim);
     fill(sim, 10);
     sim.crash(anyone(sim));
-    sim.addPeer();
+    sim.addPeer(AUTO);
     settle(sim);
     const random = new Random(6);
     const types = new Set(recorded.map(bytes => decodeMessage(bytes)?.type));
@@ -140,7 +140,7 @@ describe('a peer that is sent garbage over an open link', function () {
     const recorded = recordMessages(sim);
     converse(sim);
     sim.crash(anyone(sim));
-    sim.addPeer();
+    sim.addPeer(AUTO);
     settle(sim);
     sim.run(5_000);
     const random = new Random(7);

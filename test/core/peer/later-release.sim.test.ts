@@ -23,7 +23,11 @@ describe('a later release on the ring (simulated)', function () {
     it(`has more to say of everything, and ${workload} goes on through a storm`, () => {
       const faults = ['crash', 'churn', 'partition', 'link', 'disk'] as const;
       const options = { seed: 3, nodes: 6, durationMs: 8_000, faults, workload };
-      const { found, work } = runOverlay({ ...options, tamper: likeLaterRelease });
+      const { found, work } = runOverlay({
+        ...options,
+        placement: 'auto',
+        tamper: likeLaterRelease,
+      });
       expect(found).to.deep.equal([]);
       expect(work['transactionsCommitted']).to.be.above(20);
     });

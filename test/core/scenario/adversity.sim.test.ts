@@ -4,7 +4,7 @@ import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { OverlapCounter } from '../../../src/simulation/checkers/checks.ts';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { isLong, sample, seedsTo } from '../../support/scale.ts';
-import { anyone, bytes, expectAll, fill, grow, put, settle, SLOT_COUNT } from './helpers.ts';
+import { anyone, bytes, expectAll, fill, growSpread, put, settle, SLOT_COUNT } from './helpers.ts';
 
 function hostOf(sim: Simulation, peer: PeerId): SimulatedPeer {
   return sim.hosts.get(peer)!;
@@ -22,7 +22,7 @@ function neighbours(sim: Simulation): [SimulatedPeer, SimulatedPeer] {
  */
 function crashAtEveryStep(kind: 'join' | 'leave', who: 'mover' | 'pred' | 'succ'): void {
   const run = (at: number, victim: PeerId | null) => {
-    const sim = grow(4, { seed: 3, hasCodec: false });
+    const sim = growSpread(4, { seed: 3, hasCodec: false });
     const expected = fill(sim, 3);
     const mover = kind === 'join' ? sim.addPeer() : anyone(sim);
     if (kind === 'leave' && victim !== null) sim.leave(mover);
@@ -59,7 +59,7 @@ describe('adversity (simulated)', function () {
   }
 
   it('does not drown in its own tries to heal while it is cut in halves', () => {
-    const sim = grow(8, { seed: 1, slotCount: 1_024, hasCodec: false });
+    const sim = growSpread(8, { seed: 1, slotCount: 1_024, hasCodec: false });
     const ids = sim.livePeers.map(({ id }) => id);
     sim.partition([ids.slice(0, 4), ids.slice(4)]);
     sim.run(5_000);
@@ -85,7 +85,7 @@ describe('adversity (simulated)', function () {
   });
 
   it('gives two peers that want the same position one each', () => {
-    const sim = grow(4, { seed: 2 });
+    const sim = growSpread(4, { seed: 2 });
     const { pred, self } = anyone(sim).peer!.ring.state;
     const position = toId(self.position - 1_000);
     expect(position).to.not.equal(pred.position);
@@ -98,14 +98,14 @@ describe('adversity (simulated)', function () {
 
   for (const seed of seedsTo(4)) {
     it(`closes the gap when two neighbours crash at once (seed ${seed})`, () => {
-      const sim = grow(8, { seed });
+      const sim = growSpread(8, { seed });
       for (const host of neighbours(sim)) sim.crash(host);
       settle(sim);
       expect(sim.members).to.have.length(6);
     });
 
     it(`loses nothing when two neighbours leave at once (seed ${seed})`, () => {
-      const sim = grow(8, { seed });
+      const sim = growSpread(8, { seed });
       const expected = fill(sim, 10);
       for (const host of neighbours(sim)) sim.leave(host);
       expect(sim.runUntil(() => sim.livePeers.length === 6, 20_000)).to.equal(true);
@@ -116,7 +116,7 @@ describe('adversity (simulated)', function () {
 
   for (const count of [2, 3, 5]) {
     it(`waits when all others of ${count} crash at once, and goes on when they are back`, () => {
-      const sim = grow(count, { seed: count });
+      const sim = growSpread(count, { seed: count });
       const expected = fill(sim, 10);
       const last = anyone(sim);
       const others = sim.livePeers.filter(host => host !== last);
@@ -151,7 +151,7 @@ describe('adversity (simulated)', function () {
   }
 
   it('hands more than one portion over, and what is written meanwhile', () => {
-    const sim = grow(2, { seed: 4, hasCodec: false, slotCount: 1 });
+    const sim = growSpread(2, { seed: 4, hasCodec: false, slotCount: 1 });
     const expected = new Map<string, string>();
     for (let i = 0; i < 24; i++) expected.set(`big-${i}`, `${i}`.padEnd(60_000, '.'));
     for (const [key, value] of expected) put(sim, anyone(sim), key, value);

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { PeerConfig } from '../../../src/core/peer/contract.ts';
-import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
+import { Simulation, type PeerOptions, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
-import { bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
+import { AUTO, bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
 import { sample } from '../../support/scale.ts';
 
 /**
@@ -13,15 +13,26 @@ import { sample } from '../../support/scale.ts';
  * page does; both sides write; the others come back; in the end there must be one network with every value.
  */
 
-function world(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
+function world(
+  seed: number,
+  size: number,
+  config: PeerConfig = {},
+  degree = 4,
+  peer: PeerOptions = AUTO,
+) {
   const sim = new Simulation({ seed, degree, slotCount: 16, config });
   const conflicts = conflictsOf(sim);
   for (let i = 0; i < size; i++) {
-    sim.addPeer();
+    sim.addPeer(peer);
     sim.run(300);
   }
   settle(sim);
   return { sim, conflicts, founder: founders(sim)[0] };
+}
+
+/** Each peer has only a part of the keys, and no standby copy of the others. */
+function spreadWorld(seed: number, size: number, config: PeerConfig = {}, degree = 4) {
+  return world(seed, size, config, degree, { placement: 'spread' });
 }
 
 describe('a network that goes on without its majority (simulated)', () => {
@@ -124,7 +135,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     const alone = goOn(sim, first);
     sim.run(10_000); // Who cannot decide anything sends newcomers away by then.
     const joined = Array.from({ length: 4 }, () => {
-      const host = sim.addPeer();
+      const host = sim.addPeer(AUTO);
       sim.run(2_000);
       return host;
     });
@@ -141,7 +152,7 @@ describe('a network that goes on without its majority (simulated)', () => {
 
   for (const seed of [1, 2]) {
     it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
-      const { sim, conflicts, founder } = world(seed, 8, {
+      const { sim, conflicts, founder } = spreadWorld(seed, 8, {
         replicas: { deletedMs: 4_000, repairMs: 2_000 },
       });
       const expected = new Map<string, string | null>(fill(sim, 40));
@@ -172,7 +183,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   it('keeps the changes of a visitor that was left without any replica (seed 9)', () => {
     const sim = new Simulation({ seed: 9, slotCount: 16 });
     const all = Array.from({ length: 6 }, () => {
-      const host = sim.addPeer({ role: 'auto' });
+      const host = sim.addPeer({ ...AUTO, role: 'auto' });
       sim.run(700);
       return host;
     });
@@ -192,7 +203,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   it('tells every peer who is missing, and takes the copies of all that are left (seed 3)', () => {
-    const { sim } = world(3, 8);
+    const { sim } = spreadWorld(3, 8);
     const expected = fill(sim, 40);
     const owners = sim.members[0]?.peer?.keeper?.slot(0)?.view.owners ?? [];
     const gone = sim.members.filter(({ id }) => owners.slice(0, 3).includes(id));
@@ -207,7 +218,7 @@ describe('a network that goes on without its majority (simulated)', () => {
   });
 
   it('gives a place to peers of another network that return together (seed 4)', () => {
-    const { sim, founder } = world(4, 5);
+    const { sim, founder } = spreadWorld(4, 5);
     const expected = new Map<string, string | null>(fill(sim, 20));
     const all = [...sim.members];
     const last = all.at(-1) as SimulatedPeer;
@@ -226,7 +237,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     let partlyBlockedCount = 0;
     // The former network can decide about a merge only where the slot of that decision keeps its majority.
     for (const other of [1, 2, 3]) {
-      const { sim, founder } = world(1, 5, {}, 3);
+      const { sim, founder } = spreadWorld(1, 5, {}, 3);
       const all = sim.members;
       const left = [all[other], all[4]] as SimulatedPeer[];
       for (const host of all) if (!left.includes(host)) sim.crash(host);

@@ -3,6 +3,7 @@ import {
   cellFaults,
   ringFaults,
   Simulation,
+  type PeerOptions,
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
@@ -13,6 +14,9 @@ const SETTLE_MS = 30_000;
 
 /** The work of a join grows with the number of slots. Even 16 give a small ring many different views. */
 export const SLOT_COUNT = isLong ? 128 : 16;
+
+/** The default of `Tabring.join`. A bare peer without it asks for spread placement, which spreads the whole network. */
+export const AUTO = { placement: 'auto' } as const;
 
 export function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text);
@@ -29,19 +33,33 @@ export function overlay(options: SimulationOptions): Simulation {
 }
 
 /** Adds peers one after the other. The first one gets the time to found the ring. */
-export function addPeers(sim: Simulation, count: number, intervalMs = 100): Simulation {
+export function addPeers(
+  sim: Simulation,
+  count: number,
+  intervalMs = 100,
+  peer: PeerOptions = AUTO,
+): Simulation {
   for (let i = 0; i < count; i++) {
-    sim.addPeer();
+    sim.addPeer(peer);
     sim.run(i === 0 ? 500 : intervalMs);
   }
   return sim;
 }
 
 /** A ring of so many peers, perfect, with every cell active. */
-export function grow(count: number, options: SimulationOptions): Simulation {
-  const sim = addPeers(new Simulation({ slotCount: SLOT_COUNT, ...options }), count);
+export function grow(
+  count: number,
+  options: SimulationOptions,
+  peer: PeerOptions = AUTO,
+): Simulation {
+  const sim = addPeers(new Simulation({ slotCount: SLOT_COUNT, ...options }), count, 100, peer);
   settle(sim);
   return sim;
+}
+
+/** Like `grow`, for tests in which every peer must own cells, so that each join, departure or crash moves some. */
+export function growSpread(count: number, options: SimulationOptions): Simulation {
+  return grow(count, options, { placement: 'spread' });
 }
 
 /** Lets time pass until there are no faults, and fails with those that are left after `withinMs`. */

@@ -6,7 +6,7 @@ import {
   type SimulatedPeer,
   type Simulation,
 } from '../../../src/simulation/index.ts';
-import { anyone, expectAll, fill, get, grow, put, settle } from './helpers.ts';
+import { anyone, expectAll, fill, get, growSpread, put, settle } from './helpers.ts';
 
 /** Background comparison and sweeping come round within so long, and deletions grow old enough. */
 const REST_MS = 60_000 + 4 * 20_000;
@@ -72,7 +72,7 @@ describe('after peers have come and gone (simulated)', function () {
     [5, 3],
   ] as const) {
     it(`nothing is left that nobody needs (degree ${degree}, seed ${seed})`, () => {
-      const sim = grow(7, { seed, degree });
+      const sim = growSpread(7, { seed, degree });
       const expected = fill(sim, 40);
       for (let i = 0; i < ROUND_COUNT; i++) {
         move(sim);

@@ -9,7 +9,7 @@ import {
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { conflictsOf, founders, goOn, untilOne, type Conflict } from './networks.ts';
-import { bytes, expectAll, get, put, text } from './helpers.ts';
+import { AUTO, bytes, expectAll, get, put, text } from './helpers.ts';
 import { sample } from '../../support/scale.ts';
 
 /**
@@ -51,7 +51,7 @@ function foundApart({ seed, sizes, degree = 4, otherTerms, ...rest }: Options): 
   for (const [i, side] of sides.entries()) {
     if (i > 0 && otherTerms) sim.terms = otherTerms;
     for (const peer of side) {
-      expect(sim.addPeer().id).to.equal(peer);
+      expect(sim.addPeer(AUTO).id).to.equal(peer);
       sim.run(peer === side[0] ? 1_000 : 150);
     }
   }

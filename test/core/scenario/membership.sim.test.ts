@@ -3,7 +3,7 @@ import { distance, SPACE, type Id } from '../../../src/core/kernel/identifier.ts
 import { OverlapCounter } from '../../../src/simulation/checkers/checks.ts';
 import { cellFaults, LAN, Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { anyone, expectAll, fill, get, grow, put, settle, SLOT_COUNT } from './helpers.ts';
+import { anyone, expectAll, fill, get, growSpread, put, settle, SLOT_COUNT } from './helpers.ts';
 
 /**
  * Goal: whatever peers do — join at once, leave, close, crash, sleep, come back — the ring becomes
@@ -25,7 +25,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`crashes peers while others join, and heals (seed ${seed})`, () => {
-      const sim = grow(10, { seed });
+      const sim = growSpread(10, { seed });
       const expected = fill(sim, 12);
       for (let round = 0; round < 4; round++) {
         sim.addPeer();
@@ -37,7 +37,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`takes back a peer that slept (seed ${seed})`, () => {
-      const sim = grow(8, { seed });
+      const sim = growSpread(8, { seed });
       const expected = fill(sim, 10);
       const sleeper = anyone(sim);
       sim.pause(sleeper, 4_000);
@@ -56,7 +56,7 @@ describe('membership (simulated)', function () {
 
   for (const seed of seedsTo(4)) {
     it(`hands everything on when all but one leave (seed ${seed})`, () => {
-      const sim = grow(9, { seed });
+      const sim = growSpread(9, { seed });
       const expected = fill(sim, 20);
       while (sim.members.length > 1) {
         const count = sim.members.length;
@@ -69,7 +69,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`leaves everything to the last of all when all leave at once (seed ${seed})`, () => {
-      const sim = grow(2 + 2 * seed, { seed });
+      const sim = growSpread(2 + 2 * seed, { seed });
       const expected = fill(sim, 20);
       if (seed % 2 === 0) sim.setSlowness(10);
       const hosts = [...sim.members];
@@ -92,7 +92,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`keeps every value while tabs are closed one by one, to the last (seed ${seed})`, () => {
-      const sim = grow(9, { seed });
+      const sim = growSpread(9, { seed });
       const expected = fill(sim, 20);
       while (sim.members.length > 1) {
         const closed = anyone(sim);
@@ -109,7 +109,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`finds every value again when all tabs were closed and opened (seed ${seed})`, () => {
-      const sim = grow(6, { seed });
+      const sim = growSpread(6, { seed });
       const expected = fill(sim, 20);
       const hosts = [...sim.hosts.values()];
       for (const host of hosts) sim.crash(host);
@@ -123,7 +123,7 @@ describe('membership (simulated)', function () {
     });
 
     it(`finds each other by name, wherever they stand (seed ${seed})`, () => {
-      const sim = grow(12, { seed });
+      const sim = growSpread(12, { seed });
       sim.run(2_000);
       for (const host of sim.members) {
         const result = sim.await(anyone(sim), { type: 'resolve', peer: host.id });
@@ -166,7 +166,7 @@ describe('membership (simulated)', function () {
 
   it('halves ranges, so that nobody holds much more than its share', () => {
     for (const count of [2, 4, 8, 16, 32]) {
-      const sim = grow(count, { seed: count });
+      const sim = growSpread(count, { seed: count });
       const widths = sim.members.map(host => {
         const state = host.peer?.ring.state;
         return state ? distance(state.pred.position, state.self.position) || SPACE : 0;
@@ -176,7 +176,7 @@ describe('membership (simulated)', function () {
   });
 
   it('looks up in a logarithmic number of hops', () => {
-    const sim = grow(64, { seed: 3, hasCodec: false, network: LAN });
+    const sim = growSpread(64, { seed: 3, hasCodec: false, network: LAN });
     sim.run(10_000);
     const hops: number[] = [];
     for (let i = 0; i < 300; i++) {
@@ -192,7 +192,7 @@ describe('membership (simulated)', function () {
 
   it('repeats itself, event for event', () => {
     const run = () => {
-      const sim = grow(8, { seed: 42 });
+      const sim = growSpread(8, { seed: 42 });
       fill(sim, 5);
       sim.crash(anyone(sim));
       settle(sim);

@@ -64,7 +64,8 @@ export function goOn(sim: Simulation, host: SimulatedPeer): SimulatedPeer {
     { peer, foundedAtMs: Math.floor(sim.nowMs), gathered },
   );
   if (!records) throw new Error(`${host.id} has no place`);
-  const next = sim.addPeer({ store: new SimulatedStore({ incarnation: 0, records }) });
+  const store = new SimulatedStore({ incarnation: 0, records });
+  const next = sim.addPeer({ store, placement: host.profile.placement ?? 'spread' });
   expect(next.id).to.equal(peer);
   const isServing = (): boolean => next.peer?.ring.state.standing === 'member';
   expect(sim.runUntil(isServing, 20_000), 'continues').to.equal(true);

@@ -14,7 +14,7 @@ import type {
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import type { CommitItem } from '../../../src/core/transaction/transaction-contract.ts';
-import { anyone, bytes, grow } from './helpers.ts';
+import { anyone, bytes, get, grow } from './helpers.ts';
 
 const ROOM = partitionKey('room');
 
@@ -47,7 +47,10 @@ function fill(sim: Simulation, sortKeys: readonly string[]): void {
   const items = sortKeys.map(sortKey => write(sortKey, sortKey));
   for (let from = 0; from < items.length; from += 250) {
     const op = { type: 'commit', items: items.slice(from, from + 250), attempt: 0 } as const;
-    expect(sim.await(anyone(sim), op).type).to.equal('committed');
+    const host = anyone(sim);
+    // A peer without cells may know only a view from while the ring grew, and a bare commit is not repeated.
+    get(sim, host, op.items[0]!.key);
+    expect(sim.await(host, op).type).to.equal('committed');
   }
 }
 

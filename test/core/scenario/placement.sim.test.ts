@@ -14,7 +14,7 @@ import { bytes, expectAll, fill, get, grow, put, settle } from './helpers.ts';
 function ringOf(tabs: readonly PeerOptions[], seed = 1, degree = 4) {
   const sim = new Simulation({ seed, degree, slotCount: 16 });
   const add = (options: PeerOptions): SimulatedPeer => {
-    const host = sim.addPeer(options);
+    const host = sim.addPeer({ placement: 'spread', ...options });
     sim.run(1_000);
     settle(sim);
     return host;
@@ -40,7 +40,7 @@ function shares(sim: Simulation, hosts: readonly SimulatedPeer[]): string {
   return [...new Set(ofSlots)].join(' or ');
 }
 
-describe('placement by browser (simulated)', () => {
+describe('spread placement by browser (simulated)', () => {
   it('gives the spare cell of three members to the oldest that is not the senior', () => {
     const { sim, hosts } = ringOf([{}, {}, {}]);
     expect(shares(sim, hosts)).to.equal('1:2:1');

@@ -4,6 +4,7 @@ import { seedsTo } from '../../support/scale.ts';
 import {
   addPeers,
   anyone,
+  AUTO,
   bytes,
   expectAll,
   fill,
@@ -93,9 +94,9 @@ describe('peers that return, and slow networks (simulated)', function () {
   for (const goes of ['close', 'crash'] as const) {
     it(`is a ring of one again when its only joiner goes at once (${goes})`, () => {
       const sim = new Simulation({ seed: 1, slotCount: 128, network: { latency: NEAR } });
-      const founder = sim.addPeer();
+      const founder = sim.addPeer(AUTO);
       sim.run(1_500);
-      const joiner = sim.addPeer();
+      const joiner = sim.addPeer(AUTO);
       const isGiven = () => founder.peer?.ring.state.pred.peer === joiner.id;
       expect(sim.runUntil(isGiven, 5_000)).to.equal(true);
       expect(founder.peer?.ring.state.isAlone, 'has not heard from it').to.equal(true);
@@ -158,7 +159,7 @@ describe('peers that return, and slow networks (simulated)', function () {
 
     it(`finds others when those that it came to are gone at once (seed ${seed})`, () => {
       const sim = grow(8, { seed });
-      const newcomer = sim.addPeer();
+      const newcomer = sim.addPeer(AUTO);
       const contacts = [...newcomer.peer!.links.openLinks.keys()];
       expect(contacts).to.have.length.above(0);
       for (const id of contacts) sim.crash(sim.hosts.get(id)!);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { get, put, settle } from './helpers.ts';
+import { AUTO, get, put, settle } from './helpers.ts';
 
 /** How soon those who stay must be able to read again. */
 const BLOCKED_MS_MAX = 10_000;
@@ -8,14 +8,14 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
 function founded(seed: number, options = {}): { sim: Simulation; founder: SimulatedPeer } {
   const sim = new Simulation({ seed, slotCount: 16, hasCodec: true, ...options });
-  const founder = sim.addPeer();
+  const founder = sim.addPeer(AUTO);
   sim.run(1_500);
   for (const key of KEYS) put(sim, founder, key, key);
   return { sim, founder };
 }
 
 function join(sim: Simulation): SimulatedPeer {
-  const host = sim.addPeer();
+  const host = sim.addPeer(AUTO);
   sim.runUntil(() => sim.members.includes(host), 5_000);
   settle(sim);
   sim.run(1_000);
@@ -37,7 +37,7 @@ function expectBlocked(sim: Simulation, host: SimulatedPeer, by: SimulatedPeer):
 
 /** Adds a visitor, and runs until it has sent so many messages. Returns the type of the last one. */
 function visit(sim: Simulation, count: number, onSent: (visitor: SimulatedPeer) => void): string {
-  const visitor = sim.addPeer();
+  const visitor = sim.addPeer(AUTO);
   let [sentCount, last, isOver] = [0, '', false];
   sim.onSend.push((host, message) => {
     if (host !== visitor || ++sentCount !== count) return;
@@ -62,11 +62,14 @@ describe("the senior's half (simulated)", function () {
     it(`lets a founder go on, after whichever message a visitor's tab may ${how}`, () => {
       const moments: string[] = [];
       for (let count = 1; count <= 24; count++) {
-        const { sim, founder } = founded(count);
-        const last = visit(sim, count, visitor => sim[how](visitor));
-        moments.push(last);
-        sim.run(100);
-        expectToGoOn(sim, founder, `after ${last}`);
+        // Seeds differ in their messages, so only the runs of one seed meet every message.
+        for (const seed of new Set([1, count])) {
+          const { sim, founder } = founded(seed);
+          const last = visit(sim, count, visitor => sim[how](visitor));
+          moments.push(last);
+          sim.run(100);
+          expectToGoOn(sim, founder, `after ${last}`);
+        }
       }
       expect(moments).to.include.members(['view.prepare', 'view.accept', 'view.chosen']);
     });
@@ -74,7 +77,7 @@ describe("the senior's half (simulated)", function () {
 
   it('counts the goodbye of a newcomer that does not know yet of its cells', () => {
     const { sim, founder } = founded(1);
-    const visitor = sim.addPeer();
+    const visitor = sim.addPeer(AUTO);
     sim.onSend.push((host, message) => {
       const isAccept = message.type === 'route.forward' && message.payload.type === 'view.accept';
       if (host === visitor && isAccept) sim.after(0, () => sim.close(visitor));
@@ -132,7 +135,7 @@ describe("the senior's half (simulated)", function () {
     const { sim, founder } = founded(5, { hasManyFounders: true });
     const junior = join(sim);
     sim.partition([[founder.id, junior.id], []]);
-    const newcomer = sim.addPeer();
+    const newcomer = sim.addPeer(AUTO);
     sim.partition([[newcomer.id]]);
     expect(sim.runUntil(() => sim.members.includes(newcomer), 10_000)).to.equal(true);
     sim.crash(junior);

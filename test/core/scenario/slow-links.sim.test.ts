@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PeerOp, PeerResult } from '../../../src/core/peer/contract.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { seedsTo } from '../../support/scale.ts';
-import { grow, put, settle } from './helpers.ts';
+import { AUTO, grow, put, settle } from './helpers.ts';
 
 /** Goal: a large value crosses each slow link once, and holds up nothing else. It needs ten seconds for one link. */
 const VALUE = new Uint8Array(1_000_000).fill(7);
@@ -64,7 +64,7 @@ describe('a large value on slow links', () => {
     it(`reaches new owners (seed ${seed})`, () => {
       const { sim, hosts } = slowRing(seed);
       measure(sim, hosts[0], { type: 'put', key: 'photo', value: VALUE });
-      sim.addPeer();
+      sim.addPeer(AUTO);
       sim.leave(hosts[1]);
       sim.run(5_000);
       settle(sim, 120_000);

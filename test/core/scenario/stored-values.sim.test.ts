@@ -10,6 +10,7 @@ import {
 } from '../../../src/simulation/index.ts';
 import { codeOf } from '../../support/errors.ts';
 import { isLong } from '../../support/scale.ts';
+import { AUTO } from './helpers.ts';
 
 const LAYOUT = { journalBytes: 1_000, blockBytes: 400, largeBytes: 50, cacheBytes: 0 };
 const JOIN = { network: 'stored', role: 'member' } as const;
@@ -205,14 +206,14 @@ describe('damage to a store with blocks', () => {
 describe('a peer that hands many items over', () => {
   it('drops them in several steps', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16, hasCodec: false });
-    const host = sim.addPeer();
+    const host = sim.addPeer(AUTO);
     sim.run(1_000);
     const version = { counter: 1, writer: host.id, incarnation: 1 };
     const { items } = host.peer!.keeper!;
     for (let i = 0; i < 3_000; i++) {
       items.put({ key: `key ${i}`, version, value: Uint8Array.of(1) });
     }
-    const heir = sim.addPeer();
+    const heir = sim.addPeer(AUTO);
     sim.run(5_000);
     const sizes = new Set<number>();
     sim.onStep.push(() => sizes.add(items.size));
@@ -261,6 +262,7 @@ describe('storms with blocks and values on disk', function () {
   for (const seed of isLong ? [1, 2, 3, 4] : [4]) {
     it(`lose nothing (seed ${seed})`, () => {
       const { found, work } = runOverlay({
+        ...AUTO,
         nodes: 5,
         seed,
         faults: ['crash', 'churn', 'disk'],

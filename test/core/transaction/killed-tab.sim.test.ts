@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import type { CommitStep } from '../../../src/core/transaction/transaction-contract.ts';
 import { typeOf } from '../messaging/helpers.ts';
-import { get, grow, put } from '../scenario/helpers.ts';
+import { get, growSpread, put } from '../scenario/helpers.ts';
 import { commit, readAll } from './helpers.ts';
 
+/** Tabs of one browser vote separately only in spread placement. */
 const ONE_BROWSER = { seed: 1, degree: 3, slotCount: 4, isOneBrowser: true };
 
 /** Whether the manager has proposed the outcome in the step in which it got the last vote. */
@@ -15,7 +16,7 @@ function isProposedAtOnce(steps: readonly CommitStep[]): boolean {
 
 describe('transactions after a tab was killed (simulated)', () => {
   it('end its commit without looking for it first', () => {
-    const sim = grow(3, ONE_BROWSER);
+    const sim = growSpread(3, ONE_BROWSER);
     const [victim, reader] = [sim.members[0]!, sim.members[1]!];
     commit(sim, victim, readAll(sim, victim, ['x'], { x: 'last' }));
     const voters = new Set<unknown>();
@@ -31,7 +32,7 @@ describe('transactions after a tab was killed (simulated)', () => {
   });
 
   it('do not wait for its vote', () => {
-    const sim = grow(3, ONE_BROWSER);
+    const sim = growSpread(3, ONE_BROWSER);
     let steps: readonly CommitStep[] = [];
     sim.onEvent.push((_, event) => {
       if (event.type === 'transaction.traced') steps = event.trace.steps;

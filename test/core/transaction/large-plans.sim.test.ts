@@ -32,7 +32,7 @@ async function valuesAt(ring: Tabring): Promise<unknown[]> {
 
 type Arrival = { sim: Simulation; owners: Rings; manager: Tabring; joining: Promise<Tabring> };
 
-/** Calls back when all keys are 0, and a member of 10975ca3 has begun to join. */
+/** Calls back when all keys are 0, and a member of 10975ca3 has begun to join. That spreads any network. */
 function withOlderJoining<T>(
   seed: number,
   count: number,

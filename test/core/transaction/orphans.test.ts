@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Plan, TransactionId } from '../../../src/core/replication/locks/plan.ts';
 import { SettledLedger } from '../../../src/core/transaction/ledger.ts';
 import { restoredStubs } from '../../support/stubs.ts';
-import { grow, settle } from '../scenario/helpers.ts';
+import { AUTO, grow, settle } from '../scenario/helpers.ts';
 import { firstOwner, HandmadeReplicas, viewOf } from '../replication/handmade-replicas.ts';
 import { formerPlanOf, partOf } from './former/handmade-former.ts';
 import { idOf, outcomeOf, planOf, prepareOf } from './handmade-plans.ts';
@@ -37,7 +37,7 @@ describe('Orphans', () => {
     });
     sim.restart(contact);
     settle(sim);
-    sim.addPeer();
+    sim.addPeer(AUTO);
     settle(sim);
     expect([...ledgers].map(ledger => ledger.isFormer(former))).to.deep.equal([true, true]);
   });

@@ -30,7 +30,8 @@ export function runStorm(
     hasBlocks: true,
     hasCrowd: true,
     hasCodec: seed % 5 === 0,
-    ...(placement && { placement, restMs: REST_MS, ...companyOf(seed, placement) }),
+    placement: placement ?? 'auto',
+    ...(placement && { restMs: REST_MS, ...companyOf(seed, placement) }),
     ...options,
   });
   const { transactionsCommitted: committed = 0, turns = 0 } = work;

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { isLong } from '../../support/scale.ts';
-import { NETWORK, SPREAD, withRings, World } from '../../support/world.ts';
+import { NETWORK, withRings, World } from '../../support/world.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, pause, task, tasksOf, untilQuiet } from './tasks.ts';
@@ -15,6 +15,9 @@ const cardsOf = (store: PartitionStore) =>
   collection(store, 'cards', { row: CARD, indexes: { rank: ['rank'] } });
 const cardsUpTo = (count: number): Card[] =>
   Array.from({ length: count }, (_, rank) => ({ id: `c${rank}`, rank, points: 0, text: '' }));
+
+/** The periodic comparison of replicas would count as the cost of the write that it overlaps. */
+const NO_REPAIR = { replicas: { repairMs: 3_600_000 } };
 
 describe('a live query', () => {
   for (let seed = 1; seed <= (isLong ? 40 : 2); seed++) {
@@ -112,7 +115,7 @@ describe('a live query', () => {
     }));
 
   it('shows whole commits, and costs under 20 kB for one changed row of 100', () =>
-    withRings({ count: 4, hasCodec: true, join: SPREAD }, async ([a, b], sim) => {
+    withRings({ count: 4, hasCodec: true, config: NO_REPAIR }, async ([a, b], sim) => {
       const [writer, reader] = [cardsOf(a), cardsOf(b)];
       await writer.insertAll(cardsUpTo(450));
       const sums = new Set<number>();

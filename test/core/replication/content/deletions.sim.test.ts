@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { get, grow, put, settle } from '../../scenario/helpers.ts';
+import { get, growSpread, put, settle } from '../../scenario/helpers.ts';
 import { HandmadeReplicas, itemOf, slotRecord, viewOf } from '../handmade-replicas.ts';
 
 /**
@@ -12,7 +12,7 @@ describe('keys beside forgotten deletions', function () {
   for (const degree of [3, 4, 5]) {
     it(`live on while tabs come and go, with ${degree} replicas`, () => {
       const replicas = { deletedMs: 2_000, repairMs: 1_000 };
-      const sim = grow(degree, { seed: degree, degree, slotCount: 8, config: { replicas } });
+      const sim = growSpread(degree, { seed: degree, degree, slotCount: 8, config: { replicas } });
       const [first] = sim.members;
       const keys = Array.from({ length: 40 }, (_, i) => `key-${i}`);
       for (const key of keys) put(sim, first!, key, 'here');

@@ -18,6 +18,7 @@ describe('the first report of an observed range (simulated)', () => {
 
   it('is not asked of an owner whose tab was killed', () => {
     const asked = new Set<unknown>();
+    // Tabs of one browser are separate owners only in spread placement.
     const options = { count: 4, degree: 3, isOneBrowser: true, join: SPREAD };
     return withRings(options, async (rings, sim) => {
       await rings[0].partition('rows').put('row', 1);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/observe-contract.ts';
 import type { SimulatedPeer, Simulation } from '../../../../src/simulation/index.ts';
-import { bytes, get, grow } from '../../scenario/helpers.ts';
+import { bytes, get, growSpread } from '../../scenario/helpers.ts';
 
 const KEY_COUNT = 250;
 const MINUTE_MS = 60_000;
@@ -41,9 +41,9 @@ class Meter {
   }
 }
 
-/** Three peers of so many observe all keys, which another peer writes. */
+/** Three peers of so many observe all keys, which another peer writes. The keys must have many different owners. */
 function observers(peerCount: number, keyCount = KEY_COUNT) {
-  const sim = grow(peerCount, { seed: 1, hasCodec: false });
+  const sim = growSpread(peerCount, { seed: 1, hasCodec: false });
   const keys = Array.from({ length: keyCount }, (_, i) => `key ${i}`);
   const meter = new Meter(sim);
   const writer = sim.members.at(-1)!;

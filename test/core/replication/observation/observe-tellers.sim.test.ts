@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
 import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/observe-contract.ts';
 import type { SimulatedPeer, SimulationOptions } from '../../../../src/simulation/index.ts';
-import { grow, put, settle } from '../../scenario/helpers.ts';
+import { growSpread, put, settle } from '../../scenario/helpers.ts';
 import { ObserveTrial } from './observe-trial.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -16,7 +16,7 @@ describe('who tells an observer (simulated)', function () {
   this.timeout(60_000);
 
   it('misses nothing, and speaks of no gap, while owners crash, join and leave one by one', () => {
-    const sim = grow(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT });
+    const sim = growSpread(6, { seed: 1, degree: 3, slotCount: SLOT_COUNT });
     const trial = new ObserveTrial(sim, 3, KEYS);
     const observer = sim.members[0]!;
     for (const key of KEYS) trial.observe(observer, key);
@@ -50,7 +50,7 @@ describe('who tells an observer (simulated)', function () {
 
   for (const seed of [2, 11]) {
     it(`hears soon what it has missed while others took over what it held (seed ${seed})`, () => {
-      const sim = grow(6, { seed, degree: 3, slotCount: SLOT_COUNT });
+      const sim = growSpread(6, { seed, degree: 3, slotCount: SLOT_COUNT });
       const trial = new ObserveTrial(sim, 3, ['key']);
       const [observer, writer] = sim.members;
       const isOwnerBy = ({ peer }: SimulatedPeer): boolean => {
@@ -79,7 +79,7 @@ describe('who tells an observer (simulated)', function () {
 
   it('hears of changes a second later at most when whoever tells of them is gone', () => {
     // With this seed the observer would not notice the crash by itself.
-    const sim = grow(12, { seed: 4, slotCount: SLOT_COUNT });
+    const sim = growSpread(12, { seed: 4, slotCount: SLOT_COUNT });
     const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
     const trial = new ObserveTrial(sim, 4, keys);
     const [observer, writer] = sim.members;
@@ -120,7 +120,7 @@ describe('who tells an observer (simulated)', function () {
       return isBroken && isWord ? null : message;
     };
     const config = { replicas: { repairMs: 600_000 } };
-    const sim = grow(6, { seed: 3, degree: 3, slotCount: SLOT_COUNT, config, tamper });
+    const sim = growSpread(6, { seed: 3, degree: 3, slotCount: SLOT_COUNT, config, tamper });
     const trial = new ObserveTrial(sim, 3, ['key']);
     const views = sim.members.flatMap(({ peer }) => {
       const keeper = peer!.keeper!;
@@ -147,7 +147,7 @@ describe('who tells an observer (simulated)', function () {
   });
 
   it('is not taken for telling of one key when it tells a former run of another', () => {
-    const sim = grow(12, { seed: 1, slotCount: SLOT_COUNT });
+    const sim = growSpread(12, { seed: 1, slotCount: SLOT_COUNT });
     const ids: number[][] = [];
     sim.onSend.push((host, message) => {
       const isWish = message.type === 'route.forward' && message.trail.length === 1;

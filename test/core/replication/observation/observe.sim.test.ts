@@ -8,7 +8,7 @@ import {
   type SimulationOptions,
 } from '../../../../src/simulation/index.ts';
 import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/observe-contract.ts';
-import { get, grow, put, settle } from '../../scenario/helpers.ts';
+import { AUTO, get, grow, put, settle } from '../../scenario/helpers.ts';
 import { seedsTo } from '../../../support/scale.ts';
 import { ObserveTrial } from './observe-trial.ts';
 
@@ -55,7 +55,7 @@ function strike(sim: Simulation, trial: ObserveTrial, random: Random, down: Simu
     const [back] = down.splice(random.below(Math.max(1, down.length)), 1);
     if (back) trial.comeBack(back);
   } else if (kind < 0.6) {
-    sim.addPeer();
+    sim.addPeer(AUTO);
   } else if (kind < 0.7) {
     if (isEnough) sim.leave(host);
   } else if (kind < 0.8) {

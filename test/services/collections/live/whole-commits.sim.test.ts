@@ -31,6 +31,7 @@ for (const { isClient, copies, name } of USUAL) {
 
     it('shows whole commits in their order, and keeps up even if each makes it read another row', () => {
       const latency = { type: 'uniform', minMs: 5, maxMs: 60 } as const;
+      // In spread placement, different owners report the parts of a commit.
       const world = new World({ degree: 3, join: SPREAD, network: { latency } });
       return world.sim.drive(
         async () => {

@@ -46,6 +46,7 @@ for (const isClient of [false, true]) {
   describe(`the offline copies of a ${isClient ? 'client' : 'peer'}`, () => {
     it('have all of each commit or none of it, and keep up with a constant writer', () => {
       const latency = { type: 'uniform', minMs: 5, maxMs: 60 } as const;
+      // In spread placement, different owners report the parts of a commit.
       const world = new World({ degree: 3, join: SPREAD, network: { latency } });
       const { sim } = world;
       return sim.drive(async () => {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { spreadOf } from '../../../../bench/management/policy.ts';
 import {
   ManagedTabs,
+  SPREAD,
   type TabOptions,
 } from '../../../../bench/management/simulated/managed-tabs.ts';
 import { RestWatch } from '../../../../src/simulation/index.ts';
@@ -12,11 +13,12 @@ import { long } from '../../../support/scale.ts';
 import { untilWhole } from '../../../support/world.ts';
 import { runStorm } from './storm.ts';
 
-describe('the balance loop', () => {
+describe('the balance loop in spread placement', () => {
   it('evens out a crowded ring without a failed write', () => {
     const world = new ManagedTabs(
       { seed: 1 },
       { balance: { mode: 'off', bytesMin: 1_000, quietMs: 0 } },
+      SPREAD,
     );
     return world.run(async () => {
       const tabs = await world.openAll(6);
@@ -38,9 +40,9 @@ describe('the balance loop', () => {
   });
 });
 
-describe('the reliability loop', () => {
+describe('the reliability loop in spread placement', () => {
   it('makes a pausing tab a guest, and lets it return when it is calm', () => {
-    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } }, SPREAD);
     return world.run(async () => {
       const tabs = await world.openAll(5);
       world.hurry();
@@ -59,7 +61,7 @@ describe('the reliability loop', () => {
   });
 
   it('promotes only guests that ask for it, one at a time, to a place of its choice', () => {
-    const world = new ManagedTabs({ seed: 1 }, { reliability: { newcomerMs: 10_000 } });
+    const world = new ManagedTabs({ seed: 1 }, { reliability: { newcomerMs: 10_000 } }, SPREAD);
     return world.run(async () => {
       await world.open();
       const guests = await world.openAll(3, i => ({
@@ -77,13 +79,11 @@ describe('the reliability loop', () => {
 });
 
 describe('the loops in compact placement', () => {
-  const COMPACT = { placement: 'auto' } as const;
-
   it('move no tab and no cell, although four of seven members have all the load', () => {
     const policy = { balance: { bytesMin: 1_000, quietMs: 0 }, reliability: {}, rejuvenation: {} };
     const world = new ManagedTabs({ seed: 1 }, policy);
     return world.run(async () => {
-      const tabs = await world.openAll(7, () => ({ join: COMPACT }));
+      const tabs = await world.openAll(7);
       // In spread placement, these positions would need several moves.
       for (const [i, { ring }] of tabs.slice(1).entries()) {
         await ring.relocate((tabs[0]!.ring.position + ((i + 1) * SPACE) / 64) % SPACE);
@@ -105,7 +105,7 @@ describe('the loops in compact placement', () => {
     const world = new ManagedTabs({ seed: 1 }, { reliability: { returnMs: 10_000 } });
     return world.run(async () => {
       const tabs = await world.openAll(6, i => ({
-        join: { ...COMPACT, role: i === 5 ? 'host' : 'member' },
+        join: { role: i === 5 ? 'host' : 'member' },
       }));
       const [owner, host] = [tabs[1]!.ring, tabs[5]!.ring];
       const cells = () => [owner, host].map(ring => ring.snapshot().replicas.activeCells).join();
@@ -198,6 +198,7 @@ describe('all built-in loops', () => {
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
     long(it)(`keep the data right in a storm, and come to rest (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed, {
+        // The loop that balances the ring acts only in spread placement.
         placement: seed > 6 ? 'auto' : 'spread',
       });
       expect(violations).to.eql([]);

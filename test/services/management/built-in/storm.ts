@@ -48,7 +48,7 @@ export async function runStorm(
   {
     isShort = false,
     log,
-    placement = 'spread',
+    placement = 'auto',
   }: Placed & { isShort?: boolean; log?: (line: string) => void } = {},
 ): Promise<StormReport> {
   const join = { ...JOIN, placement, timeoutMs: 300_000 };
