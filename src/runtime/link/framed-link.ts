@@ -1,3 +1,4 @@
+import { BulkWindow } from './bulk-window.ts';
 import { FrameQueue } from './frame-queue.ts';
 import {
   channelOf,
@@ -99,6 +100,7 @@ export class FramedLink implements Link {
   #bulkPort: BulkPort | null = null;
   /** Whether the other side has its end of the bulk channel: frames sent before would be lost. */
   #hasReceipt = false;
+  readonly #window = new BulkWindow();
   readonly #reassemblers = {
     usual: new Reassembler(),
     bulk: new Reassembler('bulk'),
@@ -225,6 +227,7 @@ export class FramedLink implements Link {
       }
       this.#sentBytes += frame.length;
       this.#deepenOnceWarm();
+      if (isBulk && this.#bulkPort) this.#window.onSent(frame.length, performance.now());
       if (!isBulk || this.#bulkPort) continue;
       const count = Number(isLastFrame(frame));
       queueMicrotask(() => this.onBulkProgress?.(count)); // Never from within `send`.
@@ -236,7 +239,9 @@ export class FramedLink implements Link {
     const hasRoom = (port: BulkPort): boolean => port.bufferedAmount < this.#bufferBytes;
     const { usual, bulk, pipe } = this.#queues;
     const isFree = hasRoom(this.#port);
-    const isBulkFree = this.#bulkPort ? this.#hasReceipt && hasRoom(this.#bulkPort) : isFree;
+    const isBulkFree = this.#bulkPort
+      ? this.#hasReceipt && this.#window.hasRoom && hasRoom(this.#bulkPort)
+      : isFree;
     return (
       (isFree ? usual.shift() : null) ??
       (isBulkFree ? bulk.shift() : null) ??
@@ -271,6 +276,7 @@ export class FramedLink implements Link {
 
   #onReceipt(isLast: boolean): void {
     this.#hasReceipt = true;
+    this.#window.onReceipt(performance.now());
     this.#pump();
     this.onHeard?.();
     this.onBulkProgress?.(Number(isLast));

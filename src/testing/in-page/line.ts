@@ -20,6 +20,9 @@ export function applyLine(next: Line): void {
   const after = setTimeout.bind(globalThis); // The test may install fake timers later.
   const connections = new Set<RTCPeerConnection>();
   const queues = new WeakMap<RTCPeerConnection, Set<() => void>>();
+  const sizes = new WeakMap<() => void, number>();
+  /** What a line is taken to have in flight. The rest would still be in the browser, and end with the connection. */
+  const flightBytesMax = 64 * 1024;
 
   /** Delays a step of a connection. Each timer also runs the older steps, so the order never changes. */
   function pass(queue: Set<() => void>, step: () => void): void {
@@ -33,17 +36,30 @@ export function applyLine(next: Line): void {
     for (const step of queue ?? []) if (queue?.delete(step)) step();
   }
 
+  function isCongested(queue: Set<() => void>): boolean {
+    return [...queue].reduce((sum, step) => sum + (sizes.get(step) ?? 0), 0) > flightBytesMax;
+  }
+
+  /** The connection is about to end. A congested one loses what waits, and with it the goodbye. */
+  function flushLast(queue: Set<() => void> | undefined): void {
+    if (queue && !isCongested(queue)) flush(queue);
+  }
+
   function wrap(channel: RTCDataChannel, queue: Set<() => void>): RTCDataChannel {
-    const isDirect = (): boolean => isUnloading || (line.delayMs === 0 && queue.size === 0);
+    const isDirect = (): boolean => (isUnloading || line.delayMs === 0) && queue.size === 0;
     const [send, close] = [channel.send.bind(channel), channel.close.bind(channel)];
     channel.send = (data: unknown): void => {
       if (isDirect() || channel.readyState !== 'open') return send(data as string);
       const copy = ArrayBuffer.isView(data)
         ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
         : structuredClone(data);
-      pass(queue, () => channel.readyState === 'open' && send(copy as string));
+      const step = (): void => void (channel.readyState === 'open' && send(copy as string));
+      const { byteLength, size, length } = copy as Record<string, number | undefined>;
+      sizes.set(step, byteLength ?? size ?? length ?? 0);
+      pass(queue, step);
     };
     channel.close = (): void => {
+      if (isCongested(queue)) return pass(queue, close);
       flush(queue);
       close();
     };
@@ -73,15 +89,15 @@ export function applyLine(next: Line): void {
 
     override close(): void {
       connections.delete(this);
-      flush(queues.get(this));
+      flushLast(queues.get(this));
       super.close();
     }
   };
 
-  // Timers do not outlive the page, but its goodbye must.
+  // Timers do not outlive the page, but the data that is in flight does.
   addEventListener('pagehide', () => {
     isUnloading = true;
-    for (const connection of connections) flush(queues.get(connection));
+    for (const connection of connections) flushLast(queues.get(connection));
   });
   addEventListener('pageshow', () => (isUnloading = false));
   Object.defineProperty(navigator, 'onLine', {

@@ -124,6 +124,49 @@ describe('a test network', () => {
   );
 
   it(
+    'lets the others go on if the founder closes her tab during an upload',
+    withNetwork(async net => {
+      const { ann, anns, bobs } = await openTwo(net);
+      await ann.delay(250);
+      await anns.evaluate(async () => {
+        const ring = (await window.notesApp).store as Tabring;
+        const sent = (): number => ring.metrics({ slots: false }).traffic.bytesOut;
+        const before = sent();
+        void Promise.allSettled([ring.put('scan', new Uint8Array(500_000))]);
+        while (sent() - before < 500_000) await new Promise(resolve => setTimeout(resolve, 10));
+        setTimeout(() => location.replace('about:blank'));
+      });
+      await anns.waitForURL('about:blank');
+      await bobs.evaluate(async () => {
+        await ((await window.notesApp).store as Tabring).put('later', 1);
+      });
+    }),
+  );
+
+  it(
+    'loses the last message of a delayed connection that closes with much data waiting',
+    withNetwork(async net => {
+      const ann = await net.person();
+      const page = await ann.open(PAGE);
+      await ann.delay(100);
+      const isSentBehind = (frameCount: number) =>
+        page.evaluate(count => {
+          const sent: unknown[] = [];
+          RTCDataChannel.prototype.send = (data: unknown) => void sent.push(data);
+          const connection = new RTCPeerConnection();
+          const channel = connection.createDataChannel('upload');
+          Object.defineProperty(channel, 'readyState', { value: 'open' });
+          for (let i = 0; i < count; i++) channel.send(new Uint8Array(16_000));
+          channel.send('last');
+          channel.close();
+          connection.close();
+          return sent.includes('last');
+        }, frameCount);
+      assert.deepEqual([await isSentBehind(2), await isSentBehind(8)], [true, false]);
+    }),
+  );
+
+  it(
     'delays both directions, crashes tabs with their storage kept, and says what it waits for',
     withNetwork(async net => {
       const { ann, bob, anns, bobs } = await openTwo(net);
