@@ -23,7 +23,7 @@ export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
   joined: 204_000,
   joinedOthers: 232_000,
   joinedSignaling: 258_000,
-  elements: 308_000,
+  elements: 310_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

@@ -21,6 +21,9 @@ describe("the explorer of view changes, with the senior's half", function () {
     ['two owners that suspect each other', { goodbyeCount: 0, suspicionCount: 2 }],
     ['two owners, a goodbye and a suspicion', {}],
     ['three owners, a goodbye and a suspicion', { scenario: 'juniors' }],
+    ['a host that misses the other owner before its goodbye', { scenario: 'host' }],
+    ['a host with a second tab', { scenario: 'witness' }],
+    ['a host with a second tab, and a crash', { scenario: 'witness', crashCount: 1 }],
   ];
   for (const [name, options] of worlds) {
     it(`finds nothing wrong with ${name}`, () => {

@@ -13,6 +13,13 @@ import type { ReplicaRouted } from '../replication/replica-message.ts';
 import { REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { View } from '../replication/views/view.ts';
+import {
+  CONFIRMATIONS_KEY,
+  inheritedRecord,
+  writeOf,
+  type ConfirmationsRecord,
+  type WitnessPorts,
+} from '../replication/views/witness-message.ts';
 import type { LinkTable } from '../ring/link-table.ts';
 import type { Ring } from '../ring/ring.ts';
 import type { ModuleRouter } from '../routing/router.ts';
@@ -45,6 +52,7 @@ export class Holdings {
   readonly #environment: PeerEnvironment;
   readonly #parts: Parts;
   readonly #out: PeerOutbox;
+  readonly #confirmations: ConfirmationsRecord | null;
   #stored: StoredRecords | null = null;
 
   constructor(environment: PeerEnvironment, parts: Parts, out: PeerOutbox) {
@@ -52,6 +60,9 @@ export class Holdings {
     this.upkeep = new Late(environment.upkeep);
     this.#parts = parts;
     this.#out = out;
+    // Signed at once, because this run may end before it has a place.
+    this.#confirmations = inheritedRecord(environment);
+    if (this.#confirmations) out.persist(writeOf(this.#confirmations), 'strict');
   }
 
   get #records(): StoredRecords {
@@ -89,9 +100,10 @@ export class Holdings {
     const { upkeep } = this;
     const { onDisk, config = {} } = this.#environment;
     const wallMs = (): number => this.#environment.wallMs?.() ?? out.now;
+    const witnessing = this.#witnessPorts();
     const keeper = new ReplicaKeeper(
-      { ring: ring.state, router: replicaRouter, whereabouts, placing, upkeep },
-      this.#records.replicas,
+      { ring: ring.state, router: replicaRouter, whereabouts, placing, witnessing, upkeep },
+      { ...this.#records.replicas, confirmations: this.#confirmations },
       {
         write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),
         learnEnds: (...request) => this.transactions?.learnEnds(...request),
@@ -134,6 +146,23 @@ export class Holdings {
     else keeper.joined(out);
   }
 
+  #witnessPorts(): WitnessPorts {
+    const { links, placing, whereabouts } = this.#parts;
+    const { roster } = placing;
+    return {
+      vouchMs: REPLICA_CONFIG.halfMs,
+      isHost: () => roster.own.traits.isHost === true,
+      host() {
+        const card = roster.holder && roster.cardOf(roster.holder);
+        if (!card?.traits.isHost) return null;
+        return links.incarnation(card.ref.peer) === card.ref.incarnation ? card.ref : null;
+      },
+      links: () => links.openLinks,
+      isGone: peer => whereabouts.isGone(peer),
+      send: (to, message) => this.#out.send(to, message),
+    };
+  }
+
   /**
    * Deletes everything in the store but the peer's identity, in one write. Returns false if it has left the store as it
    * is instead, for the driver to set it aside.
@@ -149,7 +178,7 @@ export class Holdings {
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
     const keys = [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY];
-    for (const key of [...keys, REPLICA_AGE_KEY, ...copy.keys()]) {
+    for (const key of [...keys, CONFIRMATIONS_KEY, REPLICA_AGE_KEY, ...copy.keys()]) {
       changes.push({ table: 'meta', key, value: undefined });
     }
     const ofTransactions = [

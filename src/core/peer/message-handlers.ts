@@ -89,7 +89,7 @@ export const HANDLERS: {
     onDelivery: ({ messaging, out }, delivery) => messaging.onDelivery(delivery, out),
   },
   replica: {
-    onMessage: ({ holdings, out }, from, words) => holdings.keeper?.onLastWords(from, words, out),
+    onMessage: ({ holdings, out }, from, message) => holdings.keeper?.onMessage(from, message, out),
     onDelivery({ holdings: { keeper }, out }, delivery) {
       if (keeper) keeper.onDelivery(delivery, out);
       else out.count('replica.tooEarly');

@@ -228,11 +228,12 @@ export class Peer {
   }
 
   #sayGoodbye(): void {
+    this.keeper?.witness?.releaseAll();
     // Relayed links first: a relay that has heard the goodbye passes nothing on.
     const { links, relays } = this;
     const open = [...links.openLinks].sort(([a], [b]) => relays.depthOf(b) - relays.depthOf(a));
     for (const [peer, { incarnation }] of open) {
-      const words = this.#isOver ? null : this.keeper?.parts.lastWords.to(peer, incarnation);
+      const words = this.#isOver ? null : this.keeper?.lastWordsTo(peer, incarnation);
       if (words) this.#out.send(peer, words);
       this.#out.send(peer, { type: 'link.goodbye' });
     }

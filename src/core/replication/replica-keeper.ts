@@ -1,6 +1,6 @@
 import { Alarm } from '../kernel/alarm.ts';
 import type { Late, LateCode } from '../kernel/late.ts';
-import { assert, type PeerId, type PeerRef } from '../kernel/machine.ts';
+import { assert, unreachable, type PeerId, type PeerRef } from '../kernel/machine.ts';
 import type { Delivery } from '../routing/router.ts';
 import type { RingState } from '../ring/ring-state.ts';
 import { ContentServer } from './content/content-server.ts';
@@ -45,7 +45,7 @@ import {
 } from './replica-contract.ts';
 import type { ReplicaUpkeep } from './replica-upkeep.ts';
 import { handleDelivery, type ReplicaServers } from './replica-handlers.ts';
-import type { ReplicaRouted } from './replica-message.ts';
+import type { ReplicaLinked, ReplicaRouted } from './replica-message.ts';
 import type { KeeperPorts, ReplicaParts } from './replica-parts.ts';
 import type { ReplicaRecords } from './replica-records.ts';
 import { Fences } from './snapshot/fences.ts';
@@ -65,6 +65,10 @@ import { ViewFinder } from './views/view-finder.ts';
 import { ViewServer } from './views/view-server.ts';
 import { firstView, isSameLineage, type View } from './views/view.ts';
 import { LastCopies } from './views/last-copies.ts';
+import { HeldWords } from './views/held-words.ts';
+import { StoredConfirmations } from './views/stored-confirmations.ts';
+import { Witness } from './views/witness.ts';
+import type { WitnessPorts } from './views/witness-message.ts';
 import { inactiveCellCount, WaitingWatch } from './waiting-watch.ts';
 
 /**
@@ -105,6 +109,10 @@ export class ReplicaKeeper {
   readonly #waiting: WaitingWatch;
   readonly #changer: ViewChanger;
   readonly #half: SeniorsHalf;
+  /** These two are null for a keeper without links. */
+  readonly witness: Witness | null;
+  readonly #passed: StoredConfirmations | null;
+  readonly #held = new HeldWords();
   readonly #steward: Steward;
   readonly #mover: Mover;
   /** These two are null where the ring alone places the cells, as in the explorers. */
@@ -126,6 +134,7 @@ export class ReplicaKeeper {
       router: ReplicaRouter;
       whereabouts: Whereabouts;
       placing?: PlacementPorts;
+      witnessing?: WitnessPorts;
       upkeep: LateCode<{ readonly ReplicaUpkeep: typeof ReplicaUpkeep }>;
     },
     records: ReplicaRecords,
@@ -184,13 +193,16 @@ export class ReplicaKeeper {
       empty: (slots, out) => this.#stored.empty(slots, out),
       wake: out => this.#wake(out),
       whenKept: go => this.#whenKept(go),
-      doubt: (owner, out) => this.#half.doubt(owner, out),
+      doubt: (owner, out, sinceMs) => this.#half.doubt(owner, out, sinceMs),
       need: (slot, out) => this.#steward.orphans.need(slot, out),
     };
     const copier = new Copier(this.parts);
     const finder = new ViewFinder(this.parts);
     this.finder = finder;
-    const { placing } = parts;
+    const { placing, witnessing = null } = parts;
+    this.witness = witnessing && new Witness(this.parts, witnessing);
+    this.#passed =
+      witnessing && new StoredConfirmations(this.parts, witnessing, records.confirmations ?? null);
     this.#planner = placing ? new Planner(this.parts, placing.roster) : null;
     this.#changer = new ViewChanger(this.parts, this.#planner?.census);
     this.#half = new SeniorsHalf(this.parts, this.#changer, this.#planner?.departures);
@@ -387,12 +399,15 @@ export class ReplicaKeeper {
     this.parts.confirmations.onLinkUp(peer, out);
     this.observing.onLinkUp(peer, out);
     this.#half.trust(peer);
+    this.#passed?.onLinkUp(peer, out);
+    this.witness?.onLinkUp(peer, out);
   }
 
   /** The link to the peer has ended, or is silent. `hasEnded`: its run is over for certain, so it may be reloading. */
   onPeerLost(peer: PeerId, hasEnded: boolean, out: ReplicaOut): void {
     const { returnMs, takeoverMs } = this.#config;
     this.parts.doubt(peer, out);
+    if (hasEnded) this.witness?.onEnded(peer, out.now);
     this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now, hasEnded);
     // The senior's card must say that it keeps its half before the next tick can plan that.
     this.#planner?.report(out.now);
@@ -411,8 +426,34 @@ export class ReplicaKeeper {
     this.#wake(out);
   }
 
-  /** The peer ends on purpose: the remaining owners may go on without it. */
-  onLastWords(peer: PeerId, words: LastWordsMessage, out: ReplicaOut): void {
+  /** The last words to this run of a peer; null if it must get none. */
+  lastWordsTo(peer: PeerId, incarnation: number): ReplicaLinked | null {
+    const words = this.parts.lastWords.to(peer, incarnation);
+    return words && this.#passed ? this.#passed.restrict(peer, words) : words;
+  }
+
+  onMessage(from: PeerId, message: ReplicaLinked, out: ReplicaOut): void {
+    switch (message.type) {
+      case 'view.lastWords':
+        return this.onLastWords(from, message, out);
+      case 'view.heldWords':
+        return this.onLastWords(from, this.#held.onWords(from, message), out);
+      case 'witness.release':
+        return this.onLastWords(message.holder, this.#held.onRelease(from, message), out);
+      case 'witness.offer':
+        return this.#passed?.onOffer(from, message, out);
+      case 'witness.ask':
+        return this.witness?.onAsk(from, message.incarnation);
+      case 'witness.vouch':
+        return this.#passed?.onVouch(from, message, out);
+      default:
+        return unreachable(message);
+    }
+  }
+
+  /** The peer ends on purpose: the remaining owners may go on without it. Null: its words are still held. */
+  onLastWords(peer: PeerId, words: LastWordsMessage | null, out: ReplicaOut): void {
+    if (!words) return;
     this.parts.lastWords.onHeard(peer, words, out);
     this.#changer.onLastWords(out);
     this.quorums.askAgain(out);
@@ -506,6 +547,8 @@ export class ReplicaKeeper {
   #tick(out: ReplicaOut): void {
     this.#stored.forgetDamaged(out);
     this.#changer.expire(out);
+    if (this.#passed?.advance(out)) this.#wake(out, this.#config.tickMs);
+    if (this.witness?.advance(out.now)) this.#wake(out, this.#config.tickMs);
     const isAsking = this.parts.confirmations.advance(out);
     const isDoubting = this.#half.advance(out);
     if (isAsking || isDoubting) this.#wake(out, this.#config.tickMs);

@@ -15,6 +15,7 @@ import { snapshotAnswers, snapshotRequests } from './snapshot/snapshot-message.t
 import { standbyAnswers, standbyRequests } from './standby/standby-message.ts';
 import { viewConfirm, viewConfirmOk } from './views/confirmation-message.ts';
 import { lastWords, type LastWordsMessage } from './views/last-words-message.ts';
+import { witnessSchemas, type WitnessMessage } from './views/witness-message.ts';
 import { groups, slotRuns } from './views/slot-runs.ts';
 import { holderAnswers, holderRequests } from './content/holder-message.ts';
 import { elementRange } from './content/partition-key.ts';
@@ -543,8 +544,11 @@ function isMove({ type }: ObserveChange): boolean {
   return type === 'moved';
 }
 
-export const REPLICA_MESSAGES: MessageFamily<LastWordsMessage, ReplicaRouted> = {
-  linked: [lastWords],
+export type ReplicaLinked = LastWordsMessage | WitnessMessage;
+
+export const REPLICA_MESSAGES: MessageFamily<ReplicaLinked, ReplicaRouted> = {
+  linked: [lastWords, ...witnessSchemas],
+  unanswered: ['witness.offer', 'witness.ask', 'witness.vouch', 'witness.release'],
   routed: replicaRoutedSchemas,
   periodic: ['replica.pull', 'standby.follow', 'standby.ask'],
   // These carry the content of slots, and no read or write waits for them.

@@ -78,7 +78,7 @@ export type ReplicaParts = {
   /** There is a request for the slot: if goodbyes have cost it its majority, it is taken over at once. */
   need(slot: number, out: ReplicaOut): void;
   /** The owner may have vanished: if so, the senior's half may have to replace it. */
-  doubt(owner: PeerId, out: ReplicaOut): void;
+  doubt(owner: PeerId, out: ReplicaOut, sinceMs?: number): void;
 };
 
 /** What the keeper needs besides messages: from the transactions, which build on it, and from the links. */

@@ -5,6 +5,7 @@ import type { PartRecord } from './locks/lock-table.ts';
 import type { LastWordsRecord } from './views/last-words-message.ts';
 import type { SlotRecord } from './views/slot-records.ts';
 import type { View } from './views/view.ts';
+import type { ConfirmationsRecord } from './views/witness-message.ts';
 
 /** Unparsed, because the code that reads them loads later. */
 export type StandbyRecords = {
@@ -24,6 +25,8 @@ export type ReplicaRecords = StoredItemRecords & {
   readonly lastChosen?: ReadonlyMap<number, View>;
   /** The last words of peers that ended on purpose. */
   readonly lastWords?: LastWordsRecord | null;
+  /** The confirmations that the previous run has passed on. */
+  readonly confirmations?: ConfirmationsRecord | null;
   /** The progress of this lineage's merge into another one. */
   readonly notes?: NotesRecord | null;
   readonly acquaintances?: AcquaintancesRecord | null;

@@ -1,6 +1,7 @@
 import { messageOf } from '../../core/kernel/errors.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { inheritedRecord, writeOf } from '../../core/replication/views/witness-message.ts';
 import type { PeerEvent } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import { shortId } from '../bootstrap/page-id.ts';
@@ -220,7 +221,12 @@ export class AdoptedPeer {
     const isLazy = this.#options.election?.isHolder(this.id) ?? false;
     const opening = openStore(claim.store, { isLazy });
     const image = await opening.finally(() => (this.#isOpening = false));
-    if (signal.aborted) return false;
+    if (signal.aborted) {
+      // A reloaded page has asked for its peer. The opening counts as a run, so it must pass the confirmations on.
+      const record = inheritedRecord(image);
+      if (record) await claim.store.write(writeOf(record), 'strict');
+      return false;
+    }
     const run: HostedPeer = new HostedPeer({
       ...this.#options,
       config: { ...config, messaging: { ...config?.messaging, isAttended: false } },

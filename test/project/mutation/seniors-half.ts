@@ -40,6 +40,42 @@ const mutants = mutantsOf({
       why: 'The run that was confirmed has said goodbye since.',
     },
   },
+  'src/core/replication/views/stored-confirmations.ts': {
+    'last-words-to-a-missed-owner': {
+      source: `witnesses.length === 0)) return null;`,
+      replacement: `witnesses.length === 0)) return words;`,
+      why: "The owner goes on by the goodbye, and the host's next run by the stored confirmation.",
+    },
+    'last-words-before-the-withdrawal-is-durable': {
+      source: `this.#versions.flat()`,
+      replacement: `this.#versions.slice(-1).flat()`,
+      why: 'The next run still finds the confirmation.',
+    },
+    'inherits-without-a-witness': {
+      source: `this.#inherit(({ witnesses }) => witnesses.length === 0, out);`,
+      replacement: `this.#inherit(() => true, out);`,
+      why: 'The witness has released the last words.',
+    },
+  },
+  'src/core/replication/views/witness.ts': {
+    'vouches-after-its-release': {
+      source: `if (!testimony || testimony.isReleased) return;`,
+      replacement: `if (!testimony) return;`,
+      why: 'The last words count already.',
+    },
+    'releases-after-vouching': {
+      source: `const from = testimony.vouched;`,
+      replacement: `const from = 0;`,
+      why: "The host's next run relies on these last words never counting.",
+    },
+  },
+  'src/core/replication/views/held-words.ts': {
+    'held-words-count-at-once': {
+      source: `if (!words.witnesses.every(hasReleased)) return null;`,
+      replacement: `words.witnesses.every(hasReleased);`,
+      why: "The witness may still vouch for the host's next run.",
+    },
+  },
 });
 
 /** The senior's half. Only the explorer is run, so that it alone must catch these. */

@@ -3,7 +3,12 @@ import type { RingState } from '../../ring/ring-state.ts';
 import { lineageOf } from '../lineage/lineage-tag.ts';
 import type { ReplicaConfig, ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaRequest, ReplicaRouted } from '../replica-message.ts';
-import type { Confirmation, ViewConfirm, ViewConfirmOk } from './confirmation-message.ts';
+import type {
+  Confirmation,
+  Confirmed,
+  ViewConfirm,
+  ViewConfirmOk,
+} from './confirmation-message.ts';
 import type { LastWords } from './last-words.ts';
 import type { OwnerPost } from './owner-post.ts';
 import type { Cell, Placement } from './placement.ts';
@@ -37,6 +42,9 @@ const PEER_COUNT_MAX = 4_096;
 type Exchange = {
   /** By slot, the first epoch for which the peer has confirmed this run; null before its first confirmation. */
   epochs: Uint32Array | null;
+  /** The same in the form that is stored; null until that is needed. */
+  groups: Confirmed['epochs'] | null;
+  canHoldWords: boolean;
   /** The peer's run that has acknowledged this peer's confirmation. */
   givenTo: number | null;
   /** Callbacks that wait for the open request; null if there is none. */
@@ -58,8 +66,8 @@ type Exchange = {
  * all slots at once.
  *
  * Invariants: 1. a confirmation is sent only when the receiver's former goodbyes are dropped on disk (`replicaHold`);
- * 2. it covers no epoch in which its sender has promised anything; 3. it counts only for the run that it names, and is
- * never stored.
+ * 2. it covers no epoch in which its sender has promised anything; 3. it counts only for the run that it names, unless
+ * `StoredConfirmations` passes it on.
  */
 export class Confirmations {
   readonly #partsOf: () => Parts;
@@ -77,6 +85,20 @@ export class Confirmations {
   /** Whether this peer has any confirmation of the other one. */
   has(peer: PeerId): boolean {
     return (this.#exchanges.get(peer)?.epochs ?? null) !== null;
+  }
+
+  /** All that the peer has confirmed; null if nothing. */
+  of(peer: PeerId): Confirmed | null {
+    const exchange = this.#exchanges.get(peer);
+    if (!exchange?.epochs) return null;
+    if (!exchange.groups) {
+      const groups = new SlotGroups<number>();
+      for (const [slot, epoch] of exchange.epochs.entries()) {
+        if (epoch !== NEVER) groups.add(String(epoch), slot, epoch);
+      }
+      exchange.groups = groups.map((epoch, slots) => ({ slots, epoch }));
+    }
+    return { epochs: exchange.groups, canHoldWords: exchange.canHoldWords };
   }
 
   /** The first epoch of the slot for which all these peers have confirmed this run; Infinity if one has not. */
@@ -234,13 +256,25 @@ export class Confirmations {
       const epoch = isPromised ? latest + 1 : latest;
       epochs.add(String(epoch), slot, epoch);
     }
-    return { to: run, epochs: epochs.map((epoch, runs) => ({ slots: runs, epoch })) };
+    return {
+      to: run,
+      epochs: epochs.map((epoch, runs) => ({ slots: runs, epoch })),
+      canHoldWords: true,
+    };
   }
 
   #note(peer: PeerId, confirmation: Confirmation | null, out: ReplicaOut): void {
-    const { ring, placement } = this.#parts;
+    const { ring } = this.#parts;
     if (confirmation?.to !== ring.self.incarnation) return;
+    this.add(peer, confirmation, out);
+  }
+
+  /** Records a confirmation that is valid for this run. */
+  add(peer: PeerId, confirmation: Confirmed, out: ReplicaOut): void {
+    const { placement } = this.#parts;
     const exchange = this.#exchangeWith(peer);
+    exchange.groups = null;
+    exchange.canHoldWords = confirmation.canHoldWords === true;
     const epochs = (exchange.epochs ??= new Uint32Array(placement.slotCount).fill(NEVER));
     for (const { slots, epoch } of confirmation.epochs) {
       for (const slot of slotsOf(slots)) {
@@ -259,6 +293,8 @@ export class Confirmations {
     if (!exchange) {
       exchange = {
         epochs: null,
+        groups: null,
+        canHoldWords: false,
         givenTo: null,
         waiting: null,
         tryCount: 0,

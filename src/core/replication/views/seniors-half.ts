@@ -41,11 +41,11 @@ export class SeniorsHalf {
     this.#departures = departures;
   }
 
-  /** The peer is suspected, its link has ended, or a view change that needs it has failed. */
-  doubt(peer: PeerId, out: ReplicaOut): void {
+  /** The peer is suspected, its link has ended, or a view change that needs it has failed. `sinceMs`: when it went missing. */
+  doubt(peer: PeerId, out: ReplicaOut, sinceMs = out.now): void {
     const { confirmations, post } = this.#parts;
     if (this.#doubts.has(peer) || !confirmations.has(peer) || !post.isGone(peer)) return;
-    const doubt = { sinceMs: out.now, isProbing: false, askedMs: Infinity, isOverdue: false };
+    const doubt = { sinceMs, isProbing: false, askedMs: Infinity, isOverdue: false };
     this.#doubts.set(peer, doubt);
     this.#parts.wake(out);
   }

@@ -124,7 +124,7 @@ Explore views
   --goodbyes N      total goodbyes of owners, with last words, 0 to 15 (default: 2 with pair, guest and
                     trio, else 0)
   --suspicions N    how often an owner suspects the other half of the cells, 0 to 2 (default 0);
-                    needs --degree 4 and the scenario junior or juniors
+                    needs --degree 4 and the scenario junior, juniors, host or witness
   --claims N        attempts of each candidate, 1 or 2 (default 1)
   --late N          timeouts after which a peer finishes another's change, 0 to 2 (default 0)
   --timeouts N      requests of new owners that time out (default 0)

@@ -9,6 +9,7 @@ import {
   type View,
 } from '../../../core/replication/views/view.ts';
 import type { Cast, Troupe, ViewExploreOptions, ViewScenario } from './view-explorer-contract.ts';
+import { WITNESS } from './view-explorer-host.ts';
 import { newRecord } from './view-explorer-parts.ts';
 
 /** The initial peers, and the content of their stores. */
@@ -35,6 +36,7 @@ export function troupeOf(options: ViewExploreOptions): Troupe {
     const claim = { replica, count: claimCount };
     parts.push({ peer: `candidate-${i + 1}` as PeerId, slot: null, claim });
   }
+  if (scenario === 'witness') parts.push({ peer: WITNESS, slot: null, claim: null });
   if (hasWriter) parts.push({ peer: WRITER, slot: null, claim: null });
   const asks = ({ peer, slot, claim }: Pick<Cast, 'peer' | 'slot' | 'claim'>) =>
     claim !== null ||
@@ -57,6 +59,7 @@ export function troupeOf(options: ViewExploreOptions): Troupe {
     },
     defect: options.defect ?? {},
     hasConfirmations,
+    hasHost: hasHost(scenario),
     lost,
   };
 }
@@ -70,6 +73,8 @@ const OWNERS_CLAIMS: Readonly<
   pair: ['last', 0],
   guest: ['last'],
   trio: ['last', undefined, 0],
+  host: [undefined, 0],
+  witness: [undefined, 0],
   junior: [undefined, 0],
   juniors: [undefined, undefined, 0],
 };
@@ -87,6 +92,8 @@ const CANDIDATES_CLAIMS: Readonly<Record<ViewScenario, readonly number[]>> = {
   trio: [],
   junior: [],
   juniors: [],
+  host: [],
+  witness: [],
 };
 
 const FORMER = 'former-owner' as PeerId;
@@ -107,7 +114,11 @@ function viewOf(scenario: ViewScenario, degree: number): View {
 
 /** Whether there are fewer owners than cells. */
 export function isShared(scenario: ViewScenario): boolean {
-  return ['pair', 'guest', 'trio', 'junior', 'juniors'].includes(scenario);
+  return ['pair', 'guest', 'trio', 'junior', 'juniors'].includes(scenario) || hasHost(scenario);
+}
+
+export function hasHost(scenario: ViewScenario): boolean {
+  return scenario === 'host' || scenario === 'witness';
 }
 
 /** The first view, with another owner for each cell. */

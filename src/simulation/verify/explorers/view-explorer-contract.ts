@@ -20,11 +20,14 @@ import type { Ballot, View } from '../../../core/replication/views/view.ts';
  * - `junior`: two peers own half of the cells each, and the junior claims one of the senior's;
  * - `juniors`: the senior owns half of the cells, two the others; the last claims one of the senior's, and only
  *   the senior opens links. In both, only the senior says goodbye, and the claim comes after that;
- * - `heir`: the first owner says goodbye, and the second one claims its cell.
+ * - `heir`: the first owner says goodbye, and the second one claims its cell;
+ * - `host`: like `junior`, but the senior is a host, which passes its confirmations to its next run;
+ * - `witness`: the same, and the host has a second tab, which may release its last words at any time.
  */
 export const VIEW_SCENARIOS = [
   ...(['same', 'different', 'newcomer', 'owner', 'one'] as const),
   ...(['pair', 'guest', 'trio', 'junior', 'juniors', 'heir'] as const),
+  ...(['host', 'witness'] as const),
 ] as const;
 
 export type ViewScenario = (typeof VIEW_SCENARIOS)[number];
@@ -110,6 +113,8 @@ export type Troupe = {
   readonly defect: ViewDefect;
   /** Whether owners confirm each other when they meet. */
   readonly hasConfirmations: boolean;
+  /** Whether the first owner is a host. */
+  readonly hasHost: boolean;
   /** Types of requests that get lost. */
   readonly lost: ReadonlySet<ReplicaRequest['type']>;
 };
@@ -136,6 +141,10 @@ export type NodeInput =
   | { readonly type: 'late' }
   /** The same, while these peers seem to be gone; `peers` has a bit for each. */
   | { readonly type: 'suspect'; readonly peers: number }
+  /** A host takes the other owners for gone, or ceases to, and no time passes. */
+  | { readonly type: 'miss' }
+  /** A witness releases the host's last words. It keeps running, which also covers one that closes. */
+  | { readonly type: 'release' }
   /** One of its requests times out. */
   | { readonly type: 'giveUp'; readonly message: number }
   /** The writer begins. */

@@ -14,6 +14,8 @@ const INPUTS = [
   'meet',
   'kept',
   'suspect',
+  'miss',
+  'release',
 ] as const satisfies readonly NodeInput['type'][];
 
 /** Encodes an input as a number. The subject of `meet` is the peer plus sixteen times its incarnation. */

@@ -1,5 +1,8 @@
-import type { LastWordsMessage } from '../../../core/replication/views/last-words-message.ts';
-import type { ReplicaAnswer, ReplicaRequest } from '../../../core/replication/replica-message.ts';
+import type {
+  ReplicaAnswer,
+  ReplicaLinked,
+  ReplicaRequest,
+} from '../../../core/replication/replica-message.ts';
 
 /** A message between explored peers. Each different message is stored once, and identified by its number. */
 export type ExploredMessage = {
@@ -15,7 +18,7 @@ export type ExploredMessage = {
       readonly incarnation: number;
       readonly payload: ReplicaRequest;
     }
-  | { readonly kind: 'words'; readonly payload: LastWordsMessage }
+  | { readonly kind: 'words'; readonly payload: ReplicaLinked }
   | {
       readonly kind: 'answer';
       /** The number of the request that it answers. */
@@ -61,7 +64,7 @@ export class MessageTable {
     return this.#intern(key, { kind: 'answer', from, to, request, payload, asked: asked.payload });
   }
 
-  words(peers: { readonly from: number; readonly to: number }, payload: LastWordsMessage): number {
+  words(peers: { readonly from: number; readonly to: number }, payload: ReplicaLinked): number {
     const key = `words ${peers.from} ${peers.to} ${JSON.stringify(payload)}`;
     return this.#intern(key, { kind: 'words', ...peers, payload });
   }

@@ -12,16 +12,17 @@ import { ReplicaKeeper } from '../../../core/replication/replica-keeper.ts';
 import type { KeeperPorts } from '../../../core/replication/replica-parts.ts';
 import type {
   Item,
+  ReplicaLinked,
   ReplicaRequest,
   ReplicaRouted,
 } from '../../../core/replication/replica-message.ts';
 import {
   LAST_WORDS_KEY,
   parseLastWords,
-  type LastWordsMessage,
   type LastWordsRecord,
 } from '../../../core/replication/views/last-words-message.ts';
 import { parseBlock, type SlotRecord } from '../../../core/replication/views/slot-records.ts';
+import { CONFIRMATIONS_KEY } from '../../../core/replication/views/witness-message.ts';
 import type { RingState } from '../../../core/ring/ring-state.ts';
 import type {
   Cast,
@@ -31,8 +32,9 @@ import type {
   NodeState,
   Troupe,
 } from './view-explorer-contract.ts';
+import { inherit, WITNESS, witnessPortsOf } from './view-explorer-host.ts';
 import { attemptName, ReplicaMemory } from './view-explorer-memory.ts';
-import type { MessageTable } from './view-explorer-messages.ts';
+import type { ExploredMessage, MessageTable } from './view-explorer-messages.ts';
 import { newOut, newRing, pullOf } from './view-explorer-parts.ts';
 import { faultOf, tell, TOLD_NOTHING, type Told } from './view-explorer-told.ts';
 
@@ -63,9 +65,13 @@ type Boot = {
   readonly slot: SlotRecord | null;
   readonly item: Item | null;
   readonly words: LastWordsRecord | null;
+  /** A host's record of its confirmations. */
+  readonly passed: unknown;
   readonly told: Told;
   readonly claimCount: number;
 };
+
+type Stored = Pick<Boot, 'slot' | 'item' | 'words' | 'passed'>;
 
 /** One run of the peer. */
 type Run = {
@@ -85,6 +91,12 @@ type Run = {
   readonly met: Map<number, number>;
   /** The incarnation in which each peer was met when its former last words were dropped. */
   readonly forgotten: Map<number, number>;
+  /** The versions of a host's record that may be on disk, as far as the run knows. */
+  passed: readonly unknown[];
+  /** The messages of hosts and witnesses that it has sent or received, which determine the state of those modules. */
+  readonly witnessed: Set<number>;
+  /** Whether it takes all other owners for gone. */
+  isMissing: boolean;
   isGone: boolean;
 };
 
@@ -103,7 +115,9 @@ export class ExploredReplica implements ExploredNode {
   readonly #placement: Placement;
   readonly #out: ReplicaOut;
   #incarnation: number;
-  #durable: Pick<Boot, 'slot' | 'item' | 'words'>;
+  #durable: Stored;
+  /** The store as the current run has found it. */
+  #found: Stored;
   #told: Told;
   #claimCount: number;
   #run: Run;
@@ -132,7 +146,8 @@ export class ExploredReplica implements ExploredNode {
     });
     const from = boot ?? firstBoot(cast);
     this.#incarnation = from.incarnation;
-    this.#durable = { slot: from.slot, item: from.item, words: from.words };
+    this.#durable = { slot: from.slot, item: from.item, words: from.words, passed: from.passed };
+    this.#found = this.#durable;
     this.#told = from.told;
     this.#claimCount = from.claimCount;
     this.#run = this.#start();
@@ -167,6 +182,9 @@ export class ExploredReplica implements ExploredNode {
       run.durableCount,
       this.#confirmations(),
       run.words,
+      run.passed,
+      [...run.witnessed].sort((a, b) => a - b),
+      run.isMissing,
       inOrder(run.met).map(([peer, run]) => [peer, run, this.#wordsTo(peer)]),
       inOrder(run.forgotten),
       run.kept.map(({ name }) => name),
@@ -224,7 +242,7 @@ export class ExploredReplica implements ExploredNode {
     if (!this.#isBooted) return null;
     const boot: Boot = {
       incarnation: this.#incarnation,
-      ...this.#durable,
+      ...this.#found,
       told: this.#told,
       claimCount: this.#claimCount,
     };
@@ -236,7 +254,7 @@ export class ExploredReplica implements ExploredNode {
       case 'deliver': {
         const message = this.#messages.get(input.message);
         if (message.kind === 'answer') this.#conclude(message.request, message.payload);
-        else if (message.kind === 'words') this.#hear(message.from, message.payload);
+        else if (message.kind === 'words') this.#hear(message);
         else this.#handle(message.payload, message.kind === 'request' ? message.id : NO_REQUEST);
         return this.#tick();
       }
@@ -264,6 +282,15 @@ export class ExploredReplica implements ExploredNode {
         return this.#leap(false);
       case 'suspect':
         return this.#suspect(input.peers);
+      case 'miss':
+        this.#run.isMissing = !this.#run.isMissing;
+        this.#run.keeper.parts.wake(this.#out);
+        return this.#tick();
+      case 'release': {
+        const types = [...this.#run.witnessed].map(id => this.#messages.get(id).payload.type);
+        if (!types.includes('witness.release')) this.#run.keeper.witness?.releaseAll();
+        return;
+      }
       case 'giveUp':
         this.#conclude(input.message, null);
         return this.#tick();
@@ -274,6 +301,16 @@ export class ExploredReplica implements ExploredNode {
 
   #start(): Run {
     const { slot, item, words } = this.#durable;
+    this.#found = this.#durable;
+    const confirmations = inherit(this.#found.passed, this.#incarnation);
+    this.#durable = { ...this.#found, passed: confirmations };
+    const met = new Map<number, number>();
+    const links = { met, isMissing: () => this.#run.isMissing };
+    const witnessing = witnessPortsOf(this.#cast, this.#troupe, links, (to, message) => {
+      const id = this.#messages.words({ from: this.#cast.index, to }, message);
+      if (!this.#run.witnessed.has(id)) this.#effects.sent.push(id);
+      this.#run.witnessed.add(id);
+    });
     const ring = newRing(this.#cast, this.#incarnation, this.#troupe.view, this.#placement);
     const whereabouts = {
       isSuspected: () => this.#isSuspicious,
@@ -281,11 +318,18 @@ export class ExploredReplica implements ExploredNode {
       locate: (_: unknown, onFound: (position: null) => void) => onFound(null),
     };
     const keeper = new ReplicaKeeper(
-      { ring, router: this.#newRouter(), whereabouts, upkeep: new Late(upkeep) },
+      {
+        ring,
+        router: this.#newRouter(),
+        whereabouts,
+        upkeep: new Late(upkeep),
+        ...(this.#troupe.hasHost && { witnessing }),
+      },
       {
         items: item ? [item] : [],
         slots: slot ? [slot] : [],
         lastWords: words,
+        confirmations,
         damagedKeys: [],
         damagedSlots: [],
         isAllDamaged: false,
@@ -304,7 +348,10 @@ export class ExploredReplica implements ExploredNode {
       record: slot,
       words,
       kept: [],
-      met: new Map(),
+      met,
+      passed: [confirmations],
+      witnessed: new Set(),
+      isMissing: false,
       forgotten: new Map(),
       isGone: false,
     };
@@ -352,8 +399,14 @@ export class ExploredReplica implements ExploredNode {
     const run = this.#run;
     if (payload.type === 'view.keep') {
       // A write that is not durable now never will be.
-      const name = JSON.stringify([run.words, inOrder(run.met), this.#coming()]);
-      const go = (): void => onAnswer({ type: 'view.kept' });
+      const isOfRecord = run.passed.length > 1 && !run.kept.some(({ name }) => name === 'record');
+      const name = isOfRecord
+        ? 'record'
+        : JSON.stringify([run.words, inOrder(run.met), this.#coming()]);
+      const go = (): void => {
+        if (isOfRecord) run.passed = run.passed.slice(1);
+        onAnswer({ type: 'view.kept' });
+      };
       const promised = this.#slot()?.promised;
       if (promised?.peer === this.#cast.peer) run.memory.onDecided(promised);
       if (run.durableCount !== 0) run.kept.push({ name, go });
@@ -388,13 +441,14 @@ export class ExploredReplica implements ExploredNode {
     if (this.#run.words !== words) forgotten.set(peer, incarnation);
   }
 
-  /** Handles last words. They come over a link, so the peer has one. */
-  #hear(from: number, words: LastWordsMessage): void {
+  /** Handles a message that comes over a link, so the peer has one. */
+  #hear({ id, from, payload: words }: Extract<ExploredMessage, { kind: 'words' }>): void {
+    if (words.type !== 'view.lastWords') this.#run.witnessed.add(id);
     if ((this.#run.met.get(from) ?? 0) < words.incarnation) this.#meet(from, words.incarnation);
     const peer = this.#troupe.cast[from]?.peer;
     const isForThisRun = this.#troupe.defect.areWordsForAnyRun === true;
     const heard = isForThisRun ? { ...words, to: this.#incarnation } : words;
-    if (peer) this.#run.keeper.onLastWords(peer, heard, this.#out);
+    if (peer) this.#run.keeper.onMessage(peer, heard, this.#out);
   }
 
   #sayGoodbye(): void {
@@ -402,7 +456,9 @@ export class ExploredReplica implements ExploredNode {
     for (const peer of run.met.keys()) {
       const words = this.#wordsTo(peer);
       const peers = { from: this.#cast.index, to: peer };
-      if (words) this.#effects.sent.push(this.#messages.words(peers, words));
+      if (words && this.#troupe.cast[peer]?.peer !== WITNESS) {
+        this.#effects.sent.push(this.#messages.words(peers, words));
+      }
     }
     if (this.#troupe.defect.isTalkative) return;
     run.isGone = true;
@@ -411,10 +467,10 @@ export class ExploredReplica implements ExploredNode {
   }
 
   /** The last words to a peer; null if it must not send any, because it may still have that peer's own on disk. */
-  #wordsTo(peer: number): LastWordsMessage | null {
+  #wordsTo(peer: number): ReplicaLinked | null {
     const { met, keeper } = this.#run;
     const id = this.#troupe.cast[peer]?.peer;
-    return id ? keeper.parts.lastWords.to(id, met.get(peer) ?? 0) : null;
+    return id ? keeper.lastWordsTo(id, met.get(peer) ?? 0) : null;
   }
 
   /** For each peer: its latest known run, and the first epoch for which it has confirmed this one. */
@@ -480,11 +536,15 @@ export class ExploredReplica implements ExploredNode {
     this.#effects.writeCount += 1;
     const isDurable = run.durableCount !== 0;
     if (run.durableCount) run.durableCount -= 1;
-    let { slot, item, words } = this.#durable;
+    let { slot, item, words, passed } = this.#durable;
     for (const { table, key, value } of changes) {
       if (table === 'meta' && key === LAST_WORDS_KEY) {
         words = parseLastWords(value);
         run.words = words;
+      }
+      if (table === 'meta' && key === CONFIRMATIONS_KEY) {
+        passed = value ?? null;
+        run.passed = [run.passed.at(-1), passed];
       }
       if (table === 'items') item = parseItem(value);
       const [record] = table === 'cells' ? (parseBlock(key, value) ?? []) : [];
@@ -492,7 +552,7 @@ export class ExploredReplica implements ExploredNode {
       run.record = record;
       slot = this.#troupe.defect.write?.(record) ?? record;
     }
-    if (isDurable) this.#durable = { slot, item, words };
+    if (isDurable) this.#durable = { slot, item, words, passed };
   }
 
   #leave(id: number): void {
@@ -571,5 +631,13 @@ function inOrder(numbers: ReadonlyMap<number, number>): [number, number][] {
 
 function firstBoot({ slot, claim }: Cast): Boot {
   const claimCount = claim?.count ?? 0;
-  return { incarnation: 1, slot, item: null, words: null, told: TOLD_NOTHING, claimCount };
+  return {
+    incarnation: 1,
+    slot,
+    item: null,
+    words: null,
+    passed: null,
+    told: TOLD_NOTHING,
+    claimCount,
+  };
 }

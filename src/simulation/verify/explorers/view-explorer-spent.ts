@@ -11,6 +11,7 @@ import type { ExploredMessage } from './view-explorer-messages.ts';
 export function isSpent(message: ExploredMessage, at: NodeState): boolean {
   if (message.kind === 'answer') return isAnswerSpent(message.payload, at);
   if (message.kind === 'words') {
+    if (!('epochs' in message.payload)) return false;
     const { to, incarnation } = message.payload;
     return at.incarnation > to || (at.met.get(message.from) ?? 0) > incarnation;
   }

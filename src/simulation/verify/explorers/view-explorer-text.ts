@@ -1,9 +1,13 @@
-import type { LastWordsMessage } from '../../../core/replication/views/last-words-message.ts';
-import type { ReplicaAnswer, ReplicaRequest } from '../../../core/replication/replica-message.ts';
+import type {
+  ReplicaAnswer,
+  ReplicaLinked,
+  ReplicaRequest,
+} from '../../../core/replication/replica-message.ts';
 
 /** The relevant content of a message for a trace. */
-export function detailOf(payload: ReplicaRequest | ReplicaAnswer | LastWordsMessage): string {
+export function detailOf(payload: ReplicaRequest | ReplicaAnswer | ReplicaLinked): string {
   switch (payload.type) {
+    case 'view.heldWords':
     case 'view.lastWords': {
       const { incarnation, to, epochs, promised } = payload;
       const ballot = promised ? `${promised.counter}.${promised.peer}` : 'nothing';

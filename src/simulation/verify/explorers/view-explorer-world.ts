@@ -1,4 +1,4 @@
-import { troupeOf } from './view-explorer-cast.ts';
+import { hasHost, troupeOf } from './view-explorer-cast.ts';
 import { checkStale, staleCells, ViewLog, type Fault } from './view-explorer-checks.ts';
 import type {
   Cast,
@@ -6,6 +6,7 @@ import type {
   NodeInput,
   ViewExploreOptions,
 } from './view-explorer-contract.ts';
+import { WITNESS } from './view-explorer-host.ts';
 import { decodeInput, encodeInput, LocalStates, type Local } from './view-explorer-locals.ts';
 import { MessageTable, type ExploredMessage } from './view-explorer-messages.ts';
 import { ExploredReplica } from './view-explorer-replica.ts';
@@ -14,7 +15,7 @@ import { detailOf } from './view-explorer-text.ts';
 import { ExploredWriter } from './view-explorer-writer.ts';
 
 /** The remaining external events, in this order, with four bits each in one number of a state. */
-const BUDGETS = ['restart', 'late', 'giveUp', 'twice', 'goodbye', 'suspect'] as const;
+const BUDGETS = ['restart', 'late', 'giveUp', 'twice', 'goodbye', 'suspect', 'miss'] as const;
 type Budget = (typeof BUDGETS)[number];
 const BUDGET_MAX = 15;
 
@@ -80,6 +81,7 @@ export class ViewWorld {
       duplicateCount,
       goodbyeCount,
       suspicionCount,
+      this.#options.scenario === 'host' ? 2 : 0,
     ];
     for (const [i, count] of counts.entries()) {
       if (count > BUDGET_MAX) throw new RangeError(`at most ${BUDGET_MAX} of anything`);
@@ -87,7 +89,7 @@ export class ViewWorld {
     }
     let first = [...this.#cast.map(({ index }) => index), budget, 0, this.#log.empty];
     const hasOpening = this.#options.scenario === 'juniors' && goodbyeCount > 0;
-    if (hasOpening) first = this.#afterOpening(first);
+    if (hasOpening || hasHost(this.#options.scenario)) first = this.#afterOpening(first);
     if (this.#options.hasWriter) {
       // The writer's state does not change before the first answer, so it can begin at once.
       first = this.after(first, plainMove(this.#cast.length - 1, encodeInput('write'))).next;
@@ -113,7 +115,9 @@ export class ViewWorld {
       moves.push({ node, input, isTwice, durableCount: null });
       const local = this.#local(state, node);
       // Whether writes become durable matters only for a peer that sends something and then crashes.
-      if (!mayRestart || local.state.isStalled || !this.#speaks(node)) return;
+      // The withdrawal of a host's record can also be lost with its goodbye.
+      const mayStall = mayRestart || input === encodeInput('miss');
+      if (!mayStall || local.state.isStalled || !this.#speaks(node)) return;
       const { writeCount } = this.locals.step(local, input);
       for (let durableCount = 0; durableCount < writeCount; durableCount++) {
         moves.push({ node, input, isTwice, durableCount });
@@ -127,21 +131,31 @@ export class ViewWorld {
       if (kind !== 'answer' && this.#left(state, 'twice') > 0) add(to, input, true);
     }
     for (const { index } of this.#cast) {
-      const { may, waiting, durable, isGone } = this.#local(state, index).state;
+      const { may, waiting, durable, isGone, incarnation } = this.#local(state, index).state;
       if (isGone) {
         if (this.#options.scenario !== 'heir') moves.push(plainMove(index, encodeInput('return')));
         continue;
       }
+      if (this.#cast[index]?.peer === WITNESS) {
+        moves.push(plainMove(index, encodeInput('release')));
+        continue;
+      }
+      if (index === 0 && incarnation === 1 && this.#left(state, 'miss') > 0) {
+        add(index, encodeInput('miss'));
+      }
       if (may.kept) add(index, encodeInput('kept'));
       // In the scenarios of the senior's half only the senior says goodbye, and the claim comes after that.
       const { scenario } = this.#options;
-      const isOfHalf = scenario === 'junior' || scenario === 'juniors';
+      const isOfHalf = scenario === 'junior' || scenario === 'juniors' || hasHost(scenario);
       const mayLeave = this.#left(state, 'goodbye') > 0;
       if (may.goodbye && mayLeave && (index === 0 || !isOfHalf)) add(index, encodeInput('goodbye'));
       const { goodbyeCount, suspicionCount = 0 } = this.#options;
-      const mayMeet = goodbyeCount + suspicionCount > 0 && (index === 0 || scenario !== 'juniors');
+      const mayMeet =
+        goodbyeCount + suspicionCount > 0 && (index === 0 || !isOfHalf || scenario === 'junior');
       if (mayMeet && scenario !== 'heir') this.#addMeetings(add, state, index);
-      if (this.#left(state, 'suspect') > 0) this.#addSuspicions(add, state, index);
+      // `junior` covers the suspicions of a first run.
+      const maySuspect = !hasHost(scenario) || (index === 0 && incarnation > 1);
+      if (maySuspect && this.#left(state, 'suspect') > 0) this.#addSuspicions(add, state, index);
       if (may.claim && !(isOfHalf && mayLeave)) add(index, encodeInput('claim'));
       if (may.retry) add(index, encodeInput('retry'));
       if (may.late && this.#left(state, 'late') > 0) add(index, encodeInput('late'));
@@ -157,7 +171,7 @@ export class ViewWorld {
 
   /**
    * The scenario `juniors` would be too large without a fixed start: the senior says goodbye to the last owner only,
-   * returns, and is confirmed by the other one.
+   * returns, and is confirmed by the other one. With a host, all peers have met.
    */
   #afterOpening(first: number[]): number[] {
     let state = first;
@@ -169,6 +183,14 @@ export class ViewWorld {
         step(this.#messages.get(id).to, encodeInput('deliver', id));
       }
     };
+    if (hasHost(this.#options.scenario)) {
+      step(0, encodeInput('meet', 1 + 16));
+      if (this.#options.scenario === 'witness') {
+        for (const peer of [1, 0]) step(2, encodeInput('meet', peer + 16));
+      }
+      deliverAll();
+      return state;
+    }
     step(0, encodeInput('meet', 2 + 16));
     deliverAll();
     step(0, encodeInput('goodbye'));
@@ -182,10 +204,12 @@ export class ViewWorld {
   /** Adds the opening of links to all live peers; only the incarnation at the other end matters. */
   #addMeetings(add: AddMove, state: readonly number[], node: number): void {
     const { met } = this.#local(state, node).state;
-    for (const { index, slot, claim } of this.#cast) {
+    for (const { index, peer, slot, claim } of this.#cast) {
       const { isGone, incarnation } = this.#local(state, index).state;
-      const isPeer = slot !== null || claim !== null; // Excludes the writer.
+      const isPeer = slot !== null || claim !== null || (peer === WITNESS && node === 0); // Excludes the writer.
       if (index === node || !isPeer || isGone || met.get(index) === incarnation) continue;
+      // To keep the states few, a host with a witness meets the other owner again only for a second goodbye.
+      if (slot && this.#options.scenario === 'witness' && this.#options.goodbyeCount < 2) continue;
       add(node, encodeInput('meet', index + 16 * incarnation));
     }
   }
