@@ -145,7 +145,7 @@ describe('a tab that is frozen', () => {
   long(it)('lets go of its store, and takes another one if somebody has it now', () =>
     withHiddenRing(2, async (tabs, browser) => {
       await put(tabs[0]!, 'greeting', 'hello');
-      const [frozen, other] = tabs;
+      const [other, frozen] = tabs; // The holder would be given to no other tab.
       const before = await runOf(frozen!);
       await freeze(frozen!);
 
