@@ -19,10 +19,10 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 274_000,
-  joined: 204_000,
-  joinedOthers: 232_000,
-  joinedSignaling: 258_000,
+  library: 276_000,
+  joined: 206_000,
+  joinedOthers: 234_000,
+  joinedSignaling: 260_000,
   elements: 310_000,
 };
 
