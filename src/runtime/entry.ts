@@ -296,7 +296,9 @@ export class Entry {
     // The folder of an always-on peer may have been rolled back, which only other members can tell.
     if (!hasPlace || profile?.role === 'always-on') return false;
     // A holder's store that cannot be read serves no cells. Its adoption reports the cause.
-    return hasMajority((await readHolder().catch(() => null)) ?? image);
+    return hasMajority((await readHolder().catch(() => null)) ?? image, {
+      isHost: profile?.role === 'host',
+    });
   }
 
   /** Finds a store of this browser whose peer has a place; none for a page that keeps nothing on disk. */

@@ -237,7 +237,7 @@ export class PageSession implements Session {
   async leave(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
     const { bootstrap, store, onTrace } = this.#options;
     bootstrap.setMember(false);
-    bootstrap.renounce?.();
+    if (keeps !== 'all') bootstrap.renounce?.();
     // Peers of this page alone could only hand over to each other: all of their stores stay.
     if (this.hosted.length > 0 && !this.#page.haveOthers) return this.end();
     await this.#drainAdopted(signal, keeps);

@@ -9,15 +9,17 @@ export function placeIn({ records }: Content): PeerPlace | null {
   return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
 }
 
-/** Whether the store has the data of most cells of every slot, so that its peer needs no other one. */
-export function hasMajority(content: Content): boolean {
+/**
+ * Whether the store has the data of most cells of every slot, so that its peer needs no other one. Half is enough for a
+ * host, whose next run continues with its stored confirmations.
+ */
+export function hasMajority(content: Content, { isHost = false } = {}): boolean {
   const terms = placeIn(content)?.terms;
   if (!terms) return false;
+  const neededCount = isHost ? Math.ceil(terms.degree / 2) : Math.floor(terms.degree / 2) + 1;
   const served = content.records
     .flatMap(({ table, key, value }) => (table === 'cells' ? (parseBlock(key, value) ?? []) : []))
     .filter(({ view }) => !view.isClosed)
-    .filter(
-      ({ cells }) => 2 * cells.filter(({ state }) => state === 'holding').length > terms.degree,
-    );
+    .filter(({ cells }) => cells.filter(({ state }) => state === 'holding').length >= neededCount);
   return served.length === terms.slotCount;
 }

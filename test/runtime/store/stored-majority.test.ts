@@ -32,16 +32,17 @@ describe('hasMajority', () => {
           ...rest,
           slot,
           view,
-          cells: word
-            .split('')
-            .map((letter, replica) => ({
-              replica,
-              state: letter === 'h' ? 'holding' : 'learning',
-            })),
+          cells: word.split('').map((letter, replica) => ({
+            replica,
+            state: letter === 'h' ? 'holding' : 'learning',
+          })),
         })),
       );
       const place = { table: 'meta', key: 'place', value: { position: 0, terms } } as const;
       expect(hasMajority({ records: [place, ...cells] })).to.equal(expected);
+      expect(hasMajority({ records: [place, ...cells] }, { isHost: true }), 'for a host').to.equal(
+        slots !== 'hhhh',
+      );
     });
   }
 });

@@ -8,13 +8,13 @@ import { long } from '../../support/scale.ts';
 type Lesson = {
   readonly tabs: readonly Tab[];
   readonly pupil: Tab;
-  /** Stops the pupil's processes, as a closed laptop does, or kills them. */
-  readonly vanish: (signal?: 'SIGKILL') => void;
+  /** Stops the pupil's processes, as a closed laptop does. */
+  readonly vanish: () => void;
 };
 
 const inLesson = (tabCount: number, test: (lesson: Lesson) => Promise<void>) => () =>
   withLab({ signaling: true }, async lab => {
-    const options = { ...withServer(lab), placement: 'auto' };
+    const options = withServer(lab);
     const [desk, laptop] = [await lab.launch(), await lab.launch()];
     const tabs: Tab[] = [];
     while (tabs.length < tabCount) tabs.push(await openPeer(desk, { ...options, role: 'host' }));
@@ -27,9 +27,9 @@ const inLesson = (tabCount: number, test: (lesson: Lesson) => Promise<void>) => 
     await put(pupil, 'page', 'one');
     const pids = await laptop.rendererPids();
     let stopped: number[] = [];
-    const vanish = (signal: NodeJS.Signals = 'SIGSTOP'): void => {
-      if (signal === 'SIGSTOP') stopped = pids;
-      for (const pid of pids) process.kill(pid, signal);
+    const vanish = (): void => {
+      stopped = pids;
+      for (const pid of pids) process.kill(pid, 'SIGSTOP');
     };
     try {
       await test({ tabs, pupil, vanish });
@@ -63,11 +63,11 @@ describe('a host whose pupil has just vanished', () => {
     );
   }
 
-  long(it)(
+  it(
     'goes on if her only tab reloads after it has missed the pupil',
     inLesson(1, async ({ tabs, vanish }) => {
       const tab = tabs[0]!;
-      vanish('SIGKILL');
+      vanish();
       await tab.waitFor(() => window.ring!.snapshot().suspected.length > 0, {
         what: 'the pupil is suspected',
       });

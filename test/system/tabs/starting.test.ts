@@ -16,12 +16,20 @@ async function openDialog(tab: Tab): Promise<() => Promise<void>> {
   return () => dialog.accept();
 }
 
-/** Resolves when the signaling server tells the tab to wait for a page with the data. */
-function untilHeldBack(tab: Tab): Promise<unknown> {
-  return tab.page.waitForResponse(
-    async response =>
-      response.url().endsWith('/rendezvous') && (await response.text()).includes('isHolderAway'),
-  );
+/** Makes the tab's next pages note the signaling server's answers in `lines`. */
+async function noteAnswers(tab: Tab): Promise<void> {
+  await tab.page.addInitScript(() => {
+    const { fetch } = window;
+    window.fetch = async (...given) => {
+      const response = await fetch(...given);
+      window.lines.push(await response.clone().text());
+      return response;
+    };
+  });
+}
+
+function untilAnswer(tab: Tab, word: string): Promise<unknown> {
+  return tab.waitFor(wanted => window.lines?.join().includes(wanted), { arg: word });
 }
 
 describe('the Back button', () => {
@@ -57,14 +65,18 @@ describe('a new device', () => {
           return window.ring.get('room');
         }, withServer(lab));
       const newDevice = async () => {
-        const tab = await browser.openTab(ringPath({ wait: '' }), await browser.newContext());
+        const tab = await browser.openTab(PLAIN, await browser.newContext());
+        await noteAnswers(tab);
+        await tab.page.goto(new URL(ringPath({ wait: '' }), lab.url).href);
         await tab.waitFor(() => 'Tabring' in window);
         return tab;
       };
       const [bob, cy] = [await newDevice(), await newDevice()];
 
       await ann.page.goto(new URL(PLAIN, lab.url).href);
-      const annReturns = untilHeldBack(bob).then(() => ann.page.goto(new URL(path, lab.url).href));
+      const annReturns = untilAnswer(bob, 'isHolderAway').then(() =>
+        ann.page.goto(new URL(path, lab.url).href),
+      );
       assert.equal((await Promise.all([join(bob), annReturns]))[0], 'booked');
 
       await untilCells(bob, 2_048);
@@ -76,22 +88,13 @@ describe('a new device', () => {
   it('is not kept waiting by a page that has forgotten the network, or had it only in memory', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {
       const tab = await openPeer(browser, withServer(lab));
-      const answers: string[] = [];
-      await tab.page.route('**/rendezvous', async route => {
-        const response = await route.fetch();
-        answers.push(await response.text());
-        await route.fulfill({ response });
-      });
+      await noteAnswers(tab);
       await tab.evaluate(() => window.Tabring.forget({ network: 'test' }));
       for (const store of ['memory', 'indexeddb']) {
-        const listed = tab.page.waitForResponse(response =>
-          /"register"/.test(response.request().postData() ?? ''),
-        );
         await tab.page.goto(new URL(ringPath({ ...withServer(lab), store }), lab.url).href);
-        await listed;
+        await untilAnswer(tab, 'registered');
+        assert.doesNotMatch(await tab.evaluate(() => window.lines.join()), /isHolderAway/);
       }
-      await tab.page.unrouteAll({ behavior: 'wait' });
-      assert.doesNotMatch(answers.join(), /isHolderAway/);
     }));
 
   it('founds no network beside a store that a paused tab of its browser has locked', () =>
