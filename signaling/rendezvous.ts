@@ -293,8 +293,9 @@ export class Rendezvous {
     this.#networkOf.delete(id);
     if (name === undefined || network === undefined) return;
     this.#remove(network, id);
-    if (network.holders.delete(id))
+    if (network.holders.delete(id)) {
       network.reservedUntil = now + RELOAD_GRACES * this.#config.graceMs;
+    }
     if (isOver(network, now)) this.#networks.delete(name);
   }
 

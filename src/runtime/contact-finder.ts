@@ -175,8 +175,9 @@ export class ContactFinder {
       const chosen = [...strangers.slice(start), ...strangers.slice(0, start)];
       const signal = AbortSignal.any([this.#options.ended, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
       const own = this.#options.own();
-      if (own)
+      if (own) {
         await this.contact(chosen.slice(0, CONTACTS_AT_ONCE), Promise.resolve(own), { signal });
+      }
     } catch {
       // Ended or timed out: the ring asks again as long as a peer is missing.
     } finally {

@@ -12,8 +12,9 @@ function createPage({ isVisible = true } = {}) {
   };
   const pause = (forMs: number): void => {
     nowMs += forMs;
-    for (const alarm of [...alarms])
+    for (const alarm of [...alarms]) {
       if (alarm.dueMs <= nowMs && alarms.delete(alarm)) alarm.callback();
+    }
   };
   const run = (forMs: number): void => {
     for (let ms = 0; ms < forMs; ms += 100) pause(100);

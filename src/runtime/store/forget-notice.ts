@@ -38,8 +38,9 @@ export async function announceForget(network: string): Promise<void> {
 export async function afterForget(network: string, signal: AbortSignal): Promise<void> {
   try {
     const locks = pageLocks();
-    if (locks)
+    if (locks) {
       await waitForLock(locks, forgetNameOf(network), { mode: 'shared', signal }, () => {});
+    }
   } catch {
     // Aborted, or the browser refuses locks: the join that follows reports either.
   }

@@ -97,7 +97,7 @@ describe('Rendezvous', () => {
   });
 
   it('replaces a founder that said goodbye at once', () => {
-    const { introduce, withdraw, advance } = create();
+    const { introduce, withdraw } = create();
     assert.equal(introduce('a', true).type, 'found');
     introduce('b', true);
     withdraw('a');

@@ -1,6 +1,5 @@
-import type { Environment } from '../../../index.ts';
+import type { Environment, IceServersOption } from '../../../index.ts';
 import { RunningClock } from '../../../kit/running-clock.ts';
-import type { IceServersOption } from '../../../index.ts';
 import { testHook } from '../../../kit/test-hook.ts';
 import { environmentOf } from '../../collections/remote/client-side.ts';
 import type { Dialer } from '../channels/channel.ts';
