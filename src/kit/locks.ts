@@ -1,1 +1,1 @@
-export { waitForLock } from '../runtime/page-locks.ts';
+export { beginLockWait, waitForLock } from '../runtime/page-locks.ts';

@@ -1,6 +1,7 @@
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
+import { afterWrites } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
@@ -116,6 +117,7 @@ export class Membership {
 
   add(listener: () => void, options: JoinOptions): void {
     clearTimeout(this.#timer);
+    this.#timer = undefined;
     this.#components.set(listener, options);
     this.update(listener, options);
     // A failed join is repeated, for all components that wait for it.
@@ -132,15 +134,22 @@ export class Membership {
     this.#applyLabel();
   }
 
-  /** Removes a component. The ring is closed unless another one comes soon. */
+  /** Removes a component. The ring is closed when its writes have paused, unless another component comes before. */
   remove(listener: () => void): void {
     if (!this.#components.delete(listener) || this.isUsed) return;
-    this.#timer = setTimeout(() => this.close(), CLOSE_AFTER_MS);
+    const closeIfUnused = (): void => {
+      if (this.#timer === timer) this.close();
+    };
+    const timer = (this.#timer = setTimeout(
+      () => afterWrites(this.state.ring ?? undefined, closeIfUnused),
+      CLOSE_AFTER_MS,
+    ));
   }
 
   /** Closes the ring, or cancels the join, without a delay. */
   close(): void {
     clearTimeout(this.#timer);
+    this.#timer = undefined;
     memberships.delete(this.#key);
     this.#components.clear();
     this.#joining?.abort();

@@ -1,6 +1,7 @@
 import { TabringError } from '../core/kernel/errors.ts';
 import { randomId } from '../core/kernel/identifier.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
+import { placeIn } from '../core/peer/records.ts';
 import type { AdoptedPeer } from './adoption/adopted-peer.ts';
 import type { Bootstrap, Contact } from './bootstrap/bootstrap.ts';
 import type { Clock } from './clock.ts';
@@ -16,7 +17,7 @@ import type { LazyImage, PeerStore, StoreImage } from './store/peer-store.ts';
 import { claimPlaced, isAnyPlaced, type LockedStoreClaim } from './store/store-claims.ts';
 import { openStore } from './open-store.ts';
 import { pause, unlessAborted } from './wait.ts';
-import { hasMajority, placeIn } from './store/stored-majority.ts';
+import { hasMajority } from './store/stored-majority.ts';
 import { NoRoute } from './bootstrap/no-route.ts';
 
 /** Pause between two attempts to join. */

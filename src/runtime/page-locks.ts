@@ -39,12 +39,7 @@ export async function waitForLock<T>(
   options: LockOptions,
   work: (lock: Lock | null) => T,
 ): Promise<Awaited<T>> {
-  let isWaiting = true;
-  const endWait = (): void => {
-    if (isWaiting && --waitingCount === 0) cancelCheck();
-    isWaiting = false;
-  };
-  if (waitingCount++ === 0) scheduleCheck(locks);
+  const endWait = beginLockWait(locks);
   try {
     return await locks.request(name, options, lock => {
       endWait();
@@ -53,6 +48,16 @@ export async function waitForLock<T>(
   } finally {
     endWait();
   }
+}
+
+/** Restarts queues without a holder, also those in which a worker waits, until the returned function is called. */
+export function beginLockWait(locks: LockManager): () => void {
+  let isWaiting = true;
+  if (waitingCount++ === 0) scheduleCheck(locks);
+  return () => {
+    if (isWaiting && --waitingCount === 0) cancelCheck();
+    isWaiting = false;
+  };
 }
 
 function scheduleCheck(locks: LockManager): void {

@@ -53,6 +53,20 @@ describe('the end of a ring in a page', function () {
     });
   }
 
+  it("waits for a removed component's loop of reads and writes", async () => {
+    const options: JoinOptions = { network: crypto.randomUUID(), store: 'memory' };
+    const { promise: joined, resolve: listener } = Promise.withResolvers<void>();
+    const membership = enter(keyOf(options), options, listener);
+    await joined;
+    const ring = membership.state.ring!;
+    membership.remove(listener);
+    // For longer than the second for which an idle ring stays.
+    for (const untilMs = performance.now() + 2_500; performance.now() < untilMs;) {
+      await ring.put('count', ((await ring.get<number>('count')) ?? 0) + 1);
+    }
+    await until(() => ring.status === 'left');
+  });
+
   it('is not caused by a new label, which takes effect', async () => {
     const options: JoinOptions = { network: crypto.randomUUID(), store: 'memory', label: 'old' };
     const { promise: joined, resolve: listener } = Promise.withResolvers<void>();

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { PropertyValues } from 'lit';
 import { ProblemEvent, StatusChangeEvent } from '../../src/api/events.ts';
 import type { JoinOptions } from '../../src/api/options.ts';
 import type { Tabring } from '../../src/api/tabring.ts';
@@ -201,10 +202,12 @@ describe('<tab-ring>', () => {
 
   it('waits for late options without an error while it is deferred', async () => {
     const element = page.add(make({ defer: '' }));
+    const view = element.appendChild(new RingView());
     const { ready } = element;
     await frames();
     await update(element, { network: 'demo' });
     await frames();
+    expect(view.shadowRoot!.textContent).to.include('No ring').and.not.include('Joining');
     expect([joins.asked, all(element, '[role=alert]')]).to.deep.equal([[], []]);
     element.secret = 'late';
     element.removeAttribute('defer');
@@ -288,6 +291,31 @@ describe('<tab-ring>', () => {
     await element.updateComplete;
     expect(all(element, '[role=alert]')).to.deep.equal([]);
     expect(element.ring).not.to.equal(undefined);
+  });
+
+  it('keeps the focus on its button when the next attempt fails too', async () => {
+    joins.failure = new TabringError('signaling-unreachable', 'No answer');
+    const element = page.add(make());
+    await tabringErrorOf(element.ready);
+    await element.updateComplete;
+    one(element, 'button').focus();
+    one(element, 'button').click();
+    await tabringErrorOf(element.ready);
+    await element.updateComplete;
+    expect(element.shadowRoot!.activeElement).to.equal(one(element, 'button'));
+  });
+
+  it('joins again when a subclass says that a change needs it', async () => {
+    class Relabelled extends TabRing {
+      protected override hasNewOptions(changed: PropertyValues): boolean {
+        return changed.has('label') || super.hasNewOptions(changed);
+      }
+    }
+    customElements.define('relabelled-ring', Relabelled);
+    const element = Object.assign(new Relabelled(), { network: 'demo', joinRing: make().joinRing });
+    const first = await page.add(element).ready;
+    element.label = 'Till';
+    expect(await element.ready).not.to.equal(first);
   });
 
   it('says so when it has no network, and joins as soon as it has one', async () => {

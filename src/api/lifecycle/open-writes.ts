@@ -17,11 +17,21 @@ export interface OpenWrites {
   readonly ends: Set<Promise<void>>;
   /** Whether the page asks before it unloads. */
   asks(): boolean;
+  /** Counts the same writes, as a ring does for its gateway. */
+  readonly parent?: OpenWrites | undefined;
+  /** When the latest write ended, by `performance.now`. */
+  endedMs?: number;
 }
 
 /** Makes `owner`, such as a ring or a client, count its writes. */
 export function setWrites(owner: object, writes: OpenWrites): void {
   Object.defineProperty(owner, WRITES, { value: writes });
+}
+
+/** Makes `owner` count its writes, and `parent` too. The page asks for them only if both want that. */
+export function countWrites(owner: object, parent: object | undefined, asks = true): void {
+  const outer = writesOf(parent);
+  setWrites(owner, { ends: new Set(), asks: () => asks && (outer?.asks() ?? true), parent: outer });
 }
 
 /** Undefined for an owner that counts none, such as an application's own `PartitionStore`. */
@@ -40,9 +50,12 @@ export function beginWrite(owner: object | undefined, isDue?: () => boolean): ()
   const release = writes?.asks() ? guardUnload(isDue) : undefined;
   let end = (): void => {};
   const ended = new Promise<void>(resolve => (end = resolve));
-  writes?.ends.add(ended);
+  for (let each = writes; each; each = each.parent) each.ends.add(ended);
   return () => {
-    writes?.ends.delete(ended);
+    for (let each = writes; each; each = each.parent) {
+      each.ends.delete(ended);
+      each.endedMs = performance.now();
+    }
     release?.();
     end();
   };

@@ -21,7 +21,7 @@ import {
 } from '../replication/views/slot-records.ts';
 import type { View } from '../replication/views/view.ts';
 import { readTransactions } from '../transaction/transaction-records.ts';
-import { parsePlace, PLACE_KEY } from './place.ts';
+import { parsePlace, PLACE_KEY, type PeerPlace } from './place.ts';
 
 /** The contents of a peer's store when it is opened. */
 export type StoredContent = {
@@ -55,8 +55,7 @@ export function readRecords(content: StoredContent) {
 
 /** The same with pauses. It also fills the table of the items, which takes most of the time. */
 export function* readInSteps(content: StoredContent): Generator<void, StoredRecords> {
-  const place = content.records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY);
-  const terms = parsePlace(place?.value)?.terms;
+  const terms = placeIn(content)?.terms;
   const table = terms ? new ItemTable(new Placement(terms)) : null;
   const items: HeldItem[] = [];
   const others: StoredContent['records'][number][] = [];
@@ -156,4 +155,9 @@ function damageOf(lost: readonly { table: string; key: string | null }[]) {
     }
   }
   return { damagedKeys, damagedSlots, isAllDamaged };
+}
+
+/** The place on a ring to which the peer of a store can return; null if it has none. */
+export function placeIn({ records }: Pick<StoredContent, 'records'>): PeerPlace | null {
+  return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
 }

@@ -20,7 +20,7 @@ const WORDS: Readonly<Record<Exclude<RingStatus, 'joined' | 'alone'>, Words>> = 
 /** The text while there is no peer yet, by the state of the enclosing `<tab-ring>`. */
 const WORDS_BEFORE: Readonly<Record<JoinState | 'none', Words>> = {
   none: { head: 'No ring', text: 'Put this element inside a <tab-ring>' },
-  idle: WORDS.joining,
+  idle: { head: 'No ring', text: 'This tab has not begun to join' },
   joining: WORDS.joining,
   joined: WORDS.joining,
   failed: { head: 'Not joined', text: 'This tab could not join the ring' },

@@ -1,4 +1,4 @@
-import { LitElement } from 'lit';
+import { LitElement, type PropertyValues } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
@@ -71,6 +71,11 @@ export abstract class JoinOptionsElement extends LitElement {
 
   /** If false, the page does not ask before it unloads with unsaved writes. The attribute is `true` or `false`. */
   @property(attribute('confirm-close', TRUE_OR_FALSE)) confirmClose?: boolean;
+
+  /** Whether these changes need a new join although the options are equal. A subclass can override it. */
+  protected hasNewOptions(_changed: PropertyValues): boolean {
+    return false;
+  }
 
   /** The options that are set. Throws `invalid-argument` for text that cannot be read; `join` checks the values. */
   protected joinOptions(): JoinOptions {

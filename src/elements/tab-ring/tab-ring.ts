@@ -29,7 +29,7 @@ const joinRing = (options: JoinOptions): Promise<Tabring> => Tabring.join(option
 
 /**
  * Holds one peer: joins the ring when it is inserted into a document, and provides the peer to the elements inside it.
- * The ring is closed a second after the element is removed, unless an element with equal options takes it over. Its
+ * The ring is closed a second after the element's removal and its last write, unless an element with equal options takes it over. Its
  * attributes and properties are the options of `Tabring.join`; when their content changes, it closes the old ring and
  * joins the new one.
  *
@@ -63,6 +63,8 @@ export class TabRing extends JoinOptionsElement {
   #membership: Membership | null = null;
   /** Stands for the options in effect; null while the element is outside a document. */
   #key: string | null = null;
+  /** Whether the button had the focus when it started the current attempt. */
+  #hadFocus = false;
 
   /** The peer, once it has joined; undefined before, and after it has left or failed. */
   get ring(): Tabring | undefined {
@@ -104,7 +106,9 @@ export class TabRing extends JoinOptionsElement {
     if (!this.isConnected) return;
     const hasNewRole = changed.has('ringRole');
     const hasNewTimeout = changed.has('timeoutMs') && this.#standing.mode === 'failed';
-    if (hasNewTimeout || (hasNewRole && !this.ring)) return this.retry();
+    if (hasNewTimeout || (hasNewRole && !this.ring) || this.hasNewOptions(changed)) {
+      return this.retry();
+    }
     if (changed.size > 0 || this.#key === null) this.#follow();
     if (hasNewRole) this.ring?.setRole(this.ringRole || 'auto');
   }
@@ -121,15 +125,29 @@ export class TabRing extends JoinOptionsElement {
     const { title, advice } = describeError(error);
     return html`<div class="error" part="error" role="alert">
       <div><strong>${title}</strong><span>${advice}</span><small>${error.message}</small></div>
-      ${isFailed ? html`<button part="retry" type="button" @click=${this.retry}>Try again</button>` : nothing}
+      ${isFailed ? html`<button part="retry" type="button" @click=${this.#onRetryClick}>Try again</button>` : nothing}
     </div>`;
+  }
+
+  #onRetryClick(): void {
+    this.#hadFocus = this.shadowRoot?.activeElement !== null;
+    this.retry();
+  }
+
+  /** The button is gone during an attempt. If that fails too, it gets the focus back, unless the user has moved on. */
+  protected override updated(): void {
+    if (!this.#hadFocus || this.#standing.mode === 'joining') return;
+    this.#hadFocus = false;
+    const { activeElement, body } = this.ownerDocument;
+    if (activeElement === body) this.renderRoot.querySelector('button')?.focus();
   }
 
   #become(standing: Standing): void {
     this.#standing = standing;
     this.#provider.setValue(this.ring);
     const isWaiting = standing.mode === 'joining' && standing.obstacle?.code === 'always-on-away';
-    this.#joinState.setValue(isWaiting ? 'waiting' : standing.mode);
+    const mode = this.#key === 'deferred' ? 'idle' : standing.mode;
+    this.#joinState.setValue(isWaiting ? 'waiting' : mode);
     this.requestUpdate();
   }
 

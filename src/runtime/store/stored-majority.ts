@@ -1,13 +1,8 @@
-import { parsePlace, PLACE_KEY, type PeerPlace } from '../../core/peer/place.ts';
+import { placeIn } from '../../core/peer/records.ts';
 import { parseBlock } from '../../core/replication/views/slot-records.ts';
 import type { StoreImage } from './peer-store.ts';
 
 type Content = Pick<StoreImage, 'records'>;
-
-/** The place on a ring to which the store's peer can return; null if it has none. */
-export function placeIn({ records }: Content): PeerPlace | null {
-  return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
-}
 
 /**
  * Whether the store has the data of most cells of every slot, so that its peer needs no other one. Half is enough for a

@@ -5,7 +5,7 @@ import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
-import { beginWrite, setWrites, trackWrite, writesOf } from '../../kit/writes.ts';
+import { beginWrite, countWrites, trackWrite } from '../../kit/writes.ts';
 import { addFile } from './add.ts';
 import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments.ts';
 import type { Disk } from './disk/disk.ts';
@@ -52,8 +52,7 @@ export class TabFiles extends Resource implements api.Files {
     this.copies = copies;
     this.#parts = parts;
     this.#release = release;
-    const writes = writesOf(parts.ring);
-    if (writes) setWrites(this, { ends: writes.ends, asks: () => parts.asks });
+    countWrites(this, parts.ring, parts.asks);
     const stop = onAbort(parts.signal, () => void this.close());
     onAbort(this.#closing.signal, stop);
   }

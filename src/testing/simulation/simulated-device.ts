@@ -64,11 +64,12 @@ export class Device implements SimulatedDevice {
     const { signal: _signal, ...lasting } = options;
     this.#options = lasting;
     const dial = async (): Promise<Channel> => this.#dial(address, environment);
-    return openClient(options, {
+    // The real page around a simulation must not ask for simulated writes.
+    const unguarded = { ...options, confirmClose: false };
+    return openClient(unguarded, {
       network,
       version,
       address: () => address,
-      writes: { ends: new Set(), asks: () => false },
       environment,
       dialer: async () => ({ dial, close: () => {} }),
       identity: device => this.#identity(JSON.stringify([network, device]), environment),

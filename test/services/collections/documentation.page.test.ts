@@ -46,7 +46,7 @@ async function run(code: string, modules: Readonly<Record<string, object>>): Pro
   return lines;
 }
 
-const inMemory = { join: async () => Object.assign(new MemoryStore(), { leave: async () => {} }) };
+const inMemory = { join: async () => Object.assign(new MemoryStore(), { close: async () => {} }) };
 
 describe('the documentation of collections', () => {
   for (const [name, rings] of [

@@ -5,7 +5,7 @@ import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
-import { setWrites, trackWrite, type OpenWrites } from '../../../kit/writes.ts';
+import { countWrites, trackWrite, writesEnded, writesOf } from '../../../kit/writes.ts';
 import type { PendingAction } from '../../collections/index.ts';
 import {
   isSameValue,
@@ -23,7 +23,7 @@ import type { Answer, Call } from '../protocol/frames.ts';
 import { VISITOR, type User } from '../protocol/levels.ts';
 import { checkCrypto, hashOf, rawKey } from '../protocol/proof.ts';
 import { FilesOnDemand, type ClientFiles } from './client-files.ts';
-import { Connection, type ClientStatus } from './connection.ts';
+import { Connection, TIMEOUT_MS, type ClientStatus } from './connection.ts';
 import { errorOf } from './handshake.ts';
 import { givenIdentity, storedIdentity, type Identity } from './identity.ts';
 import { sendLastEdits } from './last-edits.ts';
@@ -59,8 +59,8 @@ export interface ForgetOptions extends WaitOptions {
 export interface ClientParts {
   readonly network: string;
   readonly version: number;
-  /** Where it counts its writes, if not by itself: a client in the page of its gateway uses those of the ring. */
-  readonly writes?: OpenWrites | undefined;
+  /** For a client in the page of its gateway. `owner` counts the client's writes too, and `closed` ends the wait for them. */
+  readonly gateway?: { readonly owner: object; readonly closed: AbortSignal } | undefined;
   readonly environment: Environment;
   address(): string;
   dialer(onError: (error: unknown) => void): Promise<Dialer>;
@@ -97,10 +97,7 @@ export async function openClient(options: DeviceOptions, parts: ClientParts): Pr
       environment,
     );
     const client = new Client(parts, connection, identity, id);
-    setWrites(client, {
-      ends: parts.writes?.ends ?? new Set(),
-      asks: () => confirmClose && (parts.writes?.asks() ?? true),
-    });
+    countWrites(client, parts.gateway?.owner, confirmClose);
     // `status` and `error` tell the outcome.
     const first = () =>
       withTimeout(environment, { signal, timeoutMs: FIRST_WAIT_MS }, AccessError, () =>
@@ -135,7 +132,9 @@ export class Client extends Resource {
   #told: { status: ClientStatus; message: string | undefined; isOutdated: boolean };
   #user: User;
   #remembered: Promise<void> | undefined;
+  /** The result of `close`, which begins with the wait for the last writes. */
   #closing: Closing | undefined;
+  #stopped: Closing | undefined;
 
   /** Use `connect` to create a client. */
   constructor(parts: ClientParts, connection: Connection, identity: Identity, device: string) {
@@ -169,7 +168,7 @@ export class Client extends Resource {
     connection.listeners.add(() => this.#onChange());
     const stops = [
       parts.onDue?.(() => connection.hurry()),
-      identity.onForgotten?.(() => void this.close()),
+      identity.onForgotten?.(() => void this.#stop()),
     ];
     this.#stops.push(...stops.filter(stop => stop !== undefined));
     for (const name of ['AccessError', 'Refusal']) revivers.set(name, errorOf);
@@ -260,20 +259,22 @@ export class Client extends Resource {
         const text = `nothing was deleted, because edits of the outbox are not committed (${unsent.length})`;
         throw new AccessError('unsent', text);
       }
-      await this.close();
+      await this.#stop();
       await this.#identity.forget();
       return unsent;
     });
   }
 
-  /** Ends the link. Saved actions stay in the outbox. */
+  /** Lets the writes that were already called finish, within ten seconds, and ends the link. Saved actions stay in the outbox. */
   close(): Closing {
-    if (this.#closing) return this.#closing;
-    this.#closing = closing(
+    const writes = writesOf(this);
+    if (this.#stopped || !writes?.ends.size) return this.#stop();
+    const wait = { signal: this.#parts.gateway?.closed, timeoutMs: TIMEOUT_MS };
+    const stop = (): Closing => this.#stop(); // Writes that are late reject with `aborted`.
+    this.#closing ??= closing(
       this.environment,
-      Promise.all([this.#remembered, ...this.#stops.splice(0).map(stop => stop())]),
+      withTimeout(this.environment, wait, AccessError, () => writesEnded(writes)).then(stop, stop),
     );
-    this.#connection.close();
     return this.#closing;
   }
 
@@ -285,6 +286,16 @@ export class Client extends Resource {
   /** Rejects with `unsupported`: define an action instead. */
   async transaction(): Promise<never> {
     throw unsupported('transactions');
+  }
+
+  #stop(): Closing {
+    if (this.#stopped) return this.#stopped;
+    this.#stopped = closing(
+      this.environment,
+      Promise.all([this.#remembered, ...this.#stops.splice(0).map(stop => stop())]),
+    );
+    this.#connection.close();
+    return this.#stopped;
   }
 
   /** For a call that can take rights from this user, which the pending edits may need. They get `share` of the time. */
@@ -351,7 +362,7 @@ export class Client extends Resource {
         const tell = (): void =>
           void (connection.signal.aborted || onChange(connection.status === 'online'));
         // Later, because the engine is not complete yet.
-        if (this.#closing) inMicrotask(() => void onClose());
+        if (this.#stopped) inMicrotask(() => void onClose());
         else this.#stops.push(connection.listeners.add(tell), onClose);
       },
     };

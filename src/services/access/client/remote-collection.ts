@@ -1,7 +1,7 @@
 import type { Value } from '../../../index.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
-import { trackWrite } from '../../../kit/writes.ts';
+import { beginWrite, trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
 import {
   hasFunction,
@@ -118,7 +118,7 @@ export class RemoteCollection implements Backend {
     }
     const { environment, signal: closed } = this.#connection;
     const { signal: given, timeoutMs } = checks.wait(options);
-    return withSignals([given, closed], either =>
+    const written = withSignals([given, closed], either =>
       withTimeout(environment, { signal: either, timeoutMs }, AccessError, async signal => {
         const intent = step.then(prepared => rowIntent(this.#context, call, prepared));
         intent.catch(() => {}); // The outbox reports it in its turn.
@@ -134,6 +134,23 @@ export class RemoteCollection implements Backend {
         return (result === undefined ? await this.#get(id, signal) : result) ?? known;
       }),
     );
+    return written.finally(this.#delayClose());
+  }
+
+  /**
+   * A saved write is safe, so the page does not ask for it. But its caller waits for the commit, which `close` would
+   * report as `aborted`. So `close` waits unless the client is offline, until the returned function is called.
+   */
+  #delayClose(): () => void {
+    const connection = this.#connection;
+    const end = beginWrite(this.#context.store, () => false);
+    const endIfOffline = (): void => void (connection.status === 'offline' && end());
+    const stop = connection.listeners.add(endIfOffline);
+    endIfOffline();
+    return () => {
+      stop();
+      end();
+    };
   }
 
   #ask(call: Call, query: QueryOptions, options: StoreCallOptions): Promise<Answer> {

@@ -5,7 +5,7 @@ import { Listeners } from '../../../kit/listeners.ts';
 import { simulatedStorage } from '../../../kit/simulated-storage.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withSignals, withTimeout, type Wait, type WaitOptions } from '../../../kit/waiting.ts';
-import { trackWrite, writesOf } from '../../../kit/writes.ts';
+import { countWrites, trackWrite } from '../../../kit/writes.ts';
 import { MemoryRecords } from '../../collections/remote/client-side.ts';
 import { isTransient } from '../../collections/remote/gateway-side.ts';
 import type { Acceptor, Channel } from '../channels/channel.ts';
@@ -90,14 +90,15 @@ export class Gateway extends Resource {
       ...sharedRows(ring),
     };
     this.#listeners = new Listeners(reporter);
+    countWrites(this, ring);
     this.people = new People(
       (call, options) => this.#call(options, wait => registry.run(call, null, wait)),
-      ring,
+      this,
     );
     this.groups = new Groups((call, options) => {
       const nonce = randomHex(ring.environment, 16);
       return this.#call(options, wait => groups.run(call, { device: null, nonce }, wait));
-    }, ring);
+    }, this);
     const check = (): void => void this.#check();
     this.#stops = [
       ring.observe(ROOT_KEY, check),
@@ -130,7 +131,7 @@ export class Gateway extends Resource {
   ): Promise<{ readonly address: string; readonly isNew: boolean }> {
     reportOutsideWrite('gateway.create');
     return trackWrite(
-      this.#services.ring,
+      this,
       this.#call(options, async wait => {
         const created = await this.#services.authority.create(wait);
         await this.#check();
@@ -153,7 +154,7 @@ export class Gateway extends Resource {
   ): Promise<{ readonly address: string }> {
     reportOutsideWrite('gateway.resume');
     return trackWrite(
-      this.#services.ring,
+      this,
       this.#call(options, async wait => {
         checks.optional('boolean', { newAddress: options.newAddress });
         const address = await this.#services.authority.resume(options.newAddress ?? false, wait);
@@ -185,7 +186,7 @@ export class Gateway extends Resource {
           version,
           address: () => this.#address ?? '',
           environment: ring.environment,
-          writes: writesOf(ring),
+          gateway: { owner: this, closed: this.#lifetime.signal },
           dialer: async () => ({ dial, close: () => {} }),
           identity:
             ring.storagePrefix === null ? device => memoryIdentity(ring, device) : undefined,

@@ -1,3 +1,4 @@
+import { beginLockWait } from '../../../kit/locks.ts';
 import type { Answer, Request } from './blob-worker.ts';
 import { isNamed } from './disk-errors.ts';
 import { WORKER_SOURCE } from './worker-source.ts';
@@ -84,12 +85,14 @@ export class BlobStore {
   }
 
   #call<Result>(request: Request, transfer: Transferable[] = []): Promise<Result> {
-    return new Promise((resolve, reject) => {
+    const answer = new Promise<Result>((resolve, reject) => {
       if (this.#failure) throw this.#failure;
       const id = ++this.#lastId;
       this.#waiting.set(id, { resolve, reject });
       this.#worker.postMessage({ ...request, id }, transfer);
     });
+    // The worker waits for the blob's lock, which the back/forward cache can leave without a holder.
+    return answer.finally(beginLockWait(navigator.locks));
   }
 }
 

@@ -1,6 +1,7 @@
 import { Handle } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import type { WaitOptions } from '../../../../kit/waiting.ts';
+import { trackWrite } from '../../../../kit/writes.ts';
 import { checks } from '../../model/errors.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../../support/environment.ts';
 import { checkStore, leftSignal, type PartitionStore } from '../../support/store.ts';
@@ -97,9 +98,10 @@ export class Outbox extends Handle {
    * rejected action has this id.
    */
   retry(id: string, options: WaitOptions = {}): Promise<void> {
-    return this.#call(options, (engine, signal) =>
+    const saved = this.#call(options, (engine, signal) =>
       engine.retry(checks.type('the id of an action', id, 'string'), signal),
     );
+    return trackWrite(this.#store, saved);
   }
 
   /**
@@ -107,7 +109,10 @@ export class Outbox extends Handle {
    * `cancelled`. Resolves to true if it will never commit. False means that its commit had been sent, and may succeed.
    */
   cancel(id: string, options: WaitOptions = {}): Promise<boolean> {
-    return this.#call(options, engine => engine.cancel(id));
+    return trackWrite(
+      this.#store,
+      this.#call(options, engine => engine.cancel(id)),
+    );
   }
 
   /**
