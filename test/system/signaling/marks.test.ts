@@ -73,6 +73,8 @@ describe('the mark of a network with an always-on peer', () => {
           const answer = await page.ask('register', claim);
           assert.deepEqual(answer, { protocol: 1, type: 'registered', isListed: true });
         }
+        // The page forgets the network, because a new device would otherwise wait for its data.
+        page.send({ type: 'LEAVE' });
         await page.ask('withdraw');
         await assertUnmarked(server);
       }));
