@@ -70,7 +70,7 @@ describe('the simulator’s command', () => {
       ['--explore-commit-orders one --leads 4', /--leads must be an integer from 0 to 3/],
       [
         '--explore-views dance',
-        /--explore-views must be one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, heir, got "dance"/,
+        /--explore-views must be one of same, different, newcomer, owner, one, pair, guest, trio, junior, juniors, heir, host, witness, got "dance"/,
       ],
       ['--explore-views same --degree 6', /--degree must be an integer from 2 to 5, got "6"/],
       ['--explore-views same --late 3', /--late must be an integer from 0 to 2, got "3"/],

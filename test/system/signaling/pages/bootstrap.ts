@@ -59,7 +59,13 @@ export class BootstrapLab {
   async introduce(holdsStore = false): Promise<Role> {
     this.#stop = new AbortController();
     const { signal } = this.#stop;
-    const introduction = await coded(this.#opened.introduce({ holdsStore, signal }));
+    let introduction = await coded(this.#opened.introduce({ holdsStore, signal }));
+    // A page with the data has just gone. A new device asks again until the server stops expecting it.
+    while (introduction.role === 'waiter') {
+      const { waitMs } = introduction;
+      await new Promise(resolve => setTimeout(resolve, waitMs));
+      introduction = await coded(this.#opened.introduce({ holdsStore, signal }));
+    }
     this.#contacts = introduction.role === 'joiner' ? introduction.contacts : [];
     return { role: introduction.role, labels: this.#contacts.map(({ label }) => label) };
   }
