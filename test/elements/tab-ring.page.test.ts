@@ -5,9 +5,9 @@ import type { JoinOptions } from '../../src/api/options.ts';
 import type { Tabring } from '../../src/api/tabring.ts';
 import {
   RingView,
+  TabRing,
   type RingErrorEvent,
   type RingReadyEvent,
-  type TabRing,
 } from '../../src/elements/index.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { expectCode, tabringErrorOf } from '../support/errors.ts';
