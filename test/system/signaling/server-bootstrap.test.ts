@@ -33,6 +33,9 @@ describe('ServerBootstrap', () => {
       await b!.setMember(false);
       assert.equal((await third).role, 'founder');
       await c!.tab.close();
+      const isEarly = await isSettled(introductions[0], 500);
+      assert.equal(isEarly, false, 'the page that gave up is still connected, and has the data');
+      await b!.tab.close();
       assert.equal((await introductions[0]).role, 'founder');
     }));
 
