@@ -218,7 +218,12 @@ export class ReplicaKeeper {
     this.quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.quorums);
     this.partitions = new PartitionReader(this.parts, this.quorums, this.register);
-    this.holderReads = new HolderReads(this.parts, this.register, this.partitions);
+    this.holderReads = new HolderReads(
+      this.parts,
+      this.register,
+      this.partitions,
+      () => this.upkeep,
+    );
     this.tentativeReads = new TentativeReads(this.parts, this.holderReads, () => {
       const holder = this.parts.holder();
       return holder !== null && placing?.roster.cardOf(holder)?.traits.hasStandby === true;

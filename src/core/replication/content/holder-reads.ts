@@ -1,3 +1,4 @@
+import type { Late } from '../../kernel/late.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import type { From } from '../../routing/router.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -45,8 +46,15 @@ export class HolderReads {
   readonly #parts: ReplicaParts;
   readonly #register: RegisterClient;
   readonly #partitions: PartitionReader;
+  readonly #upkeep: () => Pick<Late<object>, 'value' | 'run'>;
 
-  constructor(parts: ReplicaParts, register: RegisterClient, partitions: PartitionReader) {
+  constructor(
+    parts: ReplicaParts,
+    register: RegisterClient,
+    partitions: PartitionReader,
+    upkeep: () => Pick<Late<object>, 'value' | 'run'>,
+  ) {
+    this.#upkeep = upkeep;
     this.#parts = parts;
     this.#register = register;
     this.#partitions = partitions;
@@ -55,7 +63,7 @@ export class HolderReads {
   /** See `RegisterClient.getLocal`. */
   getLocal(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
     const [reading, end] = begin(timeoutMs, onResult, out, (leftMs, onOwn) =>
-      this.#register.getLocal(key, leftMs, onOwn, out),
+      this.#getOwn(key, leftMs, onOwn, out),
     );
     const request = { type: 'holder.read', key, willConfirm: false } as const;
     this.#ask(reading, request, out, reply => {
@@ -103,7 +111,7 @@ export class HolderReads {
     out: ReplicaOut,
   ): void {
     const [reading, end] = begin(timeoutMs, onResult, out, (leftMs, onOwn) =>
-      this.#partitions.readRange(query, leftMs, onOwn, out),
+      this.#readOwnRange(query, leftMs, onOwn, out),
     );
     const ask: AskRange = (request, onReply) => this.#ask(reading, request, out, onReply);
     readInPortions(query, ask, found => {
@@ -126,7 +134,7 @@ export class HolderReads {
       const { value, version, base, unknown } = result;
       reply({ value, version, base, ...(unknown && { unknown }) });
     };
-    this.#register.getLocal(key, timeoutMs, onResult, out);
+    this.#getOwn(key, timeoutMs, onResult, out);
   }
 
   onReadRange(read: HolderReadRange, from: From, out: ReplicaOut): void {
@@ -138,8 +146,41 @@ export class HolderReads {
     const query = { partition, range, isReverse, countMax, isLocal: true } as const;
     if (!read.willConfirm) {
       const onResult = (result: RangeResult): void => reply(result.type === 'rows' ? result : null);
-      this.#partitions.readRange(query, timeoutMs, onResult, out);
+      this.#readOwnRange(query, timeoutMs, onResult, out);
     } else if (!readCopiedRange(this.#parts, query, reply)) reply(null);
+  }
+
+  #getOwn(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
+    this.#withStandby(onResult, end => this.#register.getLocal(key, timeoutMs, end, out));
+  }
+
+  #readOwnRange(
+    query: RangeQuery,
+    timeoutMs: number,
+    onResult: (result: RangeResult) => void,
+    out: ReplicaOut,
+  ): void {
+    this.#withStandby(onResult, end => this.#partitions.readRange(query, timeoutMs, end, out));
+  }
+
+  /**
+   * The code of standby copies loads just after `join`, so a page's first read finds no copy and asks the owners. They
+   * may all be away, so the read is repeated when that code arrives. The first result counts.
+   */
+  #withStandby<Result>(
+    onResult: (result: Result) => void,
+    read: (end: (result: Result) => void) => void,
+  ): void {
+    const upkeep = this.#upkeep();
+    if (upkeep.value) return read(onResult);
+    let isDone = false;
+    const end = (result: Result): void => {
+      if (isDone) return;
+      isDone = true;
+      onResult(result);
+    };
+    read(end);
+    if (!isDone) upkeep.run(() => void (isDone || read(end)));
   }
 
   #lineageOf(key: string): Lineage | undefined {
