@@ -583,6 +583,7 @@ export class ReplicaKeeper {
       const isNeeded = !known || known.cells.size > 0 || known.retained !== null;
       if (!isNeeded && !this.#mover.isCopying(slot)) strange.push(slot);
     }
-    this.#stored.empty(strange, out);
+    // A standby copy can be made only with a majority. Until then, these items are all that local reads have.
+    if (!this.standby?.isAwaited(out.now)) this.#stored.empty(strange, out);
   }
 }

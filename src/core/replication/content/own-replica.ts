@@ -27,6 +27,20 @@ export function wholeCopyOf(
   return table ? { items: table.items, collected: table.floorOf(slot) } : null;
 }
 
+/**
+ * The items that this peer still has of a slot whose replica it has lost. They may be very old, so they count only while
+ * no owner is in reach.
+ */
+export function formerCopyOf(parts: ReplicaParts, slot: number): ReturnType<typeof wholeCopyOf> {
+  const known = parts.slots.get(slot);
+  if (!known || parts.items.countIn(slot) === 0) return null;
+  const isAway = (owner: PeerId): boolean =>
+    owner === parts.ring.self.peer || parts.post.isGone(owner);
+  return known.view.owners.every(isAway)
+    ? { items: parts.items, collected: known.collected }
+    : null;
+}
+
 /** The owner that sends the data of a read: this peer or its holder if it can, else one that seems reachable. `drawn` is in [0, 1). */
 export function sourceOf(
   parts: ReplicaParts,

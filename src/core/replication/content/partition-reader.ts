@@ -4,7 +4,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaReadRange, ReplicaReadSet } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { View } from '../views/view.ts';
-import { loadRows, rowsIn, sourceOf, wholeCopyOf } from './own-replica.ts';
+import { formerCopyOf, loadRows, rowsIn, sourceOf, wholeCopyOf } from './own-replica.ts';
 import { withElements, type PortionOk as Ok } from './page-digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts, isIn, next, upTo, WHOLE } from './sort-key.ts';
@@ -158,7 +158,7 @@ export class PartitionReader {
   /** Returns false if this peer has no whole copy of the partition. */
   #readOwn(query: RangeQuery, onResult: (result: RangeResult) => void): boolean {
     const slot = this.#parts.placement.slotOf(query.partition);
-    const own = wholeCopyOf(this.#parts, slot);
+    const own = wholeCopyOf(this.#parts, slot) ?? formerCopyOf(this.#parts, slot);
     if (!own || unknownField(own.items, slot)?.unknown) return false;
     const { items, collected } = own;
     loadRows(this.#parts, rowsIn(items, query), rows =>

@@ -117,6 +117,16 @@ export class Standby {
     return { copyAgeMs: this.state?.ageMs ?? null, replicaAgeMs: this.#replicaAge.ageMs };
   }
 
+  get #isWanted(): boolean {
+    const { roster } = this.#tools;
+    return this.#rank >= 0 && roster.own.traits.role === 'member' && roster.placement === 'compact';
+  }
+
+  /** Whether this peer is to have a copy, and has none yet. */
+  isAwaited(nowMs: number): boolean {
+    return !this.#copy && !this.#isOwner && this.#pausedUntilMs <= nowMs && this.#isWanted;
+  }
+
   start(out: ReplicaOut): void {
     if (!this.#copy) this.#store.clear(out);
     this.#show(out);
@@ -213,7 +223,6 @@ export class Standby {
   /** Starts, stops or deletes the copy. */
   #review(isBlocked: boolean, out: ReplicaOut): void {
     const { slots, placement } = this.#parts;
-    const { roster } = this.#tools;
     const owned = [...slots.parts()].filter(known => holdingReplicas(known).length > 0);
     this.#isOwner = owned.length === placement.slotCount;
     if (!this.#isOwner || isBlocked) this.#neededMs = out.now;
@@ -222,8 +231,7 @@ export class Standby {
       if (!isNew) return this.#drop(out);
     }
     const rank = this.#rank;
-    const isMember = rank >= 0 && roster.own.traits.role === 'member';
-    const isWanted = isMember && roster.placement === 'compact';
+    const isWanted = this.#isWanted;
     // While slots are blocked, the copy may be the only one.
     if (isWanted || isBlocked) this.#wantedMs = out.now;
     else if (this.#wantedMs + UNWANTED_MS <= out.now) return this.#drop(out);
