@@ -36,10 +36,14 @@ store.addEventListener('keyschange', ({ keys }) => {
 });
 
 function followKeys(ring: Tabring): void {
-  ring.observe(LIST_KEY, keys => {
-    // The form can store any text under this key, too.
-    if (Array.isArray(keys)) store.keys = keys.filter(key => typeof key === 'string');
-  });
+  ring.observe(
+    LIST_KEY,
+    keys => {
+      // The form can store any text under this key, too.
+      if (Array.isArray(keys)) store.keys = keys.filter(key => typeof key === 'string');
+    },
+    { localFirst: true },
+  );
 }
 
 element.addEventListener('ringready', ({ ring }) => {

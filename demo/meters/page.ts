@@ -70,7 +70,7 @@ export class MetersPage {
       render(renderAlarms(alarms), element('alarms'));
     render(renderTotals(totals), element('totals'));
     showAlarms();
-    ring.observe<Alarm[]>('alarm log', showAlarms, { signal });
+    ring.observe<Alarm[]>('alarm log', showAlarms, { signal, localFirst: true });
   }
 
   async #showQueues(): Promise<void> {

@@ -4,6 +4,7 @@ import {
   Live,
   type LiveFunction,
   type LiveState,
+  type LocalFirstOptions,
   type PartitionStore,
 } from '../services/collections/index.ts';
 import { useSnapshot } from './use-snapshot.ts';
@@ -20,7 +21,11 @@ export function useLive<Value>(
   ring: PartitionStore | null | undefined,
   read: LiveFunction<Value>,
   dependencies: DependencyList = [],
+  { localFirst = false }: LocalFirstOptions = {},
 ): LiveState<Value> {
-  const source = useMemo(() => (ring ? live(ring, read) : null), [ring, ...dependencies]);
+  const source = useMemo(
+    () => (ring ? live(ring, read, { localFirst }) : null),
+    [ring, localFirst, ...dependencies],
+  );
   return useSnapshot(source, ({ state }) => state, Live.LOADING);
 }

@@ -3,7 +3,9 @@ import {
   RowsSource,
   type Collection,
   type Conditions,
+  type LocalFirstOptions,
   type Query,
+  type RowsOptions,
   type RowsState,
 } from '../services/collections/index.ts';
 import { useSnapshot } from './use-snapshot.ts';
@@ -16,14 +18,11 @@ import { useSnapshot } from './use-snapshot.ts';
  * const { rows, isLoading, error } = useRows(tasks.where({ owner }).orderBy('due'), { size: 20 });
  * ```
  */
-export function useRows<Row>(
-  query: Query<Row> | null,
-  { size }: { readonly size?: number } = {},
-): RowsState<Row> {
+export function useRows<Row>(query: Query<Row> | null, options: RowsOptions = {}): RowsState<Row> {
   const [known, setKnown] = useState<RowsSource<Row> | null>(null);
   let source = known;
-  if (query === null ? known !== null : !known?.isFor(query, size)) {
-    source = query && new RowsSource(query, size, known);
+  if (query === null ? known !== null : !known?.isFor(query, options)) {
+    source = query && new RowsSource(query, options, known);
     setKnown(source);
   }
   return useSnapshot(source, ({ state }) => state, RowsSource.LOADING);
@@ -44,10 +43,14 @@ export interface RowState<Row> extends Omit<RowsState<Row>, 'rows' | 'hasMore' |
 export function useRow<Row, Input>(
   collection: Collection<Row, Input> | null,
   id: string | number | null | undefined,
+  options: LocalFirstOptions = {},
 ): RowState<Row> {
   const hasId = id !== undefined && id !== null;
   const query = hasId ? collection?.where({ [collection.key]: id } as Conditions<Row>) : null;
-  const { rows, isLoading, pending, isLocal, error } = useRows(query ?? null, { size: 1 });
+  const { rows, isLoading, pending, isLocal, error } = useRows(query ?? null, {
+    ...options,
+    size: 1,
+  });
   return {
     row: rows[0],
     isLoading: hasId && isLoading,

@@ -14,6 +14,7 @@ import {
   Live,
   type LiveFunction,
   type LiveState,
+  type LocalFirstOptions,
   type PartitionStore,
 } from '../services/collections/index.ts';
 
@@ -25,6 +26,8 @@ export interface LiveRefs<Value> {
   readonly error: Readonly<Ref<unknown>>;
   /** True until the first run has returned or thrown. */
   readonly isLoading: Readonly<Ref<boolean>>;
+  /** Whether `value` comes from the last known rows, and may be out of date. Only with `localFirst`. */
+  readonly isLocal: Readonly<Ref<boolean>>;
 }
 
 /**
@@ -40,6 +43,7 @@ export function useLive<Value>(
   ring: MaybeRefOrGetter<PartitionStore | null | undefined>,
   read: LiveFunction<Value>,
   dependencies: readonly MaybeRefOrGetter<unknown>[] = [],
+  options: LocalFirstOptions = {},
 ): LiveRefs<Value> {
   const state = shallowRef<LiveState<Value>>(Live.LOADING);
   const restart = shallowRef();
@@ -65,7 +69,7 @@ export function useLive<Value>(
       });
       return result as Promise<Value>;
     };
-    const source = live(store, tracked);
+    const source = live(store, tracked, options);
     const stop = source.listen(() => (state.value = source.state));
     onCleanup(() => {
       stop();
@@ -76,5 +80,6 @@ export function useLive<Value>(
     value: computed(() => state.value.value),
     error: computed(() => state.value.error),
     isLoading: computed(() => state.value.isLoading),
+    isLocal: computed(() => state.value.isLocal ?? false),
   };
 }

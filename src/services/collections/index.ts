@@ -36,6 +36,7 @@ export type { Query } from './query.ts';
 export type { TransactionQuery } from './transaction-query.ts';
 export type {
   Conditions,
+  LocalFirstOptions,
   ObserveRowsOptions,
   Page,
   PageOptions,
@@ -70,7 +71,7 @@ export type { InsertAllOptions } from './ring/writes/insert-all.ts';
 export { live, Live, type LiveFunction, type LiveState } from './live/live.ts';
 export { LiveController } from './bindings/live-controller.ts';
 export { RowsController } from './bindings/rows-controller.ts';
-export { RowsSource, type RowsState } from './bindings/rows-source.ts';
+export { RowsSource, type RowsOptions, type RowsState } from './bindings/rows-source.ts';
 export type { Member, Point } from './presence/members.ts';
 export { Presence } from './presence/presence.ts';
 export { UndoManager, type UndoOptions, type UndoState } from './undo/undo-manager.ts';

@@ -1,5 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import { live, Live, type LiveFunction, type LiveState } from '../live/live.ts';
+import type { LocalFirstOptions } from '../support/query-types.ts';
 import type { PartitionStore } from '../support/store.ts';
 
 /**
@@ -16,6 +17,7 @@ export class LiveController<Value> implements ReactiveController {
   readonly #host: ReactiveControllerHost;
   readonly #read: LiveFunction<Value>;
   readonly #inputs: () => readonly [PartitionStore | null | undefined, ...unknown[]];
+  readonly #options: LocalFirstOptions;
   #known: readonly unknown[] = [];
   #live: Live<Value> | undefined;
   #isConnected = false;
@@ -26,9 +28,11 @@ export class LiveController<Value> implements ReactiveController {
     ring: () => PartitionStore | null | undefined,
     read: LiveFunction<Value>,
     dependencies: () => readonly unknown[] = () => [],
+    options: LocalFirstOptions = {},
   ) {
     this.#host = host;
     this.#read = read;
+    this.#options = options;
     this.#inputs = () => [ring(), ...dependencies()];
     host.addController(this);
   }
@@ -53,7 +57,7 @@ export class LiveController<Value> implements ReactiveController {
     if (inputs.length !== known.length || inputs.some((one, at) => !Object.is(one, known[at]))) {
       this.#unlisten();
       this.#known = inputs;
-      this.#live = inputs[0] ? live(inputs[0], this.#read) : undefined;
+      this.#live = inputs[0] ? live(inputs[0], this.#read, this.#options) : undefined;
     }
     // Lit also updates a disconnected element. A subscription that began then would never end.
     if (this.#isConnected) this.#stop ??= this.#live?.listen(() => this.#host.requestUpdate());

@@ -1,6 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import type { Query } from '../query.ts';
-import { RowsSource, type RowsState } from './rows-source.ts';
+import { RowsSource, type RowsOptions, type RowsState } from './rows-source.ts';
 
 /**
  * A Lit controller that updates its element with the rows of a query while the element is connected:
@@ -15,7 +15,7 @@ import { RowsSource, type RowsState } from './rows-source.ts';
 export class RowsController<Row> implements ReactiveController {
   readonly #host: ReactiveControllerHost;
   readonly #query: () => Query<Row> | null | undefined;
-  readonly #size: number | undefined;
+  readonly #options: RowsOptions;
   #source: RowsSource<Row> | undefined;
   #isConnected = false;
   #stop: (() => void) | undefined;
@@ -23,11 +23,11 @@ export class RowsController<Row> implements ReactiveController {
   constructor(
     host: ReactiveControllerHost,
     query: () => Query<Row> | null | undefined,
-    { size }: { readonly size?: number } = {},
+    options: RowsOptions = {},
   ) {
     this.#host = host;
     this.#query = query;
-    this.#size = size;
+    this.#options = options;
     host.addController(this);
   }
 
@@ -48,9 +48,9 @@ export class RowsController<Row> implements ReactiveController {
 
   hostUpdate(): void {
     const query = this.#query();
-    if (!query || !this.#source?.isFor(query, this.#size)) {
+    if (!query || !this.#source?.isFor(query, this.#options)) {
       this.#unlisten();
-      this.#source = query ? new RowsSource(query, this.#size) : undefined;
+      this.#source = query ? new RowsSource(query, this.#options) : undefined;
     }
     // Lit also updates a disconnected element. An observation that began then would never end.
     if (this.#isConnected) this.#stop ??= this.#source?.listen(() => this.#host.requestUpdate());

@@ -3,6 +3,13 @@ import { codeOf } from '../../../kit/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../model/queries/keep-identity.ts';
 import type { Query } from '../query.ts';
+import type { LocalFirstOptions } from '../support/query-types.ts';
+
+/** Options of `RowsSource`, `RowsController` and `useRows`. */
+export interface RowsOptions extends LocalFirstOptions {
+  /** The maximum number of rows, 1 to 1,000. Default 50. */
+  readonly size?: number | undefined;
+}
 
 /** An immutable snapshot of a query's rows and loading state. */
 export interface RowsState<Row> {
@@ -14,7 +21,7 @@ export interface RowsState<Row> {
   readonly hasMore: boolean;
   /** The keys of the rows that show a write which is not committed yet. */
   readonly pending: ReadonlySet<RowId>;
-  /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
+  /** Whether the rows are the last known ones, and may be out of date: see `localFirst` and `offline`. */
   readonly isLocal: boolean;
   /** The error of the last read, or null. `rows` keeps its previous value, unless the read was denied. */
   readonly error: unknown;
@@ -37,11 +44,16 @@ export class RowsSource<Row> extends Handle {
 
   readonly #query: Query<Row>;
   readonly #size: number | undefined;
+  readonly #localFirst: boolean;
   #state: RowsState<Row> = RowsSource.LOADING;
 
-  /** If `former` is for the same query with another size, its rows are shown until the new ones are read. */
-  constructor(query: Query<Row>, size?: number, former?: RowsSource<Row> | null) {
+  /**
+   * A number as `options` is the size. If `former` is for the same query with another size, its rows are shown until the
+   * new ones are read.
+   */
+  constructor(query: Query<Row>, options?: number | RowsOptions, former?: RowsSource<Row> | null) {
     super();
+    const { size, localFirst = false } = optionsOf(options);
     if (former && former.#query.isSameAs(query)) {
       const { rows, hasMore } = former.state;
       const isCut = size !== undefined && size < rows.length;
@@ -55,6 +67,7 @@ export class RowsSource<Row> extends Handle {
     }
     this.#query = query;
     this.#size = size;
+    this.#localFirst = localFirst;
   }
 
   /** The current snapshot. Each change creates a new object. */
@@ -62,9 +75,10 @@ export class RowsSource<Row> extends Handle {
     return this.#state;
   }
 
-  /** Whether this source has an equal query and size, so that a view can reuse it. */
-  isFor(query: Query<Row>, size?: number): boolean {
-    return size === this.#size && this.#query.isSameAs(query);
+  /** Whether this source has an equal query and equal options, so that a view can reuse it. */
+  isFor(query: Query<Row>, options?: number | RowsOptions): boolean {
+    const { size, localFirst = false } = optionsOf(options);
+    return size === this.#size && localFirst === this.#localFirst && this.#query.isSameAs(query);
   }
 
   /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
@@ -84,17 +98,23 @@ export class RowsSource<Row> extends Handle {
       change({ ...kept, isLoading: false, error });
     };
     const size = this.#size === undefined ? {} : { size: this.#size };
+    // Confirmed rows may be shown already, as after a change of `size`. The copy could take them back in time.
+    const localFirst = this.#localFirst && (this.#state.isLocal || this.#state.rows.length === 0);
     try {
       return this.#query.observe(
         (found, { hasMore, pending, isLocal }) => {
           const rows = keepIdentity(this.#state.rows, found, this.#query.key);
           change({ rows, isLoading: false, hasMore, pending, isLocal, error: null });
         },
-        { ...size, onError, watchHasMore: true, optimistic: true },
+        { ...size, localFirst, onError, watchHasMore: true, optimistic: true },
       );
     } catch (error) {
       onError(error); // No index serves the query: a view shows that as other errors.
       return () => {};
     }
   }
+}
+
+function optionsOf(options: number | RowsOptions | undefined): RowsOptions {
+  return typeof options === 'object' && options !== null ? options : { size: options };
 }

@@ -1,4 +1,4 @@
-import { codeOf, hasLeft, isRetryable, messageOf } from '../../../kit/errors.ts';
+import { codeOf, hasLeft, isContended, isRetryable, messageOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { loadedEngine, reportOutbox, withEngine } from '../local/offline/on-demand.ts';
@@ -13,6 +13,7 @@ import { rowOrderOf } from '../support/query-steps.ts';
 import type { PartitionStore } from '../support/store.ts';
 import type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';
 import { drawPending, type Entry } from './draw-pending.ts';
+import { LastKnown } from './last-known.ts';
 import { TableWatch, type OrderedRead } from './table-watch.ts';
 
 /** The pause after a failure that may pass by itself, and after any other. */
@@ -22,13 +23,15 @@ const [RETRY_MS, LATE_RETRY_MS] = [1_000, 30_000];
 export class LiveReads {
   /** An unchanged outcome keeps its identity. */
   snapshot: Snapshot = new Map();
-  /** Why the last attempt to get a snapshot has failed; null if it has not. */
-  failure: unknown = null;
-  /** Called when these two may have changed. */
+  /** Called when the snapshot or the failure may have changed. */
   readonly listeners: Listeners;
   readonly #store: PartitionStore;
   readonly #entries = new Map<string, Entry>();
   readonly #contextIds = new Map<RowContext, number>();
+  readonly #localFirst: boolean;
+  /** With `localFirst`, it stands in for the ring until that has answered all reads at once. */
+  #lastKnown: LastKnown | undefined;
+  #failure: unknown = null;
   #taken: Snapshot = new Map();
   /** Whether offline copies have answered the last attempt, so that the outcomes have the pending actions. */
   #isLocal = false;
@@ -45,9 +48,25 @@ export class LiveReads {
   #isStopped = false;
   #cancelRetry = (): void => {};
 
-  constructor(store: PartitionStore) {
+  constructor(store: PartitionStore, localFirst: boolean) {
     this.#store = store;
+    this.#localFirst = localFirst;
     this.listeners = new Listeners(environmentOf(store));
+    if (!localFirst || remoteOf(store)) return;
+    const reads = (): Iterable<Read> => this.#entries.values();
+    this.#lastKnown = new LastKnown(reads, () => this.#draw());
+  }
+
+  /** Why the last attempt to get a snapshot has failed; null if it has not, or if the last known rows stand in. */
+  get failure(): unknown {
+    const known = this.#standIn;
+    if (!known || !isContended(this.#failure)) return this.#failure;
+    return [...this.#entries.values()].some(one => known.missing.has(one)) ? this.#failure : null;
+  }
+
+  /** Offline copies have the pending actions, so they are preferred. */
+  get #standIn(): LastKnown | undefined {
+    return this.#watch && !this.#isLocal ? this.#lastKnown : undefined;
   }
 
   /** Returns the same object for equal reads, and follows it until `retain` leaves it out. */
@@ -65,8 +84,9 @@ export class LiveReads {
     const view = new PendingView(context, order, { size: window.size }, ports);
     const entry = { context, query, window, order, view };
     this.#entries.set(name, entry);
-    this.failure = null;
+    this.#failure = null;
     this.#pull(this.#isEdited);
+    this.#standIn?.update();
     return entry;
   }
 
@@ -102,9 +122,9 @@ export class LiveReads {
       this.#cancelRetry();
       try {
         await this.#take();
-        this.failure = null;
+        this.#failure = null;
       } catch (error) {
-        [this.failure, this.#mustBeFresh] = [error, true];
+        [this.#failure, this.#mustBeFresh] = [error, true];
         if (this.#isStopped) break;
         const pauseMs = isRetryable(error) ? RETRY_MS : LATE_RETRY_MS;
         const isFinal = hasLeft(error) || (codeOf(error) === 'aborted' && remoteOf(this.#store));
@@ -137,7 +157,14 @@ export class LiveReads {
     if (local) this.#watch?.stop();
     else this.#watch ??= await this.#openWatch(onStale);
     if (this.#isStopped) return;
+    this.#standIn?.update();
     this.#taken = local ?? (await (this.#watch as Watch).take(entries, isFresh));
+    if (this.#standIn && [...this.#entries.values()].some(entry => !this.#taken.has(entry))) {
+      // The function has gone on to further reads. The last known rows stay, and they may lack this tab's commits.
+      this.#mustBeFresh ||= isFresh;
+      return;
+    }
+    if (!local) this.#lastKnown = undefined;
     for (const end of ends) end();
   }
 
@@ -160,8 +187,11 @@ export class LiveReads {
     this.#isDrawDue = false;
     if (this.#isStopped) return;
     const snapshot = new Map<Read, Outcome>();
+    const outcomes = this.#standIn?.outcomes ?? this.#taken;
+    const isOffline = this.#isLocal && this.#tables?.isOnline === false;
+    const isMarked = this.#localFirst && (isOffline || !!this.#standIn);
     const pages = [...this.#entries.values()].flatMap(entry => {
-      const taken = this.#taken.get(entry);
+      const taken = outcomes.get(entry);
       if (this.#isLocal || !taken || 'error' in taken) return [];
       const overlay = [...(this.#tables?.pendingOf(entry.context.name) ?? [])];
       return { entry, page: taken.page, overlay };
@@ -170,7 +200,8 @@ export class LiveReads {
     this.#deleting = drawn.deleting;
     for (const entry of this.#entries.values()) {
       const [page, former] = [drawn.pages.get(entry), this.snapshot.get(entry)];
-      const outcome = checked(entry, page ? { page } : this.#taken.get(entry));
+      const found = page ? { page } : outcomes.get(entry);
+      const outcome = checked(entry, isMarked ? asLocal(found) : found);
       if (outcome) snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
     }
     this.snapshot = snapshot;
@@ -185,6 +216,10 @@ function checked({ context, query }: Read, outcome: Outcome | undefined): Outcom
   } catch (error) {
     return { error };
   }
+}
+
+function asLocal(outcome: Outcome | undefined): Outcome | undefined {
+  return outcome && 'page' in outcome ? { page: { ...outcome.page, isLocal: true } } : outcome;
 }
 
 function isSame(a: Outcome, b: Outcome): boolean {

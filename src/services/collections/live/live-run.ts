@@ -51,6 +51,11 @@ export class LiveRun {
     return [...this.used].some(([read, outcome]) => outcome !== this.#reads.snapshot.get(read));
   }
 
+  /** Whether it has read last known rows. */
+  get isLocal(): boolean {
+    return [...this.used.values()].some(one => one && 'page' in one && one.page.isLocal);
+  }
+
   /** The snapshot or the failure may have changed. */
   onNews(): void {
     this.#news?.reach();

@@ -6,6 +6,7 @@ import { checks } from '../model/errors.ts';
 import type { RowContext } from '../support/backend.ts';
 import { environmentOf, observeState } from '../support/environment.ts';
 import { readWhere } from '../support/query-steps.ts';
+import type { LocalFirstOptions } from '../support/query-types.ts';
 import {
   checkStore,
   untilLeft,
@@ -35,6 +36,8 @@ export interface LiveState<Value> {
   readonly error: unknown;
   /** True until the first run has returned or thrown. */
   readonly isLoading: boolean;
+  /** Set if `value` comes from the last known rows, and may be out of date. Only with `localFirst`. */
+  readonly isLocal?: true;
 }
 
 /**
@@ -50,8 +53,16 @@ export interface LiveState<Value> {
  * const stop = board.subscribe(({ value }) => draw(value));
  * ```
  */
-export function live<Value>(ring: PartitionStore, read: LiveFunction<Value>): Live<Value> {
-  return new Live(checkStore(ring), checks.type('the second argument of live', read, 'function'));
+export function live<Value>(
+  ring: PartitionStore,
+  read: LiveFunction<Value>,
+  options: LocalFirstOptions = {},
+): Live<Value> {
+  return new Live(
+    checkStore(ring),
+    checks.type('the second argument of live', read, 'function'),
+    options,
+  );
 }
 
 /** The results of a live function, which runs while it has a subscriber. It is a Svelte store. Created by `live`. */
@@ -61,13 +72,19 @@ export class Live<Value> extends Handle {
 
   readonly #store: PartitionStore;
   readonly #read: LiveFunction<Value>;
+  readonly #localFirst: boolean;
   readonly #listeners: Listeners;
   #state: LiveState<Value> = Live.LOADING;
   #stop: (() => void) | undefined;
 
   /** Use `live` to create this object. */
-  constructor(store: PartitionStore, read: LiveFunction<Value>) {
+  constructor(
+    store: PartitionStore,
+    read: LiveFunction<Value>,
+    { localFirst = false }: LocalFirstOptions = {},
+  ) {
     super();
+    this.#localFirst = localFirst;
     this.#store = store;
     this.#read = read;
     this.#listeners = new Listeners(environmentOf(store));
@@ -95,7 +112,12 @@ export class Live<Value> extends Handle {
   }
 
   #start(): () => void {
-    const runner = new Runner(this.#store, this.#read, (result, keys) => this.#show(result, keys));
+    const runner = new Runner(
+      this.#store,
+      this.#read,
+      (result, keys) => this.#show(result, keys),
+      this.#localFirst,
+    );
     return untilLeft(this.#store, () => runner.stop());
   }
 
@@ -103,16 +125,22 @@ export class Live<Value> extends Handle {
     const former = this.#state;
     const kept = codeOf(error) === 'denied' ? undefined : former.value;
     const value = 'value' in result ? shareParts(former.value, result.value, keys) : kept;
+    const isLocal = 'value' in result ? result.isLocal : former.isLocal && kept !== undefined;
     // Each attempt fails with a new object.
     const isSameError =
       error && former.error ? messageOf(error) === messageOf(former.error) : error === former.error;
-    if (Object.is(value, former.value) && isSameError && !former.isLoading) return;
-    this.#state = { value, error, isLoading: false };
+    const isSame = Object.is(value, former.value) && isSameError && !isLocal === !former.isLocal;
+    if (isSame && !former.isLoading) return;
+    this.#state = { value, error, isLoading: false, ...(isLocal && { isLocal }) };
     this.#listeners.emit();
   }
 }
 
-type Result<Value> = { readonly value?: Value; readonly error: unknown };
+type Result<Value> = {
+  readonly value?: Value;
+  readonly isLocal?: boolean;
+  readonly error: unknown;
+};
 
 /** Runs the function, one run at a time, whenever the last run is outdated. */
 class Runner<Value> {
@@ -132,9 +160,10 @@ class Runner<Value> {
     store: PartitionStore,
     read: LiveFunction<Value>,
     show: (result: Result<Value>, keys: readonly string[]) => void,
+    localFirst: boolean,
   ) {
     [this.#store, this.#read, this.#show] = [store, read, show];
-    this.#reads = new LiveReads(store);
+    this.#reads = new LiveReads(store, localFirst);
     this.#reads.listeners.add(() => {
       if (this.#isRunning) this.#run?.onNews();
       else if (this.#run?.isOutdated) void this.#runAll();
@@ -155,7 +184,7 @@ class Runner<Value> {
     for (let tornCount = 0; !this.#isStopped;) {
       const run = (this.#run = new LiveRun(reads, this.#wide));
       const result = await run.start(this.#read).then(
-        (value): Result<Value> => ({ value: value as Value, error: null }),
+        (value): Result<Value> => ({ value: value as Value, isLocal: run.isLocal, error: null }),
         (error: unknown): Result<Value> => ({ error }),
       );
       run.end();

@@ -79,6 +79,11 @@ export class TableWatch {
     });
   }
 
+  /** Whether the copies follow the committed rows. */
+  get isOnline(): boolean {
+    return this.#copies.synchronizer.status === 'online';
+  }
+
   /** What to draw on committed rows of a collection. */
   pendingOf(name: string): Iterable<PendingWrite> {
     return this.#followed.get(name)?.held.values() ?? [];
@@ -140,7 +145,7 @@ export class TableWatch {
         this.#followed.get(table.name)?.table === table,
       ];
     const all = this.#names.map(name => statusOf(tables.get(name)));
-    return JSON.stringify([all, apart, apart.length > 0 && this.#isOffline]);
+    return JSON.stringify([all, apart, apart.length > 0 && this.#isOffline, this.isOnline]);
   }
 
   #follow(tables: readonly (Table | undefined)[]): void {

@@ -31,6 +31,7 @@ export function observeQuery(
 ): () => void {
   const [size, order] = [readSize(options.size), rowOrderOf(context, query)];
   if (signal?.aborted) return () => {};
+  const terms = { size, isOptimistic: optimistic, localFirst: options.localFirst ?? false };
   const { environment, store } = context;
   let feed: RowFeed | undefined;
   let [read, told]: [RowPage?, unknown?] = [];
@@ -72,7 +73,7 @@ export function observeQuery(
     },
   };
   use(rows => {
-    if (!isOver) feed = rows.observe(query, { size, isOptimistic: optimistic }, sink);
+    if (!isOver) feed = rows.observe(query, terms, sink);
   }).catch((error: unknown) => sink.onError(error));
   const stop = untilLeft(store, () => {
     isOver = true;

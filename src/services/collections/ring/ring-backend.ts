@@ -41,6 +41,7 @@ import { MergeBarrier } from './merges/merge-barrier.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
 import type { Declared, OperationContext } from './operation-context.ts';
+import { observeLocalFirst, readLastKnown } from './queries/local-first.ts';
 import { RingQuery } from './queries/ring-query.ts';
 import { RingTransaction } from './queries/ring-transaction.ts';
 import { Salvage, type RowGap } from './recovery/salvage.ts';
@@ -157,8 +158,14 @@ export class RingBackend implements Backend {
     return RingQuery.whole(queries, call);
   }
 
-  observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {
-    return new RingQuery(this.context, query).observe(size, sink);
+  observe(query: QueryOptions, { size, localFirst }: ObserveTerms, sink: RowSink): RowFeed {
+    const observe = (to: RowSink): RowFeed => new RingQuery(this.context, query).observe(size, to);
+    if (!localFirst) return observe(sink);
+    return observeLocalFirst(this.lastKnown(query, { size }), sink, observe);
+  }
+
+  lastKnown(query: QueryOptions, window: RowWindow): Promise<RowPage | null> {
+    return readLastKnown(this.context, query, window);
   }
 
   write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {

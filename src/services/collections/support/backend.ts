@@ -67,6 +67,8 @@ export interface Backend extends Rows {
   /** Likewise for another collection of the same store, which this page need not declare. */
   otherSource(name: string, ports: SourcePorts): RowSource;
   file(call: FileCall): Promise<Blob>;
+  /** Reads this browser's replica or standby copy; null if none has the collection. A client has no such copy. */
+  lastKnown?(query: QueryOptions, window: RowWindow): Promise<RowPage | null>;
 }
 
 /** The rows of one collection in a transaction, or in an action's run on local rows. */
@@ -82,6 +84,7 @@ export interface TransactionRows {
 export interface ObserveTerms {
   readonly size: number;
   readonly isOptimistic: boolean;
+  readonly localFirst?: boolean;
 }
 
 /** A call that writes one row. */

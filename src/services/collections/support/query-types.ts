@@ -55,8 +55,17 @@ export interface Page<Row> {
   readonly isLocal?: true;
 }
 
+/** The option that observed queries, live functions and their bindings share. */
+export interface LocalFirstOptions {
+  /**
+   * First shows the rows of this browser's replica or standby copy, with `isLocal`, even without a majority. Confirmed
+   * rows replace them. An offline collection always begins with its own copy, and a client has no other. Default false.
+   */
+  readonly localFirst?: boolean;
+}
+
 /** Options of `Query.observe`. */
-export interface ObserveRowsOptions {
+export interface ObserveRowsOptions extends LocalFirstOptions {
   /** Includes this tab's writes that are not committed yet, and the actions in the outbox. Default false. */
   readonly optimistic?: boolean;
   /** The maximum number of rows, 1 to 1,000. Default 50. */
@@ -75,7 +84,7 @@ export interface RowsDetails {
   readonly hasMore: boolean;
   /** With `optimistic`: the keys of the rows that show a write which is not committed yet. */
   readonly pending: ReadonlySet<RowId>;
-  /** Whether the rows are the last known ones of an offline collection, and may be out of date. */
+  /** Whether the rows are the last known ones, and may be out of date: see `localFirst` and `offline`. */
   readonly isLocal: boolean;
 }
 
