@@ -92,7 +92,7 @@ describe('localFirst', () => {
     await sim.drive(async () => {
       const [first, second, third, former] = await world.joinAll(4);
       await fill(open(first), 3);
-      await sim.sleep(60_000);
+      await sim.sleep(200_000);
       sim.crash(former);
       await sim.sleep(30_000);
       for (const ring of [first, second, third]) {
