@@ -29,7 +29,7 @@ ${NETWORK_USAGE}
   --files               includes the pinned files
   --recipient KEY       encrypts it for this public key of age; may be repeated
 ${SECRET_USAGE}
-Exit code: 0 written; ${EXIT.incomplete} written without some files; ${EXIT.unreachable} no peer is reachable; ${EXIT.blocked} keys are blocked; ${EXIT.busy} the network is
+Exit code: 0 written; ${EXIT.incomplete} written without some data or files; ${EXIT.unreachable} no peer is reachable; ${EXIT.blocked} keys are blocked; ${EXIT.busy} the network is
 busy; ${EXIT.disk} the file cannot be written; ${EXIT.failed} another failure.`,
 
   async run(args, context) {

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
 import { readSnapshot } from '../../src/snapshots/entries.ts';
+import { readSnapshotHeader } from '../../src/snapshots/verify.ts';
 import type { SnapshotEntry } from '../../src/snapshots/index.ts';
 import { fileArgument, parsing, TEXT } from '../arguments.ts';
 import { CommandError, onDisk } from '../exit.ts';
@@ -30,6 +31,12 @@ ${IDENTITY_USAGE}`,
       parsing(() => fileArgument(positionals)),
       values.identity,
     );
+    const { continues } = await file.reading(() => readSnapshotHeader(file.bytes, { signal }));
+    if (continues) {
+      console.error(
+        'The snapshot is of a continuation: `tabring-member verify` says what it lacks.',
+      );
+    }
     // It yields nothing until it has checked the whole file.
     const entries = readSnapshot(file.bytes, { signal });
     const { out } = values;

@@ -27,6 +27,7 @@ import {
   describeSnapshot,
   IDENTITY_OPTION,
   IDENTITY_USAGE,
+  lackingText,
   SnapshotFile,
 } from '../snapshots/snapshot-file.ts';
 import { confirmByName, printable, sizeText, timeText, withProgress } from '../terminal.ts';
@@ -38,6 +39,7 @@ const OPTIONS = {
   ...IDENTITY_OPTION,
   data: TEXT,
   page: TEXT,
+  'allow-partial': FLAG,
   replace: FLAG,
   retire: TEXTS,
   yes: FLAG,
@@ -58,6 +60,7 @@ ${NETWORK_USAGE}
   --data FOLDER         the folder to fill (default member-data/NAME in this folder)
   --page URL            the URL that the peer will be started with, if any: browsers keep data by origin
 ${IDENTITY_USAGE}
+  --allow-partial       accepts a snapshot of a continuation that had no copy of some data
   --replace             replaces the network of the same name and secret, and DISCARDS ALL WRITES SINCE THE BACKUP
   --retire ID           with --replace: also discards this lineage, such as an earlier restore; may be repeated
   --yes                 with --replace: does not ask for the network's name again
@@ -80,6 +83,11 @@ ${SECRET_USAGE} It need not be that of the snapshot.`,
     const file = await SnapshotFile.open(path, values.identity);
     const snapshot = await file.verify(signal);
     console.log(`${path}: ${describeSnapshot(snapshot)}`);
+    const allowPartial = values['allow-partial'] === true;
+    if (snapshot.lackingShare && !allowPartial) {
+      const text = `The snapshot lacks ${lackingText(snapshot)}. Nothing was changed. To restore the rest, pass --allow-partial.`;
+      throw new CommandError('refused', text);
+    }
     const browser = await browserOf(context, values['browser-flag']);
     const { network } = connection;
     const replace = values.replace === true;
@@ -88,7 +96,7 @@ ${SECRET_USAGE} It need not be that of the snapshot.`,
       console.log(describeLoss(network, snapshot, retire));
       if (!values.yes) await confirmByName(network, signal);
     }
-    const request = { network, secret: secretOfEnvironment(), replace, retire };
+    const request = { network, secret: secretOfEnvironment(), replace, retire, allowPartial };
     const lineage = await inNewProfile(data, profile =>
       fill(file, request, { data: profile, origin, browser }),
     );
@@ -152,13 +160,16 @@ async function lineageOnline(
 
 function describeLoss(
   network: string,
-  { takenAtMs, lineage }: SnapshotSummary,
+  { takenAtMs, lineage, continues = [] }: SnapshotSummary,
   retire: readonly string[],
 ): string {
   return [
     `--replace discards every write to "${network}" since ${timeText(takenAtMs)}.`,
+    ...(continues.length > 0
+      ? ['It also discards earlier writes that only the missing peers have.']
+      : []),
     'Browsers of these lineages give up their data when they meet the restored network:',
-    ...[...new Set([lineage, ...retire])].map(id => `  ${id}`),
+    ...[...new Set([lineage, ...continues, ...retire])].map(id => `  ${id}`),
     'Queue messages and alarms since the backup may run again.',
   ]
     .map(printable)

@@ -16,7 +16,7 @@ export const verify: Subcommand = {
 
 Reads a whole snapshot, checks it, and says what it contains. Needs no network and no browser.
 ${IDENTITY_USAGE}
-Exit code: 0 whole; ${EXIT.incomplete} whole, but without some pinned files; ${EXIT.disk} unreadable; ${EXIT.badFile} refused.`,
+Exit code: 0 whole; ${EXIT.incomplete} whole, but without some data or pinned files; ${EXIT.disk} unreadable; ${EXIT.badFile} refused.`,
 
   async run(args, { signal }) {
     const { values, positionals } = parsing(() =>
@@ -29,6 +29,7 @@ Exit code: 0 whole; ${EXIT.incomplete} whole, but without some pinned files; ${E
     const summary = await file.verify(signal);
     console.log(`${file.path}: ${describeSnapshot(summary)}`);
     console.log(printable(`lineage ${summary.lineage}, written by tabring ${summary.release}`));
+    if (summary.continues) console.log(printable(`it continues ${summary.continues.join(', ')}`));
     checkComplete(summary);
   },
 };

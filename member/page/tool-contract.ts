@@ -13,6 +13,7 @@ export type RestoreRequest = {
   readonly network: string;
   readonly secret: string | undefined;
   readonly replace: boolean;
+  readonly allowPartial: boolean;
   /** The ids of further lineages whose peers must empty their stores. */
   readonly retire: readonly string[];
 };

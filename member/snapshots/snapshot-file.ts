@@ -95,17 +95,33 @@ export class SnapshotFile {
 export function describeSnapshot(summary: SnapshotSummary): string {
   const { network, takenAtMs, itemCount, hasFiles, fileCount, bytes } = summary;
   const files = hasFiles ? counted(fileCount, 'file') : 'WITHOUT files and attachments';
+  const of = summary.continues ? 'a CONTINUATION of ' : '';
+  const lacking = summary.lackingShare ? `, WITHOUT ${lackingText(summary)}` : '';
   return printable(
-    `snapshot of "${network}" at ${timeText(takenAtMs)}: ${counted(itemCount, 'item')}, ${files}, ${sizeText(bytes)}`,
+    `snapshot of ${of}"${network}" at ${timeText(takenAtMs)}: ${counted(itemCount, 'item')}, ${files}, ${sizeText(bytes)}${lacking}`,
   );
 }
 
-/** Throws `incomplete`, with the list of the pinned files that the snapshot lacks. */
-export function checkComplete({ missingFiles }: SnapshotSummary): void {
-  if (missingFiles.length === 0) return;
+/** The part of the data of which a continuation had no copy. */
+export function lackingText({ lackingShare = 0 }: SnapshotSummary): string {
+  return `about ${Math.ceil(100 * lackingShare)} % of the data`;
+}
+
+/** Throws `incomplete`, with the data and the pinned files that the snapshot lacks. */
+export function checkComplete(summary: SnapshotSummary): void {
+  const { missingFiles, lackingShare } = summary;
   const lines = missingFiles.map(({ id, code }) => `  ${id} (${code})`);
-  const text = `The snapshot lacks ${counted(lines.length, 'pinned file')} that no peer could provide:`;
-  throw new CommandError('incomplete', [text, ...lines].join('\n'));
+  if (lines.length > 0) {
+    lines.unshift(
+      `The snapshot lacks ${counted(lines.length, 'pinned file')} that no peer could provide:`,
+    );
+  }
+  if (lackingShare) {
+    lines.unshift(
+      `The snapshot lacks ${lackingText(summary)}, of which the continuation had no copy.`,
+    );
+  }
+  if (lines.length > 0) throw new CommandError('incomplete', lines.join('\n'));
 }
 
 async function startOf(path: string): Promise<{ size: number; start: string }> {

@@ -4,6 +4,7 @@ import type { RingParts } from '../api/ring-parts.ts';
 import { partsOfRings, type Tabring } from '../api/tabring.ts';
 import { assert } from '../core/kernel/machine.ts';
 import { RELEASE } from '../core/kernel/release.ts';
+import { lineageOf, nameOf } from '../core/replication/lineage/lineage-tag.ts';
 import { sharedTime } from '../kit/time/index.ts';
 import { Deferred, onAbort } from '../kit/waiting.ts';
 import type { Files } from '../services/files/types.ts';
@@ -11,7 +12,7 @@ import { BlockWriter } from './block-writer.ts';
 import { CutReader } from './cut-reader.ts';
 import { takeCut } from './cut.ts';
 import { checks } from './errors.ts';
-import { inBlocks, networkIdOf, type Block } from './format.ts';
+import { formatOf, inBlocks, networkIdOf, type Block } from './format.ts';
 import { Owners } from './owners.ts';
 import { blocksOfFiles, PinnedFiles } from './pinned-files.ts';
 import { Tally } from './tally.ts';
@@ -40,8 +41,9 @@ type Step = Omit<SnapshotProgress, 'bytes'> & { readonly block: Block };
 /**
  * Streams a snapshot of the whole network at one instant. It contains every write that was confirmed before the call,
  * and no transaction in part. Writes pause for a moment when the stream is first read. Works in any tab, also in a guest.
+ * In a continuation it has only the data of that side: see `continues` and `lackingShare` in its summary.
  *
- * The stream fails with TabringError `no-majority`; `busy` in a continuation, during a merge of networks, or when peers
+ * The stream fails with TabringError `no-majority`; `busy` during a merge of networks, or when peers
  * lose their part of the snapshot before it is read; `other-release` when peers of an earlier release hold half of a
  * key's replicas; `aborted`, `left`.
  *
@@ -74,7 +76,7 @@ export function backUp(ring: Tabring, options: BackUpOptions = {}): SnapshotStre
     const { itemCount, fileCount } = done ? tally.summary(0) : { itemCount: 0, fileCount: 0 };
     const block: Block = done ? { kind: 'trailer', body: { itemCount, fileCount } } : step.block;
     assert(tally.add(block), 'the blocks of a snapshot are written in order');
-    const bytes = writer.write(block);
+    const bytes = writer.write(block, formatOf(tally.header));
     if (!done) onProgress?.({ phase: step.phase, share: step.share, bytes: writer.bytes });
     if (signal.aborted) return;
     stream.enqueue(bytes);
@@ -132,6 +134,7 @@ async function* stepsOf(
       replicationDegree: terms.degree,
       slotCount: terms.slotCount,
       hasFiles: files !== undefined,
+      ...(terms.continues && { continues: terms.continues.map(lineageOf).map(nameOf) }),
     };
     yield { phase: 'items', share: 0, block: { kind: 'header', body: header } };
     for (let items = await reader.next(); items; items = await reader.next()) {

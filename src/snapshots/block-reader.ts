@@ -95,8 +95,8 @@ export class BlockReader {
     }
     if (!isWhole) throw this.#truncated();
     if (!isOurs || !isChecked || format === 0) throw damaged('its signature is wrong');
-    if (format === FORMAT) return;
-    const message = `the snapshot has format ${format}, and this release reads format ${FORMAT}: update tabring`;
+    if (format <= FORMAT) return;
+    const message = `the snapshot has format ${format}, and this release reads formats up to ${FORMAT}: update tabring`;
     throw new SnapshotError('later-format', message);
   }
 

@@ -1,6 +1,6 @@
 import { encode } from '../core/kernel/codec.ts';
 import { crc32c } from '../runtime/store/crc32c.ts';
-import { CHECKSUM_BYTES, FORMAT, KINDS, MAGIC, type Block } from './format.ts';
+import { CHECKSUM_BYTES, KINDS, MAGIC, type Block } from './format.ts';
 
 /** Encodes the blocks of one snapshot, in order. */
 export class BlockWriter {
@@ -12,12 +12,12 @@ export class BlockWriter {
     return this.#bytes;
   }
 
-  /** The next bytes of the file. The first block comes with the signature. */
-  write(block: Block): Uint8Array<ArrayBuffer> {
+  /** The next bytes of the file. The first block comes with the signature, which names the format. */
+  write(block: Block, format: number = 1): Uint8Array<ArrayBuffer> {
     const body = block.kind === 'data' ? block.body : encode(block.body);
     const head = Uint8Array.of(KINDS.indexOf(block.kind) + 1, 0, 0, 0, 0);
     new DataView(head.buffer).setUint32(1, body.length, true);
-    const parts = this.#bytes === 0 ? [Uint8Array.of(...MAGIC, FORMAT), head, body] : [head, body];
+    const parts = this.#bytes === 0 ? [Uint8Array.of(...MAGIC, format), head, body] : [head, body];
     const bytes = new Uint8Array(
       parts.reduce((sum, part) => sum + part.length + CHECKSUM_BYTES, 0),
     );

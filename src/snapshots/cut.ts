@@ -63,10 +63,6 @@ export async function takeCut(ports: CutPorts): Promise<Cut> {
   const untilMs = environment.now() + timeoutMs;
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
     const attendance = await owners.callRoll();
-    if (attendance.terms.continues) {
-      const text = `the network continues without some of its peers: back it up when they have returned, or after continueWithout({ forGood: true })`;
-      throw new TabringError('busy', text);
-    }
     const result = (await obstacleOf(attendance, owners)) ?? (await attempt(attendance, ports));
     if (!(result instanceof TabringError)) return result;
     const leftMs = untilMs - environment.now();

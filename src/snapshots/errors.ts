@@ -9,6 +9,7 @@ import { Checks } from '../kit/checks.ts';
  * - `damaged`: a checksum is wrong, or the contents are not those of a snapshot.
  * - `exists`: the store that was to be filled has data already.
  * - `same-network`: the snapshot is of the network to restore into, and `replace` is not set.
+ * - `partial`: the snapshot is of a continuation that had no copy of some data, and `allowPartial` is not set.
  */
 export type SnapshotErrorCode =
   | 'not-a-snapshot'
@@ -16,7 +17,8 @@ export type SnapshotErrorCode =
   | 'truncated'
   | 'damaged'
   | 'exists'
-  | 'same-network';
+  | 'same-network'
+  | 'partial';
 
 /** The error class of snapshots. Branch on `code`; `message` is for people and may change. */
 export class SnapshotError extends CodedError<SnapshotErrorCode> {

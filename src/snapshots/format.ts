@@ -7,14 +7,20 @@ import { count, key, quantity, valueBytes } from '../core/kernel/schema.ts';
 import { ringTerms } from '../core/ring/ring-message.ts';
 import { fileIdSchema } from '../services/files/keeping/record.ts';
 import { parseLineage } from './lineage-id.ts';
+import type { SnapshotHeader } from './types.ts';
 
 /* The snapshot file. It is a stored format, which docs/internals/snapshots.md describes: later releases must keep reading it. */
 
 /** Like PNG's signature: programs do not mistake the file for text, and a conversion of line ends is detected. */
 export const MAGIC = Uint8Array.of(0x89, ...utf8ToBytes('tabsnap'), 0x0d, 0x0a, 0x1a, 0x0a);
 
-/** The byte after the magic. It is raised when a reader of this release could no longer restore a file whole. */
-export const FORMAT = 1;
+/** The highest byte after the magic. It is raised when a reader of this release could no longer restore a file whole. */
+export const FORMAT = 2;
+
+/** A reader of format 1 would restore a continuation's slots without a copy as empty, so it must refuse that file. */
+export function formatOf({ continues }: SnapshotHeader): number {
+  return continues ? 2 : 1;
+}
 
 export const CHECKSUM_BYTES = 4;
 
@@ -29,20 +35,23 @@ export const BLOCK_BYTES = 256 * 1024;
 /** The kinds of blocks, by their numbers from 1. */
 export const KINDS = ['header', 'items', 'file', 'data', 'missing', 'trailer'] as const;
 
+const lineageId = v.pipe(
+  v.string(),
+  v.check(id => parseLineage(id) !== null),
+);
+
 /** The MessagePack bodies. That of `data` is the plain bytes. */
 export const BODIES = {
   header: v.object({
     network: v.string(),
     networkId: v.string(),
-    lineage: v.pipe(
-      v.string(),
-      v.check(id => parseLineage(id) !== null),
-    ),
+    lineage: lineageId,
     takenAtMs: quantity,
     release: v.string(),
     replicationDegree: ringTerms.entries.degree,
     slotCount: ringTerms.entries.slotCount,
     hasFiles: v.boolean(),
+    continues: v.exactOptional(v.array(lineageId)),
   }),
   items: v.array(v.strictTuple([key, valueBytes])),
   file: v.object({ id: fileIdSchema, size: count, copies: count }),

@@ -9,10 +9,12 @@ import {
 } from '../core/replication/lineage/lineage-tag.ts';
 import { isOriginsKey } from '../core/replication/lineage/origins-key.ts';
 import { dateBefore, recoveryItems } from '../core/replication/lineage/recovery.ts';
-import { AWAITED_KEY, awaitedIn } from '../core/replication/lineage/reunions.ts';
+import { AWAITED_KEY, awaitedIn, mergeNotes } from '../core/replication/lineage/reunions.ts';
+import { survivorItems } from '../core/replication/lineage/survivors.ts';
 import type { Lineage } from '../core/replication/views/view.ts';
 import type { StoredItem } from './format.ts';
-import { parseLineage } from './lineage-id.ts';
+import { parseLineage, verifiedLineage } from './lineage-id.ts';
+import type { SnapshotSummary } from './types.ts';
 
 /** Followed by the id of a network from which a restore has brought the data. */
 const SOURCE_PREFIX = `${RESERVED_KEY_PREFIX}restored-from/`;
@@ -27,9 +29,12 @@ export class History {
   readonly #over: Lineage[] = [];
   /** Lineages that could still bring data, by their ids. */
   readonly #retired = new Map<string, Lineage>();
+  /** The items by which partitions may state their names: see `survivors.ts`. */
+  readonly #named: StoredItem[] = [];
 
   note([key, value]: StoredItem): void {
     if (!key.startsWith(RESERVED_KEY_PREFIX)) return;
+    if (key.endsWith('~')) this.#named.push([key, value.slice()]);
     if (key.startsWith(SOURCE_PREFIX)) this.#networkIds.add(key.slice(SOURCE_PREFIX.length));
     if (key === AWAITED_KEY) for (const lineage of awaitedIn(value)) this.retire(lineage);
     const named = parseLineage(key.slice(key.indexOf('/', RESERVED_KEY_PREFIX.length) + 1));
@@ -49,17 +54,39 @@ export class History {
   /** The new lineage, and the items by which it stays when it meets any of the former ones. */
   found(
     founder: PeerId,
-    { networkId, nowMs }: { readonly networkId: string; readonly nowMs: number },
+    snapshot: SnapshotSummary,
+    nowMs: number,
   ): { readonly lineage: Lineage; readonly items: StoredItem[] } {
     const former = [...this.#retired.values()];
     const lineage = { foundedAtMs: dateBefore([...former, ...this.#over], nowMs), id: founder };
-    const marks = [SOURCE_PREFIX + networkId, ...this.#over.map(one => staysKey(lineage, one))];
+    const marks = [
+      SOURCE_PREFIX + snapshot.networkId,
+      ...this.#over.map(one => staysKey(lineage, one)),
+    ];
     const recovery = recoveryItems({ reason: 'restored', lineage, former, atMs: nowMs });
+    if (snapshot.continues) {
+      recovery.push(...this.#endContinuation(snapshot), ...mergeNotes(lineage, true));
+    }
     const items = new Map([
       ...marks.map((key): StoredItem => [key, Uint8Array.of(1)]),
       ...recovery.map(({ key, value }): StoredItem => [key, value]),
     ]);
     return { lineage, items: [...items] };
+  }
+
+  /**
+   * The copies from which a continuation began may lack slots, or not fit together. So it is recorded as having continued
+   * for good: collections then find the rows that are left, and report their gaps.
+   */
+  #endContinuation(snapshot: SnapshotSummary): ReturnType<typeof recoveryItems> {
+    const { continues = [], lackingShare, takenAtMs: atMs } = snapshot;
+    const [lineage, former] = [verifiedLineage(snapshot.lineage), continues.map(verifiedLineage)];
+    const version = { counter: 1, writer: lineage.id, incarnation: 0 };
+    const named = lackingShare ? this.#named.map(([key, value]) => ({ key, value, version })) : [];
+    const { listCount, listed } = survivorItems(lineage, named);
+    const items = recoveryItems({ reason: 'continued', lineage, former, atMs, listCount });
+    // The former lineages are retired, so the marks that would let them merge are left out.
+    return [...listed, ...items.filter(({ key }) => !isOfLineage(key))];
   }
 }
 

@@ -15,7 +15,7 @@ import { reopen } from './block-reader.ts';
 import { checks, SnapshotError } from './errors.ts';
 import { networkIdOf, type StoredItem } from './format.ts';
 import { History, isOfLineage } from './history.ts';
-import { parseLineage } from './lineage-id.ts';
+import { parseLineage, verifiedLineage } from './lineage-id.ts';
 import type { SnapshotOptions, SnapshotSource, SnapshotSummary } from './types.ts';
 import { checkOptions, scan } from './verify.ts';
 
@@ -32,6 +32,8 @@ export interface RestoreOptions extends SnapshotOptions {
   readonly replace?: boolean | undefined;
   /** With `replace`: the ids of further lineages to discard, such as that of an earlier restore. */
   readonly retire?: readonly string[] | undefined;
+  /** Allows a snapshot whose `lackingShare` is above 0. The keys that it lacks are then absent. Default false. */
+  readonly allowPartial?: boolean | undefined;
   /** An empty store of the application, which is then given to `join`. Default: a new store in IndexedDB. */
   readonly store?: PeerStore | undefined;
 }
@@ -58,7 +60,7 @@ type Plan = Pick<RestoreOptions, 'signal' | 'onProgress'> & {
  * a store that could not be completed is removed.
  *
  * @throws SnapshotError `exists` when the file is intact, but this browser has data of the network; `same-network` without `replace`;
- *   `not-a-snapshot`, `later-format`, `truncated`, `damaged`. TabringError `invalid-argument`, `unsupported`,
+ *   `partial` without `allowPartial`; `not-a-snapshot`, `later-format`, `truncated`, `damaged`. TabringError `invalid-argument`, `unsupported`,
  *   `store-full`, `store-failed`, `aborted`. Errors of the source.
  */
 export async function restore(source: SnapshotSource, options: RestoreOptions): Promise<Restored> {
@@ -69,6 +71,10 @@ export async function restore(source: SnapshotSource, options: RestoreOptions): 
   if (store === undefined) checkBrowser();
   else checks.type('store.open', checks.object('store', store).open, 'function');
   const snapshot = await scan(source, options, item => history.note(item));
+  if (snapshot.lackingShare && !options.allowPartial) {
+    const text = `the snapshot is of a continuation that had no copy of some data: set allowPartial to restore the rest`;
+    throw new SnapshotError('partial', text);
+  }
   // Only now, because the caller may answer it by deleting the data.
   if (store === undefined) await checkEmpty(network);
   const networkId = networkIdOf(network);
@@ -76,15 +82,15 @@ export async function restore(source: SnapshotSource, options: RestoreOptions): 
     const text = `the snapshot has the data of this network: restore it under another name or secret, or set replace to discard all writes since the backup`;
     throw new SnapshotError('same-network', text);
   }
-  const lineage = parseLineage(snapshot.lineage);
-  assert(lineage, 'a verified snapshot names its lineage');
-  history.retire(lineage);
+  for (const id of [snapshot.lineage, ...(snapshot.continues ?? [])]) {
+    history.retire(verifiedLineage(id));
+  }
   const plan = { ...options, source, snapshot, history };
   return store ? fill(store, plan) : fillNewStore(network, plan);
 }
 
-function historyOf({ replace, retire = [] }: RestoreOptions): History {
-  checks.optional('boolean', { replace });
+function historyOf({ replace, allowPartial, retire = [] }: RestoreOptions): History {
+  checks.optional('boolean', { replace, allowPartial });
   if (!Array.isArray(retire)) throw checks.refusal('retire', 'an array of lineage ids', retire);
   if (retire.length > 0 && !replace) {
     throw invalid('retire discards data, so it needs replace: true');
@@ -139,7 +145,7 @@ async function fill(store: PeerStore, plan: Plan): Promise<Restored> {
   if (records.length + damaged.length > 0) {
     throw new SnapshotError('exists', 'the store has data: restore needs an empty one');
   }
-  const { lineage, items } = history.found(peer, { ...snapshot, nowMs: Date.now() });
+  const { lineage, items } = history.found(peer, snapshot, Date.now());
   const { replicationDegree: degree, slotCount } = snapshot;
   const terms = { foundedAtMs: lineage.foundedAtMs, founder: peer, degree, slotCount };
   const place: Change = { table: 'meta', key: PLACE_KEY, value: { position: idOf(peer), terms } };

@@ -1,4 +1,5 @@
 import { assert } from '../core/kernel/machine.ts';
+import { slotNamedBy, unknownKey } from '../core/replication/lineage/origins-key.ts';
 import type { Block } from './format.ts';
 import type { MissingFile, SnapshotHeader, SnapshotSummary } from './types.ts';
 
@@ -11,6 +12,8 @@ export class Tally {
   #hasFiles = false;
   #itemCount = 0;
   #fileCount = 0;
+  /** The slots that a continuation has marked as unknown. */
+  #lackingCount = 0;
 
   get header(): SnapshotHeader {
     assert(this.#header, 'a snapshot begins with its header');
@@ -19,7 +22,9 @@ export class Tally {
 
   summary(bytes: number): SnapshotSummary {
     const counts = { itemCount: this.#itemCount, fileCount: this.#fileCount };
-    return { ...this.header, ...counts, missingFiles: this.#missingFiles, bytes };
+    const { continues, slotCount } = this.header;
+    const lacking = continues && { lackingShare: this.#lackingCount / slotCount };
+    return { ...this.header, ...counts, ...lacking, missingFiles: this.#missingFiles, bytes };
   }
 
   /** Returns false if the block must not come next. */
@@ -33,6 +38,7 @@ export class Tally {
     switch (kind) {
       case 'items':
         this.#itemCount += body.length;
+        this.#lackingCount += body.filter(([key]) => isUnknownMark(key)).length;
         return !this.#hasFiles;
       case 'file':
         this.#hasFiles = true;
@@ -53,4 +59,9 @@ export class Tally {
         return !file && body.itemCount === this.#itemCount && body.fileCount === this.#fileCount;
     }
   }
+}
+
+function isUnknownMark(key: string): boolean {
+  const slot = slotNamedBy(key);
+  return slot !== null && key === unknownKey(slot);
 }

@@ -22,6 +22,8 @@ export interface SnapshotHeader {
   readonly slotCount: number;
   /** Whether the backup was asked to include the pinned files. */
   readonly hasFiles: boolean;
+  /** Only in a snapshot of a continuation: the ids of the lineages that it continues, whose latest writes it may lack. */
+  readonly continues?: readonly string[];
 }
 
 /** A pinned file that the backup could not read. */
@@ -38,6 +40,8 @@ export interface SnapshotSummary extends SnapshotHeader {
   /** The number of whole files. Files of up to 2 KiB are items, and do not count here. */
   readonly fileCount: number;
   readonly missingFiles: readonly MissingFile[];
+  /** Only in a snapshot of a continuation: the share of the slots, from 0 to 1, of which it had no copy. */
+  readonly lackingShare?: number;
   /** The size of the snapshot. */
   readonly bytes: number;
 }

@@ -153,16 +153,16 @@ describe('backUp', () => {
       assert.equal(await codeOf(stream.summary), 'aborted');
     }));
 
-  it('fences nothing without a majority, and is busy in a continuation', () =>
+  it('fences nothing without a majority, and works again after continuing', () =>
     withRings({ count: 4 }, async ([ring, ...others], sim) => {
       await untilWhole(sim);
       for (const other of others) sim.crash(other);
       const failing = codeOf(bytesOf(backUp(ring, { timeoutMs: 8_000 })));
       sim.onStep.push(() => assert.equal(captureCount(sim), 0));
       assert.equal(await failing, 'no-majority');
-      await ring.continueWithout();
-      assert.equal(await codeOf(bytesOf(backUp(ring))), 'busy');
       sim.onStep.length = 0;
+      await ring.continueWithout();
+      await verifySnapshot(await bytesOf(backUp(ring)));
       await ring.continueWithout({ forGood: true });
       await verifySnapshot(await bytesOf(backUp(ring)));
     }));

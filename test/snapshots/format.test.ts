@@ -134,12 +134,12 @@ describe('the snapshot file', () => {
   });
 
   it('of a later format is refused, and nothing is written', async () => {
-    const later = SAMPLE.with(12, 2);
+    const later = SAMPLE.with(12, 3);
     new DataView(later.buffer).setUint32(13, crc32c(later.subarray(0, 13)), true);
     const disk = new MemoryDisk();
     const error = await errorOf(restore(later, { network: 'copy', store: new MemoryStore(disk) }));
     assert.deepEqual([error.code, disk.incarnation], ['later-format', 0]);
-    assert.match(error.message, /format 2.*update tabring/);
+    assert.match(error.message, /format 3.*update tabring/);
   });
 
   it('is told from other files', async () => {

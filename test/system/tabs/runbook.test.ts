@@ -191,7 +191,7 @@ describe('the runbook', () => {
     const cases = [
       [plain.subarray(0, -1), IDENTITY, /truncated/],
       [flipped(plain), IDENTITY, /damaged: the checksum/],
-      [later, IDENTITY, /has format 2/],
+      [later, IDENTITY, /has format 3/],
       [encrypted, '--identity other.txt', /wrong key/],
       [encrypted.subarray(0, -1), IDENTITY, /damaged or truncated/],
       [flipped(encrypted), IDENTITY, /damaged or truncated/],
