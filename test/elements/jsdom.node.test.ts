@@ -55,7 +55,7 @@ describe('the elements in jsdom', () => {
     const ring = await element.ready;
     await ring.put('greeting', 'hello');
     assert.equal(await ring.get('greeting'), 'hello');
-    await until('the status', () => shown('ring-status').startsWith('Alone on the ring'));
+    await until('the status', () => shown('ring-status').startsWith('Nobody else is here'));
     await until('the view', () => shown('ring-view').includes('1 peer on the ring'));
     await until('the log', () => shown('ring-log').includes('alone, network “jsdom”'));
     await until('a commit', () => !shown('ring-transaction').includes('No transaction yet'));

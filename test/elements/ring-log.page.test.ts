@@ -140,18 +140,60 @@ describe('<ring-status>', () => {
     expect(all(element, '[part=waiting]')).to.have.length(0);
   });
 
+  it('says which missing browsers were seen for less than a minute', async () => {
+    const ring = new FakeRing(randomRing(1));
+    const peer = { id: ring.id, sinceMs: 0 };
+    const peers = [
+      { ...peer, label: 'Ann', presentMs: 60_000 },
+      { ...peer, label: 'Bob' },
+      { ...peer, label: 'Cem', presentMs: 59_999 },
+      { ...peer, label: null, presentMs: 0 },
+    ];
+    ring.missing = { reason: 'majority', peers, canContinue: true };
+    const lines = all(await statusOf(ring), 'li').map(textOf);
+    const hints = lines.map(line => /less than a minute.*private window/.test(line));
+    expect(hints).to.deep.equal([false, false, true, true]);
+    expect(lines[3]).to.include('Unnamed browser');
+  });
+
+  for (const reason of ['majority', 'merge', 'no-copy'] as const) {
+    it(`tells a visitor the age of the data and what each button does (${reason})`, async () => {
+      const ring = new FakeRing(randomRing(1));
+      const peers = [{ id: ring.id, label: 'Ann', sinceMs: 0 }];
+      const copy = { ageMs: Date.now() - new Date(2020, 5, 15).getTime(), lackingShare: 0.25 };
+      ring.missing = { reason, peers, canContinue: true, copy };
+      const element = await statusOf(ring);
+      const descriptionOf = (part: string): string => {
+        const ids = one(element, `[part=${part}]`).getAttribute('aria-describedby')!.split(' ');
+        return ids.map(id => textOf(one(element, `#${id}`))).join(' ');
+      };
+      expect(descriptionOf('continue')).to.match(
+        /25% of the data.*is from.*2020.*both values are kept.*read-only/,
+      );
+      expect(descriptionOf('continue-for-good')).to.match(
+        /at once.*still combined.*value stays.*listed/,
+      );
+      ring.lineage = { id: '2/continuer', isContinuation: true };
+      ring.problem(new TabringError('no-majority', 'this tab continues without Ann'));
+      await element.updateComplete;
+      const texts = all(element, '.status, .waiting, .problem').map(textOf);
+      expect(texts).to.have.length(4);
+      expect(texts.join(' ')).not.to.match(/\b(tab|peer|replica|network|ring|backup)s?\b/i);
+    });
+  }
+
   it('says how the peer stands, what it lacks, and what goes wrong until that is put away', async () => {
     const state = randomRing(1);
     const ring = new FakeRing({ ...state, platform: { storage: 'memory', hasWebLocks: false } });
     const element = await statusOf(ring);
-    expect(textOf(one(element, '[role=status]'))).to.equal('Alone on the ring');
+    expect(textOf(one(element, '[role=status]'))).to.equal('Nobody else is here');
     expect(all(element, '.caveat').map(textOf)).to.deep.equal([
       'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
       'Without Web Locks, closed tabs take longer to detect.',
     ]);
     ring.change({ ...ring.state, status: 'joined' });
     await element.updateComplete;
-    expect(textOf(one(element, '[role=status]'))).to.equal('On the ring');
+    expect(textOf(one(element, '[role=status]'))).to.equal('Connected');
     ring.problem(new TabringError('signaling-unreachable', 'no answer'));
     ring.problem(new TabringError('signaling-unreachable', 'still no answer'));
     await element.updateComplete;
@@ -191,7 +233,7 @@ describe('<ring-status>', () => {
       },
     });
     const element = await statusOf(ring);
-    expect(textOf(one(element, '[part=continuation]'))).to.include('queued jobs do not run');
+    expect(textOf(one(element, '[part=continuation]'))).to.include('queued jobs wait');
     one(element, 'summary').click();
     const button = one(element, '[part=continue-for-good]');
     button.focus();

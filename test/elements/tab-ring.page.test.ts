@@ -382,17 +382,17 @@ describe('<tab-ring>', () => {
       until(() => textOf(one(status, '[role=status]')).includes(text), text);
     page.add(element);
     await until(() => joins.asked.length === 1, 'asked');
-    await shows('Joining');
+    await shows('Connecting');
     const away = new TabringError('always-on-away', 'away');
     joins.asked[0]!.onObstacle!(away);
-    await shows('Waiting for the always-on peer');
+    await shows('Waiting for the device that keeps the data');
     open();
     const ring = await element.ready;
-    await shows('the ring');
+    await shows('Connected');
     ring.dispatchEvent(new ProblemEvent(away));
-    await shows('Waiting for the always-on peer');
+    await shows('Waiting for the device that keeps the data');
     ring.dispatchEvent(new StatusChangeEvent(ring.status));
-    await shows('the ring');
+    await shows('Connected');
   });
 
   it('lets nobody hear of a rejection who did not ask', async () => {

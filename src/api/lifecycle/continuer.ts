@@ -24,7 +24,11 @@ export type MissingTabs = {
    * name, whose tabs are gone. `'no-copy'`: the network continues without these peers, and only they have some keys.
    */
   readonly reason: AbsenceReason;
-  /** Each with its `label`, and the time at which it was first missed, in milliseconds since the epoch. */
+  /**
+   * Each with its `label`, and the time at which it was first missed, in milliseconds since the epoch. `presentMs`, if it
+   * is known, is the time from its browser's first visit until it was last seen. It is counted up to 60,000: a browser
+   * with less is often a private window, which never returns.
+   */
   readonly peers: readonly MissingPeer[];
   /** Whether `continueWithout` would end the wait. */
   readonly canContinue: boolean;

@@ -113,6 +113,7 @@ export class Holdings {
         hasForeground: () => this.transactions?.foreground.isActive(out.now) === true,
         isConnected: () => ring.isConnected,
         labelOf: peer => this.#parts.labelOf(peer),
+        firstVisitMsOf: peer => this.#parts.placing.roster.cardOf(peer)?.traits.sinceMs ?? null,
         nowMs: () => this.#environment.now(),
         wallMs,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),

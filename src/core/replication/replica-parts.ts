@@ -97,6 +97,8 @@ export type KeeperPorts = {
   isConnected(): boolean;
   /** The name that the peer's page has given it, if it is known. */
   readonly labelOf?: (peer: PeerId) => string | null;
+  /** When the peer's browser first joined, by its own clock, if that is known. */
+  readonly firstVisitMsOf?: (peer: PeerId) => number | null;
   /** Milliseconds since the epoch. */
   readonly wallMs?: () => number;
   /** The clock of the outbox, also between steps. */

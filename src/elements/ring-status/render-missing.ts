@@ -1,20 +1,24 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
+import { PRESENT_MS_MAX } from '../../core/replication/lineage/unknown-slots.ts';
 import { peerName } from '../shared/names.ts';
 
 /** Further peers are only counted. */
 const NAMED_COUNT_MAX = 5;
 
 const EFFECTS: Readonly<Record<MissingTabs['reason'], string>> = {
-  majority: 'Until then, some data cannot be read or changed.',
-  merge: 'The data was being moved to another network of this name, whose tabs are gone.',
-  'no-copy': 'Some data has no replica here, and cannot be read until then.',
+  majority: 'Until they return, some data cannot be read or changed.',
+  merge: 'Their data was being combined with yours. Until they return, some data cannot be used.',
+  'no-copy': 'Only they have some of the data. It cannot be read until they return.',
 };
 
 const DAMAGE_EFFECT = 'It cannot be read or changed, because too few intact copies are left.';
 
 const OFFLINE_EFFECT =
   'Meanwhile, this page has only the data that is already stored in this browser.';
+
+const BRIEF_VISIT =
+  'Seen for less than a minute. That is often a private window, which never returns.';
 
 export type ContinueView = {
   /** The kind of continuation that is in progress. */
@@ -33,7 +37,7 @@ export type MissingView = ContinueView & {
 export function renderMissing(view: MissingView): TemplateResult {
   const { missing, isOfflineEnabled } = view;
   const count = missing.peers.length;
-  const who = count === 1 ? 'another tab' : `${count} other tabs`;
+  const who = count === 1 ? 'another browser' : `${count} other browsers`;
   const cause = count === 0 ? 'Some stored data is damaged.' : `Waiting for ${who}.`;
   const effect = isOfflineEnabled ? OFFLINE_EFFECT : EFFECTS[missing.reason];
   const details = renderDetails(view);
@@ -43,7 +47,7 @@ export function renderMissing(view: MissingView): TemplateResult {
     ${
       isOfflineEnabled
         ? html`<details>
-            <summary>Missing tabs</summary>
+            <summary>Who is missing</summary>
             ${details}
           </details>`
         : details
@@ -55,29 +59,26 @@ export function renderMissing(view: MissingView): TemplateResult {
 export function renderContinuation(view: ContinueView, canContinue: boolean): TemplateResult {
   return html`<div class="waiting" part="continuation">
     <p role="status">
-      <strong>Some features are paused.</strong> Until the missing tabs return, shared objects are
-      read-only, queued jobs do not run, and no backup can be made.
+      <strong>Some features are paused.</strong> Until the missing browsers return, shared objects
+      are read-only and queued jobs wait. The changes of both sides are then combined.
     </p>
     ${canContinue ? renderForGood(view) : nothing}
   </div>`;
 }
 
 /** Behind a disclosure, because the step cannot be undone. */
-function renderForGood(
-  { continuing, onContinue }: ContinueView,
-  copy?: MissingTabs['copy'],
-): TemplateResult {
+function renderForGood({ continuing, onContinue }: ContinueView): TemplateResult {
   return html`<details class="for-good">
     <summary>If they will never return</summary>
     <p class="caveat" id="final-risk" part="risk">
-      ${describeCopy(copy)} All features then work again, for everyone. Data that only the missing
-      tabs have is lost. If they return after all, their new items are added, but their changes to
-      existing items are not. This cannot be undone.
+      If you continue for good, everything works again at once, but without the data that only they
+      have. If they return after all, their changes are still combined with yours. Where both sides
+      changed the same thing, your side’s value stays, and theirs is listed. This cannot be undone.
     </p>
     <button
       type="button"
       part="continue-for-good"
-      aria-describedby="final-risk"
+      aria-describedby="age final-risk"
       aria-disabled=${continuing !== null}
       @click=${() => onContinue(true)}
     >
@@ -98,37 +99,35 @@ function renderDetails(view: MissingView): TemplateResult {
     </ul>
     ${
       canContinue
-        ? html`<p class="caveat" id="risk" part="risk">
-              ${describeCopy(missing.copy)} If you continue without them, you may see outdated data
-              and miss some. Your changes are merged when they return. Where both sides changed the
-              same item, only one change is kept.
+        ? html`<p class="caveat" id="age" part="risk">${describeCopy(missing.copy)}</p>
+            <p class="caveat" id="risk" part="risk">
+              If you continue without them, the changes of both sides are combined when you meet
+              again. Where both changed the same thing, both values are kept and listed for a person
+              to choose. Until then, shared objects are read-only and queued jobs wait.
             </p>
             <button
               type="button"
               part="continue"
-              aria-describedby="risk"
+              aria-describedby="age risk"
               aria-disabled=${continuing !== null}
               @click=${() => onContinue(false)}
             >
               ${continuing === 'for-now' ? 'Continuing…' : 'Continue without them'}
             </button>
-            ${isContinuation ? nothing : renderForGood(view, missing.copy)}`
+            ${isContinuation ? nothing : renderForGood(view)}`
         : nothing
     }`;
 }
 
 /** Gives a time and not an age, which would have to be rendered again as it grows. */
 function describeCopy(copy: MissingTabs['copy']): string {
-  if (!copy) return '';
+  if (!copy) return 'The data here may be outdated.';
   const { ageMs, lackingShare } = copy;
-  if (lackingShare === 1) return 'No copy of the data can be reached.';
+  if (lackingShare === 1) return 'None of the data is here.';
   const percent = Math.min(99, Math.ceil(100 * lackingShare));
-  const share =
-    percent > 0
-      ? `${percent}% of the data has no reachable copy.`
-      : 'All data has a reachable copy.';
-  if (ageMs === null) return `${share} The age of the best copy is not known.`;
-  return `${share} The best copy has all changes up to ${timeText(Date.now() - ageMs, 'medium')}.`;
+  const share = percent > 0 ? `About ${percent}% of the data is not here. ` : '';
+  if (ageMs === null) return `${share}It is not known how old the data here is.`;
+  return `${share}The data here is from ${timeText(Date.now() - ageMs, 'medium')}. Later changes may be missing.`;
 }
 
 function timeText(atMs: number, timeStyle: 'short' | 'medium'): string {
@@ -138,9 +137,17 @@ function timeText(atMs: number, timeStyle: 'short' | 'medium'): string {
   return at.toLocaleString([], { timeStyle, ...(!isToday && { dateStyle: 'medium' }) });
 }
 
-function renderPeer({ id, label, sinceMs }: MissingTabs['peers'][number]): TemplateResult {
+function renderPeer({
+  id,
+  label,
+  sinceMs,
+  presentMs,
+}: MissingTabs['peers'][number]): TemplateResult {
   const text = timeText(sinceMs, 'short');
+  const isBrief = presentMs !== undefined && presentMs < PRESENT_MS_MAX;
   return html`<li>
-    <bdi>${label ?? peerName(id)}</bdi> <span class="since">missing since ${text}</span>
+    <bdi>${label ?? `Unnamed browser (${peerName(id)})`}</bdi>
+    <span class="since">missing since ${text}</span>
+    ${isBrief ? html`<p>${BRIEF_VISIT}</p>` : nothing}
   </li>`;
 }

@@ -14,17 +14,17 @@ import { renderContinuation, renderMissing, type ContinueView } from './render-m
 import { styles } from './ring-status.styles.ts';
 
 const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
-  idle: 'No ring',
-  failed: 'Not joined',
-  joining: 'Joining…',
-  joined: 'On the ring',
-  alone: 'Alone on the ring',
-  isolated: 'Disconnected from the other tabs',
+  idle: 'Not connected',
+  failed: 'Could not connect',
+  joining: 'Connecting…',
+  joined: 'Connected',
+  alone: 'Nobody else is here',
+  isolated: 'Disconnected from the others',
   paused: 'Paused',
-  left: 'Left the ring',
+  left: 'Disconnected',
 };
 
-const WAITING = 'Waiting for the always-on peer…';
+const WAITING = 'Waiting for the device that keeps the data…';
 
 /** The only problem with the code `no-majority` reports that the tab has continued. */
 const CONTINUED = { title: 'Continuing without the others', advice: '' };
@@ -159,7 +159,10 @@ export class RingStatusElement extends LitElement {
   #renderProblem(error: TabringError): TemplateResult {
     const { title, advice } = error.code === 'no-majority' ? CONTINUED : describeError(error);
     return html`<div class="problem" part="problem" role="alert">
-      <div><strong>${title}.</strong> ${advice} <small>${error.message}</small></div>
+      <div>
+        <strong>${title}.</strong> ${advice}
+        ${error.code === 'no-majority' ? nothing : html`<small>${error.message}</small>`}
+      </div>
       <button
         type="button"
         aria-label=${`Dismiss: ${title}`}

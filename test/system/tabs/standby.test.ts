@@ -37,7 +37,7 @@ describe('the standby copy of a member that is no owner', () => {
       await untilKept(last, 'kept', 'value');
       await last.evaluate(() => window.showStatus());
       await last.page
-        .getByText('All data has a reachable copy. The best copy has')
+        .getByText(/^\s*The data here is from/)
         .first()
         .waitFor();
       await last.page.getByRole('button', { name: 'Continue without them' }).press('Enter');

@@ -10,13 +10,22 @@ import type { View } from '../views/view.ts';
 import type { Acquaintances } from './acquaintances.ts';
 import type { LineageBlocked } from './lineage-message.ts';
 import type { Attendance, RollCall } from './roll-call.ts';
-import { MISSING_COUNT_MAX, missingPeers, unknownMark, type MissingPeer } from './unknown-slots.ts';
+import {
+  MISSING_COUNT_MAX,
+  missingPeers,
+  PRESENT_MS_MAX,
+  unknownMark,
+  type MissingPeer,
+} from './unknown-slots.ts';
 
 /** The delay of a check after a change; most slots that look blocked then are being changed. */
 const CHECK_MS = 1_000;
 
 /** The interval of checks while slots are blocked doubles up to this. */
 const CHECK_MS_MAX = 4_000;
+
+/** This page may close at any time, so the time for which it has seen a new browser is stored at this interval. */
+const PRESENCE_MS = 5_000;
 
 /** Owners that are present answer within this time, also over the ring. */
 const ANSWER_MS = 400;
@@ -27,7 +36,7 @@ const UNKNOWN_MS = 30_000;
 /** Number of peers remembered as reachable without a link. */
 const REACHED_COUNT_MAX = 256;
 
-type Ports = Pick<KeeperPorts, 'labelOf' | 'wallMs'>;
+type Ports = Pick<KeeperPorts, 'labelOf' | 'firstVisitMsOf' | 'wallMs'>;
 
 type Half = { canDoWithout(slot: number, view: View, away: PeerId[]): boolean };
 
@@ -77,11 +86,11 @@ export class Absences {
 
   constructor(
     parts: ReplicaParts,
-    { labelOf = () => null, wallMs = () => 0 }: Ports,
+    { labelOf = () => null, firstVisitMsOf = () => null, wallMs = () => 0 }: Ports,
     tools: { readonly rollCall: RollCall; readonly known: Acquaintances; readonly half: Half },
   ) {
     this.#parts = parts;
-    this.#ports = { labelOf, wallMs };
+    this.#ports = { labelOf, firstVisitMsOf, wallMs };
     this.#rollCall = tools.rollCall;
     this.#known = tools.known;
     this.#half = tools.half;
@@ -280,6 +289,7 @@ export class Absences {
       if (peer === ring.self.peer || this.#isAway(peer)) continue;
       const label = this.#ports.labelOf(peer) ?? this.#known.describe(peer, 0).label;
       this.#known.onPresent(peer, label);
+      this.#countPresence(peer, out);
     }
     const { missing, reason, share } = this.current;
     if (reason !== 'no-copy') {
@@ -288,9 +298,19 @@ export class Absences {
       }
     }
     this.#known.flush(out);
-    const page = reason ? `${reason} ${share > 0} ${missing.map(({ id }) => id).join()}` : '';
+    const names = missing.map(({ id, presentMs }) => `${id} ${presentMs === PRESENT_MS_MAX}`);
+    const page = reason ? `${reason} ${share > 0} ${names.join()}` : '';
     if (page !== this.#told.page) out.emit({ type: 'replica.absenceChanged' });
     this.#told.page = page;
+  }
+
+  #countPresence(peer: PeerId, out: ReplicaOut): void {
+    const firstVisitMs = this.#ports.firstVisitMsOf(peer);
+    if (firstVisitMs === null) return;
+    // A peer that has vanished counts as present until it is suspected. One without a link has answered over the ring.
+    const silenceMs = this.#parts.post.silenceMs(peer);
+    const heardMs = this.#ports.wallMs() - (Number.isFinite(silenceMs) ? silenceMs : 0);
+    if (this.#known.onSeen(peer, { firstVisitMs, heardMs })) this.#check.setIn(PRESENCE_MS, out);
   }
 
   /** News goes to all successors. Reminders go to the first one only, in case a message was lost. */

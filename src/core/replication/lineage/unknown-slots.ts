@@ -12,13 +12,20 @@ export const MISSING_COUNT_MAX = 64;
 
 const LABEL_CHARS_MAX = 256;
 
-/** Peers that are away. `sinceMs`: when they were first missed, in milliseconds since the epoch. */
+/** A browser that was seen for less than this is often a private window. Longer times are not counted. */
+export const PRESENT_MS_MAX = 60_000;
+
+/**
+ * Peers that are away. `sinceMs`: when they were first missed, in milliseconds since the epoch. `presentMs`: the time from
+ * their browser's first visit until they were last seen, if that is known.
+ */
 export const missingPeers = v.pipe(
   v.array(
     v.object({
       id: peerId,
       label: v.nullable(v.pipe(v.string(), v.maxLength(LABEL_CHARS_MAX))),
       sinceMs: quantity,
+      presentMs: v.exactOptional(quantity),
     }),
   ),
   v.maxLength(MISSING_COUNT_MAX),
