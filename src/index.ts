@@ -119,3 +119,4 @@ export type {
   StoreRecord,
 } from './runtime/store/peer-store.ts';
 export type { ImportOptions } from './runtime/store/transfer.ts';
+export type { Conflict, KeyMerge, MergeHandler } from './api/conflicts/conflict.ts';

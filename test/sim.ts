@@ -38,6 +38,9 @@ and --count the number of seeds (1). The layers and their options:
     --no-peer       there is no always-on peer, and each day is a meeting that ends together
     --no-mark       the control: the server does not know of the always-on peer, so every seed fails
     --log           print each arrival, departure, restart and failed call
+  merges            people work on different days and continue; no confirmed change may vanish
+    --older         the control: all tabs run the core of release 0.5.0, so seeds fail
+    --log           print each arrival, departure, write and change of lineage
   management        a shop with all built-in loops on
     --placement P   auto (default) or spread
     --short         end 25 s after the last fault, without the check that the loops come to rest
@@ -174,6 +177,16 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       if (hasNoPeer) return (await import('./system/month/meetings.ts')).runMeetings(seed, options);
       const { runMonth } = await import('./system/month/storm.ts');
       return runMonth(seed, { hasMark: !hasNoMark, ...options });
+    },
+  },
+  merges: {
+    options: ['older', 'log'],
+    async run(seed, { older, log }) {
+      const { olderCores } = await import('./support/older-core.ts');
+      return (await import('./system/merges/storm.ts')).runStorm(seed, {
+        ...(older && { coreOf: olderCores('56a692f7', () => true) }),
+        ...(log && { log: console.log }),
+      });
     },
   },
   management: {

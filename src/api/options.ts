@@ -5,6 +5,7 @@ import type { PlacementOption, Role } from '../core/ring/traits.ts';
 import type { LocalLinksChoice, LocalLinksMode } from '../runtime/link/local-links.ts';
 import { checkPlatform } from '../runtime/platform.ts';
 import type { PeerStore } from '../runtime/store/peer-store.ts';
+import type { MergeHandler } from './conflicts/conflict.ts';
 import type { LineageConflictHandler } from './lifecycle/lineage-conflicts.ts';
 import {
   checkDegree,
@@ -115,16 +116,17 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   /** Where this tab keeps its replicas. Default 'indexeddb'. */
   readonly store?: 'indexeddb' | 'memory' | PeerStore | undefined;
   /**
-   * Resolves conflicts when two networks of this name merge and both have a value for a key. Such networks arise when
-   * tabs that cannot reach each other each found one. Default: the value of the network that remains, which is the
-   * older one unless the other is much larger. A `lineageconflict` event reports both values.
+   * Decides a key that two lineages have both changed, when they merge. Without it, or if it returns undefined, the
+   * value of the lineage that stays is kept, and `conflicts` lists the other. Pass the same function in every tab.
    */
+  readonly onMerge?: MergeHandler | undefined;
+  /** Like `onMerge`, and called after it. It gets no base, no deletion of a continuation, and also the keys of services. */
   readonly onLineageConflict?: LineageConflictHandler | undefined;
   /**
    * What this tab does when other tabs vanish without leaving, and too few are left for a majority: `wait` for them,
    * the default; or `continue` after `continueAfterMs` with the remaining data, in a network of its own. When the
-   * other tabs return, the two networks are merged key by key: a change made in only one of them is kept, and where
-   * both have changed a key, `onLineageConflict` decides. Use `wait` if conflicting commits are never acceptable.
+   * other tabs return, the changes of both sides are combined. Where both have changed the same key or field,
+   * `onMerge` decides, or `conflicts` lists it. Use `wait` if conflicting commits are never acceptable.
    */
   readonly onMajorityLoss?: 'wait' | 'continue' | undefined;
   /** How long `continue` waits for the other tabs first, in milliseconds. Default 30,000; at least 1,000. */
@@ -186,6 +188,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly confirmClose: boolean;
   readonly version: string | null;
   readonly onObstacle: ((error: TabringError) => void) | null;
+  readonly onMerge: MergeHandler | null;
   readonly onLineageConflict: LineageConflictHandler | null;
   /** Null: waits without limit. */
   readonly continueAfterMs: number | null;
@@ -203,6 +206,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   placement: true,
   label: true,
   store: true,
+  onMerge: true,
   onLineageConflict: true,
   onMajorityLoss: true,
   continueAfterMs: true,
@@ -239,6 +243,8 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   const localLinks = options.localLinks ?? 'auto';
   if (isInPage) checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
   checkIceServers(iceServers);
+  const { onMerge = null } = options;
+  if (onMerge !== null) checkFunction('onMerge', onMerge);
   if (onLineageConflict !== null) checkFunction('onLineageConflict', onLineageConflict);
   if (onObstacle !== null) checkFunction('onObstacle', onObstacle);
   if (options.signalingToken !== undefined && options.role !== 'always-on') {
@@ -264,6 +270,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     confirmClose: confirmClose && isInPage,
     version: checkVersion(options.version),
     onObstacle,
+    onMerge,
     onLineageConflict,
     continueAfterMs: checkMajorityLoss(options),
   };

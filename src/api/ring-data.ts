@@ -5,7 +5,15 @@ import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../core/kernel/machine.ts';
 import type { Storable, Value } from '../core/kernel/value.ts';
 import type { PeerOp } from '../core/peer/contract.ts';
-import { checkFunction, checkKey, decodeValue, encodeValue, isLocalRead } from './arguments.ts';
+import {
+  checkFunction,
+  checkKey,
+  decodeValue,
+  describe,
+  encodeValue,
+  invalid,
+  isLocalRead,
+} from './arguments.ts';
 import type { CallOptions, GetOptions } from './options.ts';
 import type { Versioned } from './data/key-version.ts';
 import type { CommitObserver, Observer, ObserveOptions } from './data/observation.ts';
@@ -16,6 +24,8 @@ import { isInTransaction, Scope } from './data/transaction-scope.ts';
 import type { Commit, Transaction, TransactionOptions } from './data/transaction-types.ts';
 import { parseTransactionName } from './data/transaction-name.ts';
 import type { ReplicaSnapshot } from './monitoring/snapshot.ts';
+import type { Conflict } from './conflicts/conflict.ts';
+import type { ConflictList } from './conflicts/conflict-list.ts';
 import type { RingParts } from './ring-parts.ts';
 import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
 
@@ -251,5 +261,55 @@ export abstract class RingData extends EventTarget {
       state: replica?.state ?? 'unreachable',
       version: replica?.version?.counter ?? 0,
     }));
+  }
+
+  /**
+   * Lists the keys, rows and objects of which a merge could keep only one value, until they are resolved. A collection
+   * lists its rows once a tab has opened it. Rejects as `get` does.
+   */
+  async conflicts(options: CallOptions = {}): Promise<Conflict[]> {
+    return (await this.#conflictList()).list(options);
+  }
+
+  /** Calls `observer` with the result of `conflicts`, and again when one is added or resolved. Returns a function that stops it. */
+  observeConflicts(observer: (conflicts: readonly Conflict[]) => void): () => void {
+    checkFunction('observer', observer);
+    const { environment, supervisor } = this.#parts;
+    supervisor.checkNotLeft();
+    const stopped = new AbortController();
+    this.#conflictList()
+      .then(
+        list =>
+          stopped.signal.aborted ||
+          supervisor.status === 'left' ||
+          list.observe(observer, stopped.signal),
+      )
+      .catch((error: unknown) => environment.reportError(error));
+    return () => stopped.abort();
+  }
+
+  /**
+   * Removes a conflict from the list, for all tabs, and returns whether it was listed. With `'other'`, the value that
+   * lost replaces the one that stayed; a row changes as soon as a tab has its collection open. Rejects as `put` does.
+   */
+  async resolveConflict(
+    id: string,
+    use: 'kept' | 'other' = 'kept',
+    options: CallOptions = {},
+  ): Promise<boolean> {
+    if (typeof id !== 'string' || !/^[\da-f]{36}$/.test(id)) {
+      throw invalid(`id must be the id of a conflict, got ${describe(id)}`);
+    }
+    if (use !== 'kept' && use !== 'other') {
+      throw invalid(`use must be 'kept' or 'other', got ${describe(use)}`);
+    }
+    reportOutsideWrite('ring.resolveConflict', { options });
+    return trackWrite(this, async () => (await this.#conflictList()).resolve(id, use, options));
+  }
+
+  async #conflictList(): Promise<ConflictList> {
+    const { environment, calls } = this.#parts;
+    const code = await environment.external(import('./conflicts/conflict-list.ts'));
+    return new code.ConflictList(calls, name => this.partition(name));
   }
 }

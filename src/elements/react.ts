@@ -18,7 +18,7 @@ type Listener<Type extends Event> = ((event: Type) => void) | undefined;
  * only attributes, which have names with a hyphen.
  */
 export interface ReactElements {
-  /** Set `onLineageConflict` and `onObstacle` through a `ref`: React treats such props as event listeners. */
+  /** Set `onMerge`, `onLineageConflict` and `onObstacle` through a `ref`: React treats such props as event listeners. */
   'tab-ring': ReactProps<
     TabRing,
     | 'network'

@@ -1,1 +1,2 @@
 export { RECOVERIES } from '../core/replication/lineage/recoveries-key.ts';
+export { hasBases } from '../core/replication/lineage/lineage-tag.ts';

@@ -163,9 +163,22 @@ describe('continueWithout({ forGood: true })', () => {
         const read = await Promise.all(
           [...keys, 'new here', 'new there'].map(key => former.ring.get(key)),
         );
-        assert.deepEqual(read, ['here', 'here', 'old', undefined, undefined, 'here', 'there']);
+        assert.deepEqual(read, ['here', 'here', 'there', undefined, undefined, 'here', 'there']);
         const plain = conflicts.filter(key => !key.startsWith('\0'));
-        assert.deepEqual(plain.toSorted(), ['both', 'deleted here, changed there', 'there']);
+        assert.deepEqual(plain.toSorted(), ['both', 'deleted here, changed there']);
+        const listed = (await ann.ring.conflicts()).map(({ key, kept, other }) => [
+          key,
+          kept,
+          other,
+        ]);
+        assert.deepEqual(
+          listed.toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b))),
+          [
+            ['both', 'here', 'there'],
+            ['counter/c', { n: 2 }, { n: 6 }],
+            ['deleted here, changed there', undefined, 'there'],
+          ],
+        );
         assert.equal(await former.counter.add(), 3);
         await former.rows.insert({ id: -1, state: 'last' }); // Waits for the repair.
         const counts = ['old', 'here', 'there'].map(

@@ -77,7 +77,13 @@ describe('<tab-ring>', () => {
       version: '2',
       'timeout-ms': '9000',
     });
-    const { signal, onObstacle: _, onLineageConflict: _conflict, ...options } = joins.asked[0]!;
+    const {
+      signal,
+      onObstacle: _,
+      onMerge: _merge,
+      onLineageConflict: _conflict,
+      ...options
+    } = joins.asked[0]!;
     expect(signal).to.be.instanceOf(AbortSignal);
     expect(options).to.deep.equal({
       network: 'demo',
@@ -99,14 +105,26 @@ describe('<tab-ring>', () => {
 
   it('leaves out what it was not given, so that defaults are those of the library', async () => {
     await page.add(make()).ready;
-    expect(joins.asked[0]).to.have.all.keys('network', 'onLineageConflict', 'onObstacle', 'signal');
+    expect(joins.asked[0]).to.have.all.keys(
+      'network',
+      'onLineageConflict',
+      'onMerge',
+      'onObstacle',
+      'signal',
+    );
   });
 
   it('takes an attribute that is taken away for one that was never there', async () => {
     const element = await joined({ network: 'demo', 'replication-degree': '5' });
     element.removeAttribute('replication-degree');
     await until(() => joins.asked.length === 2, 'joined anew');
-    expect(joins.asked[1]).to.have.all.keys('network', 'onLineageConflict', 'onObstacle', 'signal');
+    expect(joins.asked[1]).to.have.all.keys(
+      'network',
+      'onLineageConflict',
+      'onMerge',
+      'onObstacle',
+      'signal',
+    );
   });
 
   it('has its ring, and says so, once it has joined', async () => {

@@ -3,6 +3,7 @@ import { inMicrotask } from '../../runtime/microtask.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import type { OnLineageConflict } from '../../core/replication/replica-contract.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
+import type { MergeHandler } from '../conflicts/conflict.ts';
 import { LineageConflictEvent, ProblemEvent } from '../events.ts';
 
 /**
@@ -20,46 +21,55 @@ export type LineageConflictHandler = {
   handle(key: string, mine: Value | undefined, theirs: Value | undefined): Value | undefined;
 }['handle'];
 
+export type ConflictHandlers = {
+  readonly onMerge: MergeHandler | null;
+  readonly onLineageConflict: LineageConflictHandler | null;
+};
+
 /**
- * Decodes the values of each conflict, calls the application's handler and fires an event. If the handler throws,
- * that is reported as a problem, and the default is kept.
+ * Decodes the values of each conflict, calls the application's handlers and fires an event. If a handler throws, that
+ * is reported as a problem, and the default is kept.
  */
 export function settleConflicts(
-  handler: LineageConflictHandler | null,
+  { onMerge, onLineageConflict }: ConflictHandlers,
   dispatch: (event: Event) => void,
 ): OnLineageConflict {
   // The peer is in the middle of a step: listeners are called after it.
   const tell = (event: Event): void => inMicrotask(() => dispatch(event));
-  return (key, mine, theirs, fallback) => {
+  return (key, ours, others, fallback, terms) => {
+    const { isReported = true, isOfService = false } = terms ?? {};
+    const ask = (
+      name: keyof ConflictHandlers,
+      call: () => Value | undefined,
+    ): Value | undefined => {
+      try {
+        const wanted = call();
+        if (wanted !== undefined) encodeValue(wanted); // Throws if it is not a valid value.
+        return wanted;
+      } catch (cause) {
+        tell(problem(key, `${name} failed`, cause));
+        return undefined;
+      }
+    };
     try {
-      const [ours, others] = [mine, theirs].map(bytes => (bytes ? decodeValue(bytes) : undefined));
-      const wanted = ask(handler, key, ours, others, tell);
-      const usual = fallback === theirs ? others : ours;
+      const [mine, theirs, base] = [ours, others, terms?.base].map(bytes =>
+        bytes ? decodeValue(bytes) : undefined,
+      );
+      let wanted = isOfService
+        ? undefined
+        : ask('onMerge', () => onMerge?.({ key, mine, theirs, base }));
+      if (wanted === undefined && isReported) {
+        wanted = ask('onLineageConflict', () => onLineageConflict?.(key, mine, theirs));
+      }
+      const usual = fallback === others ? theirs : mine;
       const kept = wanted === undefined ? usual : wanted;
-      tell(new LineageConflictEvent({ key, mine: ours, theirs: others, kept }));
+      if (isReported) tell(new LineageConflictEvent({ key, mine, theirs, kept }));
       return wanted === undefined ? null : encodeValue(wanted);
     } catch (cause) {
       tell(problem(key, 'its values cannot be read', cause));
       return null;
     }
   };
-}
-
-function ask(
-  handler: LineageConflictHandler | null,
-  key: string,
-  mine: Value | undefined,
-  theirs: Value | undefined,
-  tell: (event: Event) => void,
-): Value | undefined {
-  try {
-    const wanted = handler?.(key, mine, theirs);
-    if (wanted !== undefined) encodeValue(wanted); // Throws if it is not a valid value.
-    return wanted;
-  } catch (cause) {
-    tell(problem(key, 'onLineageConflict failed', cause));
-    return undefined;
-  }
 }
 
 function problem(key: string, why: string, cause: unknown): ProblemEvent {

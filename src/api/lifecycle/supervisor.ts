@@ -410,10 +410,10 @@ export class Supervisor {
   }
 
   #config(): PeerConfig {
-    const { config, onLineageConflict } = this.#options;
+    const { config } = this.#options;
     const { dispatch, mergeAnswers: merge } = this.#ports;
     return {
-      onLineageConflict: settleConflicts(onLineageConflict, dispatch),
+      onLineageConflict: settleConflicts(this.#options, dispatch),
       ...config,
       ...(this.#relocation && { relocation: this.#relocation }),
       ...(this.#destination && { destination: this.#destination }),

@@ -69,6 +69,37 @@ export function placed({ id, versions }: Row, parent: string, name: string): Row
   return { id, parent, name, place: placeOf(parent, name), versions };
 }
 
+/** One row for an entry that two lineages have changed. It has the versions of both, except those that one has dropped. */
+export function mergeRows({
+  mine,
+  theirs,
+  base,
+}: {
+  mine: Row;
+  theirs: Row;
+  base: Row | undefined;
+}): Row {
+  const has = (row: Row | undefined, version: string): boolean =>
+    row?.versions.some(one => one.version === version) ?? false;
+  const united = [
+    ...theirs.versions,
+    ...mine.versions.filter(({ version }) => !has(theirs, version)),
+  ];
+  const isDropped = (version: string): boolean =>
+    has(base, version) && !(has(mine, version) && has(theirs, version));
+  const kept = united.filter(({ version }) => !isDropped(version));
+  const versions = (kept.length > 0 ? kept : theirs.versions).toSorted(
+    (a, b) => b.modifiedAt - a.modifiedAt,
+  );
+  const moved = theirs.parent === base?.parent ? mine : theirs;
+  if (moved.removed ?? moved.parent === PURGE) return { ...moved, versions };
+  return placed(
+    { ...theirs, versions },
+    moved.parent,
+    (theirs.name === base?.name ? mine : theirs).name,
+  );
+}
+
 export function toEntry({ id, name, versions: [current] }: Row, folder: readonly string[]): Entry {
   const named = { id, name, path: [...folder, name].join('/') };
   return current ? { kind: 'file', ...named, ...current } : { kind: 'folder', ...named };

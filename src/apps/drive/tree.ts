@@ -7,7 +7,7 @@ import {
 } from '../../services/collections/index.ts';
 import type { Files } from '../../services/files/index.ts';
 import { pathError } from './errors.ts';
-import { isFolder, isRow, placeOf, ROOT_ROW, Row } from './rows.ts';
+import { isFolder, isRow, mergeRows, placeOf, ROOT_ROW, Row } from './rows.ts';
 import type { DriveOptions } from './types.ts';
 
 const HINTS_MAX = 10_000;
@@ -24,7 +24,12 @@ export class Tree {
     this.files = files;
     this.name = name;
     const unique = { place: ['place'] } as const;
-    this.rows = collection(files.ring, `drive:${name}`, { row: Row, unique, onError });
+    this.rows = collection(files.ring, `drive:${name}`, {
+      row: Row,
+      unique,
+      onMerge: mergeRows,
+      onError,
+    });
   }
 
   newId(): string {

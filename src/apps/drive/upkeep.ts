@@ -75,11 +75,18 @@ export class Upkeep {
   /** One round of a repair. Returns whether another one is needed. */
   async #repair(): Promise<boolean> {
     const { lineage } = this.#ring;
-    if (lineage.isContinuation) return false; // The repair comes after its merge.
+    if (lineage.isContinuation) {
+      await this.#placeLosers();
+      return false; // The rest comes after its merge.
+    }
     const { entries } = await this.#lineages.range(this.#call);
     const others = entries.map(([id]) => id).filter(id => id !== lineage.id);
     if (others.length === 0) return false;
-    for (const id of others) if (!(await lineage.hasMerged(id, this.#call))) return true;
+    for (const id of others) {
+      if (await lineage.hasMerged(id, this.#call)) continue;
+      await this.#placeLosers(); // That lineage may stay away for months.
+      return true;
+    }
 
     const rows = (await this.#tree.rows.where({}).all(this.#call)).filter(isRow);
     const [before, strays] = [this.#scan, new Set(straysOf(rows))];
@@ -88,12 +95,20 @@ export class Upkeep {
     if (strays.size > 0 || rows.length > (before?.rowCount ?? -1)) return true;
 
     for (const row of rows) if (!isFolder(row)) await pinAgain(this.#tree, row.id, this.#call);
-    // Rows that lost their place in the merge have a new one by now.
-    for (const { id } of await this.#tree.rows.conflicts(this.#call)) {
-      await this.#tree.rows.resolveConflict(id, this.#call);
-    }
+    await this.#placeLosers();
     for (const id of others) await this.#lineages.delete(id, this.#call);
     return true;
+  }
+
+  /** Gives the rows that have lost their place in a merge a new one. A person resolves all other conflicts. */
+  async #placeLosers(): Promise<void> {
+    const conflicts = await this.#tree.rows.conflicts(this.#call);
+    const losers = conflicts.filter(({ field, kept }) => field === 'place' && !kept);
+    for (const { id } of losers) {
+      await adopt(this.#tree, id as string, this.#call);
+      const isOnlyOne = conflicts.every(one => one.id !== id || losers.includes(one));
+      if (isOnlyOne) await this.#tree.rows.resolveConflict(id, this.#call);
+    }
   }
 
   /** Runs `work` until it returns false. Delays vary, so that tabs do not all do the same work at once. */

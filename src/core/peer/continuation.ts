@@ -1,10 +1,17 @@
 import { assert, pushTo, type PeerId, type StoreTable } from '../kernel/machine.ts';
 import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
-import { lineageOf } from '../replication/lineage/lineage-tag.ts';
+import { firstRecords } from '../replication/lineage/changes/inheriting.ts';
+import type { Put } from '../replication/lineage/changes/records.ts';
+import { hasBases, lineageOf, nameOf, WITH_BASES } from '../replication/lineage/lineage-tag.ts';
 import type { Gathered } from '../replication/lineage/gatherer.ts';
-import { isOriginsKey, unknownKey } from '../replication/lineage/origins-key.ts';
-import { originItems } from '../replication/lineage/origins.ts';
+import {
+  isOriginsKey,
+  isVersionsKey,
+  originsKey,
+  unknownKey,
+} from '../replication/lineage/origins-key.ts';
+import { networkOf, originItems } from '../replication/lineage/origins.ts';
 import { dateBefore, recoveryItems } from '../replication/lineage/recovery.ts';
 import { AWAITED_KEY, awaitedIn, mergeNotes } from '../replication/lineage/reunions.ts';
 import { survivorItems } from '../replication/lineage/survivors.ts';
@@ -24,10 +31,10 @@ import { agreedBy } from '../replication/locks/cast-votes.ts';
 import { recordsOf, type SlotRecord } from '../replication/views/slot-records.ts';
 import { isInMemory } from '../replication/content/large-values.ts';
 import { compareVersions } from '../replication/content/version.ts';
-import { firstView, type Lineage } from '../replication/views/view.ts';
+import { firstView, isSameLineage, type Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, type RingTerms } from '../ring/ring-message.ts';
-import { parsePlace, PLACE_KEY } from './place.ts';
-import { readRecords } from './records.ts';
+import { PLACE_KEY } from './place.ts';
+import { placeIn, readRecords } from './records.ts';
 
 type Row = { readonly table: StoreTable; readonly key: string; readonly value: Value };
 
@@ -57,15 +64,10 @@ export function continuationOf(
   records: readonly Row[],
   { peer, foundedAtMs, gathered, isForGood = false }: ContinuationOptions,
 ): Row[] | null {
-  const place = parsePlace(
-    records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value,
-  );
+  const place = placeIn({ records });
   if (!place) return null;
   const { terms: former, position } = place;
-  const continued = [
-    { foundedAtMs: former.foundedAtMs, founder: former.founder },
-    ...(former.continues ?? []),
-  ].slice(0, CONTINUED_COUNT_MAX);
+  let terms = termsOf(former, { peer, foundedAtMs, gathered });
   const { replicas } = readRecords({ records });
   assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
   const placement = new Placement(former);
@@ -79,10 +81,17 @@ export function continuationOf(
   );
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
-  const inherited = isForGood ? items : withoutUnconfirmed(items, found, open, gathered);
-  const origins = originsOf(inherited, placement, { by: peer, of: lineageOf(former) });
-  for (const item of origins) own.set(item.key, item);
-  let terms: RingTerms = { ...former, foundedAtMs, founder: peer, continues: continued };
+  const confirmed = withoutUnconfirmed(items, found, open, gathered);
+  const [parent, isParentOrdinary] = [nameOf(lineageOf(former)), !former.continues];
+  const heritage = { parent, isParentOrdinary, isForGood, placement, floors, items, confirmed };
+  const puts = [
+    ...originsOf(isForGood ? items : confirmed, placement, terms),
+    ...(hasBases(terms) ? firstRecords(heritage) : []),
+  ];
+  for (const { key, value } of puts) {
+    if (value) own.set(key, { key, value, version: own.get(key)?.version ?? version });
+    else own.delete(key);
+  }
   if (isForGood) terms = endRecovery(own, terms, floors.size < placement.slotCount);
   for (const [slot, holders] of isForGood ? [] : gathered.holders) {
     if (floors.has(slot)) continue;
@@ -96,6 +105,33 @@ export function continuationOf(
   ];
 }
 
+/** The terms of the continuation that follows a network with these. */
+function termsOf(
+  former: RingTerms,
+  { peer, foundedAtMs, gathered }: ContinuationOptions,
+): RingTerms {
+  const all = [
+    { foundedAtMs: former.foundedAtMs, founder: former.founder },
+    ...(former.continues ?? []),
+  ];
+  // The ordinary network always stays in the list: without it, the two would merge as strangers.
+  const continues = all.filter((_, at) => at < CONTINUED_COUNT_MAX - 1 || at === all.length - 1);
+  // The older of two networks decides which stays, so a slow clock must not date this one before its parent.
+  const dateMs = Math.floor(Math.max(foundedAtMs, former.foundedAtMs + 1));
+  const isNew = !former.continues || hasBases(former);
+  const { ageMs = null } = gathered;
+  const copiedAtMs = former.continues
+    ? former.copiedAtMs
+    : Math.max(0, foundedAtMs - (ageMs ?? foundedAtMs));
+  return {
+    ...former,
+    foundedAtMs: dateMs + (isNew ? WITH_BASES : 0),
+    founder: peer,
+    continues,
+    ...(copiedAtMs !== undefined && { copiedAtMs }),
+  };
+}
+
 /** Turns the items of a new continuation into those of an ordinary network, and returns its terms. */
 function endRecovery(
   items: Map<string, Item>,
@@ -103,7 +139,9 @@ function endRecovery(
   lacksCopies: boolean,
 ): RingTerms {
   const former = [...continues.map(lineageOf), ...awaitedIn(items.get(AWAITED_KEY)?.value)];
-  const terms = { ...own, foundedAtMs: dateBefore(former, own.foundedAtMs) };
+  const replaces = [...continues.slice(-1), ...(own.replaces ?? [])].slice(0, CONTINUED_COUNT_MAX);
+  const atMs = Math.floor(own.foundedAtMs);
+  const terms = { ...own, foundedAtMs: dateBefore(former, atMs), replaces };
   const lineage = lineageOf(terms);
   items.delete(AWAITED_KEY);
   let hasLost = lacksCopies;
@@ -114,7 +152,7 @@ function endRecovery(
   const { listCount, listed } = survivorItems(lineage, hasLost ? items.values() : []);
   const added = [
     ...listed,
-    ...recoveryItems({ reason: 'continued', lineage, former, atMs: own.foundedAtMs, listCount }),
+    ...recoveryItems({ reason: 'continued', lineage, former, atMs, listCount }),
     // Copies of different ages may not fit together, so derived data needs the same repair as after a merge.
     ...mergeNotes(lineage, true),
   ];
@@ -230,24 +268,29 @@ function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {
   });
 }
 
-/** The origins of the items in the network that is continued, and in those before it. */
+/**
+ * The versions of the items in the networks that are continued, by which tabs of earlier releases merge. Records of
+ * continuations that have dropped out of the terms are removed.
+ */
 function originsOf(
   items: readonly Item[],
   placement: Placement,
-  { by, of }: { readonly by: PeerId; readonly of: Lineage },
-): Item[] {
-  const bySlot = new Map<number, { own: Item[]; earlierCount: number }>();
-  for (const item of items) {
-    const slot = placement.slotOf(item.key);
-    const known = bySlot.get(slot) ?? { own: [], earlierCount: 0 };
-    bySlot.set(slot, known);
-    // Earlier records are of the networks before that one, and stay.
-    if (item.key === unknownKey(slot)) continue;
-    if (isOriginsKey(item.key)) known.earlierCount += 1;
-    else known.own.push(item);
-  }
-  const version = { counter: 1, writer: by, incarnation: 0 };
-  return [...bySlot].flatMap(([slot, { own, earlierCount }]) =>
-    originItems(slot, earlierCount, of, own).map(item => ({ ...item, version })),
-  );
+  { continues = [] }: RingTerms,
+): Put[] {
+  const [parent, ...earlier] = continues.map(lineageOf);
+  const bySlot = new Map<number, Item[]>();
+  for (const item of items) pushTo(bySlot, placement.slotOf(item.key), item);
+  return [...bySlot].flatMap(([slot, all]) => {
+    const records = all.filter(({ key }) => isVersionsKey(key) && key !== unknownKey(slot));
+    const kept = records.filter(({ value }) => {
+      const of = networkOf(value);
+      return of && (!hasBases(of) || earlier.some(one => isSameLineage(one, of)));
+    });
+    const own = all.filter(({ key }) => !isOriginsKey(key));
+    return [
+      ...records.map(({ key }) => ({ key, value: null })),
+      ...kept.map(({ value }, at) => ({ key: originsKey(slot, at), value })),
+      ...originItems(slot, kept.length, parent as Lineage, own),
+    ];
+  });
 }

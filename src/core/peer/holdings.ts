@@ -105,7 +105,7 @@ export class Holdings {
       { ring: ring.state, router: replicaRouter, whereabouts, placing, witnessing, upkeep },
       { ...this.#records.replicas, confirmations: this.#confirmations },
       {
-        write: (item, deadlineMs, onDone) => this.transactions?.write(item, deadlineMs, onDone),
+        write: (...request) => this.transactions?.write(...request),
         learnEnds: (...request) => this.transactions?.learnEnds(...request),
         knownEnds: () => this.transactions?.knownEnds() ?? null,
         noteEnds: runs => this.transactions?.noteEnds(runs),

@@ -54,6 +54,13 @@ export type OnLineageConflict = (
   mine: Uint8Array | null,
   theirs: Uint8Array | null,
   fallback: Uint8Array | null,
+  terms?: {
+    /** The value from which `mine` was changed; null if there was none, or if it is not known. */
+    readonly base: Uint8Array | null;
+    /** False for the kinds of conflict that release 0.5.0 did not report: a deletion here, or the same new number. */
+    readonly isReported: boolean;
+    readonly isOfService: boolean;
+  },
 ) => Uint8Array | null;
 
 export type ReplicaConfig = {
@@ -136,18 +143,19 @@ export const REPLICA_CONFIG: ReplicaConfig = {
 export type NameRouter<Request, Routed> = Omit<ModuleRouter<Request, Routed>, 'handOn'>;
 
 /**
- * Writes one item if it is unchanged since it was read; see `PlannedItem`. `changed`: another write came first, or is
+ * Writes items together if they are unchanged since they were read; see `PlannedItem`. `changed`: another write came first, or is
  * under way. `failed`: it is unknown whether the item was written.
  */
 export type ItemWriter = (
-  item: {
+  items: readonly {
     readonly key: string;
-    readonly value: Uint8Array | null;
+    /** Undefined if it is only checked. */
+    readonly value: Uint8Array | null | undefined;
     readonly base: number;
     readonly wasAbsent: boolean;
     /** The writer recorded in the new version. */
     readonly writer?: PeerId;
-  },
+  }[],
   deadlineMs: number,
   onDone: (result: 'written' | 'changed' | 'failed') => void,
 ) => void;

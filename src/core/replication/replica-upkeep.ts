@@ -4,6 +4,7 @@ import type { Copier } from './content/copier.ts';
 import type { RegisterClient } from './content/register-client.ts';
 import { Repair } from './content/repair.ts';
 import type { Absences } from './lineage/absences.ts';
+import { ExchangeHost } from './lineage/changes/exchange-host.ts';
 import { Dissolver } from './lineage/dissolver.ts';
 import { Gatherer } from './lineage/gatherer.ts';
 import { LineageHost } from './lineage/lineage-host.ts';
@@ -35,6 +36,7 @@ export class ReplicaUpkeep {
   readonly busyCollector: BusyCollector;
   /** Takes in networks that merge into this one. */
   readonly host: LineageHost;
+  readonly exchange: ExchangeHost;
   /** Merges this network into an older one. */
   readonly dissolver: Dissolver;
   readonly gatherer: Gatherer;
@@ -45,6 +47,7 @@ export class ReplicaUpkeep {
     this.collector = new Collector(parts);
     this.busyCollector = new BusyCollector(parts, tools.copier);
     this.host = new LineageHost(parts, tools.register, tools.write);
+    this.exchange = new ExchangeHost(tools.register, tools.write);
     this.dissolver = new Dissolver(parts, tools, tools.notes, tools.onLineageConflict);
     const { finder, absences } = tools;
     this.standby = tools.standby && new Standby(parts, { ...tools.standby, finder, absences });

@@ -14,6 +14,10 @@ export const CONTINUED_COUNT_MAX = 4;
 /** When a network was founded, milliseconds since the epoch, and by which peer. */
 const founding = { foundedAtMs: quantity, founder: peerId };
 
+const foundings = v.exactOptional(
+  v.pipe(v.array(v.object(founding)), v.minLength(1), v.maxLength(CONTINUED_COUNT_MAX)),
+);
+
 /**
  * The sender's `networkTag`, in each message that can make two peers neighbours. The receiver may have restarted in
  * another network since the sender heard of it. Releases up to 0.3.0 neither send nor check the tag.
@@ -33,12 +37,14 @@ export const ringTerms = v.object({
     v.check(slots => Number.isInteger(Math.log2(slots))),
   ),
   /**
-   * Networks that this one continues without their majority, the latest first: it yields to them when they have
-   * a majority again.
+   * Networks that this one continues without their majority: the latest ones, and last the ordinary one. It yields to
+   * them when they have a majority again.
    */
-  continues: v.exactOptional(
-    v.pipe(v.array(v.object(founding)), v.minLength(1), v.maxLength(CONTINUED_COUNT_MAX)),
-  ),
+  continues: foundings,
+  /** In a continuation, up to when it has the changes of the ordinary network, in milliseconds since the epoch. */
+  copiedAtMs: v.exactOptional(quantity),
+  /** The ordinary networks that have been continued for good in this one's history, the latest first. */
+  replaces: foundings,
 });
 
 /** May I have a place on the ring? Routed to the peer responsible for the wished position. */

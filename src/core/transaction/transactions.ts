@@ -248,10 +248,10 @@ export class Transactions {
   }
 
   /** Writes one item if it is unchanged since it was read. */
-  readonly write: ItemWriter = (item, deadlineMs, onDone) => {
+  readonly write: ItemWriter = (items, deadlineMs, onDone) => {
     // Every commit of a collection has a read lock on the note of the last merge.
-    const attempt = isReunionKey(item.key) ? URGENT_ATTEMPT : 0;
-    this.manager.commit({ items: [item], attempt, deadlineMs }, this.#out, result => {
+    const attempt = items.some(({ key }) => isReunionKey(key)) ? URGENT_ATTEMPT : 0;
+    this.manager.commit({ items, attempt, deadlineMs }, this.#out, result => {
       const version = result.type === 'committed' ? (result.versions[0] ?? null) : null;
       onDone(version ? 'written' : result.type === 'conflict' ? 'changed' : 'failed');
     });

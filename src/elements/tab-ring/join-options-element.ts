@@ -38,7 +38,10 @@ export abstract class JoinOptionsElement extends LitElement {
   /** Where replicas are stored: `indexeddb`, `memory`, or (as a property) a custom store. */
   @property() store?: NonNullable<JoinOptions['store']>;
 
-  /** Chooses a key's value when two networks are merged and both have one. */
+  /** Decides a key that two lineages have both changed, when they merge. */
+  @property({ attribute: false }) onMerge?: NonNullable<JoinOptions['onMerge']>;
+
+  /** Like `onMerge`, without the base. */
   @property({ attribute: false })
   onLineageConflict?: NonNullable<JoinOptions['onLineageConflict']>;
 
@@ -95,6 +98,7 @@ export abstract class JoinOptionsElement extends LitElement {
       placement: this.placement || undefined,
       label: this.label || undefined,
       store: this.store || undefined,
+      onMerge: this.onMerge,
       onLineageConflict: this.onLineageConflict,
       onMajorityLoss: this.onMajorityLoss || undefined,
       continueAfterMs: readValue(this.continueAfterMs, 'continue-after-ms', NUMBER),

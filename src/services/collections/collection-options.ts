@@ -79,6 +79,17 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
    */
   readonly offline?: boolean;
   /**
+   * Decides a row when two lineages merge, and both have changed the same field or inserted the row. `theirs` is the
+   * row of the lineage that stays, and `base` the one from which `mine` was changed, if there was one and it is known.
+   * Return the whole row to store. By default the other fields are combined, and `conflicts` lists the rest. May be
+   * called more than once for a change.
+   */
+  readonly onMerge?: (rows: {
+    readonly mine: OutputOf<Schema>;
+    readonly theirs: OutputOf<Schema>;
+    readonly base: OutputOf<Schema> | undefined;
+  }) => InputOf<Schema> | undefined | Promise<InputOf<Schema> | undefined>;
+  /**
    * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has
    * the same key as `mine`, or one of its unique values. Return the row to store under the key of `mine`. By default
    * `theirs` wins a key, `mine` loses a unique field, and `conflicts` lists either. May be called more than once for a row.
@@ -100,6 +111,7 @@ export interface UntypedOptions extends Versioning, BackgroundOptions {
   readonly files?: readonly string[];
   readonly search?: readonly string[];
   readonly offline?: boolean;
+  readonly onMerge?: ((rows: never) => unknown) | undefined;
   readonly onConflict?: ((mine: never, theirs: never) => unknown) | undefined;
 }
 
@@ -130,7 +142,7 @@ export function checkOptions(options: UntypedOptions): void {
   if (!isRecord(options)) {
     throw checks.refusal('options', 'an object such as { row: validator }', options);
   }
-  const { row, search = [], files = [], onConflict, offline } = options as UntypedOptions;
+  const { row, search = [], files = [], onMerge, onConflict, offline } = options as UntypedOptions;
   // A validator in the wrong place would silently leave the rows unchecked.
   const isValidator = (value: unknown): boolean => '~standard' in Object(value);
   if (row === undefined && [options, ...Object.values(options)].some(isValidator)) {
@@ -142,7 +154,7 @@ export function checkOptions(options: UntypedOptions): void {
   if (!Array.isArray(files) || !files.every(field => typeof field === 'string')) {
     throw checks.refusal('files', "an array of fields such as ['photo']", files);
   }
-  checks.optional('function', { onConflict });
+  checks.optional('function', { onMerge, onConflict });
   checks.optional('boolean', { offline });
 }
 

@@ -112,7 +112,15 @@ export class Collection<Row, Input = Row> extends Resource {
     checkStore(ring);
     checkOptions(options);
     checkName(name);
-    const { row = ANY_ROW, key = 'id', indexes, unique, search = [], onConflict } = options;
+    const {
+      row = ANY_ROW,
+      key = 'id',
+      indexes,
+      unique,
+      search = [],
+      onMerge,
+      onConflict,
+    } = options;
     this.name = name;
     this.row = row;
     this.key = key;
@@ -121,7 +129,7 @@ export class Collection<Row, Input = Row> extends Resource {
     const constraints = readConstraints(ring, name, options);
     const declared = [...declarations(unique, true), ...declarations(indexes, false)];
     const context: RowContext = {
-      ...{ name, key, constraints, onConflict, store: ring, rowSchema: row },
+      ...{ name, key, constraints, onMerge, onConflict, store: ring, rowSchema: row },
       environment: environmentOf(ring, options),
       validator: new RowValidator(row, key, options, () => latestVersion(ring, name)),
       indexes: withConstraints(declared, constraints),
@@ -256,7 +264,7 @@ export class Collection<Row, Input = Row> extends Resource {
     return (await this.#ring(ring => ring.violations(callOptions(options)))) as Violation<Row>[];
   }
 
-  /** Lists the unresolved rows that have lost a unique value in a merge, or break a constraint after a merge or an upgrade. Unordered. */
+  /** Lists the unresolved rows that have lost a value in a merge, or break a constraint after a merge or an upgrade. Unordered. */
   async conflicts(options: StoreCallOptions = {}): Promise<readonly RowConflict<Row>[]> {
     const found = await this.#ring(ring => ring.listConflicts(callOptions(options)));
     return found as RowConflict<Row>[];

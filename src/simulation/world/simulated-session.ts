@@ -76,17 +76,31 @@ export class SimulatedSession implements Session {
     if (this.#page.isOver) return never();
     try {
       if (!signal.aborted) this.#begin();
+      this.#bringBack();
       // With `AbortSignal.any`, Node would keep the whole simulation of a tab that crashes while it waits here.
       await unlessAborted(unlessAborted(this.#placed.reached, this.#ended.signal), signal);
     } catch (error) {
       await this.end();
       throw error;
     }
+    this.#startFormer();
+    this.#handOverFormer();
+  }
+
+  /** After a merge has emptied the page's own store, it starts those of its former networks rather than found a new one. */
+  #bringBack(): void {
+    const { formerHosts, environment } = this.#page;
+    const peer = this.#run?.peer;
+    if (formerHosts.length === 0 || this.#ended.signal.aborted || peer?.ring.state.isOnRing) return;
+    if (peer?.formerPlace === null && !this.#world.hasMembers()) this.#startFormer();
+    else environment.after(LOOK_MS, () => this.#bringBack());
+  }
+
+  #startFormer(): void {
     for (const host of this.#page.formerHosts) {
       host.onLineageConflict = this.#options.config.onLineageConflict;
       if (!host.peer) this.#world.start(host, null);
     }
-    this.#handOverFormer();
   }
 
   endWithGoodbye(): Promise<void> {

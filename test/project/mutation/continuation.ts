@@ -15,9 +15,26 @@ const mutants = mutantsOf({
   },
   'src/core/peer/continuation.ts': {
     'forgets-what-it-took-over': {
-      source: `for (const item of origins) own.set(item.key, item);`,
+      source: `...(hasBases(terms) ? firstRecords(heritage) : []),`,
       replacement: ``,
       why: 'What has changed since cannot be told from what was there.',
+    },
+  },
+  'src/core/replication/lineage/changes/key-change.ts': {
+    'drops-the-losing-value': {
+      source: `if (outcome.loser) losers.push(outcome.loser.value);`,
+      replacement: ``,
+      why: 'Of two confirmed values of one key, one vanishes without a trace.',
+    },
+    'ignores-the-base': {
+      source: `const base = typeof before === 'string' ? null : before;`,
+      replacement: `const base = null;`,
+      why: 'A hook adds up two counters, and counts what both have inherited twice.',
+    },
+    'leaves-no-receipt': {
+      source: `noteApplied(trail, one, { before, after: value, isContinuation });`,
+      replacement: ``,
+      why: 'A merge that is repeated applies its changes again.',
     },
   },
   'src/core/replication/lineage/inheritance.ts': {
@@ -50,6 +67,8 @@ export const continuationArea: Area = {
     'test/core/scenario/continuation.sim.test.ts',
     'test/core/scenario/lineages.sim.test.ts',
     'test/api/continue-for-good.sim.test.ts',
+    'test/api/conflicts.test.ts',
+    'test/system/merges/storm.test.ts',
   ],
   mutants,
 };

@@ -49,8 +49,8 @@ export const readsArea: Area = {
     },
     'src/core/peer/continuation.ts': {
       'cut-off-commit-is-inherited': {
-        source: `originsOf(inherited, placement,`,
-        replacement: `originsOf(items, placement,`,
+        source: `const confirmed = withoutUnconfirmed(items, found, open, gathered);`,
+        replacement: `const confirmed = items;`,
         why: 'An action that was committed in a continuation vanishes in the reunion.',
       },
     },

@@ -75,7 +75,7 @@ async function diverge(
       sim.heal();
       while (alone.lineage.id !== ring.lineage.id) await sim.sleep(1_000);
       const notes = ring.partition('tabring/reunions');
-      while ((await notes.get('collection/rows')) === undefined) await sim.sleep(1_000);
+      while ((await notes.get('applied/collection/rows')) === undefined) await sim.sleep(1_000);
       const rows = [...expected.values()].sort((a, b) => a.id - b.id);
       for (const side of [stays!, continues!]) {
         assert.deepEqual(await side.where({}).all(), rows);

@@ -1,5 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { From } from '../../routing/router.ts';
+import { hasBases } from '../lineage/lineage-tag.ts';
 import { isUnknownSlot } from '../lineage/unknown-slots.ts';
 import { answer, contentDigest, viewKey, type ReplicaParts } from '../replica-parts.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
@@ -161,5 +162,7 @@ export function activeSlot(parts: ReplicaParts, slot: number, view: View): Slot 
   if (!known || known.accepted || !isSameEpoch(view, known.view)) return null;
   // In a slot without a copy, a tombstone is the only record that a key was deleted.
   if (known.view.isClosed || isUnknownSlot(parts.items, slot)) return null;
+  // Another continuation may have inherited the key from this one, so its deletion has to be delivered.
+  if (parts.ring.terms?.continues && hasBases(parts.ring.terms)) return null;
   return holdingReplicas(known).length > 0 ? known : null;
 }

@@ -1,5 +1,6 @@
 import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { utf8Length } from '../../kernel/bytes.ts';
+import { remember } from '../../kernel/machine.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage/lineage-tag.ts';
 import { digestOf, PARTITION_PREFIX, partitionOf, type ElementRange } from './partition-key.ts';
 
@@ -13,14 +14,31 @@ export const SORT_KEY_BYTES_MAX = 960;
 export const PARTITION_ITEMS_MAX = 10_000;
 export const PARTITION_BYTES_MAX = 16 * 2 ** 20;
 
+const LONG_NAME_COUNT_MAX = 4_096;
+const longNames = new Map<string, string>();
+
 const SLASH = 0x2f;
 const SURROGATES = 0xd800;
 const BEHIND_SURROGATES = 0xe000;
 
 /** The key of the partition of this name as a whole. */
 export function partitionKey(name: string): string {
-  const isShort = utf8Length(name) <= NAME_BYTES_MAX;
-  return `${PARTITION_PREFIX}${isShort ? `+${name}` : `*${digestOf(utf8ToBytes(name))}`}/`;
+  if (utf8Length(name) <= NAME_BYTES_MAX) return `${PARTITION_PREFIX}+${name}/`;
+  const key = `${PARTITION_PREFIX}*${digestOf(utf8ToBytes(name))}/`;
+  // The runs of collections would crowd out the names that conflicts need.
+  if (!/\/[\da-f]{20}$/.test(name)) remember(longNames, key, name, LONG_NAME_COUNT_MAX);
+  return key;
+}
+
+/** The key under which the ring stores an entry of a partition. */
+export function storedKey(partition: string, sortKey: string): string {
+  return partitionKey(partition) + toElement(sortKey);
+}
+
+/** The name of the partition with this key. A long one is known only if this page has used it lately. */
+export function knownNameOf(partition: string): string | undefined {
+  const isShort = partition.charAt(PARTITION_PREFIX.length) === '+';
+  return isShort ? partition.slice(PARTITION_PREFIX.length + 1, -1) : longNames.get(partition);
 }
 
 /** Whether the key is that of a set or its element: all other partitions have sort keys. */

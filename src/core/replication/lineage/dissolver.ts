@@ -1,6 +1,8 @@
 import { pushTo, type PeerId } from '../../kernel/machine.ts';
 import type { From } from '../../routing/router.ts';
 import type { Copier } from '../content/copier.ts';
+import { Delivery } from './changes/delivery.ts';
+import type { Kinship } from './changes/slot-offers.ts';
 import { PutBack, type Gate } from './put-back.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
 import type { LineageMark, LineageMarkOk, LineageSurvey } from './lineage-message.ts';
@@ -15,6 +17,7 @@ import {
   distinctOwners,
   isSameLineage,
   replicasOf,
+  type Lineage,
   type Proposal,
   type View,
 } from '../views/view.ts';
@@ -43,8 +46,8 @@ type Work = {
  * When all slots are done, a record in the other network says so for good.
  *
  * Any owner may repeat any step: the first owner that is present begins, and the others follow if it takes too long.
- * Invariants: 1. a slot is `settled` only when every value that was acknowledged in it is in the other network, or was
- * reported as being in conflict; 2. the lineage is over only when all its slots are settled.
+ * Invariants: 1. a slot is `settled` only when every value that was acknowledged in it is in the other network, or is
+ * listed there as a conflict; 2. the lineage is over only when all its slots are settled in the same network.
  */
 export class Dissolver {
   readonly #parts: ReplicaParts;
@@ -53,6 +56,7 @@ export class Dissolver {
   readonly #finder: ViewFinder;
   readonly #notes: LineageNotes;
   readonly #putBack: PutBack;
+  readonly #delivery: Delivery;
   /** Since when each slot has waited for its next step, with its epoch. */
   readonly #waiting = new Map<number, { readonly epoch: number; readonly sinceMs: number }>();
   /** Slots of other owners that are settled, by their own report. */
@@ -74,6 +78,7 @@ export class Dissolver {
     this.#finder = tools.finder;
     this.#notes = notes;
     this.#putBack = new PutBack(parts, notes.of, onConflict);
+    this.#delivery = new Delivery(parts, notes.of, onConflict);
   }
 
   /** The number of slots known to be settled, and of all slots. */
@@ -84,13 +89,15 @@ export class Dissolver {
 
   /** Does the steps that are possible now; `gate` passes items to the other network. */
   advance(gate: Gate, out: ReplicaOut): void {
+    this.#aim(gate.lineage);
     this.#close(out);
     this.#settle(gate, out);
-    this.#survey(out);
+    this.#survey(gate.lineage, out);
     this.#end(gate, out);
   }
 
-  onMark({ stage, groups }: LineageMark, from: From, out: ReplicaOut): void {
+  onMark({ stage, to, groups }: LineageMark, from: From, out: ReplicaOut): void {
+    this.#aim(to);
     const { slots, placement, router } = this.#parts;
     const noted: number[] = [];
     const settled: number[] = [];
@@ -118,8 +125,9 @@ export class Dissolver {
     });
   }
 
-  onSurvey({ of, slots }: LineageSurvey, from: From, out: ReplicaOut): void {
+  onSurvey({ of, to, slots }: LineageSurvey, from: From, out: ReplicaOut): void {
     if (!isSameLineage(of, this.#notes.of)) return out.count('lineage.otherLineage');
+    this.#aim(to);
     const settled: number[] = [];
     const views = new ViewGroups();
     for (const slot of slotsOf(slots)) {
@@ -132,6 +140,10 @@ export class Dissolver {
       settled: toRuns(settled),
       views: views.toMessage(),
     });
+  }
+
+  #aim(to: Lineage | undefined): void {
+    if (this.#notes.aim(to)) this.#heard.clear();
   }
 
   #close(out: ReplicaOut): void {
@@ -171,7 +183,11 @@ export class Dissolver {
     }
     if (works.length === 0) return;
     this.#isWorking = true;
-    this.#merge(works, out, merged => this.#onMerged(merged, gate, out));
+    this.#delivery.relate(
+      gate,
+      kinship => this.#merge(works, out, merged => this.#onMerged(merged, [kinship, gate], out)),
+      () => (this.#isWorking = false),
+    );
   }
 
   /** Copies the data of enough cells here; calls back with the slots for which this succeeded. */
@@ -209,29 +225,37 @@ export class Dissolver {
     close();
   }
 
-  #onMerged(merged: readonly Work[], gate: Gate, out: ReplicaOut): void {
-    const full = merged.filter(({ slot }) => this.#putBack.hasAny(slot, gate));
+  #onMerged(
+    merged: readonly Work[],
+    [kinship, gate]: [Kinship | null, Gate],
+    out: ReplicaOut,
+  ): void {
+    const to = gate.lineage;
+    const full = merged.filter(({ slot }) => kinship ?? this.#putBack.hasAny(slot, gate));
     const done = merged.filter(work => !full.includes(work));
     const finish = (settled: readonly Work[]): void => {
       this.#isWorking = false;
-      if (settled.length > 0) this.#mark('settled', settled, out, () => this.#parts.wake(out));
+      if (settled.length > 0) {
+        this.#mark({ stage: 'settled', to }, settled, out, () => this.#parts.wake(out));
+      }
     };
     if (full.length === 0) return finish(done);
-    this.#mark('begun', full, out, counts => {
+    this.#mark({ stage: 'begun', to }, full, out, counts => {
       const { majority } = this.#parts.placement;
       const ready = full.filter(
         ({ slot }) => (counts.get(slot)?.size ?? 0) >= majority && !this.#notes.settled.has(slot),
       );
       const slots = ready.map(({ slot }) => slot);
-      this.#putBack.start(slots, gate, out, settled => {
+      const onEnd = (settled: ReadonlySet<number>): void =>
         finish([...done, ...ready.filter(({ slot }) => settled.has(slot))]);
-      });
+      if (kinship) this.#delivery.start(slots, [kinship, gate], out, onEnd);
+      else this.#putBack.start(slots, gate, out, onEnd);
     });
   }
 
   /** Tells all owners, including this peer. `counts`: by slot, the replicas whose owners have noted it. */
   #mark(
-    stage: 'begun' | 'settled',
+    { stage, to }: Required<Pick<LineageMark, 'stage' | 'to'>>,
     works: readonly Work[],
     out: ReplicaOut,
     onDone: (counts: ReadonlyMap<number, Set<number>>) => void,
@@ -250,6 +274,7 @@ export class Dissolver {
         if (!view) continue;
         for (const replica of replicasOf(view, owner)) counts.get(slot)?.add(replica);
       }
+      this.#aim(to);
       for (const slot of slotsOf(settled)) if (views.has(slot)) this.#notes.note(slot);
       this.#notes.flush(out);
     };
@@ -258,7 +283,7 @@ export class Dissolver {
       for (const { slot, view } of own) groups.add(slot, view);
       const first = own[0] as Work;
       const near = placement.cell(first.slot, replicasOf(first.view, owner)[0] ?? 0);
-      const message = { type: 'lineage.mark', stage, groups: groups.toMessage() } as const;
+      const message = { type: 'lineage.mark', stage, to, groups: groups.toMessage() } as const;
       post.ask(owner, near, message, config.requestTimeoutMs, reply => {
         if (reply?.type === 'lineage.markOk') onAnswer(owner, reply);
         openCount -= 1;
@@ -268,7 +293,7 @@ export class Dissolver {
   }
 
   /** The peer that is responsible for the first cell finds out when all slots are settled. */
-  #survey(out: ReplicaOut): void {
+  #survey(to: Lineage, out: ReplicaOut): void {
     const { slots, placement, post, config } = this.#parts;
     if (!this.#isFirst || this.#surveyMs > out.now) return;
     this.#surveyMs = out.now + SURVEY_MS;
@@ -295,9 +320,15 @@ export class Dissolver {
       const first = asked[0] ?? 0;
       const view = slots.view(first);
       const near = placement.cell(first, (view && replicasOf(view, owner)[0]) ?? 0);
-      const message = { type: 'lineage.survey', of: this.#notes.of, slots: toRuns(asked) } as const;
+      const message = {
+        type: 'lineage.survey',
+        of: this.#notes.of,
+        to,
+        slots: toRuns(asked),
+      } as const;
       post.ask(owner, near, message, config.requestTimeoutMs, reply => {
         if (reply?.type !== 'lineage.surveyOk') return;
+        this.#aim(to);
         for (const slot of slotsOf(reply.settled)) this.#heard.add(slot);
         adoptViews(this.#parts, reply.views, out);
       });
@@ -310,10 +341,15 @@ export class Dissolver {
       if (!this.#isSettled(slot)) return;
     }
     this.#isEnding = true;
-    this.#putBack.end(gate, () => {
+    const onEnd = (): void => {
       this.#isEnding = false; // The next question to the other network tells whether it succeeded.
       this.#parts.wake(out);
-    });
+    };
+    this.#delivery.relate(
+      gate,
+      kinship => this.#putBack.end(gate, kinship ? 'changes' : 'keys', onEnd),
+      onEnd,
+    );
   }
 
   #isSettled(slot: number): boolean {

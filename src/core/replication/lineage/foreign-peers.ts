@@ -1,7 +1,7 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
 import type { LineageParts } from './lineage-contract.ts';
-import type { Heir } from './lineage-message.ts';
+import type { Heir, Shape } from './lineage-message.ts';
 
 /** How long an answer stays valid. */
 export const READY_MS = 4_000;
@@ -23,6 +23,8 @@ type Foreign = {
   isStaying: boolean | null;
   /** The networks that its network continues. */
   continues: readonly Lineage[];
+  /** That of its network; null if it has not said so, as peers of release 0.5.0 and earlier do not. */
+  shape: Shape | null;
   /** Whether it has a place in its network. */
   isPlaced: boolean;
 };
@@ -54,7 +56,7 @@ export class ForeignPeers extends Map<PeerId, Foreign> {
       known.isPlaced = isPlaced;
       return;
     }
-    const never = { askedMs: -Infinity, readyMs: -Infinity, isStaying: null };
+    const never = { askedMs: -Infinity, readyMs: -Infinity, isStaying: null, shape: null };
     this.set(peer, { lineage, heardMs: nowMs, isPlaced, continues: [], ...never });
     if (this.size <= FOREIGN_COUNT_MAX) return;
     const oldest = this.keys().next().value;

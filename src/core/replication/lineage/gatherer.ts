@@ -37,6 +37,8 @@ export type Gathered = {
   readonly managers?: ReadonlySet<PeerId>;
   /** The youngest standby copy. */
   readonly standby?: FoundCopy | null;
+  /** The age of the best of these copies; null if it is not known. */
+  readonly ageMs?: number | null;
   /** The peers that block the network. */
   readonly missing: readonly MissingPeer[];
   /** For each slot without a copy, the peers that may have one. */
@@ -96,7 +98,10 @@ export class Gatherer {
         const { standby } = this.#tools;
         job.onRead = () => {
           if (!standby) return onResult(gathered);
-          standby.find(holders.size === 0, out, found => onResult({ ...gathered, standby: found }));
+          standby.find(holders.size === 0, out, found => {
+            const { ageMs } = standby.best(holders.size / this.#allSlots.length);
+            onResult({ ...gathered, standby: found, ageMs });
+          });
         };
         if (job.readingCount === 0) job.onRead();
       });

@@ -1,10 +1,18 @@
 import { isSameBytes } from '../../kernel/bytes.ts';
+import { encode } from '../../kernel/codec.ts';
+import type { PeerId } from '../../kernel/machine.ts';
+import { partitionOf } from '../content/partition-key.ts';
+import { isElement } from '../content/sort-key.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
+import { boundsKeyOf, loserItems } from './changes/losers.ts';
+import { deliveryName } from './changes/names.ts';
+import { deliveryKey, type Put } from './changes/records.ts';
 import { Inheritance } from './inheritance.ts';
 import {
   ALWAYS_ON_KEY,
   isTagOf,
   lineageOf,
+  nameOf,
   overKey,
   RECOVERED_KEY,
   replacedKey,
@@ -14,7 +22,7 @@ import {
 } from './lineage-tag.ts';
 import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
-import { awaitedNote, mergeNotes } from './reunions.ts';
+import { awaitedNote, CLEAN_KEY, cleanNote, LATEST_KEY, mergeNotes } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
 import type { OnResult, RegisterClient, RegisterResult } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
@@ -31,6 +39,8 @@ const BATCH_COUNT_MAX = 4;
 /** Bytes of values in one answer; the rest has to be requested again. */
 const ANSWER_BYTES_MAX = 256 * 1024;
 
+const NOTE_WRITER = 'merge' as PeerId;
+
 type Found = Extract<RegisterResult, { type: 'value' }>;
 type OnOutcome = (outcome: SettleOutcome) => void;
 
@@ -39,6 +49,7 @@ type Offer = {
   readonly of: Lineage;
   readonly item: SettleItem;
   readonly inherited: Inheritance | null;
+  readonly way: LineageSettle['way'];
 };
 
 /**
@@ -51,6 +62,8 @@ export class LineageHost {
   readonly #register: RegisterClient;
   readonly #write: ItemWriter;
   #batchCount = 0;
+  /** The network that has last put items back here key by key. */
+  #lastSender = '';
   /** Whether this network has continued another one for good; null until that has been read. */
   #isRecovered: boolean | null = null;
 
@@ -88,12 +101,12 @@ export class LineageHost {
   }
 
   /**
-   * Whether this network stays, and the other one merges into it. It stays if `isFit`, or if it has had an always-on
-   * peer. The first decision is final. Null if that cannot be known now.
+   * Whether this network stays, and the other one merges into it. If `wanted` is null, it stays if it has had an
+   * always-on peer. The first decision is final. Null if that cannot be known now.
    */
   stays(
     [own, other]: readonly [Lineage, Lineage],
-    isFit: boolean,
+    wanted: boolean | null,
     onAnswer: (isStaying: boolean | null) => void,
     out: ReplicaOut,
   ): void {
@@ -105,11 +118,11 @@ export class LineageHost {
       const decide = (isStaying: boolean | null): void => {
         if (isStaying === null) return onAnswer(null);
         const value = Uint8Array.of(isStaying ? 1 : 0);
-        this.#write({ key, value, base: found.base, wasAbsent: true }, deadlineMs, result =>
+        this.#write([{ key, value, base: found.base, wasAbsent: true }], deadlineMs, result =>
           onAnswer(result === 'written' ? isStaying : null),
         );
       };
-      if (isFit) decide(true);
+      if (wanted !== null) decide(wanted);
       else this.#has(ALWAYS_ON_KEY, decide, out);
     });
   }
@@ -132,13 +145,14 @@ export class LineageHost {
   }
 
   settle(
-    { of, items }: LineageSettle,
+    { of, items, way }: LineageSettle,
     onDone: (outcomes: SettleOutcome[]) => void,
     out: ReplicaOut,
   ): void {
     const outcomes = items.map((): SettleOutcome => ({ type: 'failed' }));
     if (this.#batchCount >= BATCH_COUNT_MAX) return onDone(outcomes);
     this.#batchCount += 1;
+    if (way !== 'changes') this.#lastSender = nameOf(of);
     let openCount = items.length;
     let bytes = 0;
     const onOutcome = (i: number, outcome: SettleOutcome): void => {
@@ -156,7 +170,7 @@ export class LineageHost {
         if (!bySlot) return onOutcome(i, { type: 'failed' });
         const taken = bySlot.get(this.#parts.placement.slotOf(item.key))?.allOf(item.key) ?? [];
         const inherited = taken.length > 0 ? new Inheritance(of, item, taken) : null;
-        this.#settleOne({ of, item, inherited }, out, outcome => onOutcome(i, outcome));
+        this.#settleOne({ of, item, inherited, way }, out, outcome => onOutcome(i, outcome));
       });
     });
   }
@@ -193,22 +207,62 @@ export class LineageHost {
     if (offer.inherited?.isKnown && item.over === null) return onOutcome({ type: 'settled' });
     if (item.key !== overKey(of)) return this.#settleItem(offer, out, onOutcome);
     // The notes for applications come first: after the last record, no peer would repeat this.
-    const isRelated = item.origins !== undefined || this.#continues(of) || this.#isRecovered;
+    const isRelated =
+      offer.way === 'changes' ||
+      item.origins !== undefined ||
+      this.#continues(of) ||
+      this.#isRecovered;
     const notes = mergeNotes(of, isRelated === true);
     const continued = item.origins?.map(origin => origin.of) ?? [];
     const isStranger = continued.length > 0 && !continued.some(one => this.#isOrContinues(one));
     if (isStranger && !this.#isRecovered) notes.unshift(awaitedNote(continued));
-    const next = (): void => {
-      const note = notes.shift();
-      if (!note) return this.#settleItem(offer, out, onOutcome);
-      this.#overwrite(note, out, outcome =>
-        outcome.type === 'settled' ? next() : onOutcome(outcome),
-      );
-    };
-    next();
+    const own = this.#parts.ring.terms && nameOf(lineageOf(this.#parts.ring.terms));
+    notes.unshift({ key: deliveryKey(deliveryName(nameOf(of), own ?? '')), value: encode(true) });
+    const end = (): void =>
+      this.#overwriteAll(notes, out, onOutcome, () => this.#settleItem(offer, out, onOutcome));
+    if (this.#lastSender === nameOf(of)) return end();
+    this.#read(LATEST_KEY, out, latest => {
+      this.#read(CLEAN_KEY, out, clean => {
+        if (!latest || !clean) return onOutcome({ type: 'failed' });
+        notes.unshift(cleanNote(of, latest.value, clean.value));
+        end();
+      });
+    });
   }
 
-  #settleItem({ of, item, inherited }: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
+  /** Writes these one after the other, and then calls `onDone`. */
+  #overwriteAll(
+    [put, ...rest]: readonly Put[],
+    out: ReplicaOut,
+    onFailed: OnOutcome,
+    onDone: () => void,
+  ): void {
+    if (!put) return onDone();
+    this.#overwrite(put, out, outcome =>
+      outcome.type === 'settled'
+        ? this.#overwriteAll(rest, out, onFailed, onDone)
+        : onFailed(outcome),
+    );
+  }
+
+  /** A peer of an earlier release drops the value that loses, so it is stored here before that peer hears of it. */
+  #keepLoser(
+    { of, item, way }: Offer,
+    out: ReplicaOut,
+    onFailed: OnOutcome,
+    onKept: () => void,
+  ): void {
+    if (way || isElement(item.key)) return onKept();
+    const keep = (bounds: Uint8Array | null): void =>
+      this.#overwriteAll(loserItems(of, item, bounds), out, onFailed, onKept);
+    if (partitionOf(item.key) === null) return keep(null);
+    this.#read(boundsKeyOf(item.key), out, found =>
+      found ? keep(found.value) : onFailed({ type: 'failed' }),
+    );
+  }
+
+  #settleItem(offer: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
+    const { of, item, inherited } = offer;
     const deadlineMs = out.now + TIMEOUT_MS;
     const { key, over } = item;
     // An item of a network that this one continues is its own origin.
@@ -224,9 +278,12 @@ export class LineageHost {
       const write = (): void => {
         const writer = tagOf(of, item.version);
         const written = { key, value: item.value, base, wasAbsent: value === null, writer };
-        this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
+        this.#write([written], deadlineMs, result => onOutcome(outcomeOf(result)));
       };
-      const conflict = (): void => onOutcome({ type: 'conflict', theirs: value, version });
+      const conflict = (): void =>
+        this.#keepLoser(offer, out, onOutcome, () =>
+          onOutcome({ type: 'conflict', theirs: value, version }),
+        );
       if (over !== null) {
         const isOver = version === null || compareVersions(over, version) === 0;
         return isOver ? write() : conflict();
@@ -265,7 +322,7 @@ export class LineageHost {
       if (!taken || !free) return onOutcome({ type: 'failed' });
       if (!taken.add(value)) return onOutcome({ type: 'settled' });
       const record = { ...free, value, wasAbsent: true };
-      this.#write(record, deadlineMs, result => onOutcome(outcomeOf(result)));
+      this.#write([record], deadlineMs, result => onOutcome(outcomeOf(result)));
     });
   }
 
@@ -274,8 +331,14 @@ export class LineageHost {
     this.#read(item.key, out, found => {
       if (!found) return onOutcome({ type: 'failed' });
       if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
-      const written = { ...item, base: found.base, wasAbsent: found.value === null };
-      this.#write(written, deadlineMs, result => onOutcome(outcomeOf(result)));
+      // With a writer's name, the item may exceed the limits of its partition.
+      const written = {
+        ...item,
+        base: found.base,
+        wasAbsent: found.value === null,
+        writer: NOTE_WRITER,
+      };
+      this.#write([written], deadlineMs, result => onOutcome(outcomeOf(result)));
     });
   }
 

@@ -2,13 +2,16 @@ import * as v from 'valibot';
 import type { MessageFamily, MessageOf } from '../../kernel/message-family.ts';
 import { count, key, path, peerId, quantity, valueBytes } from '../../kernel/schema.ts';
 import { groups, slotRuns } from '../views/slot-runs.ts';
-import { CONTINUED_COUNT_MAX } from '../../ring/ring-message.ts';
+import { CONTINUED_COUNT_MAX, ringTerms } from '../../ring/ring-message.ts';
 import { version } from '../content/version.ts';
 import { missingPeers } from './unknown-slots.ts';
 import { lineage, view } from '../views/view.ts';
 
 /** Items put back with one message; the sender bounds their bytes. */
 export const SETTLE_ITEMS_MAX = 64;
+
+/** Reads, and commits, in one exchange. */
+export const EXCHANGE_ITEMS_MAX = 64;
 
 /** The network into which ours merges, mostly an older one, and a peer of it with the path there, if known. */
 const heir = v.object({
@@ -58,6 +61,8 @@ export const lineageAsk = v.object({
   isUnplaced: v.exactOptional(v.literal(true)),
   /** The asker knows that the receiver's network has continued its own for good. */
   isReplaced: v.exactOptional(v.literal(true)),
+  /** From a continuation: the ordinary network that it continues, and `copiedAtMs` of its terms. */
+  copy: v.exactOptional(v.object({ of: lineage, atMs: quantity })),
 });
 
 /**
@@ -81,6 +86,8 @@ export const lineageAskOk = v.object({
   isReplaced: v.exactOptional(v.literal(true)),
   /** The networks that this one continues. Only a peer that names them takes records of origins. */
   continues: v.exactOptional(v.pipe(v.array(lineage), v.maxLength(CONTINUED_COUNT_MAX))),
+  /** Of this network. Only a peer that states it answers `lineage.exchange`. */
+  shape: v.exactOptional(v.pick(ringTerms, ['degree', 'slotCount'])),
 });
 
 /**
@@ -91,6 +98,11 @@ export const lineageSettle = v.object({
   type: v.literal('lineage.settle'),
   batch: count,
   of: lineage,
+  /**
+   * `'keys'`: the sender stores the values that lose. `'changes'`: it has delivered its slots by `lineage.exchange`.
+   * Missing from release 0.5.0 and earlier.
+   */
+  way: v.exactOptional(v.picklist(['keys', 'changes'])),
   items: v.pipe(
     v.array(
       v.object({
@@ -133,7 +145,48 @@ export const lineageSettleOk = v.object({
   ),
 });
 
+const some = <Schema extends v.GenericSchema>(schema: Schema) =>
+  v.pipe(v.array(schema), v.maxLength(EXCHANGE_ITEMS_MAX));
+
+/** Items that are written together, if none has changed since its read. One without a value is only checked. */
+const commit = v.pipe(
+  v.array(
+    v.object({
+      key,
+      value: v.exactOptional(v.nullable(valueBytes)),
+      /** Null if it replaces any value. */
+      read: v.nullable(v.object({ base: count, wasAbsent: v.boolean() })),
+    }),
+  ),
+  v.minLength(1),
+  v.maxLength(EXCHANGE_ITEMS_MAX),
+);
+
+/** `isUnknown`: the key is absent from a slot of which the network has no copy. */
+const foundItem = v.object({ value: v.nullable(valueBytes), base: count, isUnknown: v.boolean() });
+
+/** Read and commit this for the merging network `of`. `conflicts`: keys that both have changed, for `lineage.report`. */
+export const lineageExchange = v.object({
+  type: v.literal('lineage.exchange'),
+  batch: count,
+  of: lineage,
+  reads: some(key),
+  commits: some(commit),
+  conflicts: some(key),
+});
+
+/** The results, in order. Null or false if it has to be tried again. */
+export const lineageExchangeOk = v.object({
+  type: v.literal('lineage.exchangeOk'),
+  batch: count,
+  found: some(v.nullable(foundItem)),
+  written: some(v.boolean()),
+});
+
 // Routed, among the owners of closed slots.
+
+/** The network into which the slots are put back. Missing from release 0.5.0 and earlier. */
+const to = v.exactOptional(lineage);
 
 /**
  * `begun`: these slots are about to be put back; has that been done already? `settled`: they have been put back; note
@@ -142,6 +195,7 @@ export const lineageSettleOk = v.object({
 export const lineageMark = v.object({
   type: v.literal('lineage.mark'),
   stage: v.picklist(['begun', 'settled']),
+  to,
   groups: groups(v.object({ slots: slotRuns, view })),
 });
 
@@ -159,6 +213,7 @@ export const lineageMarkOk = v.object({
 export const lineageSurvey = v.object({
   type: v.literal('lineage.survey'),
   of: lineage,
+  to,
   slots: slotRuns,
 });
 
@@ -216,6 +271,8 @@ const lineageSchemas = [
   lineageAskOk,
   lineageSettle,
   lineageSettleOk,
+  lineageExchange,
+  lineageExchangeOk,
 ] as const;
 
 export const lineageRequests = [lineageMark, lineageSurvey, lineageBlocked, lineageReport] as const;
@@ -236,6 +293,13 @@ export type LineageSettle = v.InferOutput<typeof lineageSettle>;
 export type LineageSettleOk = v.InferOutput<typeof lineageSettleOk>;
 export type SettleItem = LineageSettle['items'][number];
 export type SettleOutcome = LineageSettleOk['outcomes'][number];
+export type LineageExchange = v.InferOutput<typeof lineageExchange>;
+export type LineageExchangeOk = v.InferOutput<typeof lineageExchangeOk>;
+export type Shape = NonNullable<LineageAskOk['shape']>;
+export type Exchange = Pick<LineageExchange, 'reads' | 'commits' | 'conflicts'>;
+export type Exchanged = Pick<LineageExchangeOk, 'found' | 'written'>;
+export type Commit = v.InferOutput<typeof commit>;
+export type FoundItem = v.InferOutput<typeof foundItem>;
 export type LineageMark = v.InferOutput<typeof lineageMark>;
 export type LineageMarkOk = v.InferOutput<typeof lineageMarkOk>;
 export type LineageSurvey = v.InferOutput<typeof lineageSurvey>;

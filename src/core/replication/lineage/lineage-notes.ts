@@ -7,7 +7,7 @@ import { isSameLineage, lineage, type Lineage } from '../views/view.ts';
 /** The key of the record in the store's table `meta`. */
 export const NOTES_KEY = 'lineage';
 
-const record = v.object({ of: lineage, settled: slotRuns });
+const record = v.object({ of: lineage, to: v.optional(lineage), settled: slotRuns });
 
 export type NotesRecord = v.InferOutput<typeof record>;
 
@@ -17,15 +17,29 @@ export const parseNotes = parserOf(record);
 export class LineageNotes {
   readonly of: Lineage;
   readonly settled: Set<number>;
+  /** The network into which they have been put back; undefined until that is known. */
+  #to: Lineage | undefined;
   #isDirty = false;
 
   constructor(of: Lineage, found: NotesRecord | null) {
     const known = found && isSameLineage(found.of, of) ? found : null;
     this.of = of;
+    this.#to = known?.to;
     this.settled = new Set(known && slotsOf(known.settled));
   }
 
-  /** Notes that the slot is settled, for good. */
+  /**
+   * Forgets all slots if they were put back into another network than this one, and returns whether it did. That network
+   * may never return, and a lineage is over only where all its data is.
+   */
+  aim(to: Lineage | undefined): boolean {
+    const isOther = to !== undefined && this.#to !== undefined && !isSameLineage(to, this.#to);
+    this.#to = to ?? this.#to;
+    if (isOther) this.settled.clear();
+    return isOther;
+  }
+
+  /** Notes that the slot is settled. */
   note(slot: number): void {
     if (this.settled.has(slot)) return;
     this.settled.add(slot);
@@ -35,7 +49,7 @@ export class LineageNotes {
   flush(out: ReplicaOut): void {
     if (!this.#isDirty) return;
     this.#isDirty = false;
-    const value = { of: this.of, settled: toRuns(this.settled) };
+    const value = { of: this.of, ...(this.#to && { to: this.#to }), settled: toRuns(this.settled) };
     out.persist([{ table: 'meta', key: NOTES_KEY, value }], 'strict');
   }
 }

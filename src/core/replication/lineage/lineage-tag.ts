@@ -22,6 +22,14 @@ export function nameOf({ foundedAtMs, id }: Lineage): string {
   return `${foundedAtMs}/${id}`;
 }
 
+/** The fraction of a millisecond in the date of a continuation that has bases. Peers of all releases pass the date on. */
+export const WITH_BASES = 0.25;
+
+/** Whether a continuation has bases. Those that release 0.5.0 or an earlier one has begun have none, nor have their own. */
+export function hasBases({ foundedAtMs }: Pick<Lineage, 'foundedAtMs'>): boolean {
+  return foundedAtMs % 1 === WITH_BASES;
+}
+
 /** Key in the network that stays: present once all data of this lineage has been put back there. */
 export function overKey(lineage: Lineage): string {
   return `${RESERVED_KEY_PREFIX}lineage/${nameOf(lineage)}`;

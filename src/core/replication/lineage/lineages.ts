@@ -11,10 +11,12 @@ import { KinFinder } from './kin-finder.ts';
 import type { LineageEvent, LineageParts } from './lineage-contract.ts';
 import type { LineageHost } from './lineage-host.ts';
 import type {
+  Exchanged,
   Heir,
   LineageAsk,
   LineageAskOk,
   LineageAway,
+  LineageExchange,
   LineageKin,
   LineageMessage,
   LineageMet,
@@ -27,7 +29,7 @@ import { isRecovery } from './recovery.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
 import type { ReplicaKeeper } from '../replica-keeper.ts';
 import { rulingFor, Steadiness } from './ruling.ts';
-import { SettlePost } from './settle-post.ts';
+import { SettlePost, type OnDone, type Request } from './settle-post.ts';
 import { browserCount, hasAlwaysOn, isLarger } from './two-founders.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
 
@@ -53,6 +55,9 @@ const HEIR_MS = 30_000;
 
 /** How long new peers are sent to the other network after it has asked this one, which could not decide. */
 const SEND_AWAY_MS = 5_000;
+
+/** The copies of tabs that were cut off together differ by up to this time. That is no reason for the older to give way. */
+const COPY_LEAD_MS = 5_000;
 
 /** A question of another network, and the network in which this peer had its place when it arrived. */
 type Question = { readonly from: PeerId; readonly ask: LineageAsk; readonly own: Lineage };
@@ -101,6 +106,8 @@ export class Lineages {
   #nextNoticeMs = 0;
   #isTicking = false;
   #isOver = false;
+  /** Whether the merge may have dropped changes, so that the store has to be set aside. */
+  #mayLoseData = false;
 
   constructor(parts: LineageParts) {
     this.#parts = parts;
@@ -195,8 +202,10 @@ export class Lineages {
       case 'lineage.askOk':
         return this.#onAskOk(from, message, out);
       case 'lineage.settle':
+      case 'lineage.exchange':
         return this.#onSettle(from, message, out);
       case 'lineage.settleOk':
+      case 'lineage.exchangeOk':
         if (!this.#post.onAnswer(from, message)) out.count('lineage.strangeAnswer');
     }
   }
@@ -271,12 +280,14 @@ export class Lineages {
     const isYielding = isContinued || !this.#parts.isSettled(of);
     const size = isYielding ? 1 : browserCount(ring, roster);
     const isReplaced = asked && this.#replacement && isSameLineage(asked, this.#replacement);
+    const copy = terms && copyOf(terms);
     out.send(peer, {
       type: 'lineage.ask',
       of,
       size,
       ...(!this.own && { isUnplaced: true }),
       ...(isReplaced && { isReplaced }),
+      ...(copy && { copy }),
     });
   }
 
@@ -361,7 +372,7 @@ export class Lineages {
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
     const dissolver = keeper?.upkeep.value?.dissolver;
-    if (isReady) dissolver?.advance(this.#gate(contact, heir.lineage, out), out);
+    if (isReady) dissolver?.advance(this.#gate(contact, [own, heir.lineage], out), out);
   }
 
   /** Our network is blocked, and another one has replaced it. New peers go there, and so does this tab if it can. */
@@ -406,15 +417,34 @@ export class Lineages {
     out.emit({ type: 'ring.probe', peers: [] });
   }
 
-  #gate(contact: PeerId, lineage: Lineage, out: Out): Gate {
+  #gate(contact: PeerId, [of, lineage]: readonly [Lineage, Lineage], out: Out): Gate {
+    const { continues = [], shape = null } = this.#foreign.get(contact) ?? {};
+    const send = (request: Request, onDone: OnDone): void =>
+      this.#foreign.isUsable(contact)
+        ? this.#post.send(contact, request, onDone, out)
+        : onDone(null);
+    // An earlier release merges the keys of collections one by one, which can lose rows.
+    this.#mayLoseData ||= shape === null && this.#isRelated(lineage, continues);
     return {
-      settle: (of, items, onDone) => {
-        if (this.#foreign.isUsable(contact)) this.#post.send(contact, of, items, onDone, out);
-        else onDone(null);
-      },
+      settle: (items, way, onDone) =>
+        send({ type: 'lineage.settle', of, way, items: [...items] }, answer =>
+          onDone(answer?.type === 'lineage.settleOk' ? answer.outcomes : null),
+        ),
+      exchange: (request, onDone) =>
+        send({ type: 'lineage.exchange', of, ...request }, answer =>
+          onDone(answer?.type === 'lineage.exchangeOk' ? answer : null),
+        ),
       lineage,
-      continues: this.#foreign.get(contact)?.continues ?? [],
+      continues,
+      shape,
     };
+  }
+
+  /** Whether one of the two networks has continued the other, or both have continued a third. */
+  #isRelated(other: Lineage, continues: readonly Lineage[]): boolean {
+    return (
+      this.#parts.ring.terms?.continues !== undefined || continues.length > 0 || isRecovery(other)
+    );
   }
 
   #onMet(message: LineageMet, out: Out): void {
@@ -478,12 +508,16 @@ export class Lineages {
     const { ask, own, keeper, host } = hearing;
     const { ring, roster } = this.#parts;
     const count = browserCount(ring, roster);
+    const copy = ring.terms && copyOf(ring.terms);
+    const isSibling = copy && ask.copy && isSameLineage(copy.of, ask.copy.of);
+    const isStaler = isSibling ? (ask.copy?.atMs ?? 0) > copy.atMs + COPY_LEAD_MS : null;
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
       hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
       isBlocked: keeper.awaited().share > 0,
       isOutnumbered:
-        isLarger(ask.size, count) && this.#parts.isSettled(ask.of) && !hasAlwaysOn(roster),
+        isStaler ??
+        (isLarger(ask.size, count) && this.#parts.isSettled(ask.of) && !hasAlwaysOn(roster)),
     });
     if (ruling === 'stays') return this.#answerAsStaying(hearing, out);
     if (ruling === 'yields') return this.#yield(hearing, out);
@@ -492,15 +526,14 @@ export class Lineages {
       return this.#answerAsBlocked(hearing, out);
     }
     // The decision is final, and the asker repeats its question.
-    if (ruling === 'record-yields' && !this.#heir && !this.#steadiness.holds(count, out.now)) {
-      return;
-    }
+    const isOutnumbered = ruling === 'record-yields' && !isStaler;
+    if (isOutnumbered && !this.#heir && !this.#steadiness.holds(count, out.now)) return;
     const onRecorded = (isStaying: boolean | null): void => {
       if (isStaying === null) this.#answerAsBlocked(hearing, out);
       else if (isStaying) this.#answerAsStaying(hearing, out);
       else this.#yield(hearing, out);
     };
-    host.stays([own, ask.of], ruling === 'record-stays', onRecorded, out);
+    host.stays([own, ask.of], isOutnumbered ? null : ruling === 'record-stays', onRecorded, out);
   }
 
   /** The network into which ours was to merge may have merged into another one, and be over. */
@@ -578,6 +611,7 @@ export class Lineages {
       heir,
       kin,
       continues,
+      ...(terms && { shape: { degree: terms.degree, slotCount: terms.slotCount } }),
       ...more,
     });
   }
@@ -595,6 +629,7 @@ export class Lineages {
     const foreign = this.#foreign.get(from);
     if (foreign) foreign.isStaying = isStaying;
     if (foreign) foreign.continues = answer.continues ?? [];
+    if (foreign) foreign.shape = answer.shape ?? null;
     if (answer.isReplaced) this.#replacement = theirs;
     // The other network is blocked, too, so it is no heir yet.
     const isWaiting = answer.isReplaced && isStaying === null;
@@ -624,12 +659,18 @@ export class Lineages {
     this.#parts.links.connect(first, whereabouts, out);
   }
 
-  #onSettle(from: PeerId, settle: LineageSettle, out: Out): void {
+  #onSettle(from: PeerId, settle: LineageSettle | LineageExchange, out: Out): void {
     const keeper = this.#parts.keeper();
     const { own } = this;
     if (!keeper || !own) return out.count('lineage.notMember');
     if (isSameLineage(settle.of, own)) return out.count('lineage.sameNetwork');
     const { batch } = settle;
+    if (settle.type === 'lineage.exchange') {
+      keeper.reports.tell({ of: settle.of, conflicts: settle.conflicts, isOver: false }, out);
+      const onAnswer = (answer: Exchanged): void =>
+        out.send(from, { type: 'lineage.exchangeOk', batch, ...answer });
+      return keeper.upkeep.run(({ exchange }) => exchange.serve(settle, onAnswer, out));
+    }
     const onDone = (outcomes: SettleOutcome[]): void => {
       out.send(from, { type: 'lineage.settleOk', batch, outcomes });
       keeper.reports.onSettled(settle, outcomes, out);
@@ -644,7 +685,7 @@ export class Lineages {
     const contact = this.#heir?.contact ?? null;
     const end = isRetired === undefined ? {} : { isRetired };
     if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), end, out);
-    this.#restart(lineage, out, { end });
+    this.#restart(lineage, out, { end, mayLoseData: this.#mayLoseData });
   }
 
   /** Empties the store, so that the peer starts again as a new one. */
@@ -671,6 +712,12 @@ export class Lineages {
       ...(!isWiped && { isSetAside: true }),
     });
   }
+}
+
+/** Of a continuation, the ordinary network and the time of its copy. */
+function copyOf({ continues, copiedAtMs }: RingTerms): LineageAsk['copy'] {
+  const root = continues?.at(-1);
+  return root && copiedAtMs !== undefined ? { of: lineageOf(root), atMs: copiedAtMs } : undefined;
 }
 
 /** The path to the contact through `peer`; null if it is too long. */

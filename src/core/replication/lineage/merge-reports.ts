@@ -32,8 +32,12 @@ export class MergeReports {
     const isOver = items.some(
       ({ key }, i) => key === overKey(of) && outcomes[i]?.type === 'settled',
     );
-    if (conflicts.length === 0 && !isOver) return;
-    const report: LineageReport = { type: 'lineage.report', of, conflicts, isOver };
+    this.tell({ of, conflicts, isOver }, out);
+  }
+
+  tell(news: Omit<LineageReport, 'type'>, out: ReplicaOut): void {
+    if (news.conflicts.length === 0 && !news.isOver) return;
+    const report: LineageReport = { type: 'lineage.report', ...news };
     this.onReport(report, out);
     for (const { ref, traits } of this.#roster?.candidates ?? []) {
       if (traits.role === 'always-on') this.#router.send(ref.position, report, ref.peer);

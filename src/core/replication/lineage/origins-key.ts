@@ -7,12 +7,22 @@ export function originsKey(slot: number, number: number): string {
   return `${PREFIX}${slot}/${number}`;
 }
 
+/** The key of any other record that has to be in this slot. */
+export function recordKey(slot: number, name: string): string {
+  return `${PREFIX}${slot}/${name}`;
+}
+
+/** Whether the key is an `originsKey` or an `unknownKey`. */
+export function isVersionsKey(key: string): boolean {
+  return isOriginsKey(key) && /^\d+\/(\d+|unknown)$/.test(key.slice(PREFIX.length));
+}
+
 /** The key of the record that marks a slot as unknown: see `unknown-slots.ts`. */
 export function unknownKey(slot: number): string {
   return `${PREFIX}${slot}/unknown`;
 }
 
-/** Whether the key is that of a slot's record about its origins, or of its mark as unknown. */
+/** Whether the key is that of any of a slot's own records. */
 export function isOriginsKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }

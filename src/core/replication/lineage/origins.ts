@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { decode, encode } from '../../kernel/codec.ts';
 import { key as keySchema } from '../../kernel/schema.ts';
 import { isCopyOf } from './lineage-tag.ts';
-import { isOriginsKey, originsKey } from './origins-key.ts';
+import { isVersionsKey, originsKey } from './origins-key.ts';
 import type { Item } from '../replica-message.ts';
 import { isInMemory, type HeldItem } from '../content/large-values.ts';
 import { compareVersions, version, type Version } from '../content/version.ts';
@@ -82,8 +82,16 @@ export class Origins {
 /** Reads the origins from the items of a slot. */
 export function readOrigins(items: Iterable<HeldItem>): Origins {
   const origins = new Origins();
-  for (const item of items) if (isOriginsKey(item.key) && isInMemory(item)) origins.add(item.value);
+  for (const item of items) {
+    if (isVersionsKey(item.key) && isInMemory(item)) origins.add(item.value);
+  }
   return origins;
+}
+
+/** The network whose versions a record has; null if it is damaged. */
+export function networkOf(value: Uint8Array | null): Lineage | null {
+  const parsed = v.safeParse(v.object({ of: lineage }), value && decode(value)?.value);
+  return parsed.success ? parsed.output.of : null;
 }
 
 /** Builds the records that say which items the slot had in that network, numbered from `first`. */

@@ -1,14 +1,25 @@
 import { isSameBytes } from '../../kernel/bytes.ts';
-import { SETTLE_ITEMS_MAX, type SettleItem, type SettleOutcome } from './lineage-message.ts';
-import { lineageOf, overKey } from './lineage-tag.ts';
+import { encode } from '../../kernel/codec.ts';
+import type { Send } from './changes/exchange.ts';
+import { isServiceKey } from './changes/key-kinds.ts';
+import { boundsKeyOf, loserItems } from './changes/losers.ts';
+import { deliveryName } from './changes/names.ts';
+import { deliveryKey } from './changes/records.ts';
+import {
+  SETTLE_ITEMS_MAX,
+  type SettleItem,
+  type SettleOutcome,
+  type Shape,
+} from './lineage-message.ts';
+import { lineageOf, nameOf, overKey } from './lineage-tag.ts';
+import { partitionOf } from '../content/partition-key.ts';
 import { itemBytes } from '../content/item-table.ts';
 import { isOnDisk, type HeldItem } from '../content/large-values.ts';
-import { isOriginsKey, unknownKey } from './origins-key.ts';
+import { isOriginsKey, isVersionsKey, unknownKey } from './origins-key.ts';
 import { isUnchanged, readOrigins } from './origins.ts';
 import { isReunionKey } from './reunions.ts';
 import { isUnknownSlot } from './unknown-slots.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
-import type { Item } from '../replica-message.ts';
 import { isElement, toldKey } from '../content/sort-key.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import type { Version } from '../content/version.ts';
@@ -20,9 +31,12 @@ export interface Gate {
   readonly lineage: Lineage;
   /** The networks that it continues. */
   readonly continues: readonly Lineage[];
+  /** Null if the peer there is of release 0.5.0 or earlier, which knows no `exchange`. */
+  readonly shape: Shape | null;
+  readonly exchange: Send;
   settle(
-    of: Lineage,
     items: readonly SettleItem[],
+    way: 'keys' | 'changes',
     onDone: (outcomes: readonly SettleOutcome[] | null) => void,
   ): void;
 }
@@ -33,8 +47,12 @@ const BATCH_BYTES_MAX = 128 * 1024;
 /** Fruitless batches in a row after which the job ends, and the rest is left for a later one. */
 const FAILURE_COUNT_MAX = 3;
 
-/** `isBlind`: the key was changed here without a copy of its former value, so this change wins a conflict. */
-type Offer = SettleItem & { readonly isBlind?: boolean };
+type Offer = SettleItem & {
+  /** The key was changed here without a copy of its former value, so this change wins a conflict. */
+  readonly isBlind?: boolean;
+  /** Set for the record of a loser: the slot that waits for it. */
+  readonly slot?: number;
+};
 
 /** An offer whose value may still be on disk. */
 type HeldOffer = Omit<Offer, 'value'> & Pick<HeldItem, 'value'>;
@@ -59,7 +77,10 @@ type Job = {
   failureCount: number;
 };
 
-/** Puts the values of closed slots into another network, and resolves conflicts with the values there. */
+/**
+ * Puts the values of closed slots into another network key by key, and resolves conflicts with the values there. That is
+ * the way for networks that were founded apart, and for those of earlier releases; `Delivery` is for all others.
+ */
 export class PutBack {
   readonly #parts: ReplicaParts;
   readonly #of: Lineage;
@@ -162,7 +183,7 @@ export class PutBack {
   /** The slot's records of origins. */
   #origins(slot: number): HeldOffer[] {
     return [...this.#parts.items.in(slot)]
-      .filter(({ key }) => isOriginsKey(key) && key !== unknownKey(slot))
+      .filter(({ key }) => isVersionsKey(key) && key !== unknownKey(slot))
       .map(item => ({ ...item, over: null }));
   }
 
@@ -177,12 +198,19 @@ export class PutBack {
   }
 
   /** Records in the other network that all of the lineage has been put back. */
-  end(gate: Gate, onEnd: () => void): void {
+  end(gate: Gate, way: 'keys' | 'changes', onEnd: () => void): void {
     const key = overKey(this.#of);
     const item = { key, version: this.#firstVersion, value: Uint8Array.of(1), over: null };
     // The origins tell the other network that the data of the two has been mixed.
     const origins = this.#continued.map(of => ({ of, version: null }));
-    gate.settle(this.#of, [origins.length > 0 ? { ...item, origins } : item], onEnd);
+    const end = (): void =>
+      gate.settle([origins.length > 0 ? { ...item, origins } : item], way, onEnd);
+    if (gate.shape !== null) return end();
+    // A peer of an earlier release does not note the delivery. Rows that went through another peer wait for that note.
+    const delivery = deliveryName(nameOf(this.#of), nameOf(gate.lineage));
+    gate.settle([{ ...item, key: deliveryKey(delivery), value: encode(true) }], way, outcomes =>
+      (outcomes?.[0]?.type ?? 'failed') === 'failed' ? onEnd() : end(),
+    );
   }
 
   #next(job: Job): void {
@@ -208,7 +236,7 @@ export class PutBack {
       over,
       ...(origins && { origins }),
     }));
-    gate.settle(this.#of, sent, outcomes => {
+    gate.settle(sent, 'keys', outcomes => {
       const openCount = queue.length;
       batch.forEach((item, i) => this.#onOutcome(job, item, outcomes?.[i] ?? null));
       // The first conflict of an item is progress, too: many batches may consist of such items alone.
@@ -230,19 +258,21 @@ export class PutBack {
     }
   }
 
-  #onSettled({ left }: Job, { key }: Pick<Item, 'key'>): void {
-    const slot = this.#parts.placement.slotOf(key);
+  #onSettled({ left }: Job, offer: Pick<Offer, 'key' | 'slot'>): void {
+    const slot = offer.slot ?? this.#parts.placement.slotOf(offer.key);
     left.set(slot, (left.get(slot) ?? 0) - 1);
   }
 
   #onConflicting(
     job: Job,
-    { key, version, isBlind = false }: Offer,
+    offer: Offer,
     { theirs, version: over }: SettleOutcome & { type: 'conflict' },
   ): void {
+    const { key, version, isBlind = false } = offer;
+    if (offer.slot !== undefined) return this.#onSettled(job, offer); // The same loss has been recorded before.
     const held = this.#parts.items.get(key)?.value ?? null;
     const mine = isOnDisk(held) ? (job.offered.get(key) ?? null) : held;
-    const wanted = this.#resolve(key, { mine, theirs, isBlind }, job.out);
+    const wanted = this.#resolve(job, key, { mine, theirs, isBlind });
     const isTheirs =
       wanted === theirs || (wanted && theirs && isSameBytes(wanted, theirs)) === true;
     if (isTheirs) return this.#onSettled(job, { key });
@@ -252,16 +282,33 @@ export class PutBack {
     job.queue.push({ key, version: named, value: wanted, over: over ?? version, isBlind });
   }
 
-  /** The value that the key is to have; null for none. */
-  #resolve(key: string, { mine, theirs, isBlind }: Conflict, out: ReplicaOut): Uint8Array | null {
-    // The key was deleted here, and has been written there since.
-    if (!mine && !isBlind) return theirs;
+  /** The value that the key is to have; null for none. The loser is stored, unless the application decides. */
+  #resolve(job: Job, key: string, { mine, theirs, isBlind }: Conflict): Uint8Array | null {
     // Merging two sets loses no element: one that was only removed there reappears.
-    if (isElement(key) || (isBlind && !theirs)) return mine;
+    if (isElement(key) || (isBlind && !theirs)) return mine ?? (isBlind ? null : theirs);
     const told = toldKey(key);
-    const fallback = isBlind ? mine : theirs;
-    const kept = this.#onConflict?.(told, mine, theirs, fallback) ?? fallback;
-    out.emit({ type: 'lineage.conflict', key: told, mine, theirs, kept });
+    const [fallback, loser] = isBlind ? [mine, theirs] : [theirs, mine];
+    const terms = {
+      base: null,
+      isReported: mine !== null || isBlind,
+      isOfService: isServiceKey(key),
+    };
+    const { items, placement } = this.#parts;
+    const bounds = partitionOf(key) && items.get(boundsKeyOf(key))?.value;
+    const decided = this.#onConflict?.(
+      told,
+      mine,
+      theirs,
+      fallback,
+      bounds ? { ...terms, isOfService: true } : terms,
+    );
+    const kept = decided ?? fallback;
+    if (terms.isReported) job.out.emit({ type: 'lineage.conflict', key: told, mine, theirs, kept });
+    const slot = placement.slotOf(key);
+    for (const put of decided ? [] : loserItems(this.#of, { key, value: loser }, bounds)) {
+      job.queue.push({ ...put, version: this.#firstVersion, over: null, slot });
+      job.left.set(slot, (job.left.get(slot) ?? 0) + 1);
+    }
     return kept;
   }
 }

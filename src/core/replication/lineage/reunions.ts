@@ -22,6 +22,23 @@ export function mergeNotes(of: Lineage, isRelated: boolean): Note[] {
   return names.map(name => ({ key: PARTITION + name, value: encode(nameOf(of)) }));
 }
 
+export const MERGED_KEY = `${PARTITION}merged`;
+export const LATEST_KEY = `${PARTITION}latest`;
+export const CLEAN_KEY = `${PARTITION}clean`;
+
+const cleanRecord = v.object({ of: v.string(), repair: v.nullable(v.string()) });
+
+/**
+ * Says that the merge `of` has delivered changes, and left the runs and indexes of collections alone. `repair` names the
+ * last merge that has not. The other arguments are the present values of the two keys above.
+ */
+export function cleanNote(of: Lineage, latest: Uint8Array | null, clean: Uint8Array | null): Note {
+  const name = (latest && decode(latest)?.value) ?? null;
+  const known = v.safeParse(cleanRecord, clean && decode(clean)?.value);
+  const repair = known.success && known.output.of === name ? known.output.repair : name;
+  return { key: CLEAN_KEY, value: encode({ of: nameOf(of), repair }) };
+}
+
 /**
  * Present if a continuation has merged into this network although the networks that it continued have not. Services
  * wait for those until they return, or a tab continues for good.

@@ -8,7 +8,10 @@ export type Situation = {
   readonly hasBegunToMerge: boolean;
   /** A slot of this peer lacks its majority. */
   readonly isBlocked: boolean;
-  /** The asker's network is much larger and not new, and ours has no always-on peer. */
+  /**
+   * The asker's network is much larger and not new, and ours has no always-on peer. Or both continue one network, and
+   * the asker's copy of it is later: inherited values do not travel, so that copy has to stay.
+   */
   readonly isOutnumbered: boolean;
 };
 

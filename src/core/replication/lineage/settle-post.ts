@@ -1,15 +1,15 @@
 import type { Outbox, PeerId } from '../../kernel/machine.ts';
 import type {
+  LineageExchange,
+  LineageExchangeOk,
   LineageSettle,
   LineageSettleOk,
-  SettleItem,
-  SettleOutcome,
 } from './lineage-message.ts';
-import type { Lineage } from '../views/view.ts';
 
-type OnDone = (outcomes: readonly SettleOutcome[] | null) => void;
+export type Request = Omit<LineageSettle, 'batch'> | Omit<LineageExchange, 'batch'>;
+export type OnDone = (answer: LineageSettleOk | LineageExchangeOk | null) => void;
 type Batch = { readonly contact: PeerId; readonly untilMs: number; readonly onDone: OnDone };
-type Out = Outbox<LineageSettle, never>;
+type Out = Outbox<LineageSettle | LineageExchange, never>;
 
 /** Timeout of a batch; longer than the receiver's own timeout. */
 const BATCH_MS = 7_000;
@@ -19,18 +19,19 @@ export class SettlePost {
   readonly #batches = new Map<number, Batch>();
   #nextBatch = 1;
 
-  send(contact: PeerId, of: Lineage, items: readonly SettleItem[], onDone: OnDone, out: Out): void {
+  send(contact: PeerId, request: Request, onDone: OnDone, out: Out): void {
     const batch = this.#nextBatch++;
     this.#batches.set(batch, { contact, untilMs: out.now + BATCH_MS, onDone });
-    out.send(contact, { type: 'lineage.settle', batch, of, items: [...items] });
+    out.send(contact, { ...request, batch });
   }
 
   /** Returns false for an answer to no open batch. */
-  onAnswer(from: PeerId, { batch, outcomes }: LineageSettleOk): boolean {
+  onAnswer(from: PeerId, answer: LineageSettleOk | LineageExchangeOk): boolean {
+    const { batch } = answer;
     const open = this.#batches.get(batch);
     if (open?.contact !== from) return false;
     this.#batches.delete(batch);
-    open.onDone(outcomes);
+    open.onDone(answer);
     return true;
   }
 

@@ -247,9 +247,8 @@ export class RingBackend implements Backend {
 
   async resolveConflict(id: RowId, options: StoreCallOptions): Promise<boolean> {
     const { files } = await this.#layout.schema(1, options);
-    const lost = files ? (await this.conflicts.list(options)).filter(one => one.id === id) : [];
     const hadAny = await this.conflicts.resolve(id, options);
-    if (lost[0]) await (await loadRecount(this.#layout.store)).releaseLost(this.context, lost);
+    if (hadAny && files) await this.#recount(true);
     return hadAny;
   }
 
@@ -328,11 +327,14 @@ export class RingBackend implements Backend {
       this.#stops = [this.#follow(), onAbort(left, () => this.close())];
     }
     // Reads wait, too: otherwise they would miss rows that are not lost.
-    const moving = await this.#openMaps();
+    const [moving, mayHaveChanges] = await Promise.all([
+      this.#openMaps(),
+      this.#barrier.mayHaveChanges(),
+    ]);
     if (moving !== null) {
       await this.#barrier.finish();
       await this.#salvage.end(moving);
-    }
+    } else if (mayHaveChanges) await this.#barrier.beforeWrite();
     await this.#rules.declare();
     this.#didOpen = true;
     if (this.#stops.length > 0) this.#reunion.start(); // Unless it was closed meanwhile.

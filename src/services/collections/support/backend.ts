@@ -31,6 +31,7 @@ export interface RowContext {
   readonly constraints: readonly DeclaredOn<RowContext>[];
   /** The fields that hold attachments. */
   readonly files: readonly string[];
+  readonly onMerge: unknown;
   readonly onConflict: unknown;
   /** Whether a gateway plans its queries and validates its rows again. */
   readonly isRemote: boolean;

@@ -1,4 +1,5 @@
 import { handedTo } from '../../../kit/claims/index.ts';
+import { listConflict, storedKey } from '../../../kit/conflicts.ts';
 import { asService } from '../../../kit/transactions.ts';
 import type { Transaction, Value } from '../../../index.ts';
 import type { ClassInfo } from '../classes.ts';
@@ -112,5 +113,9 @@ async function combine(
     errors.push(error); // Both states are kept, as without `merge`.
   }
   rows.put(KEYS.conflict(foreign.birth), theirs?.value ?? null);
+  const key = storedKey(PLACES.object(ref), KEYS.state(native.birth));
+  if (theirs) {
+    listConflict(tx, { kind: 'object', key, id: `${ref.type}/${ref.name}` }, { other: theirs });
+  }
   return { head: { ...head, conflicts: [...head.conflicts, foreign.birth] }, state: null };
 }

@@ -92,7 +92,11 @@ describe('attachments after a recovery', () => {
       const { shared } = openArchive(post.ring);
       await club.until(() => shared.get('theirs'), 120_000);
       await club.sim.sleep(60_000);
-      expect(await faultsOf(post)).to.deep.equal([]);
+      const conflicts = await post.ring.conflicts();
+      expect(conflicts.map(({ key }) => key)).to.have.members(['both', 'edited']);
+      expect(await faultsOf(post), 'the pins of the two rows that have lost').to.have.length(4);
+      for (const { id } of conflicts) await post.ring.resolveConflict(id);
+      await club.until(async () => (await faultsOf(post)).length === 0);
       const rows = await shared.where({}).all();
       expect(rows.map(({ file }) => file?.size)).to.include.members([4_000, 600_000]);
       const bytes = rows.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);

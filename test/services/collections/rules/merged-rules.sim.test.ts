@@ -35,9 +35,11 @@ describe('constraints after a network has continued without its majority', () =>
         const told: unknown[] = [];
         stays.slots.on('conflict', ({ id }) => told.push(id));
         sim.heal();
-        await until(sim, () => told.length === 2, { withinMs: 300_000 });
+        await until(sim, () => told.length === 4, { withinMs: 300_000 });
         expect(await breachesOf(continues.slots)).to.eql([
-          'morning from overlap all day',
+          'all day from overlap morning',
+          'moved from ',
+          'moved to ',
           'up room not-found',
         ]);
         expect(await codeOf(stays.slots.insert(slot('noon', 12, 13)))).to.equal('overlap');

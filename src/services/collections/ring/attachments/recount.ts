@@ -3,7 +3,12 @@ import { attachmentsOf } from '../../model/attachment.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import { BACKGROUND, entriesOf, type PartitionStore } from '../../support/store.ts';
+import {
+  BACKGROUND,
+  entriesOf,
+  type PartitionStore,
+  type StoreTransaction,
+} from '../../support/store.ts';
 import type { RowConflict, RowConflicts } from '../merges/row-conflicts.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
@@ -42,12 +47,14 @@ export async function recount(
       }
     }
   }
-  const surplus = (await allHoldings(store)).flatMap(([key, { collection, row }]): Pair[] =>
+  const holdings = await allHoldings(store);
+  await holdListed(context, await conflicts.list(BACKGROUND), holdings);
+  const surplus = holdings.flatMap(([key, { collection, row }]): Pair[] =>
     collection !== name || wanted.delete(key) ? [] : [[row, key.slice(0, key.indexOf('/'))]],
   );
   // A continuation may lack rows that a merge brings back.
   const pairs = [...wanted.values(), ...(store.lineage?.isContinuation ? [] : surplus)];
-  await repair(context, pairs, pairs.length > 0 ? await conflicts.list(BACKGROUND) : []);
+  await repair(context, pairs);
   await recountUsage(store);
   await asService(store).transaction(
     async tx => tx.partition(RECOUNTS).put(name, task),
@@ -55,34 +62,46 @@ export async function recount(
   );
 }
 
-/** A row that has lost in a merge keeps its files until its conflict is resolved. */
-export async function releaseLost(
-  context: OperationContext,
-  lost: readonly RowConflict<StoredRow>[],
+/**
+ * A row that has lost in a merge keeps its files until its conflict is resolved. It holds them under another name than
+ * the stored row, whose later changes release only its own.
+ */
+async function holdListed(
+  { layout, store, name }: OperationContext,
+  conflicts: readonly RowConflict<StoredRow>[],
+  holdings: readonly (readonly [string, ledger.Holding])[],
 ): Promise<void> {
-  const { files = [] } = await context.layout.schema(1);
-  const pairs = lost.flatMap(({ id, row }) =>
-    attachmentsOf(row, files).map((file): Pair => [id, file.id]),
+  const { files = [] } = await layout.schema(1);
+  const collection = `${name}\0listed`;
+  const held = new Map(holdings.filter(([, one]) => one.collection === collection));
+  const wanted = new Map(
+    conflicts.flatMap(({ id: row, row: lost }) =>
+      attachmentsOf(lost, files).map(
+        file => [ledger.holdingKey(file.id, { collection, row }), { row, file }] as const,
+      ),
+    ),
   );
-  await repair(context, pairs, []);
+  const write = (plan: (tx: StoreTransaction) => Promise<() => void>): Promise<void> =>
+    asService(store).transaction(async tx => (await plan(tx))(), BACKGROUND);
+  for (const [key, { row, file }] of wanted) {
+    if (!held.delete(key)) await write(tx => ledger.planHold(tx, { collection, row }, file, null));
+  }
+  for (const [key, holder] of held) {
+    await write(tx => ledger.planRelease(tx, holder, key.slice(0, key.indexOf('/'))));
+  }
 }
 
 /** The scan only selects the pairs. Each is decided in its transaction. */
-async function repair(
-  context: OperationContext,
-  pairs: readonly Pair[],
-  conflicts: readonly RowConflict<StoredRow>[],
-): Promise<void> {
+async function repair(context: OperationContext, pairs: readonly Pair[]): Promise<void> {
   const { layout, store, name } = context;
   for (const [row, fileId] of pairs) {
     await asService(store).transaction(async tx => {
       await context.guard(tx, layout.rows.locate(tx, rowKey(row)), BACKGROUND);
       const { value, bounds } = await layout.rows.locate(tx, rowKey(row));
       const { files = [] } = await layout.schema(bounds.schema);
-      const versions = [value, ...conflicts.flatMap(one => (one.id === row ? [one.row] : []))];
-      const file = versions
-        .flatMap(version => attachmentsOf(version as StoredRow | undefined, files))
-        .find(({ id }) => id === fileId);
+      const file = attachmentsOf(value as StoredRow | undefined, files).find(
+        ({ id }) => id === fileId,
+      );
       const holder = { collection: name, row };
       const write = await (file
         ? ledger.planHold(tx, holder, file, null)

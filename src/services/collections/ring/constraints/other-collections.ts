@@ -39,6 +39,7 @@ function undeclared(known: OperationContext, name: string): OperationContext {
     rowSchema: ANY_ROW,
     constraints: [],
     files: [],
+    onMerge: undefined,
     onConflict: undefined,
     isRemote: false,
     use: async work => work(known.ringOf(context)), // For the undo of a cascade.

@@ -124,7 +124,7 @@ async function restoreEntry(
   const free = await withoutTakenValues(context, { id, row }, (unique, entry) =>
     removeStale(layout, tx, unique, entry),
   );
-  if (!(await conflicts.record(tx, { id, row, fields: free.fields }))) return false;
+  if (!(await conflicts.record(tx, { id, row, fields: free.fields, kept: free.row }))) return false;
   context.onWrite(rowKey(id), true);
   await writeRow(layout, tx, id, () => free.row);
   return true;

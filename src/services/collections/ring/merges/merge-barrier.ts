@@ -1,9 +1,11 @@
 import type { Value } from '../../../../index.ts';
+import { inboxesOf } from '../../../../kit/conflicts.ts';
 import { codeOf, isContended } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { inTime } from '../../support/waiting.ts';
+import { onDemand } from '../attachments/on-demand.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
-import { SCHEMA } from '../layout.ts';
+import { SCHEMA, type Founding } from '../layout.ts';
 import type { History, OperationContext } from '../operation-context.ts';
 import { isCompact } from './placement.ts';
 import type { RowConflicts } from './row-conflicts.ts';
@@ -14,6 +16,7 @@ import {
   type StoreTransaction,
 } from '../../support/store.ts';
 import type { SortedMap } from '../runs/sorted-map.ts';
+import { isWithoutCopy, unlessWithoutCopy } from './without-copy.ts';
 import type { TakeOver } from '../schema/take-over.ts';
 
 /**
@@ -22,6 +25,11 @@ import type { TakeOver } from '../schema/take-over.ts';
  */
 export const REUNIONS = 'tabring/reunions';
 const [MERGED, LATEST] = ['merged', 'latest'];
+
+/** The note that the merge `of` has delivered changes, so that `repair` names the last one that needs a repair. */
+const CLEAN = 'clean';
+
+const loadApplier = /* @__PURE__ */ onDemand(() => import('./apply-changes.ts'));
 
 /** Tabs that take over the same rows conflict with each other, and a shared read may time out before its caller. */
 const ATTEMPTS_MAX = 5;
@@ -213,34 +221,59 @@ export class MergeBarrier {
 
   async #work(history: string): Promise<void> {
     const { layout } = this.#context;
-    const [repairedKey, takenKey] = [layout.name, `taken/${layout.name}`];
-    const [known, latest, repaired, taken] = await Promise.all([
+    const [repairedKey, takenKey] = [layout.name, `applied/${layout.name}`];
+    const [known, latest, clean, repaired, taken] = await Promise.all([
       layout.otherFoundings(),
       this.#readNote(LATEST),
+      this.#readNote(CLEAN) as Promise<{ of: string; repair: string | null } | null>,
       this.#readNote(repairedKey),
       this.#readNote(takenKey),
     ]);
-    let foundings = known;
-    if (latest !== null && latest !== repaired) {
-      await this.#salvage();
-      foundings = await layout.otherFoundings();
-      await repairCollection(this.#context, this.#conflicts, latest as string);
-      await this.#writeNote(repairedKey, latest);
-    }
+    const torn = clean?.of === latest ? clean.repair : latest;
+    const needsRepair = torn !== null && torn !== repaired;
     // Foundings stay listed, so without this note every new tab would read all their runs before its first write.
-    const task = [history, ...foundings.map(({ rows }) => rows)].join(' ');
-    if (foundings.length === 0 || taken === task) return;
+    const taskOf = (foundings: readonly Founding[]): string =>
+      [history, ...foundings.map(({ rows }) => rows)].join(' ');
+    const hasMerged = (JSON.parse(history) as History)[1] !== null;
+    if (!needsRepair && (taken === taskOf(known) || (known.length === 0 && !hasMerged))) return;
+    if (latest !== null) await this.#salvage();
+    const foundings = latest === null ? known : await layout.otherFoundings();
+    if (needsRepair) {
+      await repairCollection(this.#context, this.#conflicts, torn as string);
+      await this.#writeNote(repairedKey, torn);
+    }
     for (const founding of foundings) await this.#takeOver.moveRows(founding);
-    await this.#writeNote(takenKey, task);
+    if (await this.#applyChanges()) await this.#writeNote(takenKey, taskOf(foundings));
   }
 
+  /** Returns false if some rows have to wait, as for a newer page. */
+  async #applyChanges(): Promise<boolean> {
+    const { store, name } = this.#context;
+    const hasAny = inboxesOf(name).map(inbox =>
+      unlessWithoutCopy(
+        store,
+        store
+          .partition(inbox)
+          .range({ limit: 1 })
+          .then(({ entries }) => entries.length > 0),
+        false,
+      ),
+    );
+    if (!(await Promise.all(hasAny)).includes(true)) return true;
+    return new (await loadApplier(store)).ChangeApplier(this.#context, this.#conflicts).run();
+  }
+
+  /** Whether a merge may have delivered changes of rows. Reads that did not wait for them would show older rows. */
+  async mayHaveChanges(): Promise<boolean> {
+    return (await this.#readNote(CLEAN)) !== null;
+  }
+
+  /** Null without a copy of the key, because a merge would have written it. */
   async #readNote(key: string, options: StoreCallOptions = {}): Promise<Value> {
-    try {
-      return (await this.#context.layout.store.partition(REUNIONS).get(key, options)) ?? null;
-    } catch (error) {
-      if (this.#isWithoutCopy(error)) return null; // A merge would have written the key.
-      throw error;
-    }
+    const { store } = this.#context.layout;
+    return (
+      (await unlessWithoutCopy(store, store.partition(REUNIONS).get(key, options), null)) ?? null
+    );
   }
 
   #writeNote(key: string, value: Value): Promise<void> {
@@ -253,12 +286,6 @@ export class MergeBarrier {
 
   /** Whether repeating the work would fail in the same way. */
   #isLasting(error: unknown): boolean {
-    return codeOf(error) === 'invalid-row' || this.#isWithoutCopy(error);
-  }
-
-  /** A network that continues another one may have no copy of some keys. */
-  #isWithoutCopy(error: unknown): boolean {
-    const { lineage } = this.#context.layout.store;
-    return codeOf(error) === 'no-majority' && lineage?.isContinuation === true;
+    return codeOf(error) === 'invalid-row' || isWithoutCopy(this.#context.store, error);
   }
 }

@@ -1,8 +1,16 @@
+import * as v from 'valibot';
+import {
+  conflictRecord,
+  CONFLICTS,
+  conflictsPrefix,
+  listConflict,
+  LISTED,
+} from '../../../../kit/conflicts.ts';
 import { guarded } from '../../../../kit/listeners.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { reportLasting } from '../../support/environment.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
-import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { LiveRows } from '../queries/live-rows.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { behindAll, decodeKey, encodeKey } from '../../model/sort-key.ts';
@@ -16,9 +24,10 @@ import {
 import { sizeOf } from '../../model/values/value-size.ts';
 import { sourceOf } from '../../model/folded.ts';
 import type { Layout } from '../layout.ts';
+import { unlessWithoutCopy } from './without-copy.ts';
 import { duplicates } from '../writes/entry-writer.ts';
 
-/** A row that has lost a unique value when two networks merged, or with `code` one that breaks a constraint. */
+/** A row that has lost a value when two networks merged, or with `code` one that breaks a constraint. */
 export interface RowConflict<Row> {
   /** The name of the collection. */
   readonly collection: string;
@@ -26,11 +35,16 @@ export interface RowConflict<Row> {
   readonly id: RowId;
   /**
    * The field that the stored row has lost. If it is the key field, the other row was kept instead of this one. With
-   * `code`, it is the field that breaks the constraint; for an interval, its start.
+   * `code`, it is the field that breaks the constraint; for an interval, its start. It is empty if a change has
+   * lost as a whole.
    */
   readonly field: string;
   /** The row as it was before the merge, or when it was found to break the constraint. */
   readonly row: Row;
+  /** Set if both sides have changed the row. `row` is then the version that lost, and this is the one that stayed. */
+  readonly kept?: Row;
+  /** Set if one side has deleted the row, and the other has changed it: whether the row is deleted now. */
+  readonly isDeleted?: boolean;
   /** Set if the row was kept whole, but breaks a constraint: the code with which a write of it would be refused. */
   readonly code?: 'overlap' | 'not-found' | 'duplicate' | 'invalid-row';
   /** For `overlap` and `duplicate`: the key of the other row. */
@@ -40,11 +54,16 @@ export interface RowConflict<Row> {
 /** A stored row that breaks a constraint. */
 type Breach = Omit<RowConflict<StoredRow>, 'collection'>;
 
+/** A conflict, and what tells it from the others. */
+type Found = { readonly key: string; readonly conflict: RowConflict<StoredRow> };
+
 /** A row as it was, and the fields that it loses. */
 interface Loss {
   readonly id: RowId;
   readonly row: StoredRow;
   readonly fields: readonly string[];
+  /** The row that has its key afterwards. */
+  readonly kept: StoredRow | undefined;
 }
 
 /** A partition holds 10,000 records or 16 MiB. The stored layout depends on this number. */
@@ -103,12 +122,21 @@ export class RowConflicts {
    * Records a loss, if there is one. Returns false if the transaction has no room left for the row itself: the caller
    * must then commit without changing the row, and repeat its work.
    */
-  async record(tx: StoreTransaction, { id, row, fields }: Loss): Promise<boolean> {
+  async record(tx: StoreTransaction, { id, row, fields, kept }: Loss): Promise<boolean> {
     if (fields.length === 0) return true;
-    const partition = tx.partition(partitionOf(this.#context.layout, hashOf(id)));
-    const key = encodeKey([hashOf(id), hashOf(row), ...fields]);
-    if ((await partition.get(key)) !== undefined) return true;
-    partition.put(key, row);
+    const { layout, name: collection, key: keyField } = this.#context;
+    const [name, key] = [
+      partitionOf(layout, hashOf(id)),
+      encodeKey([hashOf(id), hashOf(row), ...fields]),
+    ];
+    if ((await tx.partition(name).get(key)) !== undefined) return true;
+    tx.partition(name).put(key, row);
+    const lost = fields.filter(field => field !== keyField);
+    listConflict(
+      tx,
+      { kind: 'row', key: rowKey(id), collection, id, fields: lost, twin: [name, key] },
+      { kept, other: row },
+    );
     await this.#warnIfInvalid(fields);
     return sizeOf(row) <= TWICE_BYTES_MAX;
   }
@@ -125,7 +153,17 @@ export class RowConflicts {
       const entries = await entriesOf(partition, { from, to: behindAll(from) });
       const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
       for (const [key] of own) partition.delete(key);
-      return own.length > 0;
+      const prefix = LISTED + conflictsPrefix(this.#context.name, rowKey(id));
+      const counts = CONFLICTS.map(async name => {
+        const listed = await entriesOf(tx.partition(name), { from: prefix, to: `${prefix}g` });
+        for (const [key] of listed) {
+          for (const part of [LISTED, 'kept/', 'other/']) {
+            tx.partition(name).delete(part + key.slice(LISTED.length));
+          }
+        }
+        return listed.length;
+      });
+      return (await Promise.all(counts)).some(Boolean) || own.length > 0;
     }, options);
   }
 
@@ -140,7 +178,7 @@ export class RowConflicts {
       range: WHOLE,
       read: async onRun => {
         await this.#context.open();
-        for (const partition of this.#partitions) onRun({ name: partition });
+        for (const partition of [...this.#partitions, ...CONFLICTS]) onRun({ name: partition });
         return this.#read({});
       },
       tell: found => {
@@ -158,9 +196,7 @@ export class RowConflicts {
     });
   }
 
-  async #read(
-    options: StoreCallOptions,
-  ): Promise<{ readonly key: string; readonly conflict: RowConflict<StoredRow> }[]> {
+  async #read(options: StoreCallOptions): Promise<Found[]> {
     const { name: collection, layout, validator, key: keyField } = this.#context;
     const readPartition = async (name: string) => {
       const found = [];
@@ -179,7 +215,33 @@ export class RowConflicts {
       }
       return found;
     };
-    return (await Promise.all(this.#partitions.map(readPartition))).flat();
+    const listed = CONFLICTS.map(name =>
+      unlessWithoutCopy(layout.store, this.#readListed(name, options), []),
+    );
+    return (await Promise.all([...this.#partitions.map(readPartition), ...listed])).flat();
+  }
+
+  /** The rows that both sides have changed. Only the ring's list has them, because earlier releases would misread them. */
+  async #readListed(name: string, options: StoreCallOptions): Promise<Found[]> {
+    const { name: collection, store, validator } = this.#context;
+    const [partition, prefix] = [store.partition(name), LISTED + conflictsPrefix(collection)];
+    const entries = await entriesOf(partition, { ...options, from: prefix, to: `${prefix}g` });
+    const found = entries.map(async ([key, record]): Promise<Found[]> => {
+      if (!v.is(conflictRecord, record) || record.twin || record.id === undefined) return [];
+      const read = async (part: string): Promise<StoredRow | undefined> => {
+        const stored = await partition.get(part + key.slice(LISTED.length), options);
+        return stored === undefined ? undefined : validator.read(stored as StoredRow);
+      };
+      const [kept, other] = await Promise.all([read('kept/'), read('other/')]);
+      const { id, fields = [] } = record;
+      const row = other ?? kept;
+      const sides = kept && other ? { kept } : { isDeleted: !kept };
+      return (row ? (fields[0] === undefined ? [''] : fields) : []).map(field => ({
+        key: key + field,
+        conflict: { collection, id, field, row: row as StoredRow, ...sides },
+      }));
+    });
+    return (await Promise.all(found)).flat();
   }
 
   get #partitions(): string[] {

@@ -1,4 +1,5 @@
 import type { Value } from '../../../../index.ts';
+import { hasBases } from '../../../../kit/recoveries.ts';
 import { isContended } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
@@ -8,7 +9,7 @@ import { entriesOf, type PartitionStore, type StoreTransaction } from '../../sup
 import { sizeOf } from '../../model/values/value-size.ts';
 
 /*
- * A network that continues another one is later merged with it key by key. That goes wrong for a row that one side has
+ * A continuation that release 0.5.0 or an earlier one has begun has no bases, and is merged key by key. That goes wrong for a row that one side has
  * moved in a split: the move looks like a deletion, so the other side's change of the old key is dropped. Only the
  * continuing side knows that there are two, so it takes both precautions:
  *
@@ -43,7 +44,7 @@ export function asBase(value: Value | undefined): Base {
   return new Map(value as readonly (readonly [number, number])[] | undefined);
 }
 
-/** The journals of the runs of one map. Does nothing unless the network is a continuation. */
+/** The journals of the runs of one map. Does nothing unless the network is such a continuation. */
 export class RunJournal {
   readonly #store: PartitionStore;
   readonly #map: string;
@@ -57,7 +58,10 @@ export class RunJournal {
 
   /** Whether a change of a row may take one more key, and twice its bytes. */
   get isActive(): boolean {
-    return this.#store.lineage?.isContinuation === true;
+    const { lineage } = this.#store;
+    return (
+      lineage?.isContinuation === true && !hasBases({ foundedAtMs: Number.parseFloat(lineage.id) })
+    );
   }
 
   /** Whether the run also exists in the network that this one continues. */
@@ -101,7 +105,7 @@ export class RunJournal {
   /** The inherited run that has the journal for this one. */
   #originOf({ name, bounds: { origin } }: Run): JournaledRun | null {
     const { lineage } = this.#store;
-    if (!lineage?.isContinuation) return null;
+    if (!lineage || !this.isActive) return null;
     return origin && origin.lineage === lineage.id ? origin : { lineage: lineage.id, run: name };
   }
 

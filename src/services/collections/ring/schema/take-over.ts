@@ -1,7 +1,7 @@
 import { asService } from '../../../../kit/transactions.ts';
-import type { Environment } from '../../../../index.ts';
-import { invalid } from '../../model/errors.ts';
-import { inParts } from '../writes/in-parts.ts';
+import { codeOf } from '../../../../kit/errors.ts';
+import { askHook } from '../merges/ask-hook.ts';
+import { inParts, shuffled } from '../writes/in-parts.ts';
 import {
   rowKey,
   type IndexEntry,
@@ -22,9 +22,6 @@ import { BACKGROUND, pagesOf, type StoreTransaction } from '../../support/store.
 import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
-
-/** What becomes of a row that another one is in the way of; undefined leaves that to the collection. */
-type OnRowConflict = (mine: StoredRow, theirs: StoredRow) => unknown;
 
 /** Owners of all releases take 256 keys in a transaction. */
 const KEYS_MAX = 200;
@@ -94,7 +91,7 @@ export class TakeOver {
     if (!isEnforced(await this.#layout.schema(1))) await this.#context.untilBuilt();
     await makeRoomFor(this.#layout, rows, false);
     const { store, name } = this.#layout;
-    const moved = await asService(store).transaction(async tx => {
+    const moving = asService(store).transaction(async tx => {
       const schema = asSchema(await tx.partition(name).get(SCHEMA));
       const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
       if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
@@ -114,23 +111,42 @@ export class TakeOver {
       }
       return count;
     }, BACKGROUND);
-    return moved ?? this.#move(run, rows);
+    try {
+      return (await moving) ?? (await this.#move(run, rows));
+    } catch (error) {
+      // With many conflicts, the transaction exceeds the limits of owners of earlier releases.
+      if (codeOf(error) !== 'invalid-argument' || rows.length === 1) throw error;
+      const half = Math.ceil(rows.length / 2);
+      return (
+        (await this.#move(run, rows.slice(0, half))) + (await this.#move(run, rows.slice(half)))
+      );
+    }
   }
 
   /** Returns false if it has only recorded a conflict, and another transaction has to insert the row. */
   async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<boolean> {
     const theirs = await this.#stored(tx, id);
-    const row = theirs ? await this.#unite(id, mine, theirs) : mine;
+    const row = theirs ? await this.#unite(mine, theirs) : mine;
     if (row === theirs) return true;
     if (!row) {
-      await this.#conflicts.record(tx, { id, row: mine, fields: [this.#context.key] });
+      await this.#conflicts.record(tx, {
+        id,
+        row: mine,
+        fields: [this.#context.key],
+        kept: theirs,
+      });
       return true;
     }
     let free = await this.#freed(tx, { id, row });
     const holder = free.holder === undefined ? undefined : await this.#stored(tx, free.holder);
-    const decided = holder && (await this.#decide(id, row, holder));
+    const decided =
+      holder && (await askHook(this.#context, 'onConflict', { mine: row, theirs: holder }));
     if (decided) free = await this.#freed(tx, { id, row: decided });
-    if (!(await this.#conflicts.record(tx, { id, row: mine, fields: free.fields }))) return false;
+    if (
+      !(await this.#conflicts.record(tx, { id, row: mine, fields: free.fields, kept: free.row }))
+    ) {
+      return false;
+    }
     await writeRow(this.#layout, tx, id, () => free.row);
     return true;
   }
@@ -140,37 +156,11 @@ export class TakeOver {
   }
 
   /** One row for two with the same key, if they can become one. Pending edits of either row then apply to it. */
-  async #unite(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
+  async #unite(mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
     const isSame = isSameValue(visible(mine), visible(theirs));
-    const row = isSame ? theirs : await this.#decide(id, mine, theirs);
+    const ask = (hook: 'onMerge' | 'onConflict') => askHook(this.#context, hook, { mine, theirs });
+    const row = isSame ? theirs : ((await ask('onMerge')) ?? (await ask('onConflict')));
     return row && withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
-  }
-
-  /** What the application makes of both, if it does. */
-  async #decide(id: RowId, mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
-    const onConflict = this.#context.onConflict as OnRowConflict | undefined;
-    if (!onConflict) return undefined;
-    try {
-      const { validator } = this.#context;
-      const [own, other] = await Promise.all([validator.read(mine), validator.read(theirs)]);
-      const decided = await onConflict(structuredClone(own), structuredClone(other));
-      if (decided === undefined) return undefined;
-      // Values that are taken from either row are stored ones, and must not be transformed again.
-      const taken = Object.entries(other).filter(
-        ([field, value]) =>
-          field !== this.#context.key && isSameValue((decided as StoredRow)[field], value),
-      );
-      const base = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };
-      if ((decided as StoredRow)[this.#context.key] === id) {
-        return await validator.update(base, () => decided);
-      }
-      throw invalid(
-        `onConflict must return a row with the ${this.#context.key} ${JSON.stringify(id)}`,
-      );
-    } catch (error) {
-      this.#layout.environment.reportError(error); // The rows are not to wait until somebody has mended that.
-      return undefined;
-    }
   }
 
   #freed(tx: StoreTransaction, row: NewRow): Promise<FreedRow> {
@@ -194,9 +184,4 @@ export class TakeOver {
   get #layout(): Layout {
     return this.#context.layout;
   }
-}
-
-function shuffled<T>(values: readonly T[], environment: Environment): T[] {
-  const order = values.map(value => ({ value, rank: environment.random() }));
-  return order.sort((a, b) => a.rank - b.rank).map(({ value }) => value);
 }

@@ -1,0 +1,46 @@
+import * as v from 'valibot';
+import { encode } from '../../../kernel/codec.ts';
+import { digestOf } from '../../content/partition-key.ts';
+import { CONFLICTS, conflictsPrefix } from './names.ts';
+
+/** The prefix of the sort keys that list conflicts. Their values are beside them, under `kept/ID` and `other/ID`. */
+export const LISTED = 'list/';
+
+export const conflictRecord = v.object({
+  kind: v.picklist(['key', 'row', 'object']),
+  /** The stored key; for a row its sort key. */
+  key: v.string(),
+  collection: v.exactOptional(v.string()),
+  id: v.exactOptional(v.union([v.string(), v.number()])),
+  fields: v.exactOptional(v.array(v.string())),
+  /** The partition and the sort key under which the collection lists the same conflict for earlier releases. */
+  twin: v.exactOptional(v.tuple([v.string(), v.string()])),
+});
+
+export type ConflictRecord = v.InferOutput<typeof conflictRecord>;
+
+/** An entry of a partition, with its encoded value. */
+export type Entry = readonly [partition: string, sortKey: string, value: Uint8Array];
+
+/** The partition of the conflict with this id. */
+export function partitionOfConflict(id: string): string {
+  return CONFLICTS[Number.parseInt(id.slice(-1), 16) % CONFLICTS.length] ?? '';
+}
+
+/**
+ * The entries of a conflict, with its place in the list last. The id depends only on the subject and the losing value,
+ * so the same loss is listed once. Only a row has `kept`, because the value of a key can be read.
+ */
+export function conflictEntries(
+  record: ConflictRecord,
+  values: { readonly other: Uint8Array | null; readonly kept?: Uint8Array | null },
+): Entry[] {
+  const id =
+    conflictsPrefix(record.collection ?? '', record.key) +
+    digestOf(values.other ?? new Uint8Array()).slice(0, 16);
+  const partition = partitionOfConflict(id);
+  const stored = Object.entries(values).flatMap(([name, value]): Entry[] =>
+    value ? [[partition, `${name}/${id}`, value]] : [],
+  );
+  return [...stored, [partition, LISTED + id, encode(record)]];
+}

@@ -1,0 +1,136 @@
+import { decode } from '../../../kernel/codec.ts';
+import { isElement, toldKey } from '../../content/sort-key.ts';
+import type { OnLineageConflict } from '../../replica-contract.ts';
+import type { FoundItem } from '../lineage-message.ts';
+import { headOfState, isServiceKey } from './key-kinds.ts';
+import { conflictEntries } from './conflicts.ts';
+import { toPut, type Put } from './records.ts';
+import {
+  closeOwnStep,
+  dueChanges,
+  encodeTrail,
+  FINAL,
+  hasNewNumber,
+  isSameState,
+  newStep,
+  noteApplied,
+  readTrail,
+  UNKNOWN,
+  type Due,
+  type State,
+  type Step,
+  type Trail,
+} from './steps.ts';
+
+type Bytes = Uint8Array | null;
+
+/** What a merging lineage has to say about one plain key. */
+export type KeyChange = {
+  readonly key: string;
+  readonly steps: readonly Step[];
+  /** The inherited value with its receipts, for a receiver that has no copy of the key's slot. */
+  readonly fill?: { readonly value: State; readonly receipts: Trail['receipts'] };
+  /** For an object's state, the values of its head with which no host of the receiver has used it. */
+  readonly heads?: readonly State[];
+};
+
+/** The key, its trail and the object's head in the receiver. */
+export type Theirs = readonly [value: FoundItem, trail: FoundItem, head?: FoundItem | undefined];
+
+export type Receiver = {
+  readonly tag: string;
+  readonly isContinuation: boolean;
+  readonly onConflict: OnLineageConflict | null;
+};
+
+export type Conflict = { readonly mine: Bytes; readonly theirs: Bytes; readonly kept: Bytes };
+
+export type Merged = {
+  readonly value: Bytes;
+  readonly trail: Uint8Array;
+  /** The record of a conflict, to be stored first. */
+  readonly listed: readonly Put[];
+  /** The last conflict of a kind that earlier releases report, too. */
+  readonly conflict: Conflict | null;
+};
+
+/** Combines a key's changes with the receiver's value. Null if the receiver has them all. */
+export function mergeKey(
+  change: KeyChange,
+  [found, stored, head]: Theirs,
+  receiver: Receiver,
+): Merged | null {
+  const { key, fill, heads } = change;
+  const { tag, isContinuation } = receiver;
+  const trail = readTrail(stored.value, [key]);
+  for (const receipt of found.isUnknown && fill ? fill.receipts : []) {
+    trail.receipts.set(...receipt);
+  }
+  const due = dueChanges(change.steps, trail, tag);
+  let value: State = found.value;
+  if (found.isUnknown && (due[0] || fill?.value instanceof Uint8Array)) {
+    // The receiver takes the sender's word for what it has inherited.
+    value = due[0] ? due[0].before : (fill?.value ?? null);
+    trail.steps.push(newStep('', FINAL, value, value));
+    [trail.author, trail.count] = [tag, 0];
+  } else if (!due[0]) return null;
+  else if (isContinuation) closeOwnStep(trail, tag, value);
+  const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
+  const losers: Bytes[] = [];
+  let conflict: Conflict | null = null;
+  for (const one of due) {
+    const before: State = value;
+    const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
+    const outcome = isOneSided
+      ? { kept: one.after }
+      : combine(key, one, before, receiver.onConflict);
+    // A value that was changed from the last loser has seen it.
+    if (outcome.loser && losers.length > 0 && isSameState(losers.at(-1) ?? null, one.before)) {
+      losers.pop();
+    }
+    if (outcome.loser) losers.push(outcome.loser.value);
+    conflict = outcome.conflict ?? conflict;
+    value = outcome.kept;
+    noteApplied(trail, one, { before, after: value, isContinuation });
+  }
+  const listed = losers.flatMap(loser => listingOf(key, loser));
+  return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };
+}
+
+type Outcome = { kept: Bytes; loser?: { readonly value: Bytes }; conflict?: Conflict };
+
+/** The receiver's value is not the one from which the change began. */
+function combine(
+  key: string,
+  due: Due,
+  theirs: Bytes,
+  onConflict: OnLineageConflict | null,
+): Outcome {
+  const { before, after: mine, mayBeKnown } = due;
+  const [isBlind, isEqual] = [before === UNKNOWN, isSameState(mine, theirs)];
+  // Both sides may have added the same amount to a number.
+  const valueOf = (known: State): unknown =>
+    known instanceof Uint8Array ? decode(known)?.value : undefined;
+  const isSum = isEqual && !isBlind && !mayBeKnown && hasNewNumber(valueOf(before), valueOf(mine));
+  if (isSameState(before, mine) || (isEqual && !isSum)) return { kept: theirs };
+  // Merging two sets loses no element: one that was only removed there reappears.
+  if (isElement(key) || (isBlind && !theirs)) return { kept: mine ?? (isBlind ? null : theirs) };
+  const fallback = isBlind ? mine : theirs;
+  const isReported = !isEqual && (mine !== null || isBlind);
+  const base = typeof before === 'string' ? null : before;
+  const terms = { base, isReported, isOfService: isServiceKey(key) };
+  const decided = onConflict?.(toldKey(key), mine, theirs, fallback, terms);
+  const kept = decided ?? fallback;
+  return {
+    kept,
+    ...(!decided && { loser: { value: isBlind ? theirs : mine } }),
+    ...(isReported && { conflict: { mine, theirs, kept } }),
+  };
+}
+
+/** The items that list a losing value. Services settle their own bookkeeping, so of their keys only an object's state has any. */
+export function listingOf(key: string, other: Bytes): Put[] {
+  const kind = headOfState(key) === null ? 'key' : 'object';
+  if (kind === 'key' && isServiceKey(key)) return [];
+  return conflictEntries({ kind, key }, { other }).map(toPut);
+}

@@ -1,0 +1,22 @@
+import { partitionOf } from '../../content/partition-key.ts';
+import type { Lineage } from '../../views/view.ts';
+import { nameOf } from '../lineage-tag.ts';
+import { listingOf } from './key-change.ts';
+import { addLabels, kindOf } from './key-kinds.ts';
+import { toPut, wholeRow, type Put } from './records.ts';
+import { UNKNOWN } from './steps.ts';
+
+/** The key that has the bounds, if this key is in a run of a collection. */
+export function boundsKeyOf(key: string): string {
+  return `${partitionOf(key) ?? key}~`;
+}
+
+/** The items that keep a value which has lost in a merge key by key. `bounds`: the value of `boundsKeyOf(key)`. */
+export function loserItems(from: Lineage, loser: Put, bounds: unknown): Put[] {
+  const { key, value: after } = loser;
+  const kind = kindOf(key, addLabels(new Map(), [loser, { key: boundsKeyOf(key), value: bounds }]));
+  if (kind.type !== 'row') return kind.type === 'plain' ? listingOf(key, after) : [];
+  return wholeRow(kind.collection, kind.row, { from: nameOf(from), before: UNKNOWN, after }).map(
+    toPut,
+  );
+}

@@ -1,0 +1,94 @@
+import type { Item } from '../../replica-message.ts';
+import { unknownKey } from '../origins-key.ts';
+import { Copies, isKeyTrail, markIn, type Copy, type Mark } from './bases.ts';
+import { addLabels, kindOf, type KeyKind, type Labels } from './key-kinds.ts';
+import { isSameState, readTrail, UNKNOWN, type State, type Trail, type Written } from './steps.ts';
+
+/** A key's step from one copy of an ordinary lineage to a later one. */
+export type Inherited = { readonly before: State; readonly after: State; readonly counter: number };
+
+/** All items of one slot, and what they tell about its changes. */
+export class SlotData {
+  readonly slot: number;
+  readonly items: readonly Item[];
+  readonly values: ReadonlyMap<string, Uint8Array | null>;
+  readonly copies: Copies;
+  readonly labels: Labels;
+  readonly #floor: number;
+
+  /** `floor`: the counter up to which the slot has forgotten deletions. `labels`: those that other slots tell. */
+  constructor(slot: number, items: readonly Item[], floor: number, labels: Labels = new Map()) {
+    this.slot = slot;
+    this.items = items;
+    this.values = new Map(items.map(({ key, value }) => [key, value]));
+    this.copies = Copies.of(slot, this.values);
+    this.labels = addLabels(new Map([...labels, ...this.copies.labels]), items);
+    this.#floor = floor;
+  }
+
+  get isUnknown(): boolean {
+    return Boolean(this.values.get(unknownKey(this.slot)));
+  }
+
+  kindOf(key: string): KeyKind {
+    return kindOf(key, this.labels);
+  }
+
+  /** The keys and rows as they are now. */
+  current(): Copy {
+    const entries = new Map<string, Mark>();
+    for (const { key, version, value } of this.items) {
+      if (this.#isData(key)) entries.set(key, { counter: version.counter, state: value });
+    }
+    return { floor: this.#floor, entries };
+  }
+
+  /** The keys and rows that this continuation has written, each with its counter as the stamp. */
+  written(): Map<string, Written> {
+    const written = new Map<string, Written>();
+    const base = this.copies.base?.entries ?? new Map<string, Mark>();
+    const { entries } = this.current();
+    for (const key of new Set([...base.keys(), ...entries.keys()])) {
+      const start = base.get(key) ?? { counter: 0, state: this.isUnknown ? UNKNOWN : null };
+      // Tabs of earlier releases forget deletions in a continuation, too.
+      const now = entries.get(key) ?? {
+        counter: start.counter + Number(start.state !== null),
+        state: null,
+      };
+      if (now.counter === start.counter) continue;
+      written.set(key, { start: start.state, current: now.state, stamp: now.counter });
+    }
+    return written;
+  }
+
+  /** By key, the trails of plain keys. */
+  trails(): Map<string, Trail> {
+    const trails = this.items.flatMap(({ key, value }) =>
+      isKeyTrail(key) ? readTrail(value, []) : [],
+    );
+    return new Map(trails.flatMap(trail => (trail.subject[0] ? [[trail.subject[0], trail]] : [])));
+  }
+
+  /**
+   * The keys and rows in which `root`, a copy of this lineage or of the one that it continues, differs from what the
+   * receiver has. `own` and `theirs` are the two sides' marks of a lineage that both know; the older mark counts.
+   */
+  inherited(root: Copy, own: Copy, theirs: Copy | null): Map<string, Inherited> {
+    const found = new Map<string, Inherited>();
+    const keys = new Set([root, own, theirs].flatMap(copy => [...(copy?.entries.keys() ?? [])]));
+    for (const key of keys) {
+      const [mine, other] = [markIn(own, key), theirs && markIn(theirs, key)];
+      const { state: before } = other && other.counter < mine.counter ? other : mine;
+      const { state: after, counter } = markIn(root, key);
+      if (isSameState(before, after) || !this.#isData(key)) continue;
+      const start = this.copies.base?.entries.get(key)?.state ?? null;
+      found.set(key, { before, after: isSameState(start, after) ? start : after, counter });
+    }
+    return found;
+  }
+
+  #isData(key: string): boolean {
+    const { type } = this.kindOf(key);
+    return type === 'plain' || type === 'row';
+  }
+}

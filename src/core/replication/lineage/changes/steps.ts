@@ -1,0 +1,239 @@
+import * as v from 'valibot';
+import { isSameBytes } from '../../../kernel/bytes.ts';
+import { decode, encode } from '../../../kernel/codec.ts';
+import { digestOf } from '../../content/partition-key.ts';
+
+/*
+ * What a key or a row has gone through in continuations, so that a merge applies each change exactly once, by whichever
+ * route it arrives. The core uses this for keys, and collections for rows. See docs/internals/merges.md.
+ */
+
+/** An encoded value; null for none; or the digest of a value that is not kept. */
+export type State = Uint8Array | null | string;
+
+/** The value was in a slot of which the continuation had no copy. It equals no other state. */
+export const UNKNOWN = '';
+
+/** The value with which the lineage began. Only its base has that value, so `withOwnStep` fills it in. */
+const START = '.';
+
+/** The stamp of a change that its author cannot extend any more. */
+export const FINAL = Number.MAX_SAFE_INTEGER;
+
+/** A longer trail keeps only the digests of its oldest values. */
+const TRAIL_BYTES_MAX = 256 * 1024;
+
+/** A trail forgets older changes. One of them is applied again only if a store from before so many merges returns. */
+const STEP_COUNT_MAX = 4_000;
+
+export const state = v.custom<State>(
+  known => known === null || known instanceof Uint8Array || typeof known === 'string',
+);
+
+const step = v.object({
+  /** The author's tag, "." and the change's name. Empty for an inherited value, which is no change. */
+  id: v.string(),
+  /** The author may write on after a continuation has copied it. The step covers the writes above `from` up to `stamp`. */
+  from: v.number(),
+  stamp: v.number(),
+  /** The values around the step in the lineage that holds the trail. */
+  before: state,
+  after: state,
+  /** The author's value at `stamp`. */
+  own: state,
+  /** The receiver may have this change without a receipt, so an equal value there is no second change. */
+  mayBeKnown: v.optional(v.boolean(), false),
+});
+
+export type Step = v.InferOutput<typeof step>;
+
+/** How much of a change a lineage has. */
+type Receipt = { readonly stamp: number; readonly own: State };
+
+export type Trail = {
+  /** By id, oldest first. */
+  readonly receipts: Map<string, Receipt>;
+  /** The changes since the ordinary lineage, in order. Only a continuation keeps them. */
+  steps: Step[];
+  /** The tag of the continuation that has last applied a change, and the number of its own changes before that. */
+  author: string;
+  count: number;
+  /** The key; or the collection and the sort key of the row. */
+  readonly subject: readonly string[];
+};
+
+const index = v.number();
+
+/** Steps and receipts name their values by their places in `states`, so that each is stored once. */
+const storedTrail = v.object({
+  subject: v.array(v.string()),
+  author: v.string(),
+  count: v.number(),
+  states: v.array(state),
+  finals: v.array(v.string()),
+  receipts: v.array(v.tuple([v.string(), v.number(), index])),
+  steps: v.array(v.tuple([v.string(), v.number(), v.number(), index, index, index, v.boolean()])),
+});
+
+export function digestOfState(known: State): string | null {
+  return known instanceof Uint8Array ? digestOf(known) : known;
+}
+
+export function isSameState(a: State, b: State): boolean {
+  if (a instanceof Uint8Array && b instanceof Uint8Array) return isSameBytes(a, b);
+  return (
+    a !== UNKNOWN && (a === null || b === null ? a === b : digestOfState(a) === digestOfState(b))
+  );
+}
+
+/** Whether a value has a number that its base lacks. If both sides have that value, both may have added to the number. */
+export function hasNewNumber(base: unknown, value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) {
+    return typeof value === 'number' && value !== base;
+  }
+  return Object.entries(value).some(([name, part]) =>
+    hasNewNumber(Reflect.get(Object(base), name), part),
+  );
+}
+
+/** The trail in these bytes; an empty one if there is none. */
+export function readTrail(bytes: Uint8Array | null | undefined, subject: readonly string[]): Trail {
+  const parsed = v.safeParse(storedTrail, bytes && decode(bytes)?.value);
+  if (!parsed.success) return { receipts: new Map(), steps: [], author: '', count: 0, subject };
+  const { states, finals, receipts, steps, ...rest } = parsed.output;
+  const at = (place: number): State => (place < states.length ? (states[place] ?? null) : UNKNOWN);
+  return {
+    ...rest,
+    receipts: new Map([
+      ...finals.map((id): [string, Receipt] => [id, { stamp: FINAL, own: null }]),
+      ...receipts.map(([id, stamp, own]): [string, Receipt] => [id, { stamp, own: at(own) }]),
+    ]),
+    steps: steps.map(([id, from, stamp, before, after, own, mayBeKnown]) => {
+      return { id, from, stamp, before: at(before), after: at(after), own: at(own), mayBeKnown };
+    }),
+  };
+}
+
+export function encodeTrail({ subject, author, count, ...trail }: Trail): Uint8Array {
+  const states: State[] = [];
+  const places = new Map<string | null, number>();
+  const placeOf = (known: State): number => {
+    const name = digestOfState(known);
+    const place = places.get(name) ?? states.push(known) - 1;
+    places.set(name, place);
+    if (known instanceof Uint8Array) states[place] = known;
+    return place;
+  };
+  const all = [...trail.receipts].slice(-STEP_COUNT_MAX);
+  const finals = all.flatMap(([id, { stamp }]) => (stamp === FINAL ? id : []));
+  const receipts = all.flatMap(([id, { stamp, own }]) =>
+    stamp === FINAL ? [] : [[id, stamp, placeOf(own)]],
+  );
+  const kept = trail.steps.slice(-STEP_COUNT_MAX);
+  // The oldest step that is kept takes over the effects of those before it.
+  if (kept[0] && trail.steps[0]) kept[0] = { ...kept[0], before: trail.steps[0].before };
+  const steps = kept.map(({ id, from, stamp, before, after, own, mayBeKnown }) => {
+    return [id, from, stamp, placeOf(before), placeOf(after), placeOf(own), mayBeKnown];
+  });
+  let leftBytes = TRAIL_BYTES_MAX;
+  const fitted = states.toReversed().map(known => {
+    if (!(known instanceof Uint8Array) || known.length > leftBytes) return digestOfState(known);
+    leftBytes -= known.length;
+    return known;
+  });
+  return encode({ subject, author, count, states: fitted.toReversed(), finals, receipts, steps });
+}
+
+/** A change that has just been found by comparing two values. */
+export function newStep(id: string, stamp: number, before: State, after: State): Step {
+  return { id, from: 0, stamp, before, after, own: after, mayBeKnown: false };
+}
+
+/** What a lineage has written to a key or a row since it began. */
+export type Written = { readonly start: State; readonly current: State; readonly stamp: number };
+
+/** The steps of the author's trail, followed by its writes since the last of them. `written`: null if it has none. */
+export function withOwnStep(trail: Trail, author: string, written: Written | null): Step[] {
+  if (!written) return trail.steps.filter(({ before }) => before !== START);
+  const { start, current, stamp } = written;
+  const steps = trail.steps.map(one => (one.before === START ? { ...one, before: start } : one));
+  const last = trail.author === author ? steps.at(-1) : undefined;
+  const id = `${author}.${last ? trail.count : 0}`;
+  return [...steps, newStep(id, stamp, last ? last.after : start, current)];
+}
+
+/** Notes steps whose effects the value already has. */
+export function inherit(trail: Trail, steps: readonly Step[]): void {
+  for (const { id, stamp, own } of steps) {
+    if (id && stamp > (trail.receipts.get(id)?.stamp ?? 0)) trail.receipts.set(id, { stamp, own });
+  }
+}
+
+/** A change to apply, and the steps that it stands for. */
+export type Due = {
+  readonly before: State;
+  readonly after: Uint8Array | null;
+  readonly mayBeKnown: boolean;
+  readonly steps: readonly Step[];
+};
+
+/** The changes among these steps that a lineage lacks, in order. `self` is its tag. */
+export function dueChanges(given: readonly Step[], trail: Trail, self: string): Due[] {
+  const steps = withValues(given);
+  const known = { ...trail, receipts: new Map(trail.receipts) };
+  const due: Due[] = [];
+  let open: { readonly before: State; readonly steps: Step[] } | null = null;
+  for (const one of steps) {
+    const receipt = known.receipts.get(one.id);
+    inherit(known, [one]); // It may come by several routes.
+    const isOwn = one.id === '' || one.id.startsWith(`${self}.`);
+    const isLacking = !isOwn && one.stamp > (receipt?.stamp ?? 0);
+    // The receiver has another part of this change than the sender had, so the author's values say what is new.
+    const isRebased = isLacking && receipt !== undefined && receipt.stamp !== one.from;
+    if (isLacking) open ??= { before: isRebased ? receipt.own : one.before, steps: [] };
+    if (isLacking) open?.steps.push(one);
+    const after = isRebased && open?.steps.length === 1 ? one.own : one.after;
+    // Without its value, a step is applied together with the next one.
+    if (!open || typeof after === 'string') continue;
+    due.push({ ...open, after, mayBeKnown: one.mayBeKnown });
+    open = null;
+  }
+  return due;
+}
+
+/** Replaces digests by the values that other steps have. */
+function withValues(steps: readonly Step[]): readonly Step[] {
+  const all = steps.flatMap(({ before, after, own }) => [before, after, own]);
+  if (!all.some(known => typeof known === 'string')) return steps;
+  const values = new Map(
+    all.flatMap(one => (one instanceof Uint8Array ? [[digestOf(one), one]] : [])),
+  );
+  const fill = (known: State): State => (typeof known === 'string' && values.get(known)) || known;
+  return steps.map(one => {
+    return { ...one, before: fill(one.before), after: fill(one.after), own: fill(one.own) };
+  });
+}
+
+/** In a continuation, ends its own change of the value before it applies those of others. */
+export function closeOwnStep(trail: Trail, self: string, current: State): void {
+  const last = trail.author === self ? trail.steps.at(-1) : undefined;
+  const count = last ? trail.count : 0;
+  const own = newStep(`${self}.${count}`, FINAL, last ? last.after : START, current);
+  trail.steps.push(own);
+  inherit(trail, [own]);
+  [trail.author, trail.count] = [self, count + 1];
+}
+
+/** Notes that a change has taken the value from `before` to `after`. A continuation keeps the steps, to pass them on. */
+export function noteApplied(
+  trail: Trail,
+  { steps }: Due,
+  values: { readonly before: State; readonly after: State; readonly isContinuation: boolean },
+): void {
+  const { before, after, isContinuation } = values;
+  for (const [at, one] of isContinuation ? steps.entries() : []) {
+    const from = trail.receipts.get(one.id)?.stamp ?? 0;
+    trail.steps.push({ ...one, from, before: at === 0 ? before : after, after });
+  }
+  inherit(trail, steps);
+}

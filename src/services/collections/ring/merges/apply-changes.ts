@@ -1,0 +1,279 @@
+import {
+  closeOwnStep,
+  decodeValue,
+  dueChanges,
+  encodeTrail,
+  encodeValue,
+  inherit,
+  isSameState,
+  noteApplied,
+  readTrail,
+  rowTrailOf,
+  tagOfLineage,
+  type Due,
+  type Trail,
+} from '../../../../kit/changes.ts';
+import { listConflict } from '../../../../kit/conflicts.ts';
+import { codeOf } from '../../../../kit/errors.ts';
+import { asService } from '../../../../kit/transactions.ts';
+import { changedInterval } from '../../model/constraints/intervals.ts';
+import { isSpanIndex } from '../../model/constraints/span-index.ts';
+import type { IndexEntry, RowId, StoredRow } from '../../model/index-entry.ts';
+import { decodeKey } from '../../model/sort-key.ts';
+import { BACKGROUND, type StoreTransaction } from '../../support/store.ts';
+import { checkNoOverlap } from '../constraints/no-overlap.ts';
+import { isEnforced } from '../constraints/row-checks.ts';
+import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { inParts, shuffled } from '../writes/in-parts.ts';
+import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
+import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
+import { readPending, stepsOf, type PendingRow, type RecordGroup } from './row-steps.ts';
+import type { RowConflicts } from './row-conflicts.ts';
+import { isWithoutCopy } from './without-copy.ts';
+
+/** The rows of one transaction. A trail and a conflict repeat each of them several times. */
+const PART = { countMax: 100, bytesMax: 2 ** 17 };
+
+/** Errors with which a row has to wait: for a newer page, for room, or for its correction. */
+const LASTING = new Set<unknown>([
+  'outdated',
+  'invalid-row',
+  'invalid-argument',
+  'busy',
+  'too-large',
+]);
+
+/** What a transaction is going to do with a row. */
+interface Plan extends Omit<MergedRow, 'loss'> {
+  readonly losses: readonly Loss[];
+  readonly pending: PendingRow;
+  readonly id: RowId;
+  readonly stored: StoredRow | undefined;
+  readonly groups: readonly RecordGroup[];
+  readonly trail: Trail;
+}
+
+/**
+ * Applies the changes that merges have delivered to a collection. One transaction writes a row, its indexes, its
+ * receipts and its conflict, and consumes its records. Several tabs may do this at once.
+ */
+export class ChangeApplier {
+  readonly #context: OperationContext;
+  readonly #conflicts: RowConflicts;
+  /** The keys of the rows that cannot be changed now. */
+  readonly #stuck = new Set<string>();
+
+  constructor(context: OperationContext, conflicts: RowConflicts) {
+    this.#context = context;
+    this.#conflicts = conflicts;
+  }
+
+  /** Returns false if some rows have to wait. */
+  async run(): Promise<boolean> {
+    const { store, name, layout } = this.#context;
+    const isDue = ({ key, groups }: PendingRow): boolean =>
+      !this.#stuck.has(key) &&
+      // A continuation needs what it has inherited only to merge a row, or to pass it on.
+      (!store.lineage?.isContinuation || groups.some(({ records }) => !records[0]?.isApplied));
+    // A row whose unique value is taken waits for the next round, because the change of another row may free it.
+    for (let count = Infinity; ;) {
+      const left = (await readPending(store, name))
+        .filter(isDue)
+        .sort((a, b) => (a.key < b.key ? -1 : 1));
+      if (left.length === 0) return this.#stuck.size === 0;
+      // An incomplete unique index would let a duplicate in, and then fail.
+      if (!isEnforced(await layout.schema(1))) await this.#context.untilBuilt();
+      const isLast = left.length >= count;
+      count = left.length;
+      // Another order in each tab, so that they help each other instead of taking the same rows.
+      for (const part of shuffled([...inParts(left, PART)], layout.environment)) {
+        await this.#applyPart(part, isLast);
+      }
+    }
+  }
+
+  async #applyPart(rows: readonly PendingRow[], isLast: boolean): Promise<void> {
+    const { store, layout } = this.#context;
+    const [first] = rows;
+    try {
+      const sample =
+        first && (await store.partition(first.partition).get(first.groups[0]?.sortKeys[0] ?? ''));
+      if (sample === undefined) return; // Another tab was faster.
+      const added = rows.flatMap(pending => {
+        const last = stepsOf(pending.groups).at(-1)?.after;
+        return last instanceof Uint8Array
+          ? { id: idOf(pending), row: decodeValue(last) as StoredRow }
+          : [];
+      });
+      await makeRoomFor(layout, added, false);
+      await asService(store).transaction(tx => this.#applyIn(tx, rows, isLast), BACKGROUND);
+    } catch (error) {
+      const isMissing = isWithoutCopy(store, error);
+      if (!isMissing && !LASTING.has(codeOf(error))) throw error;
+      if (rows.length > 1) {
+        await this.#applyPart(rows.slice(0, rows.length >> 1), isLast);
+        return this.#applyPart(rows.slice(rows.length >> 1), isLast);
+      }
+      this.#stuck.add(first?.key ?? '');
+      if (!isMissing && codeOf(error) !== 'outdated') layout.environment.reportError(error);
+    }
+  }
+
+  /** Without `isLast`, it leaves out the rows whose unique values are taken. */
+  async #applyIn(
+    tx: StoreTransaction,
+    rows: readonly PendingRow[],
+    isLast: boolean,
+  ): Promise<void> {
+    const { layout } = this.#context;
+    // This tab may have joined another network since it read the schema.
+    await layout.schemaIn(tx);
+    const plans = await Promise.all(rows.map(row => this.#plan(tx, row, true)));
+    const changed = plans.flatMap(({ id, row, stored }) =>
+      row && row !== stored ? { id, row } : [],
+    );
+    await prepareRows(layout, tx, changed);
+    // Rows that have swapped their unique values can only change together.
+    for (const plan of isLast ? plans : []) {
+      if (plan.row !== plan.stored) await this.#write(tx, plan, undefined);
+    }
+    for (let plan of plans) {
+      let free = await this.#freed(tx, plan);
+      if (free?.holder !== undefined && !isLast) continue;
+      if (plan.isCombined && (free?.holder !== undefined || !(await this.#isValid(tx, plan)))) {
+        plan = await this.#plan(tx, plan.pending, false, plan);
+        free = await this.#freed(tx, plan);
+      }
+      await this.#finish(tx, plan, free, isLast);
+    }
+  }
+
+  /** `earlier`: the plan that this one replaces. The transaction may have removed the row since. */
+  async #plan(
+    tx: StoreTransaction,
+    pending: PendingRow,
+    mayCombine: boolean,
+    earlier?: Plan,
+  ): Promise<Plan> {
+    const { store, name, layout } = this.#context;
+    const [inbox, subject] = [tx.partition(pending.partition), [name, pending.key]];
+    const [trails, trailKey] = rowTrailOf(name, pending.key);
+    const [found, place, ...firsts] = await Promise.all([
+      tx.partition(trails).get(trailKey),
+      earlier ? { value: earlier.stored } : layout.rows.locate(tx, pending.key),
+      ...pending.groups.map(({ sortKeys }) => inbox.get(sortKeys[0] ?? '')),
+    ]);
+    // Another tab may have been faster.
+    const groups = pending.groups.filter((_, at) => firsts[at] !== undefined);
+    const trail = readTrail(found === undefined ? null : encodeValue(found), subject);
+    const [tag, isContinuation] = [
+      tagOfLineage(store.lineage?.id ?? ''),
+      store.lineage?.isContinuation === true,
+    ];
+    const isInherited = ({ records }: RecordGroup): boolean => records[0]?.isApplied === true;
+    const inherited = stepsOf(groups.filter(isInherited));
+    inherit(trail, inherited);
+    if (isContinuation) trail.steps.push(...inherited);
+    const stored = place.value as StoredRow | undefined;
+    const due: Due[] = dueChanges(stepsOf(groups.filter(group => !isInherited(group))), trail, tag);
+    if (isContinuation && due.length > 0) closeOwnStep(trail, tag, toState(stored));
+    let merged: MergedRow = { row: stored };
+    const losses: (Loss & Pick<Due, 'after'>)[] = [];
+    for (const one of due) {
+      const next = await mergeRow(this.#context, one, merged.row, mayCombine);
+      noteApplied(trail, one, {
+        before: toState(merged.row),
+        after: toState(next.row),
+        isContinuation,
+      });
+      // A value that was changed from the last loser has seen it, and replaces it in the list.
+      const last = losses.at(-1);
+      if (next.loss && last && isSameState(last.after, one.before) && covers(next.loss, last)) {
+        losses.pop();
+      }
+      if (next.loss) losses.push({ ...next.loss, after: one.after });
+      merged = {
+        row: next.row,
+        isCombined: next.isCombined === true || merged.isCombined === true,
+      };
+    }
+    return { ...merged, pending, id: idOf(pending), stored, groups, trail, losses };
+  }
+
+  async #finish(
+    tx: StoreTransaction,
+    plan: Plan,
+    free: FreedRow | undefined,
+    wasRemoved: boolean,
+  ): Promise<void> {
+    const { name: collection, store } = this.#context;
+    const { pending, id, groups, trail, row, stored, losses } = plan;
+    if (groups.length === 0) return;
+    const kept = free?.row ?? row;
+    // A trail may keep only the digest of a large row, so a continuation has to deliver the row itself.
+    if (row !== stored || wasRemoved || store.lineage?.isContinuation) {
+      await this.#write(tx, plan, kept);
+    }
+    if (row && free) await this.#conflicts.record(tx, { id, row, fields: free.fields, kept });
+    for (const { other, fields } of losses) {
+      listConflict(
+        tx,
+        { kind: 'row', key: pending.key, collection, id, fields: [...fields] },
+        { kept, other },
+      );
+    }
+    const [trails, trailKey] = rowTrailOf(collection, pending.key);
+    tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
+    for (const sortKey of groups.flatMap(({ sortKeys }) => sortKeys)) {
+      tx.partition(pending.partition).delete(sortKey);
+    }
+  }
+
+  async #write(
+    tx: StoreTransaction,
+    { pending, id }: Plan,
+    row: StoredRow | undefined,
+  ): Promise<void> {
+    this.#context.onWrite(pending.key, true);
+    await writeRow(this.#context.layout, tx, id, () => row);
+  }
+
+  async #freed(tx: StoreTransaction, { id, row }: Plan): Promise<FreedRow | undefined> {
+    return (
+      row &&
+      withoutTakenValues(this.#context, { id, row }, async (index, key) => {
+        const { value } = await this.#context.layout.entries(index).locate(tx, key);
+        return (value as IndexEntry | undefined)?.id;
+      })
+    );
+  }
+
+  /** References are not checked: each is one that a side has had, and the audit lists those whose rows are gone. */
+  async #isValid(tx: StoreTransaction, { id, stored, row }: Plan): Promise<boolean> {
+    if (!row) return true;
+    if ((await this.#context.validator.objection(row)) !== null) return false;
+    try {
+      for (const index of (await this.#context.layout.schema(1)).indexes.filter(isSpanIndex)) {
+        const interval = changedInterval(index.span, stored, row);
+        if (interval) await checkNoOverlap(this.#context, tx, { index, id, interval });
+      }
+      return true;
+    } catch (error) {
+      if (codeOf(error) === 'overlap' || codeOf(error) === 'invalid-row') return false;
+      throw error;
+    }
+  }
+}
+
+/** Whether a loss has all fields of another one. A loss without fields has the whole row. */
+function covers({ fields }: Loss, other: Loss): boolean {
+  return (
+    fields.length === 0 ||
+    (other.fields.length > 0 && other.fields.every(field => fields.includes(field)))
+  );
+}
+
+function idOf({ key }: PendingRow): RowId {
+  return decodeKey(key)[0] as RowId;
+}

@@ -1,0 +1,42 @@
+import { invalid } from '../../model/errors.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { OperationContext } from '../operation-context.ts';
+
+/** Two rows in conflict, and the one from which `mine` was changed, if that is known. */
+export interface RowsInConflict {
+  readonly mine: StoredRow;
+  readonly theirs: StoredRow;
+  readonly base?: StoredRow | undefined;
+}
+
+/** The row that the application makes of the two, under the key of `mine`; undefined if it leaves that to the collection. */
+export async function askHook(
+  context: OperationContext,
+  name: 'onMerge' | 'onConflict',
+  { mine, theirs, base }: RowsInConflict,
+): Promise<StoredRow | undefined> {
+  const { validator, key, layout } = context;
+  const hook = context[name] as ((...rows: unknown[]) => unknown) | undefined;
+  if (!hook) return undefined;
+  try {
+    const [own, other, former] = await Promise.all(
+      [mine, theirs, base].map(async row => row && validator.read(row)),
+    );
+    const rows = structuredClone({ mine: own, theirs: other, base: former });
+    const decided = (await (name === 'onMerge' ? hook(rows) : hook(rows.mine, rows.theirs))) as
+      | StoredRow
+      | undefined;
+    if (decided === undefined) return undefined;
+    // Values that are taken from either row are stored ones, and must not be transformed again.
+    const taken = Object.entries(other ?? {}).filter(
+      ([field, value]) => field !== key && isSameValue(decided[field], value),
+    );
+    const stored = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };
+    if (decided[key] === mine[key]) return await validator.update(stored, () => decided);
+    throw invalid(`${name} must return a row with the ${key} ${JSON.stringify(mine[key])}`);
+  } catch (error) {
+    layout.environment.reportError(error); // The merge goes on, and lists the conflict.
+    return undefined;
+  }
+}

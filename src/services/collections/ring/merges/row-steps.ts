@@ -1,0 +1,187 @@
+import * as v from 'valibot';
+import type { Value } from '../../../../index.ts';
+import {
+  DELIVERIES,
+  encodeValue,
+  FINAL,
+  isSameState,
+  newStep,
+  readTrail,
+  rowRecord,
+  senderOf,
+  UNKNOWN,
+  VALUE_SUFFIX,
+  withOwnStep,
+  type RowRecord,
+  type State,
+  type Step,
+} from '../../../../kit/changes.ts';
+import { inboxesOf } from '../../../../kit/conflicts.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
+import { BACKGROUND, entriesOf, type PartitionStore } from '../../support/store.ts';
+import { unlessWithoutCopy } from './without-copy.ts';
+
+/** The records of one row that were taken from one lineage, and came by one route. They are consumed together. */
+export interface RecordGroup {
+  readonly sortKeys: string[];
+  readonly records: RowRecord[];
+  /** Their delivery has broken off, and their lineage has merged by another route. */
+  isObsolete: boolean;
+}
+
+/** The changes that wait for one row. */
+export interface PendingRow {
+  readonly key: string;
+  readonly partition: string;
+  readonly groups: readonly RecordGroup[];
+  readonly byteCount: number;
+}
+
+/** The rows with changes whose deliveries have ended. */
+export async function readPending(
+  store: PartitionStore,
+  collection: string,
+): Promise<PendingRow[]> {
+  const verdictOf = deliveryVerdicts(store);
+  const ofInbox = async (partition: string): Promise<PendingRow[]> => {
+    const entries = new Map(
+      await unlessWithoutCopy(store, entriesOf(store.partition(partition), { ...BACKGROUND }), []),
+    );
+    const rows = new Map<string, { groups: Map<string, RecordGroup>; byteCount: number }>();
+    for (const [sortKey, stored] of entries) {
+      const record = recordOf(sortKey, stored, entries);
+      const verdict = record && (await verdictOf(record.hops));
+      if (!record || verdict === 'open') continue;
+      const row = rows.get(record.row) ?? { groups: new Map<string, RecordGroup>(), byteCount: 0 };
+      const name = JSON.stringify([record.from, record.hops, record.kind === 'whole' && sortKey]);
+      const group = row.groups.get(name) ?? {
+        sortKeys: [],
+        records: [],
+        isObsolete: verdict === 'obsolete',
+      };
+      group.sortKeys.push(
+        sortKey,
+        ...(entries.has(sortKey + VALUE_SUFFIX) ? [sortKey + VALUE_SUFFIX] : []),
+      );
+      group.records.push(record);
+      row.byteCount += sizeOf(record.after);
+      rows.set(record.row, { ...row, groups: row.groups.set(name, group) });
+    }
+    return [...rows].map(([key, { groups, byteCount }]) => ({
+      key,
+      partition,
+      groups: [...groups.values()].sort(inCausalOrder),
+      byteCount,
+    }));
+  };
+  return (await Promise.all(inboxesOf(collection).map(ofInbox))).flat();
+}
+
+function recordOf(
+  sortKey: string,
+  stored: Value,
+  entries: ReadonlyMap<string, Value>,
+): RowRecord | null {
+  const parsed = v.safeParse(rowRecord, stored);
+  if (!parsed.success || sortKey.endsWith(VALUE_SUFFIX)) return null;
+  const large = entries.get(sortKey + VALUE_SUFFIX);
+  return large === undefined ? parsed.output : { ...parsed.output, after: encodeValue(large) };
+}
+
+/** What a lineage has passed on is older than its own changes, and a continuation is younger than its parent. */
+function inCausalOrder({ records: [a] }: RecordGroup, { records: [b] }: RecordGroup): number {
+  const hopCount = (record?: RowRecord): number => record?.hops.length ?? 0;
+  return (
+    hopCount(b) - hopCount(a) ||
+    Number.parseFloat(a?.from ?? '') - Number.parseFloat(b?.from ?? '') ||
+    0
+  );
+}
+
+type Verdict = 'complete' | 'open' | 'obsolete';
+
+/** The last delivery is checked first: when it is complete, the notes of the earlier ones have arrived with it. */
+function deliveryVerdicts(store: PartitionStore): (hops: readonly string[]) => Promise<Verdict> {
+  const known = new Map<string, Promise<Verdict>>();
+  const ask = async (delivery: string): Promise<Verdict> => {
+    // In this order, because the note is written before the lineage counts as merged.
+    const isOver = await store.lineage?.hasMerged(senderOf(delivery));
+    if (await store.partition(DELIVERIES).get(delivery)) return 'complete';
+    return isOver ? 'obsolete' : 'open';
+  };
+  return async hops => {
+    for (const delivery of hops.toReversed()) {
+      if (!known.has(delivery)) {
+        known.set(delivery, unlessWithoutCopy(store, ask(delivery), 'open'));
+      }
+      const verdict = await known.get(delivery);
+      if (verdict !== 'complete') return verdict ?? 'open';
+    }
+    return 'complete';
+  };
+}
+
+/** The steps that these groups stand for, in order. */
+export function stepsOf(groups: readonly RecordGroup[]): Step[] {
+  const all = groups.filter(({ isObsolete }) => !isObsolete).map(({ records }) => records);
+  const ofKind = (records: readonly RowRecord[], kind: RowRecord['kind']): RowRecord[] =>
+    records.filter(one => one.kind === kind);
+  const inherited = all.flatMap(records => {
+    const parts = ofKind(records, 'inherited');
+    const id = `${parts[0]?.author}.at${sumOf(parts)}`;
+    const changes = netChanges(parts).filter(([before, after]) => !isSameState(before, after));
+    return changes.map(([before, after], at) => ({
+      ...newStep(`${id}+${at}`, FINAL, before, after),
+      mayBeKnown: before === null,
+    }));
+  });
+  const written = all.flatMap(records => {
+    const [[trail], own] = [ofKind(records, 'trail'), ofKind(records, 'own')];
+    const [first, ...others] = netChanges(own);
+    const [author = '', stamp] = [(own[0] ?? trail)?.author, sumOf(own)];
+    const stored = readTrail(trail?.after instanceof Uint8Array ? trail.after : null, []);
+    const cutOff = ofKind(records, 'unconfirmed');
+    return [
+      ...withOwnStep(stored, author, first ? { start: first[0], current: first[1], stamp } : null),
+      ...others.map(([before, after], at) => newStep(`${author}.+${at}`, stamp, before, after)),
+      ...netChanges(cutOff).map(([before, after]) => ({
+        ...newStep(cutOff[0]?.author ?? '', FINAL, before, after),
+        mayBeKnown: true,
+      })),
+      ...ofKind(records, 'whole').map(({ author: id, before, after }) => ({
+        ...newStep(id, FINAL, before, after),
+        mayBeKnown: true,
+      })),
+    ];
+  });
+  return [...inherited, ...written];
+}
+
+/** A continuation forgets no deletion, so the sum of a row's counters in all runs grows with each write. */
+function sumOf(parts: readonly RowRecord[]): number {
+  return Math.min(
+    FINAL,
+    parts.reduce((sum, { stamp }) => sum + stamp, 0),
+  );
+}
+
+/**
+ * The row before and after. A move is a deletion in one run and an insertion in another, which cancel out here. There
+ * are several changes only if the row was in two foundings at once.
+ */
+function netChanges(parts: readonly RowRecord[]): (readonly [State, State])[] {
+  // A run in a slot without a copy is a new one, so it had no rows.
+  const befores = parts.flatMap(({ before }) =>
+    before === null || before === UNKNOWN ? [] : [before],
+  );
+  const afters = parts.flatMap(({ after }) => (after === null ? [] : [after]));
+  const isAmong = (one: State, others: readonly State[]): boolean =>
+    others.some(other => isSameState(one, other));
+  const [gone, added] = [
+    befores.filter(one => !isAmong(one, afters)),
+    afters.filter(one => !isAmong(one, befores)),
+  ];
+  const count = Math.max(gone.length, added.length);
+  if (count === 0) return parts.length === 0 ? [] : [[afters[0] ?? null, afters[0] ?? null]];
+  return Array.from({ length: count }, (_, at) => [gone[at] ?? null, added[at] ?? null]);
+}

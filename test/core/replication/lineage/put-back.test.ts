@@ -1,0 +1,42 @@
+import { expect } from 'chai';
+import { deliveryName } from '../../../../src/core/replication/lineage/changes/names.ts';
+import { deliveryKey } from '../../../../src/core/replication/lineage/changes/records.ts';
+import { nameOf, overKey } from '../../../../src/core/replication/lineage/lineage-tag.ts';
+import { PutBack, type Gate } from '../../../../src/core/replication/lineage/put-back.ts';
+import type { ReplicaParts } from '../../../../src/core/replication/replica-parts.ts';
+import type { Lineage } from '../../../../src/core/replication/views/view.ts';
+
+const FROM = { foundedAtMs: 2.25, id: 'bob' } as Lineage;
+const TO = { foundedAtMs: 1, id: 'ann' } as Lineage;
+const NOTE = deliveryKey(deliveryName(nameOf(FROM), nameOf(TO)));
+
+/** The keys that the end of a merge sends to a peer that gives this answer to each. */
+function keysOfEnd(shape: Gate['shape'], type: 'settled' | 'failed'): string[] {
+  const keys: string[] = [];
+  const gate: Gate = {
+    lineage: TO,
+    continues: [],
+    shape,
+    exchange: () => expect.fail('the end needs no exchange'),
+    settle(items, _, onDone) {
+      keys.push(...items.map(({ key }) => key));
+      onDone(items.map(() => ({ type })));
+    },
+  };
+  new PutBack({ ring: { terms: null } } as ReplicaParts, FROM, null).end(gate, 'keys', () => {});
+  return keys;
+}
+
+describe('the end of a merge', () => {
+  it('leaves the note of the delivery to a peer of this release', () => {
+    expect(keysOfEnd({ degree: 4, slotCount: 4 }, 'settled')).to.deep.equal([overKey(FROM)]);
+  });
+
+  it('writes that note first through a peer of an earlier release', () => {
+    expect(keysOfEnd(null, 'settled')).to.deep.equal([NOTE, overKey(FROM)]);
+  });
+
+  it('does not end the lineage without the note', () => {
+    expect(keysOfEnd(null, 'failed')).to.deep.equal([NOTE]);
+  });
+});

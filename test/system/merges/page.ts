@@ -1,0 +1,248 @@
+import * as v from 'valibot';
+import { drive } from '../../../src/apps/drive/index.ts';
+import type { KeyMerge, Tabring } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
+import { openFiles } from '../../../src/services/files/index.ts';
+import { objects, RingObject } from '../../../src/services/objects/index.ts';
+import type { Random } from '../../../src/simulation/index.ts';
+import type { Ledger, Outcome } from './ledger.ts';
+
+const KEYS = ['a', 'b', 'c'];
+const ACCOUNTS = ['ann', 'bob', 'cem'];
+const FILES = ['plan.txt', 'notes.txt'];
+
+/** The ids of the first rows are multiples of this, so that all sides can insert between them. */
+const STEP = 1_000;
+const ROW_COUNT = 6;
+
+const Text = v.optional(v.string());
+const Photo = v.optional(v.object({ id: v.string(), size: v.number(), token: v.string() }));
+const FIELDS = { id: v.number(), shelf: v.number(), note: Text, photo: Photo };
+
+type Card = v.InferOutput<v.ObjectSchema<typeof FIELDS, undefined>> & {
+  title?: string;
+  name?: string;
+};
+
+class Sign extends RingObject<{ text: string | null }> {
+  static readonly type = 'sign';
+  static create = (): { text: null } => ({ text: null });
+  swap(text: string): string | null {
+    const before = this.state.text;
+    this.state.text = text;
+    return before;
+  }
+  read(): string | null {
+    return this.state.text;
+  }
+}
+
+/** Adds up the key `likes`, and leaves all others to the list. */
+export function addLikes({ key, mine, theirs, base = 0 }: KeyMerge): number | undefined {
+  return key === 'likes' ? Number(theirs ?? 0) + Number(mine ?? 0) - Number(base) : undefined;
+}
+
+export interface PageOptions {
+  readonly ledger: Ledger;
+  readonly random: Random;
+  /** The later version has renamed the field `title` to `name`. */
+  readonly version: 0 | 1;
+  readonly hasServices: boolean;
+}
+
+/** The application of the storm. Each write stores a token of its own, and tells the ledger what it has read. */
+export async function openPage(
+  ring: Tabring,
+  { ledger, random, version, hasServices }: PageOptions,
+) {
+  const onError = (): void => {};
+  const title = version === 0 ? 'title' : 'name';
+  const cards = collection(ring, 'cards', {
+    row: v.object({ ...FIELDS, [title]: Text }) as v.GenericSchema<Card>,
+    indexes: { byShelf: ['shelf'] },
+    ...(hasServices && { files: ['photo'] }),
+    ...(version > 0 && {
+      version,
+      upgrade: ({ title: name, ...rest }: Card) => ({ ...rest, ...(name && { name }) }),
+    }),
+    onError,
+  });
+  const accounts = collection(ring, 'accounts', {
+    row: v.object({ id: v.string(), balance: v.number() }),
+    onMerge: ({ mine, theirs, base }) => ({
+      ...theirs,
+      balance: theirs.balance + mine.balance - (base?.balance ?? 0),
+    }),
+    onError,
+  });
+  const files = hasServices ? await openFiles(ring, { onError }) : null;
+  const team = files && drive(files, 'team', { onError });
+  const sign = hasServices ? objects(ring, { classes: [Sign], onError }).get(Sign, 'door') : null;
+  const anyId = (): number => random.below(ROW_COUNT) * STEP;
+  const tokenIn = (card: Card | undefined, field: string): unknown =>
+    field === 'photo' ? card?.photo?.token : card?.[(field === 'title' ? title : field) as 'note'];
+
+  const setField = (id: number, field: string, token: string, value: unknown = token) =>
+    ledger.write(wrote =>
+      ring.transaction(async tx => {
+        const card = await cards.in(tx).get(id);
+        wrote(`${id}.${field}`, tokenIn(card, field), token);
+        const changed = { [field === 'title' ? title : field]: value, shelf: random.below(3) };
+        if (card) return cards.in(tx).update(id, changed);
+        return cards.in(tx).insert({ id, ...changed });
+      }),
+    );
+  const setKey = (key: string, token: string | null) =>
+    ledger.write(wrote =>
+      ring.transaction(async tx => {
+        const seen = await tx.get(key);
+        if (token === null && seen === undefined) return;
+        wrote(key, seen, token);
+        if (token === null) tx.delete(key);
+        else tx.put(key, token);
+      }),
+    );
+
+  const writes: Record<string, () => Promise<unknown>> = {
+    key: () => setKey(random.pick(KEYS), ledger.newToken()),
+    deleteKey: () => setKey(random.pick(KEYS), null),
+    title: () => setField(anyId(), 'title', ledger.newToken()),
+    note: () => setField(anyId(), 'note', ledger.newToken()),
+    insert: () => setField(anyId() + 1 + random.below(9), 'note', ledger.newToken()),
+    deleteRow: () => {
+      const id = anyId();
+      return ledger.write(wrote =>
+        ring.transaction(async tx => {
+          const card = await cards.in(tx).get(id);
+          for (const field of ['title', 'note', 'photo']) {
+            if (tokenIn(card, field)) wrote(`${id}.${field}`, tokenIn(card, field), null);
+          }
+          await cards.in(tx).delete(id);
+        }),
+      );
+    },
+    like: () =>
+      ledger.add({ likes: 1 }, () =>
+        ring.transaction(async tx => tx.put('likes', ((await tx.get<number>('likes')) ?? 0) + 1)),
+      ),
+    pay: () => {
+      const [from = '', to = ''] = random.sample(ACCOUNTS, 2);
+      const amounts = { [from]: -30, [to]: 30 };
+      return ledger.add(amounts, () =>
+        ring.transaction(async tx => {
+          for (const [id, amount] of Object.entries(amounts)) {
+            await accounts
+              .in(tx)
+              .put({ id, balance: ((await accounts.in(tx).get(id))?.balance ?? 0) + amount });
+          }
+        }),
+      );
+    },
+  };
+  if (files && team && sign) {
+    writes['photo'] = async () => {
+      const token = ledger.newToken();
+      const { id, size } = await files.add(new Blob([token]));
+      await setField(anyId(), 'photo', token, { id, size, token });
+    };
+    writes['save'] = () =>
+      ledger.write(async wrote => {
+        const { version: token } = await team.write(random.pick(FILES), ledger.newToken());
+        wrote('drive', null, token);
+      });
+    // Objects are read-only in a continuation.
+    writes['sign'] = async () => {
+      const token = ledger.newToken();
+      if (ring.lineage.isContinuation) return;
+      await ledger.write(async wrote => {
+        wrote('sign', await sign.read(), token);
+        wrote('sign', await sign.swap(token), token);
+      });
+    };
+  }
+
+  return {
+    ring,
+    async begin(): Promise<void> {
+      await accounts.insertAll(ACCOUNTS.map(id => ({ id, balance: 0 })));
+      await ring.put('likes', 0);
+      for (let at = 0; at < ROW_COUNT; at++) await setField(at * STEP, 'title', ledger.newToken());
+    },
+    anyWrite: (): Promise<unknown> => random.pick(Object.values(writes))(),
+    /** Inserts enough rows to split a run. `batch` is unique, and below 10. */
+    splitRuns: (batch: number): Promise<void> =>
+      ledger.write(wrote => {
+        const token = ledger.newToken();
+        const ids = Array.from(
+          { length: 240 },
+          (_, at) => (at % ROW_COUNT) * STEP + 100 + 40 * batch + Math.floor(at / ROW_COUNT),
+        );
+        for (const id of ids) wrote(`${id}.note`, null, token);
+        return cards.insertAll(ids.map(id => ({ id, shelf: 0, note: token })));
+      }),
+    /** What is stored, the sums, and the faults of the indexes and pins. */
+    async audit(): Promise<{
+      outcome: Outcome;
+      sums: Record<string, unknown>;
+      faults: string[];
+      conflictCount: number;
+    }> {
+      await Promise.all([cards.ready(), accounts.ready()]);
+      const cells = new Map<string, string[]>();
+      const hold = (cell: string, token: unknown): unknown =>
+        typeof token === 'string' && cells.set(cell, [...(cells.get(cell) ?? []), token]);
+      for (const key of KEYS) hold(key, await ring.get(key));
+      const all = await cards.where({}).all();
+      for (const card of all) {
+        for (const field of ['title', 'note', 'photo']) {
+          hold(`${card.id}.${field}`, tokenIn(card, field));
+        }
+      }
+      if (!ring.lineage.isContinuation) hold('sign', await sign?.read());
+      for await (const { kind, path } of team?.walk() ?? []) {
+        for (const one of kind === 'file' ? await team!.versions(path) : []) {
+          hold('drive', one.version);
+        }
+      }
+      const faults: string[] = [];
+      for (const shelf of [0, 1, 2]) {
+        const [indexed, rows] = [
+          await cards.where({ shelf }).all(),
+          all.filter(card => card.shelf === shelf),
+        ];
+        if (JSON.stringify(indexed) !== JSON.stringify(rows)) {
+          faults.push(`the index of shelf ${shelf} differs from the rows`);
+        }
+      }
+      const conflicts = await ring.conflicts();
+      const holdings = await Promise.all(
+        '0123456789abcdef'
+          .split('')
+          .map(digit => ring.partition(`tabring/attachments/${digit}`).range()),
+      );
+      const pinned = JSON.stringify(holdings);
+      for (const card of [...all, ...conflicts.map(({ other }) => other)] as (Card | undefined)[]) {
+        if (card?.photo && !pinned.includes(card.photo.id)) {
+          faults.push(`the photo of ${card.id} has no pin`);
+        }
+      }
+      const isDeletionListed = (cell: string): boolean =>
+        conflicts.some(
+          ({ key, other }) => other === undefined && String(key) === cell.split('.')[0],
+        );
+      const balances = (await accounts.where({}).all()).map(({ id, balance }) => [id, balance]);
+      return {
+        outcome: {
+          cells,
+          listed: JSON.stringify(conflicts.map(({ other }) => other)),
+          isDeletionListed,
+        },
+        sums: { likes: await ring.get('likes'), ...Object.fromEntries(balances) },
+        faults,
+        conflictCount: conflicts.length,
+      };
+    },
+  };
+}
+
+export type Page = Awaited<ReturnType<typeof openPage>>;

@@ -1,0 +1,222 @@
+import type { JoinOptions, Tabring } from '../../../src/index.ts';
+import { codeOf } from '../../../src/kit/errors.ts';
+import {
+  Simulation,
+  type SimulatedPeer,
+  type SimulationOptions,
+} from '../../../src/simulation/index.ts';
+import { olderCores } from '../../support/older-core.ts';
+import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
+import { Ledger } from './ledger.ts';
+import { addLikes, openPage, type Page } from './page.ts';
+
+const DAY_COUNT = 5;
+const PEOPLE = ['ann', 'bob', 'cem', 'dia'];
+
+/** What a seed has. Sums are exact only without founders, continuing for good and earlier releases. */
+export function traitsOf(seed: number) {
+  return {
+    isSpread: seed % 5 === 1,
+    hasOlder: seed % 5 === 2,
+    hasFounders: seed % 4 === 0,
+    hasForGood: seed % 3 === 0,
+    hasServices: seed % 7 >= 4,
+    hasUpgrade: seed % 2 === 0,
+    hasSplits: seed % 11 >= 7,
+  };
+}
+
+export interface MergeStormOptions extends Pick<SimulationOptions, 'coreOf'> {
+  readonly log?: (line: string) => void;
+}
+
+/** People visit a page on five days, often alone, and continue when they are blocked. At the end they all meet. */
+export function runStorm(
+  seed: number,
+  { log, ...more }: MergeStormOptions = {},
+): Promise<StormReport> {
+  const traits = traitsOf(seed);
+  const isOlder = (host: SimulatedPeer): boolean => traits.hasOlder && host.profile.label === 'dia';
+  const sim = new Simulation({
+    seed,
+    slotCount: 4,
+    hasCodec: false,
+    epochMs: EPOCH_MS,
+    hasManyFounders: traits.hasFounders,
+    ...(traits.hasOlder && {
+      coreOf: olderCores('56a692f7', isOlder),
+    }),
+    ...more,
+  });
+  const [ledger, random] = [new Ledger(), sim.random.fork()];
+  const options: JoinOptions = {
+    network: 'merges',
+    role: 'member',
+    onMerge: addLikes,
+    ...(traits.isSpread && { placement: 'spread' }),
+  };
+  const rings = new Map<string, Tabring>();
+  /** A tab also founds a network if its store was emptied by a merge, and the others have gone since. */
+  const founded = new Set<string>();
+  const counts: Record<string, number> = {};
+  const count = (what: string): number => (counts[what] = (counts[what] ?? 0) + 1);
+  const say = (who: string, text: string): void =>
+    log?.(
+      `${(sim.nowMs / 1_000).toFixed(1)} ${who} in ${rings.get(who)?.lineage.id.split('/')[1]}: ${text}`,
+    );
+  sim.onEvent.push((host, event) => {
+    if (event.type !== 'lineage.heir' && event.type !== 'lineage.over') return;
+    const own = host.peer?.ring.state.terms?.founder;
+    log?.(
+      `${(sim.nowMs / 1_000).toFixed(1)} ${host.id} of ${own}: ${event.type} ${event.lineage.id}`,
+    );
+  });
+  // Two peers of release 0.5.0 that merge with each other drop the value that loses, and no later release takes part.
+  let isSenderOlder = false;
+  sim.onSend.push((host, message) => {
+    if (message.type === 'lineage.settle') isSenderOlder = isOlder(host);
+    if (message.type !== 'lineage.settleOk' || !isSenderOlder || !isOlder(host)) return;
+    if (message.outcomes.some(({ type }) => type === 'conflict')) {
+      counts['seedsWithOlderLosses'] = 1;
+    }
+  });
+  /** A call of a page that has ended never settles, and a blocked one fails. */
+  const attempt = async (who: string, what: string, call: Promise<unknown>): Promise<void> => {
+    const result = await sim.whileOpen(
+      rings.get(who)!,
+      call.then(
+        () => 'done',
+        (error: unknown) => codeOf(error) ?? Promise.reject(error),
+      ),
+    );
+    say(who, `${what} ${String(result)}`);
+  };
+
+  async function arrive(who: string, day: number): Promise<Page> {
+    const known = rings.get(who);
+    const ring = await (known
+      ? sim.reload(known)
+      : sim.join({ ...options, label: who }, { browser: who }));
+    rings.set(who, ring);
+    say(who, 'arrives');
+    if (!ring.lineage.isContinuation) founded.add(ring.lineage.id);
+    let wasContinuation = ring.lineage.isContinuation;
+    let isMerging = false;
+    ring.on('trace', ({ entry: { text } }) => {
+      if (!text.includes('merges into it')) return;
+      isMerging = true;
+      if (day > DAY_COUNT || random.next() > 0.3) return;
+      void sim.sleep(random.between(200, 2_500)).then(() => {
+        if (!isMerging || !sim.isOpen(ring)) return;
+        say(who, 'crashes in a merge');
+        count('crashesInMerges');
+        sim.crash(ring);
+      });
+    });
+    ring.on('lineagechange', ({ lineage }) => {
+      say(who, 'has moved');
+      if (!lineage.isContinuation) founded.add(lineage.id);
+      if (isMerging) {
+        count(
+          wasContinuation && lineage.isContinuation ? 'meetingsOfContinuations' : 'otherMerges',
+        );
+      }
+      [isMerging, wasContinuation] = [false, lineage.isContinuation];
+    });
+    const version = traits.hasUpgrade && day >= 3 ? 1 : 0;
+    return openPage(ring, { ledger, random, version, hasServices: traits.hasServices });
+  }
+
+  async function press(who: string, forGood: boolean): Promise<void> {
+    const ring = rings.get(who)!;
+    if (!ring.missing?.canContinue) return;
+    count(forGood ? 'continuationsForGood' : 'continuations');
+    await attempt(who, forGood ? 'for good' : 'continue', ring.continueWithout({ forGood }));
+  }
+
+  async function visit(who: string, day: number): Promise<void> {
+    await sim.sleep(random.between(0, 100_000));
+    const page = await arrive(who, day);
+    const { ring } = page;
+    const work = async (): Promise<void> => {
+      await sim.sleep(8_000);
+      while (sim.isOpen(ring)) {
+        await press(who, traits.hasForGood && random.next() < 0.2);
+        const isSplit = traits.hasSplits && (counts['splits'] ?? 0) < 2 && random.next() < 0.02;
+        if (sim.isOpen(ring)) {
+          await attempt(who, 'write', isSplit ? page.splitRuns(count('splits')) : page.anyWrite());
+        }
+        await sim.sleep(random.between(0, 3_000));
+      }
+    };
+    const working = work();
+    await sim.sleep(random.between(20_000, 50_000));
+    const how = random.next() < 0.5 ? 'crash' : 'close';
+    say(who, how);
+    if (sim.isOpen(ring)) sim[how](ring);
+    await working;
+  }
+
+  async function story(): Promise<string[]> {
+    const first: Page[] = [];
+    for (const who of PEOPLE) first.push(await arrive(who, 0));
+    await sim.sleep(10_000);
+    await first[0]!.begin();
+    await sim.sleep(5_000);
+    for (const { ring } of random.sample(first, first.length)) {
+      sim[random.next() < 0.5 ? 'crash' : 'close'](ring);
+      await sim.sleep(random.between(0, 3_000));
+    }
+    for (let day = 1; day <= DAY_COUNT; day++) {
+      await sim.sleep(86_400_000);
+      const isNew = traits.hasFounders && day === 2;
+      const visitors = [...rings.keys()].filter(() => random.next() < 0.75);
+      if (isNew) await visit('eve', day);
+      await Promise.all(visitors.map(who => visit(who, day)));
+    }
+    await sim.sleep(86_400_000);
+    const pages: Page[] = [];
+    for (const who of rings.keys()) pages.push(await arrive(who, DAY_COUNT + 1));
+    const isUnited = (): boolean =>
+      pages.every(
+        ({ ring }) =>
+          ring.lineage.id === pages[0]!.ring.lineage.id &&
+          !ring.lineage.isContinuation &&
+          !ring.missing,
+      ) &&
+      new Set(sim.livePeers.flatMap(({ peer }) => (peer?.ring.state.terms?.continues ? 1 : [])))
+        .size === 0;
+    for (let round = 0; round < 10 && (round < 2 || !isUnited()); round++) {
+      await sim.sleep(30_000);
+      // A network that was merging into another one when its tabs closed needs its people to go on.
+      for (const who of round >= 3 ? rings.keys() : []) await press(who, false);
+    }
+    if (!isUnited()) {
+      return [
+        `not united: ${pages.map(({ ring }) => `${ring.lineage.id} ${ring.missing?.reason}`).join(', ')}`,
+      ];
+    }
+    await sim.sleep(traits.hasServices ? 45_000 : 0);
+    const { outcome, sums, faults, conflictCount } = await pages[0]!.audit();
+    const isExact = !traits.hasOlder && founded.size === 1;
+    Object.assign(counts, {
+      confirmed: ledger.confirmedCount,
+      conflicts: conflictCount,
+      exactSeeds: Number(isExact),
+    });
+    return [
+      ...(counts['seedsWithOlderLosses'] ? [] : ledger.lost(outcome)),
+      ...(isExact ? ledger.inexact(sums) : []),
+      ...faults,
+    ];
+  }
+
+  return sim.drive(story, { withinMs: 1e10 }).then(
+    violations => ({ violations, counts, traceHash: sim.traceHash }),
+    (error: unknown) => ({
+      violations: [String((error as Error).stack ?? error)],
+      counts,
+      traceHash: sim.traceHash,
+    }),
+  );
+}
