@@ -1,5 +1,7 @@
 import { ROLLBACKS, type Joined } from '../../src/api/lifecycle/member-host.ts';
-import type { Tabring } from '../../src/index.ts';
+import { LISTED } from '../../src/core/replication/lineage/changes/conflicts.ts';
+import { CONFLICTS } from '../../src/core/replication/lineage/changes/names.ts';
+import type { RangeOptions, Tabring } from '../../src/index.ts';
 
 /** The partition in which the commands note their last backup, so that every peer can tell its time. */
 const BACKUPS = 'tabring/backups';
@@ -9,6 +11,8 @@ const TIMEOUT_MS = 15_000;
 
 /** So many reports are read at once. */
 const ROLLBACK_COUNT_MAX = 32;
+
+const CONFLICT_PAGE_SIZE = 200;
 
 /** A browser's report that an always-on peer has lost writes. `isKept`: it has set its own copy aside. */
 export type Rollback = {
@@ -45,6 +49,15 @@ export type Health = {
   readonly rollbacks?: readonly Rollback[];
   /** Null if there has been no backup; absent if that cannot be read. */
   readonly lastBackupMs?: number | null;
+  /** The number of unresolved conflicts; absent if they cannot be read. */
+  readonly conflictCount?: number;
+};
+
+type Notes = {
+  readonly lastBackupMs: number | null;
+  readonly isAwaiting: boolean;
+  readonly rollbacks: readonly Rollback[];
+  readonly conflictCount: number;
 };
 
 export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
@@ -67,7 +80,11 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     isDamaged:
       blockedShare > 0 && (Boolean(counters['store.damaged']) || missing?.peers.length === 0),
     load: inspection?.load ?? 0,
-    ...(notes && { lastBackupMs: notes.lastBackupMs, rollbacks: notes.rollbacks }),
+    ...(notes && {
+      lastBackupMs: notes.lastBackupMs,
+      rollbacks: notes.rollbacks,
+      conflictCount: notes.conflictCount,
+    }),
   };
 }
 
@@ -86,21 +103,38 @@ function rollbackOf(peer: string, row: unknown): Rollback {
   };
 }
 
+/** The status is read every few seconds. `ring.conflicts()` would also read both values of each conflict. */
+async function countConflicts(ring: Tabring, partition: string): Promise<number> {
+  let count = 0;
+  let after: string | null = null;
+  do {
+    const range: RangeOptions = {
+      prefix: LISTED,
+      limit: CONFLICT_PAGE_SIZE,
+      ...(after !== null && { after }),
+    };
+    const { entries, next } = await ring.partition(partition).range(range);
+    count += entries.length;
+    after = next;
+  } while (after !== null);
+  return count;
+}
+
 /** Null if a continuation has no copy of them, or their keys have just lost their majority. */
-async function readNotes(
-  ring: Tabring,
-): Promise<{ lastBackupMs: number | null; isAwaiting: boolean; rollbacks: Rollback[] } | null> {
+async function readNotes(ring: Tabring): Promise<Notes | null> {
   try {
-    const [backup, awaited, reports] = await Promise.all([
+    const [backup, awaited, reports, counts] = await Promise.all([
       ring.partition(BACKUPS).get(LATEST),
       ring.partition('tabring/reunions').get('awaited'),
       ring.partition(ROLLBACKS).range({ limit: ROLLBACK_COUNT_MAX }),
+      Promise.all(CONFLICTS.map(name => countConflicts(ring, name))),
     ]);
     const atMs: unknown = Reflect.get(Object(backup), 'atMs');
     return {
       lastBackupMs: typeof atMs === 'number' ? atMs : null,
       isAwaiting: awaited !== undefined,
       rollbacks: reports.entries.map(([peer, row]) => rollbackOf(peer, row)),
+      conflictCount: counts.reduce((sum, count) => sum + count, 0),
     };
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'no-majority') return null;

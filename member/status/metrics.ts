@@ -37,6 +37,7 @@ export function metricsOf(status: Status): string {
     ...gauge('load_ratio', 'The share of its nearest limit that this peer uses.', {
       value: status.load,
     }),
+    ...gauge('conflicts', 'The number of unresolved conflicts.', { value: status.conflicts }),
     ...gauge('disks', 'The lowest number of disks that hold a key.', { value: disks }),
     ...gauge('missing_peers', 'The number of peers that keys wait for.', { value: missing.length }),
     ...gauge(

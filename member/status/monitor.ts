@@ -42,6 +42,7 @@ export class Monitor {
     for (const line of describeStatus(this.#status)) {
       if (!known.includes(line)) this.#report(`status: ${line}`);
     }
+    if (before.conflicts && found.conflicts === 0) this.#report('status: conflicts: none');
     const isSolved = before.problems.length > 0 && found.problems.length === 0;
     if (isSolved && found.isAvailable) this.#report('status: problems: none');
   }

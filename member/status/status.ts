@@ -40,6 +40,8 @@ export type Status = {
   readonly problems: readonly Problem[];
   /** The share of its nearest limit that the peer uses; null if unknown. */
   readonly load: number | null;
+  /** The number of unresolved conflicts; null if unknown. They do not make the peer unhealthy. */
+  readonly conflicts: number | null;
 };
 
 /** `health` is null if no peer could be reached. */
@@ -66,6 +68,7 @@ export function statusOf(
     lastBackup: lastBackupMs === null ? 'never' : timeText(lastBackupMs ?? NaN),
     problems: [...(health ? problemsOf(health) : []), ...ofCommand],
     load: health?.load ?? null,
+    conflicts: health?.conflictCount ?? null,
   };
 }
 
@@ -109,6 +112,7 @@ export function describeStatus(status: Status): string[] {
     `disks: ${disks === null ? 'unknown' : describeDisks(disks)}`,
     `last backup: ${lastBackup}`,
     `lineage: ${lineage}`,
+    ...(status.conflicts ? [`conflicts: ${status.conflicts} unresolved`] : []),
     ...describeLoad(status.load ?? 0),
     ...problems,
   ].map(printable);

@@ -1,3 +1,4 @@
+import type { Conflict } from '../../src/api/conflicts/conflict.ts';
 import {
   ProblemEvent,
   RingChangeEvent,
@@ -13,7 +14,7 @@ import type {
 } from '../../src/api/monitoring/snapshot.ts';
 import type { CallOptions } from '../../src/api/options.ts';
 import type { Tabring, TabringEventMap } from '../../src/api/tabring.ts';
-import type { TabringError } from '../../src/core/kernel/errors.ts';
+import { TabringError } from '../../src/core/kernel/errors.ts';
 import type { Id } from '../../src/core/kernel/identifier.ts';
 import type { PeerId } from '../../src/core/kernel/machine.ts';
 import type { Value } from '../../src/core/kernel/value.ts';
@@ -36,6 +37,7 @@ export class FakeRing extends EventTarget {
   surveyGate: Promise<void> = Promise.resolve();
   surveysUnderWay = 0;
   surveysUnderWayMax = 0;
+  #conflicts: readonly Conflict[] = [];
 
   constructor(state: RingSnapshot = randomRing(5)) {
     super();
@@ -107,6 +109,31 @@ export class FakeRing extends EventTarget {
     await this.surveyGate;
     this.surveysUnderWay--;
     return this.state.members;
+  }
+
+  observeConflicts(observer: (conflicts: readonly Conflict[]) => void): () => void {
+    if (this.status === 'left') throw new TabringError('left', 'the ring has left');
+    const tell = (): void => observer(this.#conflicts);
+    this.addEventListener('conflicts', tell);
+    this.listenerCount++;
+    tell();
+    return (): void => {
+      this.removeEventListener('conflicts', tell);
+      this.listenerCount--;
+    };
+  }
+
+  async resolveConflict(id: string, use: 'kept' | 'other'): Promise<boolean> {
+    this.#call(`resolve ${id} ${use}`);
+    const before = this.#conflicts;
+    this.setConflicts(before.filter(conflict => conflict.id !== id));
+    return this.#conflicts.length < before.length;
+  }
+
+  /** Replaces the list of conflicts, and calls its observers. */
+  setConflicts(conflicts: readonly Conflict[]): void {
+    this.#conflicts = conflicts;
+    this.dispatchEvent(new Event('conflicts'));
   }
 
   setRole(): void {}

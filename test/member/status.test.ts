@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
-import type { Health } from '../../member/page/health.ts';
+import { healthOf, type Health } from '../../member/page/health.ts';
 import { metricsOf } from '../../member/status/metrics.ts';
 import { Monitor } from '../../member/status/monitor.ts';
 import { serveStatus } from '../../member/status/server.ts';
-import { describeStatus, statusOf } from '../../member/status/status.ts';
+import { describeStatus, isHealthy, statusOf } from '../../member/status/status.ts';
+import type { Joined } from '../../src/api/lifecycle/member-host.ts';
+import { Household } from '../services/collections/offline/household.ts';
 
 const WELL: Health = {
   lineage: '5/a',
@@ -94,6 +96,33 @@ describe('the status of tabring-member', () => {
         'status: problems: none',
       ],
     );
+  });
+
+  it('counts the listed conflicts of all partitions and pages, but not their values', () =>
+    Household.withHost(async (_household, ring) => {
+      await ring.transaction(async tx => {
+        for (let i = 0; i < 201; i++) tx.partition('tabring/conflicts/0').put(`list/${i}`, {});
+        for (const key of ['kept/a', 'list/a', 'other/a']) {
+          tx.partition('tabring/conflicts/7').put(key, {});
+        }
+      });
+      assert.equal((await healthOf({ ring } as Joined)).conflictCount, 202);
+    }));
+
+  it('reports conflicts and their end, and stays healthy', () => {
+    const lines: string[] = [];
+    const monitor = new Monitor('shop', line => lines.push(line));
+    monitor.update(WELL);
+    assert.equal(monitor.status.conflicts, null);
+    assert.doesNotMatch(metricsOf(monitor.status), /^tabring_conflicts/m);
+    lines.length = 0;
+    monitor.update({ ...WELL, conflictCount: 3 });
+    assert.equal(monitor.status.conflicts, 3);
+    assert.match(metricsOf(monitor.status), /^tabring_conflicts\{network="shop"\} 3$/m);
+    assert.ok(isHealthy(monitor.status));
+    monitor.update({ ...WELL, conflictCount: 0 });
+    assert.match(metricsOf(monitor.status), /^tabring_conflicts\{network="shop"\} 0$/m);
+    assert.deepEqual(lines, ['status: conflicts: 3 unresolved', 'status: conflicts: none']);
   });
 
   it('serves a health route that fails while keys are blocked, and nothing else but metrics', async () => {

@@ -86,6 +86,31 @@ export const styles = css`
     padding-inline-start: 1.1rem;
   }
 
+  .conflicts ul {
+    padding: 0;
+    list-style: none;
+  }
+
+  .conflicts li + li {
+    margin-block-start: 0.75rem;
+  }
+
+  .versions {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(12rem, 100%), 1fr));
+    gap: 0.4rem;
+    margin-block-start: 0.2rem;
+  }
+
+  .version {
+    display: grid;
+    grid-template-rows: auto 1fr auto;
+    justify-items: start;
+    padding: 0.4rem 0.6rem;
+    border: 1px solid var(--_muted);
+    border-radius: 0.4rem;
+  }
+
   summary {
     inline-size: fit-content;
     padding-block: 0.15rem;

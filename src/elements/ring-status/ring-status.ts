@@ -1,5 +1,6 @@
 import { html, LitElement, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
+import type { Conflict } from '../../api/conflicts/conflict.ts';
 import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
 import { describeMemoryOnly } from '../../api/lifecycle/memory-only.ts';
 import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
@@ -10,6 +11,7 @@ import { customElement } from '../shared/custom-element.ts';
 import { describeError } from '../shared/error-text.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
+import { renderConflicts, type Choice, type ConflictsView } from './render-conflicts.ts';
 import { renderContinuation, renderMissing, type ContinueView } from './render-missing.ts';
 import { styles } from './ring-status.styles.ts';
 
@@ -39,7 +41,7 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
 ]);
 
 /**
- * Shows the peer's status, limits of this page, and problems that no call reports.
+ * Shows the peer's status, limits of this page, the conflicts of merges, and problems that no call reports.
  *
  * @summary The peer's status and its problems.
  * @csspart status - The status as text.
@@ -49,6 +51,11 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart continue - The button that calls `continueWithout`.
  * @csspart continuation - The message that some features are paused in a continuation.
  * @csspart continue-for-good - The button that calls `continueWithout({ forGood: true })`.
+ * @csspart conflicts - The number of conflicts, and their list.
+ * @csspart conflict - One conflict.
+ * @csspart conflict-value - One of its two values.
+ * @csspart keep - The button that keeps the current value.
+ * @csspart use-other - The button that uses the other value.
  * @csspart caveat - A limit of this page.
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-muted - Secondary text.
@@ -72,10 +79,14 @@ export class RingStatusElement extends LitElement {
       this.#joinFailures.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
       this.#missing = ring?.missing ?? null;
+      this.#observeConflicts(ring);
     },
   });
   #platform: RingSnapshot['platform'] | undefined;
   #missing: MissingTabs | null = null;
+  #conflicts: readonly Conflict[] = [];
+  #stopObserving: (() => void) | undefined;
+  readonly #resolving = new Set<string>();
   /** What had the focus before the current update. */
   #focused: Element | null = null;
   #continuing: ContinueView['continuing'] = null;
@@ -108,6 +119,7 @@ export class RingStatusElement extends LitElement {
       </p>
       ${this.#renderMissing()}
       ${this.#isContinuation ? renderContinuation(this.#continueView, this.ring?.role !== 'guest') : nothing}
+      ${renderConflicts(this.#conflictsView)}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
       ${this.#platform ? renderCaveats(this.#platform) : nothing}`;
   }
@@ -118,6 +130,40 @@ export class RingStatusElement extends LitElement {
 
   get #continueView(): ContinueView {
     return { continuing: this.#continuing, onContinue: forGood => void this.#continue(forGood) };
+  }
+
+  get #conflictsView(): ConflictsView {
+    return {
+      conflicts: this.#conflicts,
+      resolving: this.#resolving,
+      onResolve: (id, use) => void this.#resolve(id, use),
+    };
+  }
+
+  /** A ring that has left can neither be observed nor store a choice, so its conflicts are not shown. */
+  #observeConflicts(ring: Tabring | undefined): void {
+    this.#stopObserving?.();
+    this.#stopObserving = undefined;
+    this.#conflicts = [];
+    if (!ring || ring.status === 'left') return;
+    this.#stopObserving = ring.observeConflicts(conflicts => {
+      this.#conflicts = conflicts;
+      this.requestUpdate();
+    });
+  }
+
+  async #resolve(id: string, use: Choice): Promise<void> {
+    if (this.#resolving.has(id)) return;
+    this.#resolving.add(id);
+    this.requestUpdate();
+    try {
+      await this.ring?.resolveConflict(id, use);
+    } catch (error) {
+      if (error instanceof TabringError) this.#report(error);
+      else reportError(error);
+    }
+    this.#resolving.delete(id);
+    this.requestUpdate();
   }
 
   #renderMissing(): TemplateResult | typeof nothing {
@@ -148,12 +194,17 @@ export class RingStatusElement extends LitElement {
     this.#focused = this.shadowRoot?.activeElement ?? null;
   }
 
-  /** Keeps the focus in the element if its button has just been removed. */
+  /** Keeps the focus in the element if its button has just been removed or moved. */
   protected override updated(): void {
-    if (this.#focused?.isConnected === false) {
-      this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
-    }
+    const focused = this.#focused;
     this.#focused = null;
+    if (!(focused instanceof HTMLElement) || focused === this.shadowRoot?.activeElement) return;
+    if (focused.isConnected) return focused.focus();
+    // The next conflict's button does not get the focus, because a repeated key press would decide it unseen.
+    const list = focused.closest('[part=conflict]')
+      ? this.renderRoot.querySelector<HTMLElement>('.conflicts summary')
+      : null;
+    (list ?? this.renderRoot.querySelector<HTMLElement>('.status'))?.focus();
   }
 
   #renderProblem(error: TabringError): TemplateResult {
@@ -180,6 +231,7 @@ export class RingStatusElement extends LitElement {
   #onStatusChange(): void {
     const status = this.ring?.status;
     this.#isWaiting = false;
+    if (status === 'left') this.#observeConflicts(undefined);
     if (status === 'joined' || status === 'alone') {
       for (const code of this.#joinFailures) this.#dismiss(code);
       this.#joinFailures.clear();
