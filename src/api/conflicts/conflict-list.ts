@@ -26,6 +26,8 @@ const HIDDEN = /^(~version|folded\(.*\))$/s;
 /** Two people may resolve conflicts of one key at the same time, or the key may be busy. */
 const ATTEMPT_COUNT_MAX = 8;
 
+const RETRY_MS = 3_000;
+
 type Read = { readonly key: string; readonly value: Uint8Array | null; readonly base: number };
 
 /** The conflicts that merges have stored in the ring. See `Tabring.conflicts`. */
@@ -77,8 +79,11 @@ export class ConflictList {
         await this.list({ signal, priority: 'background' })
           .then(tell)
           .catch((error: unknown) => {
-            // The observations report again when the majority is back.
-            if (!(error instanceof TabringError)) environment.reportError(error);
+            if (!(error instanceof TabringError)) return environment.reportError(error);
+            // The observations do not report a change twice, so a failed read is repeated.
+            if (['no-majority', 'timeout', 'busy', 'conflict'].includes(error.code)) {
+              environment.after(RETRY_MS, () => void read());
+            }
           });
       }
       isReading = false;
@@ -172,10 +177,12 @@ export class ConflictList {
     const record = parseRecord(value);
     if (!record) return [];
     const { kind, key, collection, fields = [] } = record;
-    const [, keptKey = '', otherKey = ''] = keysOf(id);
+    const [listedKey = '', keptKey = '', otherKey = ''] = keysOf(id);
     const found = await Promise.all(
       [kind === 'row' ? keptKey : key, otherKey].map(one => this.#read(one, options)),
     );
+    // Resolving deletes the values, so an absent one is a deletion only if the conflict is still listed.
+    if (found.some(one => !one.value) && !(await this.#read(listedKey, options)).value) return [];
     // The merging tab has not known the partition's name. This page does, because it has opened the service.
     if (kind === 'key' && isServiceKey(key)) {
       return this.resolve(id, 'kept', options).then(() => []);
