@@ -3,7 +3,7 @@ import { assert } from '../../core/kernel/machine.ts';
 import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
 import { isDeletion } from '../../core/peer/deletion-lane.ts';
 import type { RankedOp } from '../../core/peer/peer-calls.ts';
-import type { Deferred } from '../../runtime/wait.ts';
+import { pause, type Deferred } from '../../runtime/wait.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { checkPriority, decodeValue } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
@@ -22,6 +22,9 @@ export type CallKind = 'repeatable' | 'write' | 'message';
 
 /** The default timeout of a write grows by a second for each so many bytes of its value. */
 const SLOW_BYTES_PER_SECOND = 32 * 1024;
+
+/** Interval at which a key without a copy is read again while a merge may bring one. */
+const MERGE_POLL_MS = 250;
 
 function transferMs(op: PeerOp): number {
   const bytes = op.type === 'put' ? (op.value?.length ?? 0) : 0;
@@ -125,7 +128,10 @@ export class Calls {
         });
         const result = asked ? await Promise.race([asked, givenUp]).finally(() => leave()) : null;
         if (!asked || result === 'notBegun') hasBegun = false;
-        else if (result) return result;
+        else if (result && kind === 'repeatable' && awaitsCopy(result, session, patience)) {
+          await Promise.race([pause(this.environment, MERGE_POLL_MS), givenUp]);
+          continue;
+        } else if (result) return result;
         else if (kind !== 'repeatable') {
           const problem = kind === 'write' ? this.#storeProblemSince(beganMs) : null;
           const text = `this peer restarted during the ${kind}, which may or may not have taken effect`;
@@ -259,6 +265,12 @@ export class Calls {
     const problem = this.#storeProblem;
     return problem && problem.atMs >= sinceMs ? problem.error : null;
   }
+}
+
+/** A tab without a copy can begin a continuation beside one that has the data. The two merge within seconds. */
+function awaitsCopy(result: PeerResult, { driver }: Session, { leftMs }: GivingUp): boolean {
+  const lacksCopy = result.type === 'noMajority' && 'unknown' in result;
+  return lacksCopy && leftMs > 2 * MERGE_POLL_MS && driver?.peer.lineages.expectsMerge === true;
 }
 
 /** Whether the operation is a deletion, which a full store accepts. */

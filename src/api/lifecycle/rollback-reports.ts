@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { RECOVERIES } from '../../core/replication/lineage/recoveries-key.ts';
 import { clearRollback, onRollback, readRollback } from '../../runtime/store/rollback-notes.ts';
+import { onRetiredByMerge } from '../../runtime/store/set-aside.ts';
 import type { Partition } from '../data/partition.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
 import { ProblemEvent } from '../problem-event.ts';
@@ -10,7 +11,10 @@ const RETRY_MS = 5_000;
 
 type Ring = EventTarget & { readonly status: RingStatus; partition(name: string): Partition };
 
-/** Tells the page, and the operator through a row of `ROLLBACKS`, when this browser has noticed a rollback. */
+/**
+ * Tells the page, and the operator through a row of `ROLLBACKS`, when this browser has noticed a rollback. Also tells the
+ * page when a merge may have dropped writes.
+ */
 export function reportRollbacks(ring: Ring, network: string, label: string | null): void {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const write = (): void => {
@@ -39,7 +43,14 @@ export function reportRollbacks(ring: Ring, network: string, label: string | nul
       write();
     });
   };
-  const stop = onRollback(report);
-  ring.addEventListener('statuschange', () => ring.status === 'left' && stop());
+  const reportMerge = (): void => {
+    const text =
+      'tabs of an earlier release have merged this network, and may have dropped changes; this browser keeps its copy: see retiredStores';
+    setTimeout(() => ring.dispatchEvent(new ProblemEvent(new TabringError('store-retired', text))));
+  };
+  const stops = [onRollback(report), onRetiredByMerge(network, reportMerge)];
+  ring.addEventListener('statuschange', () => {
+    if (ring.status === 'left') for (const stop of stops) stop();
+  });
   report();
 }

@@ -55,7 +55,7 @@ export function describeEvent(event: PeerEvent): Line | null {
         'store',
         event.retired
           ? 'a restored network has replaced this one; restarts as a peer of that network'
-          : 'all data is in the other network; restarts as a peer of that network',
+          : `${event.isSetAside ? 'keeps its store aside' : 'all data is in the other network'}; restarts as a peer of that network`,
       );
     case 'lineage.conflict':
       return line(

@@ -78,6 +78,11 @@ const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
     title: 'This tab’s data was cleared',
     advice: 'The user or the browser deleted the site’s data. The tab continues as a new peer.',
   },
+  'store-retired': {
+    title: 'Some changes may be missing',
+    advice:
+      'An older version of this page has combined your work with that of others. This browser keeps a copy of what it had.',
+  },
   'rolled-back': {
     title: 'The server has lost recent changes',
     advice:

@@ -17,10 +17,27 @@ export function isSetAside(network: string, peer: PeerId): boolean {
 /** The stores that this page has retired, in case the browser refuses to keep the mark. */
 const retired = new Set<string>();
 
-/** Marks a store whose network a restore has replaced. No page runs its peer again, but it can be exported. */
+/** Marks a store whose data its network's heir may lack. No page runs its peer again, but it can be exported. */
 export function retire(network: string, peer: PeerId): void {
   retired.add(nameOf(network, peer));
   tryStorage(() => localStorage.setItem(nameOf(network, peer), 'retired'));
+}
+
+/** The networks whose pages have not been told yet that a merge has retired a store. */
+const untold = new Set<string>();
+const listeners = new Set<() => void>();
+
+export function noteRetiredByMerge(network: string): void {
+  untold.add(network);
+  for (const listener of listeners) listener();
+}
+
+/** Calls back once for the stores that merges have retired in this page, also before this call. */
+export function onRetiredByMerge(network: string, tell: () => void): () => void {
+  const listener = (): void => void (untold.delete(network) && tell());
+  listeners.add(listener);
+  listener();
+  return () => void listeners.delete(listener);
 }
 
 export function isRetired(network: string, peer: PeerId): boolean {

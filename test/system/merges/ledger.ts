@@ -5,13 +5,17 @@
 /** A key, a field of a row, or whatever else holds one value at a time. */
 type Cell = string;
 
-interface Change {
+/** Who has written, in which network, and when the write ended. */
+export type Place = { readonly who: string; readonly lineage: string; readonly atMs: number };
+
+export interface Change {
   readonly cell: Cell;
   /** Unique. Null for a deletion. */
   readonly token: string | null;
   /** What the writer has read in the cell, in any attempt; null for nothing. */
   readonly seen: Set<string | null>;
   isConfirmed: boolean;
+  place: Place;
 }
 
 /** What is left when everybody has met. */
@@ -26,8 +30,10 @@ export interface Outcome {
 
 export class Ledger {
   readonly #changes: Change[] = [];
-  /** All that hooks have been given, as text. */
-  #hooked = '';
+  /** The values that people have decided against, as text. */
+  #dismissed = '';
+  /** The deletions that people have decided against. */
+  readonly #undeleted = new Set<Change>();
   readonly #sums = new Map<Cell, { least: number; most: number }>();
   #count = 0;
 
@@ -42,17 +48,17 @@ export class Ledger {
   /** Runs a write. `work` reports each cell that it writes, with the token that it has read there. */
   async write(
     work: (wrote: (cell: Cell, seen: unknown, token: string | null) => void) => Promise<unknown>,
+    where: () => Place,
   ): Promise<void> {
     const own = new Map<Cell, Change>();
     await work((cell, seen, token) => {
-      const change = own.get(cell) ?? { cell, token, seen: new Set(), isConfirmed: false };
+      const begun = { cell, token, isConfirmed: false, place: where() };
+      const change: Change = own.get(cell) ?? { ...begun, seen: new Set() };
       if (!own.has(cell)) this.#changes.push(change);
-      own
-        .set(cell, change)
-        .get(cell)!
-        .seen.add(typeof seen === 'string' ? seen : null);
+      own.set(cell, change);
+      change.seen.add(typeof seen === 'string' ? seen : null);
     });
-    for (const change of own.values()) change.isConfirmed = true;
+    for (const change of own.values()) Object.assign(change, { isConfirmed: true, place: where() });
   }
 
   /** Runs a write that adds these amounts. If it fails, it may or may not have added them. */
@@ -69,12 +75,22 @@ export class Ledger {
     move(true);
   }
 
-  onHook(values: unknown): void {
-    this.#hooked += JSON.stringify(values);
+  /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
+  onChoice(subject: string, chosen: unknown, rejected: unknown): void {
+    const tokensOf = (value: unknown): string[] =>
+      JSON.stringify(value ?? '').match(/<\d+>/g) ?? [];
+    this.#dismissed += tokensOf(rejected).filter(token => !tokensOf(chosen).includes(token));
+    for (const change of this.#changes) {
+      const isOfSubject = change.token === null && change.cell.split('.')[0] === subject;
+      if (isOfSubject && rejected === undefined) this.#undeleted.add(change);
+    }
   }
 
-  /** The confirmed changes that are not in the data, were not overwritten by a writer who saw them, and are not listed. */
-  lost(outcome: Outcome): string[] {
+  /**
+   * The confirmed changes that are not in the data, were not overwritten by a writer who saw them, and are not listed.
+   * `isElsewhere`: whether a change counts as kept all the same.
+   */
+  lost(outcome: Outcome, isElsewhere: (change: Change) => boolean): string[] {
     const { cells, listed } = outcome;
     const firstOf = (token: string | null): string | null => {
       const seen = [...(this.#changes.find(one => one.token === token)?.seen ?? [])].at(-1);
@@ -89,9 +105,14 @@ export class Ledger {
       if (token === null ? !isBack() || outcome.isDeletionListed(cell) : held.includes(token)) {
         return true;
       }
-      if (token !== null && (listed.includes(token) || this.#hooked.includes(token))) return true;
+      if (token !== null && (listed.includes(token) || this.#dismissed.includes(token)))
+        return true;
+      if (this.#undeleted.has(change)) return true;
       const later = this.#changes.slice(this.#changes.indexOf(change) + 1);
-      return later.some(other => other.cell === cell && other.seen.has(token) && isKept(other));
+      const isOverwritten = later.some(
+        other => other.cell === cell && other.seen.has(token) && isKept(other),
+      );
+      return isOverwritten || isElsewhere(change);
     };
     return this.#changes
       .filter(change => change.isConfirmed && !isKept(change))

@@ -5,7 +5,7 @@ import { collection } from '../../../src/services/collections/index.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
 import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import type { Random } from '../../../src/simulation/index.ts';
-import type { Ledger, Outcome } from './ledger.ts';
+import type { Ledger, Outcome, Place } from './ledger.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const ACCOUNTS = ['ann', 'bob', 'cem'];
@@ -45,6 +45,8 @@ export function addLikes({ key, mine, theirs, base = 0 }: KeyMerge): number | un
 export interface PageOptions {
   readonly ledger: Ledger;
   readonly random: Random;
+  readonly where: () => Place;
+  readonly onChoice: () => void;
   /** The later version has renamed the field `title` to `name`. */
   readonly version: 0 | 1;
   readonly hasServices: boolean;
@@ -53,9 +55,10 @@ export interface PageOptions {
 /** The application of the storm. Each write stores a token of its own, and tells the ledger what it has read. */
 export async function openPage(
   ring: Tabring,
-  { ledger, random, version, hasServices }: PageOptions,
+  { ledger, random, where, onChoice, version, hasServices }: PageOptions,
 ) {
   const onError = (): void => {};
+  const write = (work: Parameters<Ledger['write']>[0]): Promise<void> => ledger.write(work, where);
   const title = version === 0 ? 'title' : 'name';
   const cards = collection(ring, 'cards', {
     row: v.object({ ...FIELDS, [title]: Text }) as v.GenericSchema<Card>,
@@ -83,7 +86,7 @@ export async function openPage(
     field === 'photo' ? card?.photo?.token : card?.[(field === 'title' ? title : field) as 'note'];
 
   const setField = (id: number, field: string, token: string, value: unknown = token) =>
-    ledger.write(wrote =>
+    write(wrote =>
       ring.transaction(async tx => {
         const card = await cards.in(tx).get(id);
         wrote(`${id}.${field}`, tokenIn(card, field), token);
@@ -93,7 +96,7 @@ export async function openPage(
       }),
     );
   const setKey = (key: string, token: string | null) =>
-    ledger.write(wrote =>
+    write(wrote =>
       ring.transaction(async tx => {
         const seen = await tx.get(key);
         if (token === null && seen === undefined) return;
@@ -111,7 +114,7 @@ export async function openPage(
     insert: () => setField(anyId() + 1 + random.below(9), 'note', ledger.newToken()),
     deleteRow: () => {
       const id = anyId();
-      return ledger.write(wrote =>
+      return write(wrote =>
         ring.transaction(async tx => {
           const card = await cards.in(tx).get(id);
           for (const field of ['title', 'note', 'photo']) {
@@ -120,6 +123,16 @@ export async function openPage(
           await cards.in(tx).delete(id);
         }),
       );
+    },
+    choose: async () => {
+      const listed = await ring.conflicts();
+      const own = listed.filter(one => one.collection === 'cards' || KEYS.includes(`${one.key}`));
+      if (own.length === 0) return;
+      const { id, key, kept, other } = random.pick(own);
+      const isOther = random.next() < 0.7;
+      ledger.onChoice(`${key}`, isOther ? other : kept, isOther ? kept : other);
+      await ring.resolveConflict(id, isOther ? 'other' : 'kept');
+      onChoice();
     },
     like: () =>
       ledger.add({ likes: 1 }, () =>
@@ -146,7 +159,7 @@ export async function openPage(
       await setField(anyId(), 'photo', token, { id, size, token });
     };
     writes['save'] = () =>
-      ledger.write(async wrote => {
+      write(async wrote => {
         const { version: token } = await team.write(random.pick(FILES), ledger.newToken());
         wrote('drive', null, token);
       });
@@ -154,7 +167,7 @@ export async function openPage(
     writes['sign'] = async () => {
       const token = ledger.newToken();
       if (ring.lineage.isContinuation) return;
-      await ledger.write(async wrote => {
+      await write(async wrote => {
         wrote('sign', await sign.read(), token);
         wrote('sign', await sign.swap(token), token);
       });
@@ -171,7 +184,7 @@ export async function openPage(
     anyWrite: (): Promise<unknown> => random.pick(Object.values(writes))(),
     /** Inserts enough rows to split a run. `batch` is unique, and below 10. */
     splitRuns: (batch: number): Promise<void> =>
-      ledger.write(wrote => {
+      write(wrote => {
         const token = ledger.newToken();
         const ids = Array.from(
           { length: 240 },

@@ -1,13 +1,9 @@
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { codeOf } from '../../../src/kit/errors.ts';
-import {
-  Simulation,
-  type SimulatedPeer,
-  type SimulationOptions,
-} from '../../../src/simulation/index.ts';
-import { olderCores } from '../../support/older-core.ts';
+import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
 import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
-import { Ledger } from './ledger.ts';
+import { Ledger, type Change } from './ledger.ts';
+import { OlderTabs } from './older-tabs.ts';
 import { addLikes, openPage, type Page } from './page.ts';
 
 const DAY_COUNT = 5;
@@ -36,18 +32,17 @@ export function runStorm(
   { log, ...more }: MergeStormOptions = {},
 ): Promise<StormReport> {
   const traits = traitsOf(seed);
-  const isOlder = (host: SimulatedPeer): boolean => traits.hasOlder && host.profile.label === 'dia';
+  const older = traits.hasOlder ? new OlderTabs('dia') : null;
   const sim = new Simulation({
     seed,
     slotCount: 4,
     hasCodec: false,
     epochMs: EPOCH_MS,
     hasManyFounders: traits.hasFounders,
-    ...(traits.hasOlder && {
-      coreOf: olderCores('56a692f7', isOlder),
-    }),
+    ...(older && { coreOf: older.coreOf }),
     ...more,
   });
+  older?.watch(sim);
   const [ledger, random] = [new Ledger(), sim.random.fork()];
   const options: JoinOptions = {
     network: 'merges',
@@ -70,15 +65,6 @@ export function runStorm(
     log?.(
       `${(sim.nowMs / 1_000).toFixed(1)} ${host.id} of ${own}: ${event.type} ${event.lineage.id}`,
     );
-  });
-  // Two peers of release 0.5.0 that merge with each other drop the value that loses, and no later release takes part.
-  let isSenderOlder = false;
-  sim.onSend.push((host, message) => {
-    if (message.type === 'lineage.settle') isSenderOlder = isOlder(host);
-    if (message.type !== 'lineage.settleOk' || !isSenderOlder || !isOlder(host)) return;
-    if (message.outcomes.some(({ type }) => type === 'conflict')) {
-      counts['seedsWithOlderLosses'] = 1;
-    }
   });
   /** A call of a page that has ended never settles, and a blocked one fails. */
   const attempt = async (who: string, what: string, call: Promise<unknown>): Promise<void> => {
@@ -124,7 +110,14 @@ export function runStorm(
       [isMerging, wasContinuation] = [false, lineage.isContinuation];
     });
     const version = traits.hasUpgrade && day >= 3 ? 1 : 0;
-    return openPage(ring, { ledger, random, version, hasServices: traits.hasServices });
+    return openPage(ring, {
+      ledger,
+      random,
+      where: () => ({ who, lineage: ring.lineage.id, atMs: sim.nowMs }),
+      onChoice: () => count('choices'),
+      version,
+      hasServices: traits.hasServices,
+    });
   }
 
   async function press(who: string, forGood: boolean): Promise<void> {
@@ -203,9 +196,14 @@ export function runStorm(
       confirmed: ledger.confirmedCount,
       conflicts: conflictCount,
       exactSeeds: Number(isExact),
+      retiredStores: older?.retired.length ?? 0,
     });
+    const isElsewhere = (change: Change): boolean => {
+      if (older?.isRetired(change)) return count('onlyInRetiredStores') > 0;
+      return older?.wasUnseen(change) === true && count('lostAmongOlderTabs') > 0;
+    };
     return [
-      ...(counts['seedsWithOlderLosses'] ? [] : ledger.lost(outcome)),
+      ...ledger.lost(outcome, isElsewhere),
       ...(isExact ? ledger.inexact(sums) : []),
       ...faults,
     ];

@@ -96,8 +96,9 @@ export class Dissolver {
     this.#end(gate, out);
   }
 
-  onMark({ stage, to, groups }: LineageMark, from: From, out: ReplicaOut): void {
+  onMark({ stage, to, areWhole, groups }: LineageMark, from: From, out: ReplicaOut): void {
     this.#aim(to);
+    this.#notes.hear(areWhole);
     const { slots, placement, router } = this.#parts;
     const noted: number[] = [];
     const settled: number[] = [];
@@ -122,6 +123,7 @@ export class Dissolver {
       type: 'lineage.markOk',
       noted: toRuns(noted),
       settled: toRuns(settled),
+      areWhole: this.#notes.areWhole,
     });
   }
 
@@ -138,6 +140,7 @@ export class Dissolver {
     answer(this.#parts.router, from, {
       type: 'lineage.surveyOk',
       settled: toRuns(settled),
+      areWhole: this.#notes.areWhole,
       views: views.toMessage(),
     });
   }
@@ -183,6 +186,7 @@ export class Dissolver {
     }
     if (works.length === 0) return;
     this.#isWorking = true;
+    this.#notes.hear(gate.shape !== null);
     this.#delivery.relate(
       gate,
       kinship => this.#merge(works, out, merged => this.#onMerged(merged, [kinship, gate], out)),
@@ -268,13 +272,14 @@ export class Dissolver {
     const counts = new Map(works.map(({ slot }) => [slot, new Set<number>()]));
     const views = new Map(works.map(({ slot, view }) => [slot, view]));
     let openCount = byOwner.size;
-    const onAnswer = (owner: PeerId, { noted, settled }: LineageMarkOk): void => {
+    const onAnswer = (owner: PeerId, { noted, settled, areWhole }: LineageMarkOk): void => {
       for (const slot of slotsOf(noted)) {
         const view = views.get(slot);
         if (!view) continue;
         for (const replica of replicasOf(view, owner)) counts.get(slot)?.add(replica);
       }
       this.#aim(to);
+      if (settled.length > 0) this.#notes.hear(areWhole);
       for (const slot of slotsOf(settled)) if (views.has(slot)) this.#notes.note(slot);
       this.#notes.flush(out);
     };
@@ -283,12 +288,18 @@ export class Dissolver {
       for (const { slot, view } of own) groups.add(slot, view);
       const first = own[0] as Work;
       const near = placement.cell(first.slot, replicasOf(first.view, owner)[0] ?? 0);
-      const message = { type: 'lineage.mark', stage, to, groups: groups.toMessage() } as const;
-      post.ask(owner, near, message, config.requestTimeoutMs, reply => {
-        if (reply?.type === 'lineage.markOk') onAnswer(owner, reply);
-        openCount -= 1;
-        if (openCount === 0) onDone(counts);
-      });
+      const message = { type: 'lineage.mark', stage, to, areWhole: this.#notes.areWhole } as const;
+      post.ask(
+        owner,
+        near,
+        { ...message, groups: groups.toMessage() },
+        config.requestTimeoutMs,
+        reply => {
+          if (reply?.type === 'lineage.markOk') onAnswer(owner, reply);
+          openCount -= 1;
+          if (openCount === 0) onDone(counts);
+        },
+      );
     }
   }
 
@@ -329,6 +340,7 @@ export class Dissolver {
       post.ask(owner, near, message, config.requestTimeoutMs, reply => {
         if (reply?.type !== 'lineage.surveyOk') return;
         this.#aim(to);
+        if (reply.settled.length > 0) this.#notes.hear(reply.areWhole);
         for (const slot of slotsOf(reply.settled)) this.#heard.add(slot);
         adoptViews(this.#parts, reply.views, out);
       });
@@ -347,7 +359,7 @@ export class Dissolver {
     };
     this.#delivery.relate(
       gate,
-      kinship => this.#putBack.end(gate, kinship ? 'changes' : 'keys', onEnd),
+      kinship => this.#putBack.end(gate, kinship ? 'changes' : 'keys', this.#notes.areWhole, onEnd),
       onEnd,
     );
   }

@@ -19,6 +19,7 @@ import {
   RETIRED,
   staysKey,
   tagOf,
+  WHOLE,
 } from './lineage-tag.ts';
 import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
@@ -80,12 +81,14 @@ export class LineageHost {
   /** Whether all data of the lineage has been put back here, or a restore has retired it; null if that cannot be known now. */
   isOver(
     of: Lineage,
-    onAnswer: (isOver: boolean | null, isRetired: boolean) => void,
+    onAnswer: (isOver: boolean | null, end: { isRetired: boolean; isWhole: boolean }) => void,
     out: ReplicaOut,
   ): void {
-    this.#read(overKey(of), out, found =>
-      onAnswer(found && found.value !== null, found?.value?.[0] === RETIRED),
-    );
+    this.#read(overKey(of), out, found => {
+      const how = found?.value?.[0];
+      const end = { isRetired: how === RETIRED, isWhole: how === WHOLE };
+      onAnswer(found && found.value !== null, end);
+    });
   }
 
   /** Whether this network has continued the lineage for good; null if that cannot be known now. */

@@ -22,6 +22,9 @@ const heir = v.object({
 /** With `isOver`: whether a restore has retired the network. Missing if a peer of release 0.3.0 has passed the news on. */
 const isRetired = v.exactOptional(v.boolean());
 
+/** With `isOver`: no peer of release 0.5.0 or earlier has taken part in the merge, so no change was dropped. */
+const isWhole = v.exactOptional(v.boolean());
+
 // Over links, between peers of one network or of two.
 
 /** Our network `of` merges into `heir`. `isOver`: all its data is there now. */
@@ -31,6 +34,7 @@ export const lineageMet = v.object({
   heir,
   isOver: v.boolean(),
   isRetired,
+  isWhole,
 });
 
 /** Our network `of` cannot decide anything now, and another one of its name can: new peers are better off there. */
@@ -77,6 +81,7 @@ export const lineageAskOk = v.object({
   own: lineage,
   isOver: v.nullable(v.boolean()),
   isRetired,
+  isWhole,
   /** Whether this network is the one that stays; null if that is not known yet. */
   isStaying: v.nullable(v.boolean()),
   heir: v.nullable(heir),
@@ -188,6 +193,9 @@ export const lineageExchangeOk = v.object({
 /** The network into which the slots are put back. Missing from release 0.5.0 and earlier. */
 const to = v.exactOptional(lineage);
 
+/** No peer of release 0.5.0 or earlier has put back any of the settled slots. Missing from those releases. */
+const areWhole = v.exactOptional(v.boolean());
+
 /**
  * `begun`: these slots are about to be put back; has that been done already? `settled`: they have been put back; note
  * it.
@@ -196,6 +204,7 @@ export const lineageMark = v.object({
   type: v.literal('lineage.mark'),
   stage: v.picklist(['begun', 'settled']),
   to,
+  areWhole,
   groups: groups(v.object({ slots: slotRuns, view })),
 });
 
@@ -207,6 +216,7 @@ export const lineageMarkOk = v.object({
   type: v.literal('lineage.markOk'),
   noted: slotRuns,
   settled: slotRuns,
+  areWhole,
 });
 
 /** Which of these slots have been put back? */
@@ -220,6 +230,7 @@ export const lineageSurvey = v.object({
 export const lineageSurveyOk = v.object({
   type: v.literal('lineage.surveyOk'),
   settled: slotRuns,
+  areWhole,
   /** Known views of the other slots, whose owners know more. */
   views: groups(v.object({ slots: slotRuns, view })),
 });

@@ -7,7 +7,12 @@ import { isSameLineage, lineage, type Lineage } from '../views/view.ts';
 /** The key of the record in the store's table `meta`. */
 export const NOTES_KEY = 'lineage';
 
-const record = v.object({ of: lineage, to: v.optional(lineage), settled: slotRuns });
+const record = v.object({
+  of: lineage,
+  to: v.optional(lineage),
+  settled: slotRuns,
+  areWhole: v.optional(v.boolean()),
+});
 
 export type NotesRecord = v.InferOutput<typeof record>;
 
@@ -19,6 +24,7 @@ export class LineageNotes {
   readonly settled: Set<number>;
   /** The network into which they have been put back; undefined until that is known. */
   #to: Lineage | undefined;
+  #areWhole: boolean;
   #isDirty = false;
 
   constructor(of: Lineage, found: NotesRecord | null) {
@@ -26,6 +32,19 @@ export class LineageNotes {
     this.of = of;
     this.#to = known?.to;
     this.settled = new Set(known && slotsOf(known.settled));
+    this.#areWhole = known === null || known.areWhole === true;
+  }
+
+  /** False once a slot has gone through a peer of release 0.5.0 or earlier, which can drop changes. */
+  get areWhole(): boolean {
+    return this.#areWhole;
+  }
+
+  /** Takes over what another peer says about the slots that it has reported as settled. */
+  hear(areWhole: boolean | undefined): void {
+    if (areWhole || !this.#areWhole) return;
+    this.#areWhole = false;
+    this.#isDirty = true;
   }
 
   /**
@@ -49,7 +68,8 @@ export class LineageNotes {
   flush(out: ReplicaOut): void {
     if (!this.#isDirty) return;
     this.#isDirty = false;
-    const value = { of: this.of, ...(this.#to && { to: this.#to }), settled: toRuns(this.settled) };
+    const { of, settled, areWhole } = this;
+    const value = { of, ...(this.#to && { to: this.#to }), settled: toRuns(settled), areWhole };
     out.persist([{ table: 'meta', key: NOTES_KEY, value }], 'strict');
   }
 }

@@ -35,8 +35,11 @@ export function overKey(lineage: Lineage): string {
   return `${RESERVED_KEY_PREFIX}lineage/${nameOf(lineage)}`;
 }
 
-/** The one byte of an `overKey` if a restore has retired the lineage: its later data was not put back. Otherwise 1. */
+/** The one byte of an `overKey` if a restore has retired the lineage: its later data was not put back. */
 export const RETIRED = 2;
+
+/** That byte if only releases after 0.5.0 have merged the lineage, so that no change was dropped. Otherwise it is 1. */
+export const WHOLE = 3;
 
 /**
  * Key in a network that has continued this lineage for good. Applications treat the lineage as merged, but unlike

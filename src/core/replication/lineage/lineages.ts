@@ -65,10 +65,10 @@ type Question = { readonly from: PeerId; readonly ask: LineageAsk; readonly own:
 /** A question, and the parts of a peer with replicas that decide it. */
 type Hearing = Question & { readonly keeper: ReplicaKeeper; readonly host: LineageHost };
 
-type Answer = Pick<LineageAskOk, 'isOver' | 'isStaying' | 'isReplaced' | 'isRetired'>;
+type Answer = Pick<LineageAskOk, 'isOver' | 'isStaying' | 'isReplaced'> & End;
 
 /** How a network has ended. */
-type End = Pick<LineageMet, 'isRetired'>;
+type End = Pick<LineageMet, 'isRetired' | 'isWhole'>;
 
 /** State of a peer without a place: the member that refused it, and until when it looks for its own network. */
 type Refused = { readonly contact: PeerId; readonly untilMs: number; kin: PeerId | null };
@@ -106,8 +106,6 @@ export class Lineages {
   #nextNoticeMs = 0;
   #isTicking = false;
   #isOver = false;
-  /** Whether the merge may have dropped changes, so that the store has to be set aside. */
-  #mayLoseData = false;
 
   constructor(parts: LineageParts) {
     this.#parts = parts;
@@ -131,6 +129,14 @@ export class Lineages {
   /** See `ForeignPeers.isMeeting`. */
   get isMeeting(): boolean {
     return this.#foreign.isMeeting;
+  }
+
+  /** Whether a merge is under way or about to begin. The networks that ours continues count only once they can decide. */
+  get expectsMerge(): boolean {
+    const continued = this.#parts.ring.terms?.continues?.map(lineageOf) ?? [];
+    const isOther = ([peer, { lineage }]: [PeerId, { readonly lineage: Lineage }]): boolean =>
+      this.#foreign.isUsable(peer) && !continued.some(one => isSameLineage(one, lineage));
+    return this.#heir !== null || [...this.#foreign].some(isOther);
   }
 
   /** Whether the link to this peer is wanted. */
@@ -307,7 +313,11 @@ export class Lineages {
 
   /** Another network was found: decides whether to merge into it, or notes a contact in it. */
   #consider(own: Lineage, found: Heir, out: Out): void {
-    if (isSameLineage(found.lineage, own)) return;
+    // A third network may name one that has given way to ours. Each of the two would then wait for the other.
+    const hasYielded = [...this.#foreign.values()].some(
+      ({ lineage, isStaying }) => isStaying === false && isSameLineage(lineage, found.lineage),
+    );
+    if (hasYielded || isSameLineage(found.lineage, own)) return;
     const known = this.#heir;
     const order = known ? compareLineages(found.lineage, known.lineage) : -1;
     if (order === 0 && !known?.contact) this.#heir = found;
@@ -356,6 +366,8 @@ export class Lineages {
     const isReady =
       contact !== null && out.now - (this.#foreign.get(contact)?.readyMs ?? -Infinity) < READY_MS;
     keeper?.absences.onMerging(contact ?? heir.contact?.peer ?? null, isReady, out);
+    // A new peer could not write here, because the slots are being closed.
+    if (isReady) ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
     const isBound = contact !== null || keeper?.isClosing === true;
     if (isBound) this.#heirMs = out.now;
     if (isBound && out.now - this.#remindedMs >= REMIND_MS) {
@@ -423,8 +435,6 @@ export class Lineages {
       this.#foreign.isUsable(contact)
         ? this.#post.send(contact, request, onDone, out)
         : onDone(null);
-    // An earlier release merges the keys of collections one by one, which can lose rows.
-    this.#mayLoseData ||= shape === null && this.#isRelated(lineage, continues);
     return {
       settle: (items, way, onDone) =>
         send({ type: 'lineage.settle', of, way, items: [...items] }, answer =>
@@ -441,10 +451,12 @@ export class Lineages {
   }
 
   /** Whether one of the two networks has continued the other, or both have continued a third. */
-  #isRelated(other: Lineage, continues: readonly Lineage[]): boolean {
-    return (
-      this.#parts.ring.terms?.continues !== undefined || continues.length > 0 || isRecovery(other)
+  #isRelated(other: Lineage): boolean {
+    const { terms, former } = this.#parts.ring;
+    const isContinuation = [...this.#foreign.values()].some(
+      ({ lineage, continues }) => isSameLineage(lineage, other) && continues.length > 0,
     );
+    return (terms ?? former)?.continues !== undefined || isContinuation || isRecovery(other);
   }
 
   #onMet(message: LineageMet, out: Out): void {
@@ -555,9 +567,9 @@ export class Lineages {
       );
     host.isOver(
       ask.of,
-      (isOver, isRetired) => {
+      (isOver, end) => {
         if (isOver === false) host.hasReplaced(ask.of, onKnown, out);
-        else this.#answer(hearing, { isOver, isStaying: isOver, isRetired }, out);
+        else this.#answer(hearing, { isOver, isStaying: isOver, ...end }, out);
       },
       out,
     );
@@ -679,13 +691,14 @@ export class Lineages {
   }
 
   /** All data of our network is in `lineage`, or a restore has retired it: ends this peer, and tells the neighbours. */
-  #end(lineage: Lineage, { isRetired }: End, out: Out): void {
+  #end(lineage: Lineage, { isRetired, isWhole = false }: End, out: Out): void {
     if (this.#isOver) return;
     const { own } = this;
     const contact = this.#heir?.contact ?? null;
-    const end = isRetired === undefined ? {} : { isRetired };
+    const end = isRetired === undefined ? {} : { isRetired, isWhole };
     if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), end, out);
-    this.#restart(lineage, out, { end, mayLoseData: this.#mayLoseData });
+    // Earlier releases merge related networks key by key, which can drop changes. This store may have their last copy.
+    this.#restart(lineage, out, { end, mayLoseData: !isWhole && this.#isRelated(lineage) });
   }
 
   /** Empties the store, so that the peer starts again as a new one. */

@@ -23,7 +23,12 @@ function keysOfEnd(shape: Gate['shape'], type: 'settled' | 'failed'): string[] {
       onDone(items.map(() => ({ type })));
     },
   };
-  new PutBack({ ring: { terms: null } } as ReplicaParts, FROM, null).end(gate, 'keys', () => {});
+  new PutBack({ ring: { terms: null } } as ReplicaParts, FROM, null).end(
+    gate,
+    'keys',
+    false,
+    () => {},
+  );
   return keys;
 }
 

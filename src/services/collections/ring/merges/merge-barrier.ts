@@ -235,7 +235,9 @@ export class MergeBarrier {
     const taskOf = (foundings: readonly Founding[]): string =>
       [history, ...foundings.map(({ rows }) => rows)].join(' ');
     const hasMerged = (JSON.parse(history) as History)[1] !== null;
-    if (!needsRepair && (taken === taskOf(known) || (known.length === 0 && !hasMerged))) return;
+    if (!needsRepair && known.length === 0 && !hasMerged) return;
+    // A merge that repeats its end restores an earlier value of `merged`, and so hides a choice that was made since.
+    if (!needsRepair && taken === taskOf(known)) return void (await this.#applyChanges());
     if (latest !== null) await this.#salvage();
     const foundings = latest === null ? known : await layout.otherFoundings();
     if (needsRepair) {

@@ -88,10 +88,14 @@ function recordOf(
   return large === undefined ? parsed.output : { ...parsed.output, after: encodeValue(large) };
 }
 
-/** What a lineage has passed on is older than its own changes, and a continuation is younger than its parent. */
+/**
+ * What a lineage has passed on is older than its own changes, and a continuation is younger than its parent. A person's
+ * choice comes last, because it begins from the row that the other changes have produced.
+ */
 function inCausalOrder({ records: [a] }: RecordGroup, { records: [b] }: RecordGroup): number {
   const hopCount = (record?: RowRecord): number => record?.hops.length ?? 0;
   return (
+    Number(a?.kind === 'whole') - Number(b?.kind === 'whole') ||
     hopCount(b) - hopCount(a) ||
     Number.parseFloat(a?.from ?? '') - Number.parseFloat(b?.from ?? '') ||
     0

@@ -1,0 +1,79 @@
+import { decode } from '../../../src/core/kernel/codec.ts';
+import { Peer } from '../../../src/core/peer/peer.ts';
+import { lineageOf, nameOf } from '../../../src/core/replication/lineage/lineage-tag.ts';
+import type {
+  SimulatedPeer,
+  Simulation,
+  SimulationOptions,
+} from '../../../src/simulation/index.ts';
+import { olderCores } from '../../support/older-core.ts';
+import type { Change } from './ledger.ts';
+
+type CoreOf = NonNullable<SimulationOptions['coreOf']>;
+
+/** The bytes of a store's items as text, and those of its cards and keys alone. */
+type Retired = { readonly atMs: number; readonly all: string; readonly data: string };
+
+/** One person's tabs run release 0.5.0. The others keep the stores that they retire, as a browser does. */
+export class OlderTabs {
+  readonly retired: Retired[] = [];
+  readonly #label: string;
+  readonly #toRetire = new Map<SimulatedPeer, number>();
+  /** By lineage, when a peer of today's release last ran in it. */
+  readonly #lastLaterMs = new Map<string, number>();
+
+  constructor(label: string) {
+    this.#label = label;
+  }
+
+  readonly coreOf: CoreOf = (host, environment) => {
+    if (host.profile.label === this.#label) {
+      return olderCores('56a692f7', () => true)(host, environment);
+    }
+    const atMs = this.#toRetire.get(host);
+    if (atMs === undefined) return new Peer({ ...environment, canSetAside: true });
+    this.#toRetire.delete(host);
+    const { records, incarnation } = environment;
+    const values = records.map(({ value }) => bytesIn(value)).flat();
+    const isData = (bytes: Uint8Array): boolean => {
+      const value = decode(bytes)?.value;
+      return typeof value === 'string' || Object.hasOwn(Object(value) as object, 'shelf');
+    };
+    this.retired.push({ atMs, all: textOf(values), data: textOf(values.filter(isData)) });
+    const deletions = records.map(({ table, key }) => ({ table, key, value: undefined }));
+    host.store.commit(deletions, incarnation);
+    return new Peer({ ...environment, records: [], canSetAside: true });
+  };
+
+  watch(sim: Simulation): void {
+    sim.onEvent.push((host, event) => {
+      if (event.type === 'lineage.over' && event.isSetAside) this.#toRetire.set(host, sim.nowMs);
+      const terms = host.peer?.ring.state.terms;
+      if (!terms || host.profile.label === this.#label || !host.peer?.keeper?.items.size) return;
+      this.#lastLaterMs.set(nameOf(lineageOf(terms)), sim.nowMs);
+    });
+  }
+
+  /** Whether a retired store has the change's value, or has been without the value that it deleted. */
+  isRetired({ token, seen, place }: Change): boolean {
+    return this.retired.some(({ atMs, all, data }) =>
+      token === null
+        ? atMs > place.atMs && [...seen].every(one => one === null || !data.includes(one))
+        : all.includes(token),
+    );
+  }
+
+  /** Whether no tab of today's release has ever had the change, so that none could keep it. */
+  wasUnseen({ place: { who, lineage, atMs } }: Change): boolean {
+    return who === this.#label && (this.#lastLaterMs.get(lineage) ?? 0) < atMs;
+  }
+}
+
+function bytesIn(value: unknown): Uint8Array[] {
+  if (value instanceof Uint8Array) return [value];
+  return typeof value === 'object' && value ? Object.values(value).flatMap(bytesIn) : [];
+}
+
+function textOf(values: readonly Uint8Array[]): string {
+  return values.map(bytes => new TextDecoder('latin1').decode(bytes)).join();
+}
