@@ -29,9 +29,9 @@ const joinRing = (options: JoinOptions): Promise<Tabring> => Tabring.join(option
 
 /**
  * Holds one peer: joins the ring when it is inserted into a document, and provides the peer to the elements inside it.
- * The ring is closed a second after the element's removal and its last write, unless an element with equal options takes it over. Its
- * attributes and properties are the options of `Tabring.join`; when their content changes, it closes the old ring and
- * joins the new one.
+ * The ring is closed a second after the element's removal and its last write, unless an element with equal options takes
+ * it over. Its attributes and properties are the options of `Tabring.join`; when their content changes, it closes the
+ * old ring and joins the new one.
  *
  * @summary Joins a ring of tabs and provides it to the elements inside.
  * @slot - Elements that use the ring, and anything else.

@@ -35,7 +35,12 @@ export class Ledger {
   /** The deletions that people have decided against. */
   readonly #undeleted = new Set<Change>();
   readonly #sums = new Map<Cell, { least: number; most: number }>();
+  readonly #log: (who: string, text: string) => void;
   #count = 0;
+
+  constructor(log: (who: string, text: string) => void) {
+    this.#log = log;
+  }
 
   get confirmedCount(): number {
     return this.#changes.filter(({ isConfirmed }) => isConfirmed).length;
@@ -56,6 +61,7 @@ export class Ledger {
       const change: Change = own.get(cell) ?? { ...begun, seen: new Set() };
       if (!own.has(cell)) this.#changes.push(change);
       own.set(cell, change);
+      this.#log(change.place.who, `${cell}: ${String(seen)} becomes ${token}`);
       change.seen.add(typeof seen === 'string' ? seen : null);
     });
     for (const change of own.values()) Object.assign(change, { isConfirmed: true, place: where() });
@@ -82,7 +88,10 @@ export class Ledger {
     this.#dismissed += tokensOf(rejected).filter(token => !tokensOf(chosen).includes(token));
     for (const change of this.#changes) {
       const isOfSubject = change.token === null && change.cell.split('.')[0] === subject;
-      if (isOfSubject && rejected === undefined) this.#undeleted.add(change);
+      const field = change.cell.split('.')[1] ?? '';
+      const names = field === 'title' ? [field, 'name'] : [field];
+      const lacksIt = !names.some(name => Object.hasOwn(Object(rejected) as object, name));
+      if (isOfSubject && (field ? lacksIt : rejected === undefined)) this.#undeleted.add(change);
     }
   }
 

@@ -46,7 +46,7 @@ export interface PageOptions {
   readonly ledger: Ledger;
   readonly random: Random;
   readonly where: () => Place;
-  readonly onChoice: () => void;
+  readonly onChoice: (text: string) => void;
   /** The later version has renamed the field `title` to `name`. */
   readonly version: 0 | 1;
   readonly hasServices: boolean;
@@ -132,7 +132,7 @@ export async function openPage(
       const isOther = random.next() < 0.7;
       ledger.onChoice(`${key}`, isOther ? other : kept, isOther ? kept : other);
       await ring.resolveConflict(id, isOther ? 'other' : 'kept');
-      onChoice();
+      onChoice(JSON.stringify({ key, kept, other, isOther }));
     },
     like: () =>
       ledger.add({ likes: 1 }, () =>

@@ -43,7 +43,7 @@ export function runStorm(
     ...more,
   });
   older?.watch(sim);
-  const [ledger, random] = [new Ledger(), sim.random.fork()];
+  const random = sim.random.fork();
   const options: JoinOptions = {
     network: 'merges',
     role: 'member',
@@ -59,6 +59,7 @@ export function runStorm(
     log?.(
       `${(sim.nowMs / 1_000).toFixed(1)} ${who} in ${rings.get(who)?.lineage.id.split('/')[1]}: ${text}`,
     );
+  const ledger = new Ledger(say);
   sim.onEvent.push((host, event) => {
     if (event.type !== 'lineage.heir' && event.type !== 'lineage.over') return;
     const own = host.peer?.ring.state.terms?.founder;
@@ -114,7 +115,7 @@ export function runStorm(
       ledger,
       random,
       where: () => ({ who, lineage: ring.lineage.id, atMs: sim.nowMs }),
-      onChoice: () => count('choices'),
+      onChoice: text => say(who, `choice ${count('choices')}: ${text}`),
       version,
       hasServices: traits.hasServices,
     });
@@ -191,6 +192,7 @@ export function runStorm(
     }
     await sim.sleep(traits.hasServices ? 45_000 : 0);
     const { outcome, sums, faults, conflictCount } = await pages[0]!.audit();
+    log?.(`listed at the end: ${outcome.listed}`);
     const isExact = !traits.hasOlder && founded.size === 1;
     Object.assign(counts, {
       confirmed: ledger.confirmedCount,

@@ -267,11 +267,12 @@ export class Client extends Resource {
 
   /** Lets the writes that were already called finish, within ten seconds, and ends the link. Saved actions stay in the outbox. */
   close(): Closing {
+    if (this.#closing) return this.#closing;
     const writes = writesOf(this);
     if (this.#stopped || !writes?.ends.size) return this.#stop();
     const wait = { signal: this.#parts.gateway?.closed, timeoutMs: TIMEOUT_MS };
     const stop = (): Closing => this.#stop(); // Writes that are late reject with `aborted`.
-    this.#closing ??= closing(
+    this.#closing = closing(
       this.environment,
       withTimeout(this.environment, wait, AccessError, () => writesEnded(writes)).then(stop, stop),
     );

@@ -61,7 +61,7 @@ export class BootstrapLab {
     const { signal } = this.#stop;
     let introduction = await coded(this.#opened.introduce({ holdsStore, signal }));
     // A page with the data has just gone. A new device asks again until the server stops expecting it.
-    while (introduction.role === 'waiter') {
+    for (let count = 0; introduction.role === 'waiter' && count < 100; count++) {
       const { waitMs } = introduction;
       await new Promise(resolve => setTimeout(resolve, waitMs));
       introduction = await coded(this.#opened.introduce({ holdsStore, signal }));
