@@ -88,7 +88,7 @@ class Tab {
       clock: pageClock(),
       iceServers: null,
       config: {
-        onLineageConflict: settleConflicts(null, event => {
+        onLineageConflict: settleConflicts({ onMerge: null, onLineageConflict: null }, event => {
           this.conflicts.push(event as LineageConflictEvent);
         }),
       },
