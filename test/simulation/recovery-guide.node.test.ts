@@ -4,7 +4,7 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { BLOCKS } from '../project/documentation/pages.ts';
-import { JOIN, untilWhole } from '../support/world.ts';
+import { JOIN, until, untilWhole } from '../support/world.ts';
 
 /*
  * Goal: the examples of the page on recovery do what it says. In a healthy ring their handlers are never called, so
@@ -12,6 +12,7 @@ import { JOIN, untilWhole } from '../support/world.ts';
  */
 
 const PAGE = 'docs/operate/recovery.md';
+const WAIT = { withinMs: 120_000, everyMs: 1_000 };
 const AsyncFunction = (async () => {}).constructor as FunctionConstructor;
 
 /** Runs the example that contains `part`, with these names in scope, and resolves to its `ring`. */
@@ -39,24 +40,59 @@ describe(`the examples of ${PAGE}`, () => {
     return sim.drive(story, { withinMs: 600_000 });
   });
 
-  it('keep the higher score and both rows in a merge', () => {
-    const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
+  it('add up the likes of both sides, and let a person resolve the other conflicts', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16 });
     const Tabring = { join: (options: JoinOptions) => sim.join({ ...options, ...JOIN }) };
-    const found = async (highScore: number, title: string) => {
-      const ring = await run('onLineageConflict', { Tabring });
-      await ring.put('highScore', highScore);
+    const story = async (): Promise<void> => {
+      const warnings: unknown[][] = [];
+      const console = { warn: (...parts: unknown[]) => warnings.push(parts) };
+      const staying = await run('onMerge', { Tabring });
+      const ring = await run('onMerge', { Tabring, console });
+      await staying.put('likes', 10);
+      await untilWhole(sim);
+      sim.partition([[ring.id]]);
+      await until(sim, () => ring.missing?.canContinue, WAIT);
+      await ring.continueWithout();
+      for (const [side, likes, text] of [
+        [staying, 13, 'old'],
+        [ring, 15, 'new'],
+      ] as const) {
+        await side.put('likes', likes);
+        for (const key of ['motto', 'title']) await side.put(key, text);
+      }
+      sim.heal();
+      await until(sim, () => ring.lineage.id === staying.lineage.id, WAIT);
+      await until(sim, async () => (await ring.conflicts()).length === 2, WAIT);
+      assert.equal(await ring.get('likes'), 18);
+      assert.deepEqual(warnings.sort(), [
+        ['likes', 15, 18],
+        ['motto', 'new', 'old'],
+        ['title', 'new', 'old'],
+      ]);
+
+      const confirm = (text: string): boolean => text === 'title is old. Use new instead?';
+      await run('ring.resolveConflict', { ring, confirm });
+      assert.deepEqual([await staying.get('motto'), await staying.get('title')], ['old', 'new']);
+      assert.deepEqual(await staying.conflicts(), []);
+    };
+    return sim.drive(story, { withinMs: 600_000 });
+  });
+
+  it('keep both rows that two founders have stored under one key', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
+    const found = async (title: string) => {
+      const ring = await sim.join(JOIN);
       const tasks = collection<{ id: string; title: string }>(ring, 'tasks');
       await tasks.insert({ id: '1', title });
       return { ring, tasks };
     };
     const story = async (): Promise<void> => {
-      const { ring: older } = await found(3, 'older');
+      const { ring: older } = await found('older');
       sim.close(older);
-      const { ring, tasks } = await found(7, 'younger');
+      const { ring, tasks } = await found('younger');
       await run("on('conflict'", { ring, tasks });
       await sim.reload(older);
       await sim.sleep(60_000);
-      assert.equal(await ring.get('highScore'), 7);
       assert.deepEqual(await tasks.where({}).all(), [
         { id: '1', title: 'older' },
         { id: '1-merged', title: 'younger' },
