@@ -265,6 +265,9 @@ export class MergeBarrier {
 
   /** Whether a merge may have delivered changes of rows. Reads that did not wait for them would show older rows. */
   async mayHaveChanges(): Promise<boolean> {
+    // A collection is opened again whenever its schema is reported. The background work follows the merges by then.
+    const isFollowed = this.#pass?.isDone === true && !this.#pass.isStale;
+    if (isFollowed && this.history[0] === this.#lineage) return false;
     return (await this.#readNote(CLEAN)) !== null;
   }
 
