@@ -74,13 +74,16 @@ export class Recruiter {
   }
 
   async #recruit(id: FileId, known: FileRecord, options: RepairOptions): Promise<Outcome> {
-    const { port, timing, signal } = this.#context;
+    const { port, timing, signal, disk: own, space } = this.#context;
     const { isUrgent = false, sources = [] } = options;
     const refusals = new Map<string, boolean>();
     const plan = async (record: FileRecord): Promise<Repair | Standstill> => {
       signal.throwIfAborted();
       const [disks, nowMs] = [await this.#roster.states(), port.time.now()];
-      return planRepair(id, record, { disks, nowMs, timing, isUrgent, sources, refusals });
+      const next = planRepair(id, record, { disks, nowMs, timing, isUrgent, sources, refusals });
+      // A disk is present only a moment after it was opened, and this browser's may have the room that the others lack.
+      const isOwnAwaited = space > 0 && !disks.get(own.id)?.isPresent;
+      return next === 'no-space' && isOwnAwaited ? 'no-disk' : next;
     };
     let hasFailed = false;
     const recruit = async ({ id: disk, peer }: DiskState): Promise<void> => {
