@@ -228,7 +228,8 @@ export class World extends EventTarget {
   #onEvent(host: SimulatedPeer, event: PeerEvent): void {
     switch (event.type) {
       case 'ring.mergeStarted':
-        if (this.#ringCount > 1 && this.#mergeMs === null) {
+        // Former neighbours may already lead all successors into one cycle, so the count in the log applies too.
+        if (Math.max(this.#ringCount, this.#toldCount) > 1 && this.#mergeMs === null) {
           this.#mergeMs = this.simulation.nowMs;
           const met = this.simulation.hosts.get(event.with.peer)?.number;
           this.#tell('ring', `peer ${host.number} meets peer ${met} of another ring: they merge`);

@@ -46,7 +46,6 @@ describe('the page of the simulation, with time in our hands', () => {
     const markup = new DOMParser().parseFromString(await response.text(), 'text/html');
     place.add(document.adoptNode(markup.querySelector('.page')!));
     find('peer-count', HTMLInputElement).value = '60';
-    // Former neighbours that hear each other first close the ring without a merge; not with this seed.
     find('seed', HTMLInputElement).value = '7';
     page = new Page(find, {
       view: find('ring', RingView),
