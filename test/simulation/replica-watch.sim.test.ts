@@ -36,10 +36,10 @@ describe('ReplicaWatch', function () {
   this.timeout(60_000);
 
   it('sees the views of every slot, and finds nothing wrong as peers come and go', () => {
-    const { sim, watch, found } = watched(6);
+    const { sim, watch, found, host } = watched(6);
     expect([...watch.slots]).to.have.length(8);
     const before = watch.viewCount;
-    sim.crash(anyone(sim));
+    sim.crash(host); // Only three of the peers own cells, and the crash of another changes no view.
     settle(sim, 60_000);
     expect(watch.viewCount).to.be.above(before);
     expect(watch.changeCount).to.be.above(watch.viewCount);

@@ -14,7 +14,7 @@ import type {
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import type { CommitItem } from '../../../src/core/transaction/transaction-contract.ts';
-import { anyone, bytes, get, grow } from './helpers.ts';
+import { anyone, bytes, get, grow, untilRight } from './helpers.ts';
 
 const ROOM = partitionKey('room');
 
@@ -52,6 +52,16 @@ function fill(sim: Simulation, sortKeys: readonly string[]): void {
     get(sim, host, op.items[0]!.key);
     expect(sim.await(host, op).type).to.equal('committed');
   }
+}
+
+/** The owners of the partition that have another number of its items. */
+function ownersWithout(sim: Simulation, count: number): string[] {
+  const lacking = sim.members.filter(({ peer }) => {
+    const { placement, slots, items } = peer!.keeper!.parts;
+    const isOwner = (slots.get(placement.slotOf(ROOM))?.cells.size ?? 0) > 0;
+    return isOwner && items.sizeOf(ROOM).count !== count;
+  });
+  return lacking.map(({ id }) => id);
 }
 
 /** What a peer makes of a message that knows of sets, and of no other partitions. */
@@ -197,6 +207,8 @@ describe('partitions (simulated)', function () {
     const sim = grow(4, { seed: 6 });
     const sortKeys = Array.from({ length: PARTITION_ITEMS_MAX - 1 }, (_, i) => `row-${i}`);
     fill(sim, sortKeys);
+    // A commit is confirmed before its decision reaches the other owners, and each counts only the items that it has.
+    untilRight(sim, () => ownersWithout(sim, sortKeys.length));
     const commit = (...items: CommitItem[]): string =>
       sim.await(anyone(sim), { type: 'commit', items, attempt: 0 }).type;
     expect(commit(write('x', '1'), write('y', '1')), 'two too many').to.equal('full');
