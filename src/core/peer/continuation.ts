@@ -72,7 +72,7 @@ export function continuationOf(
   assert(replicas.items.every(isInMemory), 'a continuation is made from records with all values');
   const placement = new Placement(former);
   const found = reachableItems(replicas.items, gathered, placement);
-  const open = [...replicas.parts, ...gathered.pending];
+  const open = withoutUndecidedMerges([...replicas.parts, ...gathered.pending]);
   const ofOwners = latestItems(found, open);
   const { items, floors } = recoveredState(
     { items: ofOwners, floors: gathered.copies, mayBeTorn: mayBeTorn(ofOwners, open) },
@@ -172,6 +172,18 @@ function reachableItems(
   return [...stored.filter(isLater), ...[...copies.values()].flatMap(({ items }) => items)];
 }
 
+/** A merge repeats a write that it has not seen confirmed. If the new network delivered it too, it would be applied twice. */
+function withoutUndecidedMerges(open: readonly Open[]): Open[] {
+  const decided = decidedAmong(open);
+  return open.filter(
+    ({ id, plan }) => decided.has(textOf(id)) || !plan.items.some(({ writer }) => writer),
+  );
+}
+
+function decidedAmong(open: readonly Open[]): Set<string> {
+  return new Set(open.flatMap(({ id, outcome }) => (outcome ? textOf(id) : [])));
+}
+
 /** The new network's founder owns all cells. */
 function ownAll(
   { slotCount, degree }: Placement,
@@ -216,7 +228,7 @@ function withoutUnconfirmed(
   open: readonly Open[],
   { managers }: Gathered,
 ): Item[] {
-  const decided = new Set(open.flatMap(({ id, outcome }) => (outcome ? textOf(id) : [])));
+  const decided = decidedAmong(open);
   const isCutOff = ({ id }: Open): boolean =>
     managers?.has(id.manager) === true && !decided.has(textOf(id));
   const byKey = (list: readonly Item[]) => new Map(list.map(item => [item.key, item]));

@@ -24,7 +24,7 @@ export interface Outcome {
   readonly cells: ReadonlyMap<Cell, readonly string[]>;
   /** All values of all listed conflicts, as text. */
   readonly listed: string;
-  /** Whether the list has a deletion of this cell. */
+  /** Whether the list has a value that lacks this cell, and has lost for that reason. */
   isDeletionListed(cell: Cell): boolean;
 }
 
@@ -32,8 +32,8 @@ export class Ledger {
   readonly #changes: Change[] = [];
   /** The values that people have decided against, as text. */
   #dismissed = '';
-  /** The deletions that people have decided against. */
-  readonly #undeleted = new Set<Change>();
+  /** The values that people have decided for. That overrules a deletion. */
+  readonly #wanted = new Set<string>();
   readonly #sums = new Map<Cell, { least: number; most: number }>();
   readonly #log: (who: string, text: string) => void;
   #count = 0;
@@ -82,16 +82,12 @@ export class Ledger {
   }
 
   /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
-  onChoice(subject: string, chosen: unknown, rejected: unknown): void {
+  onChoice(chosen: unknown, rejected: unknown): void {
     const tokensOf = (value: unknown): string[] =>
       JSON.stringify(value ?? '').match(/<\d+>/g) ?? [];
     this.#dismissed += tokensOf(rejected).filter(token => !tokensOf(chosen).includes(token));
-    for (const change of this.#changes) {
-      const isOfSubject = change.token === null && change.cell.split('.')[0] === subject;
-      const field = change.cell.split('.')[1] ?? '';
-      const names = field === 'title' ? [field, 'name'] : [field];
-      const lacksIt = !names.some(name => Object.hasOwn(Object(rejected) as object, name));
-      if (isOfSubject && (field ? lacksIt : rejected === undefined)) this.#undeleted.add(change);
+    for (const token of tokensOf(chosen)) {
+      if (!tokensOf(rejected).includes(token)) this.#wanted.add(token);
     }
   }
 
@@ -101,25 +97,32 @@ export class Ledger {
    */
   lost(outcome: Outcome, isElsewhere: (change: Change) => boolean): string[] {
     const { cells, listed } = outcome;
-    const firstOf = (token: string | null): string | null => {
+    /** The token, and those that it has replaced one after the other. */
+    const ancestryOf = (token: string | null): string[] => {
       const seen = [...(this.#changes.find(one => one.token === token)?.seen ?? [])].at(-1);
-      return token && seen ? firstOf(seen) : token;
+      return token ? [token, ...ancestryOf(seen ?? null)] : [];
     };
     const isKept = (change: Change): boolean => {
       const { cell, token } = change;
       const held = cells.get(cell) ?? [];
       // A deletion does not concern a value that was created independently of the one that it has deleted.
       const isBack = (): boolean =>
-        held.some(one => [...change.seen].some(seen => firstOf(seen) === firstOf(one)));
+        held
+          .map(ancestryOf)
+          .some(
+            line =>
+              !line.some(one => this.#wanted.has(one)) &&
+              [...change.seen].some(seen => ancestryOf(seen).at(-1) === line.at(-1)),
+          );
       if (token === null ? !isBack() || outcome.isDeletionListed(cell) : held.includes(token)) {
         return true;
       }
       if (token !== null && (listed.includes(token) || this.#dismissed.includes(token)))
         return true;
-      if (this.#undeleted.has(change)) return true;
-      const later = this.#changes.slice(this.#changes.indexOf(change) + 1);
+      // A writer that has seen a token in its last attempt may have begun before the token was written.
+      const later = this.#changes.slice(token ? 0 : this.#changes.indexOf(change) + 1);
       const isOverwritten = later.some(
-        other => other.cell === cell && other.seen.has(token) && isKept(other),
+        other => other !== change && other.cell === cell && other.seen.has(token) && isKept(other),
       );
       return isOverwritten || isElsewhere(change);
     };

@@ -130,7 +130,7 @@ export async function openPage(
       if (own.length === 0) return;
       const { id, key, kept, other } = random.pick(own);
       const isOther = random.next() < 0.7;
-      ledger.onChoice(`${key}`, isOther ? other : kept, isOther ? kept : other);
+      ledger.onChoice(isOther ? other : kept, isOther ? kept : other);
       await ring.resolveConflict(id, isOther ? 'other' : 'kept');
       onChoice(JSON.stringify({ key, kept, other, isOther }));
     },
@@ -239,10 +239,16 @@ export async function openPage(
           faults.push(`the photo of ${card.id} has no pin`);
         }
       }
-      const isDeletionListed = (cell: string): boolean =>
-        conflicts.some(
-          ({ key, other }) => other === undefined && String(key) === cell.split('.')[0],
+      const isDeletionListed = (cell: string): boolean => {
+        const [subject, field = ''] = cell.split('.');
+        const names = field === 'title' ? ['title', 'name'] : [field];
+        return conflicts.some(
+          ({ key, other, fields }) =>
+            String(key) === subject &&
+            (other === undefined || (field !== '' && !names.some(name => name in Object(other)))) &&
+            (fields.length === 0 || fields.some(name => names.includes(name))),
         );
+      };
       const balances = (await accounts.where({}).all()).map(({ id, balance }) => [id, balance]);
       return {
         outcome: {

@@ -63,8 +63,6 @@ export class LineageHost {
   readonly #register: RegisterClient;
   readonly #write: ItemWriter;
   #batchCount = 0;
-  /** The network that has last put items back here key by key. */
-  #lastSender = '';
   /** Whether this network has continued another one for good; null until that has been read. */
   #isRecovered: boolean | null = null;
 
@@ -155,7 +153,6 @@ export class LineageHost {
     const outcomes = items.map((): SettleOutcome => ({ type: 'failed' }));
     if (this.#batchCount >= BATCH_COUNT_MAX) return onDone(outcomes);
     this.#batchCount += 1;
-    if (way !== 'changes') this.#lastSender = nameOf(of);
     let openCount = items.length;
     let bytes = 0;
     const onOutcome = (i: number, outcome: SettleOutcome): void => {
@@ -223,7 +220,7 @@ export class LineageHost {
     notes.unshift({ key: deliveryKey(deliveryName(nameOf(of), own ?? '')), value: encode(true) });
     const end = (): void =>
       this.#overwriteAll(notes, out, onOutcome, () => this.#settleItem(offer, out, onOutcome));
-    if (this.#lastSender === nameOf(of)) return end();
+    if (offer.way !== 'changes' || item.value?.[0] !== WHOLE) return end();
     this.#read(LATEST_KEY, out, latest => {
       this.#read(CLEAN_KEY, out, clean => {
         if (!latest || !clean) return onOutcome({ type: 'failed' });

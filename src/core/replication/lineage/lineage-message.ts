@@ -65,8 +65,8 @@ export const lineageAsk = v.object({
   isUnplaced: v.exactOptional(v.literal(true)),
   /** The asker knows that the receiver's network has continued its own for good. */
   isReplaced: v.exactOptional(v.literal(true)),
-  /** From a continuation: the ordinary network that it continues, and `copiedAtMs` of its terms. */
-  copy: v.exactOptional(v.object({ of: lineage, atMs: quantity })),
+  /** From a continuation: the ordinary network that it continues, `copiedAtMs` of its terms, and its real size. */
+  copy: v.exactOptional(v.object({ of: lineage, atMs: quantity, size: quantity })),
 });
 
 /**

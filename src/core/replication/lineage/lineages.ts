@@ -284,16 +284,16 @@ export class Lineages {
     // A network that ours continues has lost no data if it can decide again, so it stays, however large ours is.
     // The age is checked here, too, because earlier releases decide by the size alone.
     const isYielding = isContinued || !this.#parts.isSettled(of);
-    const size = isYielding ? 1 : browserCount(ring, roster);
+    const size = browserCount(ring, roster);
     const isReplaced = asked && this.#replacement && isSameLineage(asked, this.#replacement);
     const copy = terms && copyOf(terms);
     out.send(peer, {
       type: 'lineage.ask',
       of,
-      size,
+      size: isYielding ? 1 : size,
       ...(!this.own && { isUnplaced: true }),
       ...(isReplaced && { isReplaced }),
-      ...(copy && { copy }),
+      ...(copy && { copy: { ...copy, size } }),
     });
   }
 
@@ -523,13 +523,18 @@ export class Lineages {
     const copy = ring.terms && copyOf(ring.terms);
     const isSibling = copy && ask.copy && isSameLineage(copy.of, ask.copy.of);
     const isStaler = isSibling ? (ask.copy?.atMs ?? 0) > copy.atMs + COPY_LEAD_MS : null;
+    // A continuation is as old as its root. A later founder that took in its data could not pass deletions on to that root.
+    const isOfOlderRoot =
+      ask.copy !== undefined &&
+      compareLineages(ask.copy.of, copy?.of ?? own) < 0 &&
+      !isRecovery(copy?.of ?? own) &&
+      !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
+    const isMuchLarger = isLarger(ask.size, count) && this.#parts.isSettled(ask.of);
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
       hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
       isBlocked: keeper.awaited().share > 0,
-      isOutnumbered:
-        isStaler ??
-        (isLarger(ask.size, count) && this.#parts.isSettled(ask.of) && !hasAlwaysOn(roster)),
+      isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !hasAlwaysOn(roster)),
     });
     if (ruling === 'stays') return this.#answerAsStaying(hearing, out);
     if (ruling === 'yields') return this.#yield(hearing, out);
@@ -728,7 +733,7 @@ export class Lineages {
 }
 
 /** Of a continuation, the ordinary network and the time of its copy. */
-function copyOf({ continues, copiedAtMs }: RingTerms): LineageAsk['copy'] {
+function copyOf({ continues, copiedAtMs }: RingTerms): { of: Lineage; atMs: number } | undefined {
   const root = continues?.at(-1);
   return root && copiedAtMs !== undefined ? { of: lineageOf(root), atMs: copiedAtMs } : undefined;
 }

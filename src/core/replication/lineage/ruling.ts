@@ -9,8 +9,8 @@ export type Situation = {
   /** A slot of this peer lacks its majority. */
   readonly isBlocked: boolean;
   /**
-   * The asker's network is much larger and not new, and ours has no always-on peer. Or both continue one network, and
-   * the asker's copy of it is later: inherited values do not travel, so that copy has to stay.
+   * The asker's network is much larger and not new, or continues an older one, and ours has no always-on peer. Or both
+   * continue one network, and the asker's copy of it is later: inherited values do not travel, so that copy has to stay.
    */
   readonly isOutnumbered: boolean;
 };

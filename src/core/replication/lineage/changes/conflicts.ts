@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { encode } from '../../../kernel/codec.ts';
 import { digestOf } from '../../content/partition-key.ts';
-import { CONFLICTS, conflictsPrefix } from './names.ts';
+import { CONFLICTS, conflictsPrefix, shortDigest } from './names.ts';
 
 /** The prefix of the sort keys that list conflicts. Their values are beside them, under `kept/ID` and `other/ID`. */
 export const LISTED = 'list/';
@@ -28,16 +28,17 @@ export function partitionOfConflict(id: string): string {
 }
 
 /**
- * The entries of a conflict, with its place in the list last. The id depends only on the subject and the losing value,
- * so the same loss is listed once. Only a row has `kept`, because the value of a key can be read.
+ * The entries of a conflict, with its place in the list last. The id depends only on the subject, the losing value and
+ * its `source`, so the same loss is listed once. Only a row has `kept`, because the value of a key can be read.
  */
 export function conflictEntries(
   record: ConflictRecord,
   values: { readonly other: Uint8Array | null; readonly kept?: Uint8Array | null },
+  source = '',
 ): Entry[] {
   const id =
     conflictsPrefix(record.collection ?? '', record.key) +
-    digestOf(values.other ?? new Uint8Array()).slice(0, 16);
+    shortDigest(source + digestOf(values.other ?? new Uint8Array()));
   const partition = partitionOfConflict(id);
   const stored = Object.entries(values).flatMap(([name, value]): Entry[] =>
     value ? [[partition, `${name}/${id}`, value]] : [],

@@ -11,6 +11,7 @@ import { rowTrailOf, shortDigest, tagOfLineage } from './names.ts';
 import { rowEntries, toPut, type Put, type RowRecord } from './records.ts';
 import { SlotData } from './slot-data.ts';
 import {
+  CUT_OFF,
   digestOfState,
   encodeTrail,
   FINAL,
@@ -172,7 +173,8 @@ function unconfirmedSteps({ now, before }: Slot): [string, Step][] {
   return now.items.flatMap(({ key, version, value }): [string, Step][] => {
     const { counter, state } = confirmed.get(key) ?? { counter: 0, state: null };
     if (!entries.has(key) || counter === version.counter) return [];
-    const id = `${shortDigest(`${version.counter} ${version.writer} ${version.incarnation}`, 12)}.cut`;
+    const name = shortDigest(`${version.counter} ${version.writer} ${version.incarnation}`, 12);
+    const id = name + CUT_OFF;
     return [[key, { ...newStep(id, FINAL, state, value), mayBeKnown: true }]];
   });
 }

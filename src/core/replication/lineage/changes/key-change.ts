@@ -12,6 +12,7 @@ import {
   FINAL,
   hasNewNumber,
   isSameState,
+  mayAskHook,
   newStep,
   noteApplied,
   readTrail,
@@ -76,24 +77,23 @@ export function mergeKey(
   } else if (!due[0]) return null;
   else if (isContinuation) closeOwnStep(trail, tag, value);
   const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
-  const losers: Bytes[] = [];
+  const losers: { readonly value: Bytes; readonly source: string }[] = [];
   let conflict: Conflict | null = null;
   for (const one of due) {
     const before: State = value;
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
     const outcome = isOneSided
       ? { kept: one.after }
-      : combine(key, one, before, receiver.onConflict);
+      : combine(key, one, before, mayAskHook(one) ? receiver.onConflict : null);
     // A value that was changed from the last loser has seen it.
-    if (outcome.loser && losers.length > 0 && isSameState(losers.at(-1) ?? null, one.before)) {
-      losers.pop();
-    }
-    if (outcome.loser) losers.push(outcome.loser.value);
+    const last = losers.at(-1);
+    if (outcome.loser && last && isSameState(last.value, one.before)) losers.pop();
+    if (outcome.loser) losers.push({ ...outcome.loser, source: one.steps.at(-1)?.id ?? '' });
     conflict = outcome.conflict ?? conflict;
     value = outcome.kept;
     noteApplied(trail, one, { before, after: value, isContinuation });
   }
-  const listed = losers.flatMap(loser => listingOf(key, loser));
+  const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source));
   return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };
 }
 
@@ -128,9 +128,12 @@ function combine(
   };
 }
 
-/** The items that list a losing value. Services settle their own bookkeeping, so of their keys only an object's state has any. */
-export function listingOf(key: string, other: Bytes): Put[] {
+/**
+ * The items that list a losing value. Services settle their own bookkeeping, so of their keys only an object's state has
+ * any. `source` names the change: a chosen value can lose again, in the merge that also deletes its first listing.
+ */
+export function listingOf(key: string, other: Bytes, source: string): Put[] {
   const kind = headOfState(key) === null ? 'key' : 'object';
   if (kind === 'key' && isServiceKey(key)) return [];
-  return conflictEntries({ kind, key }, { other }).map(toPut);
+  return conflictEntries({ kind, key }, { other }, source).map(toPut);
 }

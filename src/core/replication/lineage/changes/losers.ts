@@ -15,7 +15,7 @@ export function boundsKeyOf(key: string): string {
 export function loserItems(from: Lineage, loser: Put, bounds: unknown): Put[] {
   const { key, value: after } = loser;
   const kind = kindOf(key, addLabels(new Map(), [loser, { key: boundsKeyOf(key), value: bounds }]));
-  if (kind.type !== 'row') return kind.type === 'plain' ? listingOf(key, after) : [];
+  if (kind.type !== 'row') return kind.type === 'plain' ? listingOf(key, after, nameOf(from)) : [];
   return wholeRow(kind.collection, kind.row, { from: nameOf(from), before: UNKNOWN, after }).map(
     toPut,
   );

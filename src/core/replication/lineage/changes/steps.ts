@@ -20,6 +20,9 @@ const START = '.';
 /** The stamp of a change that its author cannot extend any more. */
 export const FINAL = Number.MAX_SAFE_INTEGER;
 
+/** How the id of a write ends that was cut off before its commit. */
+export const CUT_OFF = '.cut';
+
 /** A longer trail keeps only the digests of its oldest values. */
 const TRAIL_BYTES_MAX = 256 * 1024;
 
@@ -176,6 +179,11 @@ export type Due = {
   readonly mayBeKnown: boolean;
   readonly steps: readonly Step[];
 };
+
+/** The receiver may have committed a write that was cut off, and changed the value since. A hook that adds would count it twice. */
+export function mayAskHook({ steps }: Due): boolean {
+  return !steps.every(({ id }) => id.endsWith(CUT_OFF));
+}
 
 /** The changes among these steps that a lineage lacks, in order. `self` is its tag. */
 export function dueChanges(given: readonly Step[], trail: Trail, self: string): Due[] {

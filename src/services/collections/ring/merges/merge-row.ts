@@ -4,6 +4,7 @@ import {
   encodeValue,
   hasNewNumber,
   isSameState,
+  mayAskHook,
   type Due,
 } from '../../../../kit/changes.ts';
 import { outdatedPage } from '../../model/errors.ts';
@@ -58,7 +59,7 @@ export async function mergeRow(
     withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
   const { row, fields, sums } = byField(context.key, { mine, theirs, base });
   const doubts = mayBeKnown ? [] : sums;
-  if (fields.length + doubts.length > 0) {
+  if (fields.length + doubts.length > 0 && mayAskHook(due)) {
     const decided = await askHook(context, 'onMerge', { mine, theirs, base });
     if (decided) return { row: unite(decided), isCombined: true };
   }
