@@ -32,6 +32,7 @@ import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
 /** The methods of a `Tabring` that read and write its data. */
 export abstract class RingData extends EventTarget {
   readonly #parts: RingParts;
+  #conflicts: ConflictList | undefined;
   readonly #scope = new Scope(this);
 
   protected constructor(parts: RingParts) {
@@ -290,14 +291,15 @@ export abstract class RingData extends EventTarget {
 
   /**
    * Removes a conflict from the list, for all tabs, and returns whether it was listed. With `'other'`, the value that
-   * lost replaces the one that stayed; a row changes as soon as a tab has its collection open. Rejects as `put` does.
+   * lost replaces the one that stayed; a row changes as soon as a tab has its collection open. It never replaces a later
+   * write: a key's conflict then stays and the result is false, and a row is listed again. Rejects as `put` does.
    */
   async resolveConflict(
     id: string,
     use: 'kept' | 'other' = 'kept',
     options: CallOptions = {},
   ): Promise<boolean> {
-    if (typeof id !== 'string' || !/^[\da-f]{36}$/.test(id)) {
+    if (typeof id !== 'string' || !/^[\da-f]{36,48}$/.test(id)) {
       throw invalid(`id must be the id of a conflict, got ${describe(id)}`);
     }
     if (use !== 'kept' && use !== 'other') {
@@ -310,6 +312,6 @@ export abstract class RingData extends EventTarget {
   async #conflictList(): Promise<ConflictList> {
     const { environment, calls } = this.#parts;
     const code = await environment.external(import('./conflicts/conflict-list.ts'));
-    return new code.ConflictList(calls, name => this.partition(name));
+    return (this.#conflicts ??= new code.ConflictList(calls, name => this.partition(name)));
   }
 }

@@ -90,10 +90,12 @@ export class RingParts implements ClockSource {
         this.#pipes ? this.#pipes.onFrame(link, frame) : refusePipe(link, frame),
       onReady: () => {
         this.services.onReady();
-        this.observations.onReady();
         const terms = supervisor.session?.driver?.peer.ring.state.terms;
         const { isKnown } = this.lineage;
         const change = terms && this.lineage.onReady(terms);
+        // Even a continuation counts anew, because its copy may lack the versions that were observed last.
+        if (change) this.observations.onOtherNetwork();
+        this.observations.onReady();
         if (change && this.isOfflineEnabled) this.enableOffline();
         if (change && isKnown) dispatch(change);
         // A restore was found during `join`, and listeners are added after that has resolved.

@@ -1,4 +1,5 @@
 export { decodeValue, encodeValue } from '../api/arguments.ts';
+export { VALUE_BYTES_MAX } from '../core/kernel/schema.ts';
 export {
   DELIVERIES,
   rowTrailOf,

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { assert } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
-import { partitionOf } from '../../core/replication/content/partition-key.ts';
+import { digestOf, partitionOf } from '../../core/replication/content/partition-key.ts';
 import { knownNameOf, storedKey, toSortKey } from '../../core/replication/content/sort-key.ts';
 import {
   conflictRecord,
@@ -28,12 +28,17 @@ const ATTEMPT_COUNT_MAX = 8;
 
 const RETRY_MS = 3_000;
 
+/** The length of a conflict's stored id. For a key, the id that callers see goes on with a digest of its present value. */
+const ID_LENGTH = 36;
+
 type Read = { readonly key: string; readonly value: Uint8Array | null; readonly base: number };
 
 /** The conflicts that merges have stored in the ring. See `Tabring.conflicts`. */
 export class ConflictList {
   readonly #calls: Calls;
   readonly #partition: (name: string) => Partition;
+  /** Each makes one observer read the list again. */
+  readonly #refreshers = new Set<() => Promise<void>>();
 
   constructor(calls: Calls, partition: (name: string) => Partition) {
     this.#calls = calls;
@@ -88,6 +93,8 @@ export class ConflictList {
       }
       isReading = false;
     };
+    this.#refreshers.add(read);
+    signal.addEventListener('abort', () => this.#refreshers.delete(read));
     const onNote = (changes: readonly unknown[]): void => {
       if (changes.length === 0 && !isWatching) return tell([]);
       for (const name of isWatching ? [] : CONFLICTS) {
@@ -98,8 +105,9 @@ export class ConflictList {
     this.#partition('tabring/reunions').observe({ prefix: 'merged' }, onNote, { signal });
   }
 
-  /** Returns false if the conflict is not listed. */
-  async resolve(id: string, use: 'kept' | 'other', options: CallOptions): Promise<boolean> {
+  /** Returns false if the conflict is not listed, or if the other value would replace one that the caller has not seen. */
+  async resolve(shownId: string, use: 'kept' | 'other', options: CallOptions): Promise<boolean> {
+    const id = shownId.slice(0, ID_LENGTH);
     for (let attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
       const reads = new Map<string, Promise<Read>>();
       const read = (key: string): Promise<Read> =>
@@ -107,6 +115,14 @@ export class ConflictList {
       const [listed, kept, other] = await Promise.all(keysOf(id).map(read));
       const record = parseRecord(listed?.value && decodeValue(listed.value));
       if (!record || !kept || !other) return false;
+      if (
+        use === 'other' &&
+        record.kind === 'key' &&
+        shownId !== idOfKey(id, await read(record.key))
+      ) {
+        for (const refresh of this.#refreshers) void refresh();
+        return false;
+      }
       const twin = record.twin && storedKey(...record.twin);
       const puts: Put[] = [...keysOf(id), ...(twin ? [twin] : [])].map(key => ({
         key,
@@ -190,7 +206,8 @@ export class ConflictList {
     const [kept, other] = found.map(({ value: bytes }) => (bytes ? shown(kind, bytes) : undefined));
     const subject =
       collection === undefined ? subjectOf(record) : { collection, key: record.id ?? key };
-    return [{ id, kind, ...subject, fields, kept, other }];
+    const shownId = kind === 'key' ? idOfKey(id, found[0]) : id;
+    return [{ id: shownId, kind, ...subject, fields, kept, other }];
   }
 
   async #read(key: string, options: CallOptions): Promise<Read> {
@@ -198,6 +215,10 @@ export class ConflictList {
     assert(result.type === 'value', 'a read is answered with a value');
     return { key, value: result.value, base: result.base };
   }
+}
+
+function idOfKey(id: string, present: Read | undefined): string {
+  return id + digestOf(present?.value ?? new Uint8Array()).slice(0, 12);
 }
 
 function keysOf(id: string): string[] {

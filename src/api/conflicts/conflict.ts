@@ -2,7 +2,7 @@ import type { Value } from '../../core/kernel/value.ts';
 
 /** A key, row or object that two lineages have both changed, and of which the merge could keep only one value. */
 export interface Conflict {
-  /** For `Tabring.resolveConflict`. */
+  /** For `Tabring.resolveConflict`. That of a key changes with its value. */
   readonly id: string;
   readonly kind: 'key' | 'row' | 'object';
   /** The key, the sort key in `partition`, the key of a row of `collection`, or the type and name of an object. */

@@ -42,20 +42,18 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
 }
 
 function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult {
-  const { id, key, collection, partition, fields } = conflict;
+  const { id, key, collection, partition } = conflict;
   const place = collection ?? partition;
   const renderSide = (use: Choice, title: string, action: string): TemplateResult =>
     html`<div class="version">
       <small>${title}</small>
-      <div id="${use}-${id}" part="conflict-value">
-        ${renderValue(conflict[use], conflict.kind, fields)}
-      </div>
+      <div id="${use}-${id}" part="conflict-value">${renderValue(conflict, use)}</div>
       <button
         type="button"
         part=${use === 'kept' ? 'keep' : 'use-other'}
         aria-describedby="name-${id} ${use}-${id}"
         aria-disabled=${view.resolving.has(id)}
-        @click=${() => view.onResolve(id, use)}
+        @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve(id, use)}
       >
         ${action}
       </button>
@@ -72,26 +70,41 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
   </li>`;
 }
 
-function renderValue(
-  value: Value | undefined,
-  kind: Conflict['kind'],
-  fields: readonly string[],
-): TemplateResult {
+/** The next conflict moves under the pointer, so the second half of a double click would resolve it unread. */
+function isFirstClick({ detail }: MouseEvent): boolean {
+  return detail <= 1;
+}
+
+function renderValue(conflict: Conflict, use: Choice): TemplateResult {
+  const { kind, fields } = conflict;
+  const [value, rival] = [conflict[use], conflict[use === 'kept' ? 'other' : 'kept']];
   if (value === undefined) return html`<p><em>Deleted</em></p>`;
-  if (kind !== 'row') return html`<p><bdi>${formatValue(value)}</bdi></p>`;
-  const row = new Map(Object.entries(Object(value) as Record<string, Value>));
-  const differing = fields.map(field => {
+  if (kind !== 'row') return html`<p>${renderDifference(value, rival)}</p>`;
+  const [row, rivalRow] = [fieldsOf(value), fieldsOf(rival)];
+  const isDifferent = (field: string): boolean =>
+    JSON.stringify(row.get(field)) !== JSON.stringify(rivalRow.get(field));
+  // A row that conflicts as a whole names no fields.
+  const names = fields.length > 0 || !rival ? fields : [...row.keys()].filter(isDifferent);
+  const differing = names.map(field => {
     const found = row.get(field);
     const text =
-      found === undefined ? html`<em>Not set</em>` : html`<bdi>${formatValue(found)}</bdi>`;
+      found === undefined ? html`<em>Not set</em>` : renderDifference(found, rivalRow.get(field));
     return html`<p>
       <strong><bdi>${formatValue(field)}</bdi>: ${text}</strong>
     </p>`;
   });
   // A row may have many fields. Those that need no decision share one line, which is shortened as a whole.
   const rest = [...row]
-    .filter(([field]) => !fields.includes(field))
+    .filter(([field]) => !names.includes(field))
     .map(([field, found]) => `${field}: ${formatValue(found)}`);
   return html`${differing}
     <p><bdi>${formatValue(rest.join(', '))}</bdi></p>`;
+}
+
+function fieldsOf(row: Value | undefined): Map<string, Value> {
+  return new Map(Object.entries(Object(row) as Record<string, Value>));
+}
+
+function renderDifference(value: Value, rival: Value | undefined): TemplateResult {
+  return value === '' ? html`<em>Empty</em>` : html`<bdi>${formatValue(value, rival)}</bdi>`;
 }

@@ -25,8 +25,8 @@ export type LineageEvent =
       readonly endNotice?: LineageMet;
     }
   /**
-   * This peer's network is blocked, so it cannot merge into the one that has continued it for good. The tab has to
-   * continue, too. Repeated until it does.
+   * This peer's network is blocked, so it cannot merge. Either it is a continuation, or the other one has continued it
+   * for good. The tab has to continue, too. Repeated until it does.
    */
   | { readonly type: 'lineage.replaced' }
   /** An always-on peer has lost writes that this peer may have. With `isSetAside`, `lineage.over` follows. */

@@ -23,7 +23,7 @@ import type {
   LineageSettle,
   SettleOutcome,
 } from './lineage-message.ts';
-import { lineageOf, replacedKey } from './lineage-tag.ts';
+import { hasBases, lineageOf, replacedKey } from './lineage-tag.ts';
 import type { Gate } from './put-back.ts';
 import { isRecovery } from './recovery.ts';
 import type { ReplicaEvent } from '../replica-contract.ts';
@@ -277,7 +277,7 @@ export class Lineages {
 
   #sendAsk(peer: PeerId, of: Lineage, out: Out): void {
     const { ring, roster } = this.#parts;
-    const { terms } = ring;
+    const terms = ring.terms ?? ring.former;
     const asked = this.#foreign.get(peer)?.lineage;
     const isContinued =
       asked && terms?.continues?.some(one => isSameLineage(lineageOf(one), asked));
@@ -379,7 +379,9 @@ export class Lineages {
     // A network with an heir takes in no other one, so it must not wait for it for ever.
     if (out.now - this.#heirMs >= HEIR_MS) this.#heir = null;
     const isReplaced = this.#replacement && isSameLineage(this.#replacement, heir.lineage);
-    if (isReplaced && keeper?.awaited().share) this.#onReplaced(own, isReady, out);
+    // A blocked continuation cannot merge. Its tab has chosen not to wait, so it delivers the changes through another one.
+    const isStranded = isReady && hasBases(own);
+    if ((isReplaced || isStranded) && keeper?.awaited().share) this.#onReplaced(own, isReady, out);
     if (this.#isOver) return;
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
@@ -387,7 +389,7 @@ export class Lineages {
     if (isReady) dissolver?.advance(this.#gate(contact, [own, heir.lineage], out), out);
   }
 
-  /** Our network is blocked, and another one has replaced it. New peers go there, and so does this tab if it can. */
+  /** Our network is blocked, and another one takes its place. New peers go there, and so does this tab if it can. */
   #onReplaced(own: Lineage, isReachable: boolean, out: Out): void {
     if (out.now < this.#nextNoticeMs) return;
     this.#nextNoticeMs = out.now + ASK_MS;

@@ -1,3 +1,4 @@
+import type { PeerId } from '../../kernel/machine.ts';
 import type { ObservedAfter } from './observe-contract.ts';
 import type { Hole, ObserveVersion } from './observe-message.ts';
 import { compareVersions, type Version } from '../content/version.ts';
@@ -12,6 +13,9 @@ type Found = {
 type Told = Pick<ObserveVersion, 'value' | 'floor'> & { readonly version: Version };
 
 type Emit = (version: Version, value: Uint8Array | null, isGap: boolean) => void;
+
+/** The deletion of a key that was observed in another network, and is absent here. Any write here is later. */
+export const NO_VERSION: Version = { counter: 0, writer: '-' as PeerId, incarnation: 0 };
 
 /** With more versions waiting behind a hole, the search for missing ones is given up. */
 const WAITING_COUNT_MAX = 64;
@@ -96,6 +100,7 @@ export class ObservedKey {
     const next = version?.counter ?? base + 1;
     const isOther = hasValue && last === null;
     this.#isGapDue = isOther || next > this.counter + 1;
+    if (isOther && !version) this.#tell({ version: NO_VERSION, value: null }, true);
   }
 
   /** The key is not there, and deletions up to this counter are forgotten. */

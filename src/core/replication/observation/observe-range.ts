@@ -1,4 +1,3 @@
-import type { PeerId } from '../../kernel/machine.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import { digestOfItems } from '../content/partition-index.ts';
 import type { ElementRange } from '../content/partition-key.ts';
@@ -11,6 +10,7 @@ import type {
   ObservedRows,
   ObserveResult,
 } from './observe-contract.ts';
+import { NO_VERSION } from './observe-key.ts';
 import type { ObserveCommit } from './observe-message.ts';
 
 type Rows = Extract<RangeResult, { type: 'rows' }>;
@@ -31,9 +31,6 @@ const GONE_COUNT_MAX = 1_000;
 
 /** Commits that may wait for the range to be read; with more of them it is read again. */
 const WAITING_COUNT_MAX = 4_096;
-
-/** The version of a row that was observed in another network, and is gone. */
-const NO_VERSION: Version = { counter: 0, writer: '-' as PeerId, incarnation: 0 };
 
 /**
  * One observed range of a partition: the state that its observer knows of each row.
@@ -184,8 +181,8 @@ export class ObservedRange {
       // A row that was reported during the read may be newer than the reading.
       if (!after.hasValue || found.has(key) || before.get(key) !== after) continue;
       // The lowest version that the deletion can have had.
-      const last = after.version ?? NO_VERSION;
-      const deletion = { ...last, counter: last.counter + 1 };
+      const last = after.version;
+      const deletion = last ? { ...last, counter: last.counter + 1 } : NO_VERSION;
       items.push({ key, version: deletion, value: null, isGap: true });
     }
     return items;

@@ -1,4 +1,3 @@
-import { decode } from '../../../kernel/codec.ts';
 import { isElement, toldKey } from '../../content/sort-key.ts';
 import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { FoundItem } from '../lineage-message.ts';
@@ -11,12 +10,14 @@ import {
   encodeTrail,
   FINAL,
   hasNewNumber,
+  isDoubtful,
   isSameState,
-  mayAskHook,
   newStep,
   noteApplied,
   readTrail,
+  rewritesDeleted,
   UNKNOWN,
+  valueOfState,
   type Due,
   type State,
   type Step,
@@ -82,9 +83,12 @@ export function mergeKey(
   for (const one of due) {
     const before: State = value;
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
-    const outcome = isOneSided
-      ? { kept: one.after }
-      : combine(key, one, before, mayAskHook(one) ? receiver.onConflict : null);
+    const outcome: Outcome =
+      typeof before !== 'string' && isDoubtful(one, before) && !isElement(key)
+        ? { kept: before, loser: { value: one.after } }
+        : isOneSided
+          ? { kept: one.after }
+          : combine(key, one, before, receiver.onConflict);
     // A value that was changed from the last loser has seen it.
     const last = losers.at(-1);
     if (outcome.loser && last && isSameState(last.value, one.before)) losers.pop();
@@ -109,10 +113,10 @@ function combine(
   const { before, after: mine, mayBeKnown } = due;
   const [isBlind, isEqual] = [before === UNKNOWN, isSameState(mine, theirs)];
   // Both sides may have added the same amount to a number.
-  const valueOf = (known: State): unknown =>
-    known instanceof Uint8Array ? decode(known)?.value : undefined;
-  const isSum = isEqual && !isBlind && !mayBeKnown && hasNewNumber(valueOf(before), valueOf(mine));
-  if (isSameState(before, mine) || (isEqual && !isSum)) return { kept: theirs };
+  const isSum =
+    isEqual && !isBlind && !mayBeKnown && hasNewNumber(valueOfState(before), valueOfState(mine));
+  const isUnchanged = isSameState(before, mine) && !rewritesDeleted(due, theirs);
+  if (isUnchanged || (isEqual && !isSum)) return { kept: theirs };
   // Merging two sets loses no element: one that was only removed there reappears.
   if (isElement(key) || (isBlind && !theirs)) return { kept: mine ?? (isBlind ? null : theirs) };
   const fallback = isBlind ? mine : theirs;

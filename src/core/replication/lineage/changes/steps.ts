@@ -46,6 +46,8 @@ const step = v.object({
   own: state,
   /** The receiver may have this change without a receipt, so an equal value there is no second change. */
   mayBeKnown: v.optional(v.boolean(), false),
+  /** The author has stored the former value again, perhaps after deleting it. That conflicts only with a deletion. */
+  isRewrite: v.optional(v.boolean(), false),
 });
 
 export type Step = v.InferOutput<typeof step>;
@@ -65,7 +67,7 @@ export type Trail = {
   readonly subject: readonly string[];
 };
 
-const index = v.number();
+const [index, flag] = [v.number(), v.boolean()];
 
 /** Steps and receipts name their values by their places in `states`, so that each is stored once. */
 const storedTrail = v.object({
@@ -75,7 +77,7 @@ const storedTrail = v.object({
   states: v.array(state),
   finals: v.array(v.string()),
   receipts: v.array(v.tuple([v.string(), v.number(), index])),
-  steps: v.array(v.tuple([v.string(), v.number(), v.number(), index, index, index, v.boolean()])),
+  steps: v.array(v.tuple([v.string(), v.number(), v.number(), index, index, index, flag, flag])),
 });
 
 export function digestOfState(known: State): string | null {
@@ -111,8 +113,9 @@ export function readTrail(bytes: Uint8Array | null | undefined, subject: readonl
       ...finals.map((id): [string, Receipt] => [id, { stamp: FINAL, own: null }]),
       ...receipts.map(([id, stamp, own]): [string, Receipt] => [id, { stamp, own: at(own) }]),
     ]),
-    steps: steps.map(([id, from, stamp, before, after, own, mayBeKnown]) => {
-      return { id, from, stamp, before: at(before), after: at(after), own: at(own), mayBeKnown };
+    steps: steps.map(([id, from, stamp, before, after, own, mayBeKnown, isRewrite]) => {
+      const values = { before: at(before), after: at(after), own: at(own) };
+      return { id, from, stamp, ...values, mayBeKnown, isRewrite };
     }),
   };
 }
@@ -135,8 +138,8 @@ export function encodeTrail({ subject, author, count, ...trail }: Trail): Uint8A
   const kept = trail.steps.slice(-STEP_COUNT_MAX);
   // The oldest step that is kept takes over the effects of those before it.
   if (kept[0] && trail.steps[0]) kept[0] = { ...kept[0], before: trail.steps[0].before };
-  const steps = kept.map(({ id, from, stamp, before, after, own, mayBeKnown }) => {
-    return [id, from, stamp, placeOf(before), placeOf(after), placeOf(own), mayBeKnown];
+  const steps = kept.map(({ id, from, stamp, before, after, own, mayBeKnown, isRewrite }) => {
+    return [id, from, stamp, placeOf(before), placeOf(after), placeOf(own), mayBeKnown, isRewrite];
   });
   let leftBytes = TRAIL_BYTES_MAX;
   const fitted = states.toReversed().map(known => {
@@ -149,11 +152,17 @@ export function encodeTrail({ subject, author, count, ...trail }: Trail): Uint8A
 
 /** A change that has just been found by comparing two values. */
 export function newStep(id: string, stamp: number, before: State, after: State): Step {
-  return { id, from: 0, stamp, before, after, own: after, mayBeKnown: false };
+  return { id, from: 0, stamp, before, after, own: after, mayBeKnown: false, isRewrite: false };
 }
 
 /** What a lineage has written to a key or a row since it began. */
-export type Written = { readonly start: State; readonly current: State; readonly stamp: number };
+export type Written = {
+  readonly start: State;
+  readonly current: State;
+  readonly stamp: number;
+  /** The row has moved to another run, which writes it without a change. */
+  readonly hasMoved?: boolean;
+};
 
 /** The steps of the author's trail, followed by its writes since the last of them. `written`: null if it has none. */
 export function withOwnStep(trail: Trail, author: string, written: Written | null): Step[] {
@@ -162,7 +171,8 @@ export function withOwnStep(trail: Trail, author: string, written: Written | nul
   const steps = trail.steps.map(one => (one.before === START ? { ...one, before: start } : one));
   const last = trail.author === author ? steps.at(-1) : undefined;
   const id = `${author}.${last ? trail.count : 0}`;
-  return [...steps, newStep(id, stamp, last ? last.after : start, current)];
+  const isRewrite = !last && !written.hasMoved && current !== null && isSameState(start, current);
+  return [...steps, { ...newStep(id, stamp, last ? last.after : start, current), isRewrite }];
 }
 
 /** Notes steps whose effects the value already has. */
@@ -180,9 +190,23 @@ export type Due = {
   readonly steps: readonly Step[];
 };
 
-/** The receiver may have committed a write that was cut off, and changed the value since. A hook that adds would count it twice. */
-export function mayAskHook({ steps }: Due): boolean {
-  return !steps.every(({ id }) => id.endsWith(CUT_OFF));
+/** Whether the change stores a value again that the receiver has deleted. */
+export function rewritesDeleted({ steps, after }: Due, theirs: State): boolean {
+  return theirs === null && after !== null && steps.some(({ isRewrite }) => isRewrite);
+}
+
+/**
+ * Whether the change is a write that was cut off, and that the receiver may have committed and overwritten since. It is
+ * listed, because applying it or giving it to a hook could add an amount twice.
+ */
+export function isDoubtful({ steps, before, after }: Due, theirs: State): boolean {
+  if (!steps.every(({ id }) => id.endsWith(CUT_OFF)) || isSameState(after, theirs)) return false;
+  const isSum = before !== null && hasNewNumber(valueOfState(before), valueOfState(after));
+  return isSum || !isSameState(before, theirs);
+}
+
+export function valueOfState(known: State): unknown {
+  return known instanceof Uint8Array ? decode(known)?.value : undefined;
 }
 
 /** The changes among these steps that a lineage lacks, in order. `self` is its tag. */
@@ -199,7 +223,8 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     // The receiver has another part of this change than the sender had, so the author's values say what is new.
     const isRebased = isLacking && receipt !== undefined && receipt.stamp !== one.from;
     if (isLacking) open ??= { before: isRebased ? receipt.own : one.before, steps: [] };
-    if (isLacking) open?.steps.push(one);
+    // A receiver with a part of the change has had the rewritten value.
+    if (isLacking) open?.steps.push(receipt ? { ...one, isRewrite: false } : one);
     const after = isRebased && open?.steps.length === 1 ? one.own : one.after;
     // Without its value, a step is applied together with the next one.
     if (!open || typeof after === 'string') continue;

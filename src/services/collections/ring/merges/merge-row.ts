@@ -3,8 +3,10 @@ import {
   decodeValue,
   encodeValue,
   hasNewNumber,
+  isDoubtful,
   isSameState,
-  mayAskHook,
+  rewritesDeleted,
+  VALUE_BYTES_MAX,
   type Due,
 } from '../../../../kit/changes.ts';
 import { outdatedPage } from '../../model/errors.ts';
@@ -13,6 +15,7 @@ import { visible } from '../../model/schema/row-validator.ts';
 import { creationsOf, withCreations } from '../../model/values/creation.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { askHook } from './ask-hook.ts';
 
@@ -43,6 +46,9 @@ export async function mergeRow(
   mayCombine: boolean,
 ): Promise<MergedRow> {
   const { before, after, mayBeKnown } = due;
+  if (rewritesDeleted(due, toState(stored)) || isDoubtful(due, toState(stored))) {
+    return { row: stored, loss: { other: toRow(after), fields: [] } };
+  }
   if (isSameState(before, after)) return { row: stored };
   if (isSameState(before, toState(stored))) return { row: toRow(after) };
   const hasBase = typeof before !== 'string';
@@ -59,9 +65,10 @@ export async function mergeRow(
     withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
   const { row, fields, sums } = byField(context.key, { mine, theirs, base });
   const doubts = mayBeKnown ? [] : sums;
-  if (fields.length + doubts.length > 0 && mayAskHook(due)) {
+  if (fields.length + doubts.length > 0) {
     const decided = await askHook(context, 'onMerge', { mine, theirs, base });
-    if (decided) return { row: unite(decided), isCombined: true };
+    const fits = decided && sizeOf(unite(decided)) <= VALUE_BYTES_MAX;
+    if (fits) return { row: unite(decided), isCombined: true };
   }
   // Two equal new rows are most likely the same sample data.
   const lost = [...fields, ...(before === null ? [] : doubts)];
@@ -70,6 +77,7 @@ export async function mergeRow(
     ...Object.entries(row).filter(([name]) => !lost.includes(name)),
     ...Object.entries(mine).filter(([name]) => lost.includes(name)),
   ]);
+  if ([row, other].some(one => sizeOf(unite(one)) > VALUE_BYTES_MAX)) return whole;
   const loss = lost.length > 0 && { loss: { other: unite(other), fields: lost } };
   return { row: unite(row), isCombined: !isSameRow(row, theirs), ...loss };
 }

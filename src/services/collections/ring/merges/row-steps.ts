@@ -145,8 +145,9 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     const [author = '', stamp] = [(own[0] ?? trail)?.author, sumOf(own)];
     const stored = readTrail(trail?.after instanceof Uint8Array ? trail.after : null, []);
     const cutOff = ofKind(records, 'unconfirmed');
+    const change = first && { start: first[0], current: first[1], stamp, hasMoved: own.length > 1 };
     return [
-      ...withOwnStep(stored, author, first ? { start: first[0], current: first[1], stamp } : null),
+      ...withOwnStep(stored, author, change ?? null),
       ...others.map(([before, after], at) => newStep(`${author}.+${at}`, stamp, before, after)),
       ...netChanges(cutOff).map(([before, after]) => ({
         ...newStep(cutOff[0]?.author ?? '', FINAL, before, after),
