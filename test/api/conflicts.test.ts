@@ -156,6 +156,63 @@ describe('the conflicts of a merge', () => {
       },
     }));
 
+  it('are not resolved over a later write of a key', () =>
+    apart({
+      before: ({ ring }) => ring.put('key', 'old'),
+      ann: ({ ring }) => ring.put('key', 'Ann'),
+      bob: ({ ring }) => ring.put('key', 'Bob'),
+      async after({ ring }, bob, world) {
+        let told: readonly Conflict[] = [];
+        bob.ring.observeConflicts(conflicts => (told = conflicts));
+        await world.until(() => told.length === 1);
+        await ring.put('key', 'later');
+        expect(await bob.ring.resolveConflict(told[0]!.id, 'other')).to.equal(false);
+        expect(await ring.get('key')).to.equal('later');
+        await world.until(() => told[0]?.kept === 'later');
+        expect(await bob.ring.resolveConflict(told[0]!.id, 'other')).to.equal(true);
+        expect(await ring.get('key')).to.equal('Bob');
+      },
+    }));
+
+  it('have what one side has deleted and stored again, if the other has deleted it', () => {
+    const store = ({ ring, cards }: Page) =>
+      Promise.all([ring.put('key', 'milk'), cards.put(card('a')), ring.set('list').add('milk')]);
+    const remove = ({ ring, cards }: Page) =>
+      Promise.all([ring.delete('key'), cards.delete('a'), ring.set('list').remove('milk')]);
+    return apart({
+      before: store,
+      ann: remove,
+      bob: page => remove(page).then(() => store(page)),
+      async after({ ring, cards }) {
+        await cards.ready();
+        expect(shown(await ring.conflicts())).to.deep.equal({
+          key: [undefined, 'milk'],
+          a: [undefined, card('a')],
+        });
+        expect(await ring.set('list').has('milk')).to.equal(true);
+      },
+    });
+  });
+
+  it('have a row whose combined fields would be too large', () => {
+    const text = 'x'.repeat(600_000);
+    const notesOf = ({ ring }: Page) => collection(ring, 'notes');
+    return apart({
+      before: page => notesOf(page).put({ id: 'a' }),
+      ann: page => notesOf(page).update('a', { ann: text }),
+      bob: page => notesOf(page).update('a', { bob: text }),
+      async after(page) {
+        await notesOf(page).ready();
+        expect(shown(await page.ring.conflicts())).to.deep.equal({
+          a: [
+            { id: 'a', ann: text },
+            { id: 'a', bob: text },
+          ],
+        });
+      },
+    });
+  });
+
   it('keep values and rows of nearly 1 MiB', () => {
     const large = (letter: string): string => letter.repeat(1_000_000);
     const write =

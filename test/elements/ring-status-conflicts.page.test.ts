@@ -54,6 +54,20 @@ describe('the conflicts in <ring-status>', () => {
     expect(page.box.scrollWidth).to.equal(360);
   });
 
+  it('shows where two long values differ', async () => {
+    const start = 'x'.repeat(1_000);
+    await open([conflict('a', { kept: `${start}red`, other: `${start}blue` })]);
+    expect(values()[0]).to.match(/^…x+red \(1003 characters\)$/);
+    expect(values()[1]).to.match(/^…x+blue /);
+  });
+
+  it('resolves nothing with the second click of a double click', async () => {
+    await open([conflict('a')]);
+    one(element, '[part=use-other]').dispatchEvent(new MouseEvent('click', { detail: 2 }));
+    await frames();
+    expect(choices()).to.deep.equal([]);
+  });
+
   it('begins a row with the fields that differ', async () => {
     const kept = { title: 'Paint', list: 'Doing', due: 'May' };
     const other = { title: 'Paint', list: 'Done' };

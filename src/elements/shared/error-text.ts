@@ -81,7 +81,7 @@ const TEXTS: Readonly<Record<TabringErrorCode, ErrorText>> = {
   'store-retired': {
     title: 'Some changes may be missing',
     advice:
-      'An older version of this page has combined your work with that of others. This browser keeps a copy of what it had.',
+      'Your work was combined with that of others, and that may have dropped a change. This browser keeps a copy of what it had.',
   },
   'rolled-back': {
     title: 'The server has lost recent changes',

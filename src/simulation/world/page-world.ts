@@ -10,8 +10,6 @@ import type { SimulatedStore } from './simulated-store.ts';
 export interface SessionWorld extends PageClockWorld {
   /** Starts a run of the peer, which then looks for members. Without an owner the simulation supervises it. */
   start(host: SimulatedPeer, owner: RunOwner | null): PeerRun;
-  /** Whether any peer has a place on a ring. */
-  hasMembers(): boolean;
   /** Ends the peer's run after a goodbye. Its page continues. */
   stop(host: SimulatedPeer): void;
   /** The peer that holds the cells of the run's browser. */

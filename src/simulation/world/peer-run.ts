@@ -66,6 +66,8 @@ export type RunOwner = {
   /** There is no member, and the peer waits for the always-on peer. Called at each attempt. */
   onAlwaysOnAway(): void;
   onMembersFound(): void;
+  /** There is no member. Starts the peers of the browser's former networks, and returns whether there are any. */
+  bringBack(): boolean;
 };
 
 /** One run of one peer, from its start to its end. */

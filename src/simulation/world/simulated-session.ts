@@ -1,3 +1,4 @@
+import { PLACE_KEY } from '../../core/peer/place.ts';
 import type { SessionRequest } from '../../api/platform/platform.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
@@ -76,7 +77,6 @@ export class SimulatedSession implements Session {
     if (this.#page.isOver) return never();
     try {
       if (!signal.aborted) this.#begin();
-      this.#bringBack();
       // With `AbortSignal.any`, Node would keep the whole simulation of a tab that crashes while it waits here.
       await unlessAborted(unlessAborted(this.#placed.reached, this.#ended.signal), signal);
     } catch (error) {
@@ -88,12 +88,12 @@ export class SimulatedSession implements Session {
   }
 
   /** After a merge has emptied the page's own store, it starts those of its former networks rather than found a new one. */
-  #bringBack(): void {
-    const { formerHosts, environment } = this.#page;
-    const peer = this.#run?.peer;
-    if (formerHosts.length === 0 || this.#ended.signal.aborted || peer?.ring.state.isOnRing) return;
-    if (peer?.formerPlace === null && !this.#world.hasMembers()) this.#startFormer();
-    else environment.after(LOOK_MS, () => this.#bringBack());
+  #bringBack(): boolean {
+    const isAny = this.#page.formerHosts.some(
+      ({ peer, store }) => !peer && store.get('meta', PLACE_KEY) !== undefined,
+    );
+    if (isAny) this.#startFormer();
+    return isAny;
   }
 
   #startFormer(): void {
@@ -168,6 +168,7 @@ export class SimulatedSession implements Session {
       onNobodyThere: () => this.#post(() => this.#placed.fail(nobodyThere())),
       onNoSignaling: () => this.#post(() => this.#placed.fail(signalingDown())),
       onAlwaysOnAway: () => this.#onAlwaysOnAway(),
+      bringBack: () => this.#bringBack(),
       onMembersFound: () => void (this.refusal = null),
     };
     const world = this.#world;

@@ -120,7 +120,6 @@ export class Simulation {
         this.#runs.kill(host);
       },
       kill: host => this.#runs.kill(host),
-      hasMembers: () => this.memberCount > 0,
       holderOf: run => {
         const holder = this.#runs.holders.holderOf(run);
         return (holder && this.hosts.get(holder)) ?? null;

@@ -68,7 +68,7 @@ export const continuationArea: Area = {
     'test/core/scenario/lineages.sim.test.ts',
     'test/api/continue-for-good.sim.test.ts',
     'test/api/conflicts.test.ts',
-    'test/system/merges/storm.test.ts',
+    'test/system/merges/days.sim.test.ts',
   ],
   mutants,
 };

@@ -26,6 +26,7 @@ export const SHORT_SIMULATIONS = [
   'services/files/files',
   'services/streams/tree/faults',
   'simulation/join',
+  'system/merges/days',
   'system/signaling/rendezvous',
 ].map(name => `test/${name}.sim.test.ts`);
 

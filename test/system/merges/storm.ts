@@ -3,8 +3,8 @@ import { codeOf } from '../../../src/kit/errors.ts';
 import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
 import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
 import { Ledger, type Change } from './ledger.ts';
-import { OlderTabs } from './older-tabs.ts';
 import { addLikes, openPage, type Page } from './page.ts';
+import { RetiredStores } from './retired-stores.ts';
 
 const DAY_COUNT = 5;
 const PEOPLE = ['ann', 'bob', 'cem', 'dia'];
@@ -32,17 +32,17 @@ export function runStorm(
   { log, ...more }: MergeStormOptions = {},
 ): Promise<StormReport> {
   const traits = traitsOf(seed);
-  const older = traits.hasOlder ? new OlderTabs('dia') : null;
+  const stores = new RetiredStores(traits.hasOlder ? 'dia' : null);
   const sim = new Simulation({
     seed,
     slotCount: 4,
     hasCodec: false,
     epochMs: EPOCH_MS,
     hasManyFounders: traits.hasFounders,
-    ...(older && { coreOf: older.coreOf }),
+    coreOf: stores.coreOf,
     ...more,
   });
-  older?.watch(sim);
+  stores.watch(sim);
   const random = sim.random.fork();
   const options: JoinOptions = {
     network: 'merges',
@@ -198,13 +198,15 @@ export function runStorm(
       confirmed: ledger.confirmedCount,
       conflicts: conflictCount,
       exactSeeds: Number(isExact),
-      retiredStores: older?.retired.length ?? 0,
+      retiredStores: stores.retired.length,
     });
     const isElsewhere = (change: Change): boolean => {
-      if (older?.isRetired(change)) return count('onlyInRetiredStores') > 0;
-      return older?.wasUnseen(change) === true && count('lostAmongOlderTabs') > 0;
+      if (stores.isRetired(change)) return count('onlyInRetiredStores') > 0;
+      return stores.wasUnseen(change) && count('lostAmongOlderTabs') > 0;
     };
+    const mayRetire = traits.hasOlder || (counts['continuationsForGood'] ?? 0) > 1;
     return [
+      ...(stores.retired.length > 0 && !mayRetire ? ['a store was retired without need'] : []),
       ...ledger.lost(outcome, isElsewhere),
       ...(isExact ? ledger.inexact(sums) : []),
       ...faults,

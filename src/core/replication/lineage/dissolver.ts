@@ -4,6 +4,7 @@ import type { Copier } from '../content/copier.ts';
 import { Delivery } from './changes/delivery.ts';
 import type { Kinship } from './changes/slot-offers.ts';
 import { PutBack, type Gate } from './put-back.ts';
+import { isRecovery } from './recovery.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
 import type { LineageMark, LineageMarkOk, LineageSurvey } from './lineage-message.ts';
 import type { LineageNotes } from './lineage-notes.ts';
@@ -359,9 +360,20 @@ export class Dissolver {
     };
     this.#delivery.relate(
       gate,
-      kinship => this.#putBack.end(gate, kinship ? 'changes' : 'keys', this.#notes.areWhole, onEnd),
+      kinship =>
+        this.#putBack.end(gate, kinship ? 'changes' : 'keys', this.#isWhole(kinship, gate), onEnd),
       onEnd,
     );
+  }
+
+  /**
+   * A network that has continued for good has no bases, so another such network cannot tell all that it has deleted. Nor
+   * can one that an earlier release has founded, because it has no marks.
+   */
+  #isWhole(kinship: Kinship | null, { lineage, isReplacement }: Gate): boolean {
+    const { of, areWhole } = this.#notes;
+    const lacksMarks = isReplacement && !kinship && !this.#parts.ring.terms?.continues;
+    return areWhole && !(isRecovery(lineage) && (isRecovery(of) || lacksMarks));
   }
 
   #isSettled(slot: number): boolean {

@@ -22,7 +22,7 @@ const heir = v.object({
 /** With `isOver`: whether a restore has retired the network. Missing if a peer of release 0.3.0 has passed the news on. */
 const isRetired = v.exactOptional(v.boolean());
 
-/** With `isOver`: no peer of release 0.5.0 or earlier has taken part in the merge, so no change was dropped. */
+/** With `isOver`: the merge is known to have dropped no change. Missing from release 0.5.0 and earlier. */
 const isWhole = v.exactOptional(v.boolean());
 
 // Over links, between peers of one network or of two.

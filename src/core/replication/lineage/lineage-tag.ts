@@ -38,7 +38,7 @@ export function overKey(lineage: Lineage): string {
 /** The one byte of an `overKey` if a restore has retired the lineage: its later data was not put back. */
 export const RETIRED = 2;
 
-/** That byte if only releases after 0.5.0 have merged the lineage, so that no change was dropped. Otherwise it is 1. */
+/** That byte if the merge is known to have dropped no change. Otherwise it is 1. */
 export const WHOLE = 3;
 
 /**

@@ -449,6 +449,7 @@ export class Lineages {
       lineage,
       continues,
       shape,
+      isReplacement: this.#replacement !== null && isSameLineage(this.#replacement, lineage),
     };
   }
 
@@ -704,7 +705,7 @@ export class Lineages {
     const contact = this.#heir?.contact ?? null;
     const end = isRetired === undefined ? {} : { isRetired, isWhole };
     if (own) this.#spread(own, { lineage, contact }, this.#neighbours(), end, out);
-    // Earlier releases merge related networks key by key, which can drop changes. This store may have their last copy.
+    // If the merge of related networks may have dropped changes, this store may have their last copy.
     this.#restart(lineage, out, { end, mayLoseData: !isWhole && this.#isRelated(lineage) });
   }
 

@@ -33,6 +33,8 @@ export interface Gate {
   readonly continues: readonly Lineage[];
   /** Null if the peer there is of release 0.5.0 or earlier, which knows no `exchange`. */
   readonly shape: Shape | null;
+  /** Whether the other network has continued this one for good. */
+  readonly isReplacement: boolean;
   readonly exchange: Send;
   settle(
     items: readonly SettleItem[],

@@ -14,20 +14,20 @@ type CoreOf = NonNullable<SimulationOptions['coreOf']>;
 /** The bytes of a store's items as text, and those of its cards and keys alone. */
 type Retired = { readonly atMs: number; readonly all: string; readonly data: string };
 
-/** One person's tabs run release 0.5.0. The others keep the stores that they retire, as a browser does. */
-export class OlderTabs {
+/** Keeps the stores that peers retire, as a browser does. The tabs of the person with `label` run release 0.5.0. */
+export class RetiredStores {
   readonly retired: Retired[] = [];
-  readonly #label: string;
+  readonly #label: string | null;
   readonly #toRetire = new Map<SimulatedPeer, number>();
   /** By lineage, when a peer of today's release last ran in it. */
   readonly #lastLaterMs = new Map<string, number>();
 
-  constructor(label: string) {
+  constructor(label: string | null) {
     this.#label = label;
   }
 
   readonly coreOf: CoreOf = (host, environment) => {
-    if (host.profile.label === this.#label) {
+    if (this.#label !== null && host.profile.label === this.#label) {
       return olderCores('56a692f7', () => true)(host, environment);
     }
     const atMs = this.#toRetire.get(host);

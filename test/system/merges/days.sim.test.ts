@@ -6,7 +6,7 @@ import { runStorm } from './storm.ts';
 describe('people who work on different days, and continue (simulated)', function () {
   this.timeout(600_000);
 
-  for (let seed = 1; seed <= (isLong ? 60 : 6); seed++) {
+  for (let seed = 1; seed <= (isLong ? 60 : 10); seed++) {
     it(`lose no confirmed change (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);
