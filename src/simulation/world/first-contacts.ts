@@ -26,6 +26,8 @@ const ISOLATED_MS = 1_000;
 /** What the bootstrap needs of its environment. */
 export interface ContactWorld {
   now(): number;
+  /** The wall clock at the start. */
+  readonly epochMs: number;
   readonly network: Network;
   readonly random: Random;
   readonly signaling: SimulatedSignaling;
@@ -145,13 +147,14 @@ export class FirstContacts {
   }
 
   #found(run: PeerRun, position: Id | null): void {
-    const { random, now } = this.#world;
+    const { random, now, epochMs } = this.#world;
     const { owner, peer } = run;
     if (owner?.mayFound === false && !peer.formerPlace) return owner.onNobodyThere();
     const terms = peer.formerPlace?.terms ?? {
       ...this.#world.terms(),
       ...(owner?.degree && { degree: owner.degree }),
-      foundedAtMs: Math.max(1, now()), // A recovery needs room for an earlier date.
+      // A recovery needs room for an earlier date, and marks a real date by its fraction.
+      foundedAtMs: epochMs > 0 ? Math.floor(epochMs + now()) : Math.max(1, now()),
       founder: run.host.id,
     };
     const place = position ?? (Math.floor(random.next() * 105 * 2 ** 45) as Id);

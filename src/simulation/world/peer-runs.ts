@@ -40,6 +40,7 @@ export class PeerRuns {
     this.holders = new Holders(parts, this);
     this.#contacts = new FirstContacts({
       now: time.now,
+      epochMs: options.epochMs ?? 0,
       after: time.after,
       network,
       random: sim.random,
