@@ -55,6 +55,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./member/damages.ts')).measure(options.seed, countOf('SEEDS') ?? 100),
     soak: async () => (await import('./member/soak.ts')).measure(countOf('MINUTES') ?? undefined),
     standby: async () => (await import('./standby.ts')).measure(),
+    continuing: async () => (await import('./continuing.ts')).measure(),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>
       (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),

@@ -91,6 +91,7 @@ Only by name
   soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
   damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
   standby             what standby copies add to a put among twelve simulated browsers
+  continuing          what a group stores after a simulated year of continuing, and what a reunion sends
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed
     --count N           how many seeds (default 1); the exit code is 1 when one misses a target

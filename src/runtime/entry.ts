@@ -1,3 +1,4 @@
+import type { PeerConfig } from '../core/peer/contract.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import { randomId } from '../core/kernel/identifier.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
@@ -49,6 +50,7 @@ export type EntryOptions = {
   /** The number of slots of a new network. */
   readonly slotCount: number;
   readonly mayFound?: boolean;
+  readonly config?: Pick<PeerConfig, 'destination'>;
   readonly clock: Clock;
   readonly bootstrap: Bootstrap;
   readonly finder: ContactFinder;
@@ -304,9 +306,10 @@ export class Entry {
 
   /** Finds a store of this browser whose peer has a place; none for a page that keeps nothing on disk. */
   async #findPlaced(signal: AbortSignal): Promise<LockedStoreClaim | 'inUse' | null> {
-    const { network, store } = this.#options;
+    const { network, store, config } = this.#options;
     if (!store.isOnDisk) return null;
-    const placed = await claimPlaced({ network, except: this.#failed });
+    const destination = config?.destination?.lineage;
+    const placed = await claimPlaced({ network, except: this.#failed, destination });
     if (placed === 'inUse') return placed;
     if (signal.aborted && placed) await release(placed);
     signal.throwIfAborted();

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { id, parserOf } from '../kernel/schema.ts';
+import type { Lineage } from '../replication/views/view.ts';
 import { ringTerms } from '../ring/ring-message.ts';
 
 /** The key of the record in the store's table `meta`. */
@@ -12,3 +13,13 @@ export type PeerPlace = v.InferOutput<typeof place>;
 
 /** Parses a stored place; null for anything that no release of tabring wrote. */
 export const parsePlace = parserOf(place);
+
+/**
+ * Orders the places of a browser's former networks for a peer that has none and finds nobody. First comes the network into
+ * which it has just merged, because any other would send it there again. Then comes the latest, which has the newest data.
+ */
+export function byPreference(destination?: Lineage): (a: PeerPlace, b: PeerPlace) => number {
+  const isWanted = ({ terms }: PeerPlace): number =>
+    Number(terms.founder === destination?.id && terms.foundedAtMs === destination.foundedAtMs);
+  return (a, b) => isWanted(b) - isWanted(a) || b.terms.foundedAtMs - a.terms.foundedAtMs;
+}

@@ -2,7 +2,7 @@ import { deleteDB } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Change, Durability, PeerId } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
-import { parsePlace, PLACE_KEY } from '../../core/peer/place.ts';
+import { parsePlace, PLACE_KEY, type PeerPlace } from '../../core/peer/place.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
 import { withinDeadline } from './deadline.ts';
@@ -136,16 +136,16 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   /**
-   * Whether the peer has a place on a ring to which it can return. Changes nothing, and may be called while another
+   * The place on a ring to which the peer can return, if any. Changes nothing, and may be called while another
    * page has the store open. Rejects with `store-failed` when it is not connected.
    */
-  async hasPlace(): Promise<boolean> {
+  async readPlace(): Promise<PeerPlace | null> {
     const database = this.#connected();
     try {
       const record = await withinDeadline('reading', database.get('meta', PLACE_KEY));
-      return parsePlace(unseal('meta', PLACE_KEY, record)?.value) !== null;
+      return parsePlace(unseal('meta', PLACE_KEY, record)?.value);
     } catch {
-      return false; // The record is damaged, so the place is lost.
+      return null; // The record is damaged, so the place is lost.
     }
   }
 

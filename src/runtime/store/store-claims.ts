@@ -1,3 +1,5 @@
+import { byPreference, type PeerPlace } from '../../core/peer/place.ts';
+import type { Lineage } from '../../core/replication/views/view.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { COLOUR_COUNT, colourIndexOf } from '../../core/kernel/peer-colour.ts';
@@ -82,15 +84,24 @@ export async function claimPlaced(options: {
   readonly network: string;
   /** Peers whose stores are ignored. */
   readonly except: ReadonlySet<PeerId>;
+  /** The network into which the page's peer has just merged. */
+  readonly destination?: Lineage | undefined;
 }): Promise<LockedStoreClaim | 'inUse' | null> {
-  const { network, except } = options;
+  const { network, except, destination } = options;
   const locks = pageLocks();
   if (locks === null) return null;
   const peers = (await listStores(network)).filter(peer => !except.has(peer));
   const aside = peers.filter(peer => isSetAside(network, peer));
   const others = holdersFirst(network, peers).filter(peer => !aside.includes(peer));
   const from = { locks, network };
-  return (await claimPlacedOf(from, others)) ?? (await claimPlacedOf(from, aside));
+  const claim = await claimPlacedOf(from, others);
+  if (claim) return claim;
+  const places = await Promise.all(aside.map(peer => placeOf(network, peer)));
+  const placed = aside.flatMap((peer, at) => (places[at] ? { peer, ...places[at] } : []));
+  return claimPlacedOf(
+    from,
+    placed.sort(byPreference(destination)).map(({ peer }) => peer),
+  );
 }
 
 async function claimPlacedOf(
@@ -99,7 +110,7 @@ async function claimPlacedOf(
 ): Promise<LockedStoreClaim | 'inUse' | null> {
   let isAnyInUse = false;
   for (const peer of peers) {
-    if (!(await isPlaced(from.network, peer))) continue;
+    if (!(await placeOf(from.network, peer))) continue;
     const claim = await claimOrphan(from, peer);
     if (claim) return claim;
     isAnyInUse = true;
@@ -109,7 +120,7 @@ async function claimPlacedOf(
 
 /** Whether this browser has a store of the network whose peer has a place, in use or not. */
 export async function isAnyPlaced(network: string): Promise<boolean> {
-  for (const peer of await listStores(network)) if (await isPlaced(network, peer)) return true;
+  for (const peer of await listStores(network)) if (await placeOf(network, peer)) return true;
   return false;
 }
 
@@ -209,14 +220,16 @@ export async function lookInto(network: string, peer: PeerId): Promise<StoreImag
   }
 }
 
-/** Whether the peer of a store has a place. Does not take over the store, which another tab may be using. */
-async function isPlaced(network: string, peer: PeerId): Promise<boolean> {
-  if (isRetired(network, peer)) return false;
+/** The place of a store's peer, if it has one. Does not take over the store, which another tab may be using. */
+async function placeOf(network: string, peer: PeerId): Promise<PeerPlace | null> {
+  if (isRetired(network, peer)) return null;
   const store = new IndexedDbStore({ network, peer });
   try {
-    return (await store.connect({ mayCreate: false, isLook: true })) && (await store.hasPlace());
+    return (await store.connect({ mayCreate: false, isLook: true }))
+      ? await store.readPlace()
+      : null;
   } catch {
-    return false; // The store is of a later version or damaged: this page cannot join with it.
+    return null; // The store is of a later version or damaged: this page cannot join with it.
   } finally {
     await store.close().catch(() => {});
   }

@@ -66,7 +66,7 @@ export type RunOwner = {
   /** There is no member, and the peer waits for the always-on peer. Called at each attempt. */
   onAlwaysOnAway(): void;
   onMembersFound(): void;
-  /** There is no member. Starts the peers of the browser's former networks, and returns whether there are any. */
+  /** There is no member. Starts the peer of one of the browser's former networks, and returns whether there is one. */
   bringBack(): boolean;
 };
 

@@ -1,4 +1,4 @@
-import { PLACE_KEY } from '../../core/peer/place.ts';
+import { byPreference, parsePlace, PLACE_KEY } from '../../core/peer/place.ts';
 import type { SessionRequest } from '../../api/platform/platform.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
@@ -87,17 +87,20 @@ export class SimulatedSession implements Session {
     this.#handOverFormer();
   }
 
-  /** After a merge has emptied the page's own store, it starts those of its former networks rather than found a new one. */
+  /** After a merge has emptied the page's own store, it starts that of a former network rather than found a new one. */
   #bringBack(): boolean {
-    const isAny = this.#page.formerHosts.some(
-      ({ peer, store }) => !peer && store.get('meta', PLACE_KEY) !== undefined,
-    );
-    if (isAny) this.#startFormer();
-    return isAny;
+    const { formerHosts } = this.#page;
+    const placed = formerHosts.flatMap(host => {
+      const place = parsePlace(host.store.get('meta', PLACE_KEY));
+      return place ? { host, ...place } : [];
+    });
+    const [first] = placed.sort(byPreference(this.#options.config.destination?.lineage));
+    if (first) this.#startFormer([first.host]);
+    return first !== undefined;
   }
 
-  #startFormer(): void {
-    for (const host of this.#page.formerHosts) {
+  #startFormer(hosts = this.#page.formerHosts): void {
+    for (const host of hosts) {
       host.onLineageConflict = this.#options.config.onLineageConflict;
       if (!host.peer) this.#world.start(host, null);
     }

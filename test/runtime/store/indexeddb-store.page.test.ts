@@ -393,7 +393,7 @@ describe('IndexedDbStore', () => {
       inUse.onversionchange = () => expect.fail('the page is asked to close its store');
       const store = next();
       expect(await store.connect({ mayCreate: false, isLook: true })).to.equal(true);
-      expect(await store.hasPlace()).to.equal(false);
+      expect(await store.readPlace()).to.equal(null);
       inUse.close();
       expect((await indexedDB.databases()).find(one => one.name === name)?.version).to.equal(4);
     });

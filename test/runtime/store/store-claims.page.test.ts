@@ -3,6 +3,7 @@ import type { TabringError } from '../../../src/core/kernel/errors.ts';
 import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import { peerColour } from '../../../src/elements/shared/names.ts';
 import type { StoreClaim } from '../../../src/runtime/store/peer-store.ts';
+import { setAside } from '../../../src/runtime/store/set-aside.ts';
 import { claimOrphans, claimPlaced, claimStore } from '../../../src/runtime/store/store-claims.ts';
 import {
   createPeerId,
@@ -190,6 +191,27 @@ describe('claims of stores', () => {
     claims.push(found);
     expect(found.peer).to.equal(peer);
     expect(await orphans(), 'the blank one stays free').to.have.length(1);
+  });
+
+  it('prefers the former network into which the page has merged, and else the latest', async () => {
+    const peers: PeerId[] = [];
+    const stores = [await claim(), await claim(), await claim()];
+    for (const [at, one] of stores.entries()) {
+      const { peer } = await one.store.open();
+      const terms = { degree: 4, slotCount: 16, founder: peer, foundedAtMs: [2, 3, 1][at] ?? 0 };
+      await one.store.write([put('meta', 'place', { position: 1, terms })], 'strict');
+      setAside(network, peer);
+      peers.push(peer);
+    }
+    for (const one of stores) await letGo(one);
+    const next = async (destination?: { id: PeerId; foundedAtMs: number }) => {
+      const found = await claimPlaced({ network, except: new Set(), destination });
+      if (found === null || found === 'inUse') throw new Error('one is free');
+      claims.push(found);
+      return found.peer;
+    };
+    expect(await next({ id: peers[2]!, foundedAtMs: 1 })).to.equal(peers[2]);
+    expect(await next()).to.equal(peers[1]);
   });
 
   it('does not give a store that was destroyed', async () => {

@@ -56,7 +56,8 @@ export async function mergeRow(
     [toRow(after), stored, hasBase ? toRow(before) : undefined].map(row => upgraded(context, row)),
   );
   // One side may only have upgraded the row, or filled in a default.
-  if (hasBase && isSameRow(base, mine)) return { row: stored };
+  const isRecreated = mine && base && !isSameValue(creationsOf(mine), creationsOf(base));
+  if (hasBase && isSameRow(base, mine) && (theirs || !isRecreated)) return { row: stored };
   if (hasBase && isSameRow(base, theirs)) return { row: mine };
   if (!mine && !theirs) return { row: stored };
   const whole = { row: stored, loss: { other: mine, fields: [] } };
