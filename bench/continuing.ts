@@ -44,6 +44,8 @@ function year(): Promise<string[]> {
   };
   const rings = new Map<string, Tabring>();
   const counts = { visits: 0, blocked: 0, likes: 0, unsure: 0 };
+  /** Since the last row of the table: the most stores that a page has run, and the sizes of the largest. */
+  let most = { stores: 0, all: 0, receipts: 0, notes: 0 };
   const arrive = async (who: string): Promise<Tabring> => {
     const known = rings.get(who);
     const ring = await (known ? sim.reload(known) : sim.join(options, { browser: who }));
@@ -70,6 +72,9 @@ function year(): Promise<string[]> {
     counts.blocked += Number([like, ...edits].some(one => one?.status === 'rejected'));
     counts[like?.status === 'fulfilled' ? 'likes' : 'unsure'] += 1;
     await sim.sleep(45_000);
+    const stores = sim.livePeers.filter(({ profile }) => profile.browser === who).map(sizesOf);
+    const largest = [most, ...stores].reduce((a, b) => (b.all > a.all ? b : a));
+    most = { ...largest, stores: Math.max(most.stores, stores.length) };
     sim[random.next() < 0.5 ? 'crash' : 'close'](ring);
   };
   const story = async (): Promise<string[]> => {
@@ -79,32 +84,16 @@ function year(): Promise<string[]> {
     await Promise.all([first.put('likes', 0), tasksOf(first).insertAll(newTasks(TASK_COUNT))]);
     for (const ring of rings.values()) sim.crash(ring);
     const rows = [
-      '| day | visits | could not write | stores of a browser | largest store | its receipts | its notes of lineages |',
+      '| until day | visits | could not write | most stores of a browser | largest store | its receipts | its notes of lineages |',
       '|---|---|---|---|---|---|---|',
     ];
     for (let day = 1; day <= 365; day++) {
       await sim.sleep(DAY_MS);
       await Promise.all(PEOPLE.filter(() => random.next() < 0.6).map(who => visit(who, day)));
       if (!REPORTED_DAYS.includes(day)) continue;
-      const stores = [...sim.hosts.values()].filter(host => sizesOf(host).all > 0);
-      const browsers = stores.map(({ profile }) => profile.browser);
-      const most = Math.max(...browsers.map(one => browsers.filter(other => other === one).length));
-      const largest = stores.map(sizesOf).reduce((a, b) => (b.all > a.all ? b : a));
-      const sizes = [largest.all, largest.receipts, largest.notes].map(kB);
-      for (const h of stores) {
-        const t: any = (h.store.get('meta', 'place') as any)?.terms;
-        console.log(
-          '  ',
-          h.id,
-          h.profile.browser,
-          t?.founder,
-          t && Math.round((t.foundedAtMs - 1.8e12) / DAY_MS),
-          t?.continues?.map((c: any) => c.founder).join(),
-          h.isSetAside,
-          sizesOf(h).all,
-        );
-      }
-      rows.push(`| ${[day, counts.visits, counts.blocked, most, ...sizes].join(' | ')} |`);
+      const sizes = [most.all, most.receipts, most.notes].map(kB);
+      rows.push(`| ${[day, counts.visits, counts.blocked, most.stores, ...sizes].join(' | ')} |`);
+      most = { stores: 0, all: 0, receipts: 0, notes: 0 };
     }
     for (const who of PEOPLE) await arrive(who);
     await sim.sleep(180_000);
