@@ -75,6 +75,28 @@ describe('people who take turns', () => {
     });
   });
 
+  it('do not revive a merged network with a store that the merge has emptied', () => {
+    const group = new Group();
+    const { rings, sim } = group;
+    return group.run({}, async () => {
+      await group.open('bob', 'cem');
+      await Promise.all([rings.bob.continueWithout(), rings.cem.continueWithout()]);
+      await sim.sleep(30_000);
+      const merged = rings.cem.lineage.id;
+      await group.close('cem');
+      const emptied = sim.tabOf(rings.bob).store;
+      rings.ann = await sim.reload(rings.ann);
+      while (emptied.get('meta', 'place')) await sim.sleep(1);
+      for (const name of ['bob', 'ann'] as const) sim.crash(rings[name]);
+      await group.open('cem', 'bob');
+      assert.notEqual(rings.bob.lineage.id, merged);
+      if (rings.bob.missing) await rings.bob.continueWithout();
+      await rings.bob.put('key', 'later');
+      await group.open('ann');
+      assert.equal(await rings.ann.get('key'), 'later');
+    });
+  });
+
   it('observe a row that the network gets only after the merge', () => {
     const group = new Group();
     const { rings, sim } = group;

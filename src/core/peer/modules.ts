@@ -4,6 +4,7 @@ import { PeerDirectory } from '../messaging/directory.ts';
 import { Messaging } from '../messaging/messaging.ts';
 import type { DirectoryRouted, MessagingRouted } from '../messaging/messaging-message.ts';
 import { Survey } from '../messaging/survey.ts';
+import { END_NOTICES_KEY, parseEndNotices } from '../replication/lineage/end-notices.ts';
 import { HISTORIES_KEY } from '../replication/lineage/histories.ts';
 import { Lineages } from '../replication/lineage/lineages.ts';
 import { SETTLED_MS } from '../replication/lineage/two-founders.ts';
@@ -256,10 +257,13 @@ export class PeerModules {
 
   #makeLineages(environment: PeerEnvironment): Lineages {
     const out = this.out;
-    const { destination, endNotice = null } = environment.config ?? {};
+    const { destination, endNotice } = environment.config ?? {};
+    const stored = (name: string): unknown =>
+      environment.records.find(({ table, key }) => table === 'meta' && key === name)?.value;
+    const endNotices = parseEndNotices(stored(END_NOTICES_KEY));
     return new Lineages({
       destination: destination?.peer === environment.peer ? destination.lineage : null,
-      endNotice,
+      endNotices: endNotice && endNotices.length === 0 ? [endNotice] : endNotices,
       ring: this.ring.state,
       links: this.links,
       roster: this.roster,
@@ -273,9 +277,7 @@ export class PeerModules {
       join: () => this.ring.join({ position: this.formerPlace?.position ?? null }, out),
       foundAgain: terms => this.ring.found(terms, out),
       wallMs: () => environment.wallMs?.() ?? out.now,
-      storedHistories: environment.records.find(
-        ({ table, key }) => table === 'meta' && key === HISTORIES_KEY,
-      )?.value,
+      storedHistories: stored(HISTORIES_KEY),
       viewsOfData: () => this.holdings.viewsOfData(),
       canSetAside: environment.canSetAside === true,
       wipe: mayLoseData => this.holdings.wipe(mayLoseData),

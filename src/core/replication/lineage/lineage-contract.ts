@@ -48,8 +48,8 @@ export interface LineageParts {
   isSettled(lineage: Lineage): boolean;
   /** The network for which an earlier run has emptied this peer's store. */
   readonly destination: Lineage | null;
-  /** See `PeerConfig.endNotice`. */
-  readonly endNotice: LineageMet | null;
+  /** Of the networks that this peer, or the one before it in its tab, has seen end. */
+  readonly endNotices: readonly LineageMet[];
   /** Null until the peer has a place in the ring, and always for a peer without replicas. */
   keeper(): ReplicaKeeper | null;
   isSuspected(peer: PeerId): boolean;

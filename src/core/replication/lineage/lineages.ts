@@ -5,6 +5,7 @@ import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
+import { withEndNotice } from './end-notices.ts';
 import { ForeignPeers, READY_MS } from './foreign-peers.ts';
 import { Histories, mayStepAside, type Rollback } from './histories.ts';
 import { KinFinder } from './kin-finder.ts';
@@ -174,8 +175,8 @@ export class Lineages {
 
   onLinkUp(peer: PeerId, out: Out): void {
     this.#histories.onLinkUp(peer, out);
-    // The restart may have cut off the first notice. Its addressee would then admit this peer to the ended network.
-    if (this.#parts.endNotice && !this.own) out.send(peer, this.#parts.endNotice);
+    const isNew = !this.own && !this.#parts.ring.former;
+    for (const notice of isNew ? this.#parts.endNotices : []) out.send(peer, notice);
     if (peer === this.#refused?.kin && this.#parts.ring.standing === 'idle') {
       this.#refused = null;
       return this.#parts.join();
@@ -467,8 +468,7 @@ export class Lineages {
     const { own } = this;
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
     this.#consider(own, heir, out);
-    const isKnown = this.#heir !== null && isSameLineage(this.#heir.lineage, heir.lineage);
-    if (isOver && isKnown) this.#end(heir.lineage, message, out);
+    if (isOver) this.#end(heir.lineage, message, out);
   }
 
   /** Another network can serve new peers; a neighbour that it has asked cannot. */
@@ -718,18 +718,21 @@ export class Lineages {
     const { isRetired } = end ?? { isRetired: false };
     this.#isOver = true;
     this.#post.clear();
+    const terms = this.#parts.ring.terms ?? this.#parts.ring.former;
+    const of = terms && lineageOf(terms);
+    const heir = { lineage, contact: null };
+    const endNotice =
+      end && of && ({ type: 'lineage.met', of, heir, isOver: true, ...end } as const);
+    if (endNotice) out.persist([withEndNotice(this.#parts.endNotices, endNotice)], 'strict');
     // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
     const isWiped = this.#parts.wipe(
       mayLoseData || (isRetired ?? !this.#parts.keeper()?.isClosing),
     );
-    const terms = this.#parts.ring.terms ?? this.#parts.ring.former;
-    const of = terms && lineageOf(terms);
-    const heir = { lineage, contact: null };
     out.emit({
       type: 'lineage.over',
       lineage,
       ...(isRetired && of && { retired: of }),
-      ...(end && of && { endNotice: { type: 'lineage.met', of, heir, isOver: true, ...end } }),
+      ...(endNotice && { endNotice }),
       ...(!isWiped && { isSetAside: true }),
     });
   }
