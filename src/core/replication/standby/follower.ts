@@ -155,7 +155,8 @@ export class Follower {
     values.load(own, filled => this.#run === null && this.#isDraft && draft.put(filled));
   }
 
-  #ask(owner: PeerId, cell: number, out: ReplicaOut): void {
+  /** `isStalled`: the commits that were requested again have filled the last page. They would fill each next one, too. */
+  #ask(owner: PeerId, cell: number, out: ReplicaOut, isStalled = false): void {
     const stream = this.#streams.get(owner) ?? { cursor: null, isAsking: false };
     this.#streams.set(owner, stream);
     if (stream.isAsking) return;
@@ -165,7 +166,7 @@ export class Follower {
     const wantsFloors = wantsValues && this.#floorsDueMs <= askedMs;
     if (wantsFloors) this.#floorsDueMs = askedMs + FLOORS_MS;
     const incomplete = this.#run?.backlog.incomplete(this.#overdueMs(askedMs)) ?? [];
-    const again = incomplete.flatMap(entries => entries.get(owner) ?? []);
+    const again = (isStalled ? [] : incomplete).flatMap(entries => entries.get(owner) ?? []);
     const { cursor } = stream;
     const follow = { type: 'standby.follow', cursor, wantsValues, wantsFloors, again } as const;
     this.#parts.post.ask(owner, cell, follow, FOLLOW_MS, answer => {
@@ -179,7 +180,8 @@ export class Follower {
       stream.heardMs = out.now;
       if (answer.extent === 'all') stream.drainedMs = askedMs;
       this.#onAnswer(owner, answer, askedMs, out);
-      if (answer.extent === 'more') this.#ask(owner, cell, out);
+      if (answer.extent === 'more')
+        this.#ask(owner, cell, out, answer.cursor.next === cursor?.next);
       else if (![...this.#streams.values()].some(one => one.isAsking)) this.#advance(out);
     });
   }
