@@ -9,7 +9,7 @@ import { Simulation, type SimulatedPeer } from '../src/simulation/index.ts';
 
 const DAY_MS = 86_400_000;
 const PEOPLE = ['ann', 'bob', 'cem'];
-const REPORTED_DAYS = [30, 90, 180, 365];
+const REPORTED_DAYS = new Set([30, 90, 180, 365]);
 const TASK_COUNT = 50;
 const ROW_COUNT = 20_000;
 
@@ -49,7 +49,8 @@ function year(): Promise<string[]> {
   const arrive = async (who: string): Promise<Tabring> => {
     const known = rings.get(who);
     const ring = await (known ? sim.reload(known) : sim.join(options, { browser: who }));
-    return (rings.set(who, ring), ring);
+    rings.set(who, ring);
+    return ring;
   };
   const visit = async (who: string, day: number): Promise<void> => {
     await sim.sleep(random.between(0, 600_000));
@@ -60,14 +61,6 @@ function year(): Promise<string[]> {
       ring.transaction(async tx => tx.put('likes', Number(await tx.get('likes')) + 1)),
       ...[0, 1, 2].map(() => tasks.update(random.below(TASK_COUNT), { [who]: day })),
     ]);
-    console.log(
-      'blocked',
-      day,
-      who,
-      ring.lineage.id,
-      JSON.stringify(ring.missing)?.slice(0, 90),
-      [like, ...edits].map((o: any) => o.reason?.code).join(),
-    );
     counts.visits += 1;
     counts.blocked += Number([like, ...edits].some(one => one?.status === 'rejected'));
     counts[like?.status === 'fulfilled' ? 'likes' : 'unsure'] += 1;
@@ -90,7 +83,7 @@ function year(): Promise<string[]> {
     for (let day = 1; day <= 365; day++) {
       await sim.sleep(DAY_MS);
       await Promise.all(PEOPLE.filter(() => random.next() < 0.6).map(who => visit(who, day)));
-      if (!REPORTED_DAYS.includes(day)) continue;
+      if (!REPORTED_DAYS.has(day)) continue;
       const sizes = [most.all, most.receipts, most.notes].map(kB);
       rows.push(`| ${[day, counts.visits, counts.blocked, most.stores, ...sizes].join(' | ')} |`);
       most = { stores: 0, all: 0, receipts: 0, notes: 0 };

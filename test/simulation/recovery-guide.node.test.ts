@@ -64,11 +64,14 @@ describe(`the examples of ${PAGE}`, () => {
       await until(sim, () => ring.lineage.id === staying.lineage.id, WAIT);
       await until(sim, async () => (await ring.conflicts()).length === 2, WAIT);
       assert.equal(await ring.get('likes'), 18);
-      assert.deepEqual(warnings.sort(), [
-        ['likes', 15, 18],
-        ['motto', 'new', 'old'],
-        ['title', 'new', 'old'],
-      ]);
+      assert.deepEqual(
+        warnings.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)),
+        [
+          ['likes', 15, 18],
+          ['motto', 'new', 'old'],
+          ['title', 'new', 'old'],
+        ],
+      );
 
       const confirm = (text: string): boolean => text === 'title is old. Use new instead?';
       await run('ring.resolveConflict', { ring, confirm });

@@ -67,8 +67,8 @@ export class FirstContacts {
     if (run.peer.ring.state.standing !== 'idle') return;
     const contacts = this.#findMembers(run, 2);
     if (contacts.length === 0) {
-      if (!run.peer.formerPlace && run.owner?.bringBack())
-        return world.after(ENTER_RETRY_MS, again);
+      const hasFormer = !run.peer.formerPlace && run.owner?.bringBack();
+      if (hasFormer) return world.after(ENTER_RETRY_MS, again);
       const verdict = this.#decideAlone(run, world.now() - sinceMs);
       if (verdict === 'found') return this.#found(run, position);
       if (verdict === 'noServer') return run.owner?.onNoSignaling();

@@ -117,8 +117,7 @@ export class Ledger {
       if (token === null ? !isBack() || outcome.isDeletionListed(cell) : held.includes(token)) {
         return true;
       }
-      if (token !== null && (listed.includes(token) || this.#dismissed.includes(token)))
-        return true;
+      if (token && (listed.includes(token) || this.#dismissed.includes(token))) return true;
       // A writer that has seen a token in its last attempt may have begun before the token was written.
       const later = this.#changes.slice(token ? 0 : this.#changes.indexOf(change) + 1);
       const isOverwritten = later.some(

@@ -34,7 +34,7 @@ export class RetiredStores {
     if (atMs === undefined) return new Peer({ ...environment, canSetAside: true });
     this.#toRetire.delete(host);
     const { records, incarnation } = environment;
-    const values = records.map(({ value }) => bytesIn(value)).flat();
+    const values = records.flatMap(({ value }) => bytesIn(value));
     const isData = (bytes: Uint8Array): boolean => {
       const value = decode(bytes)?.value;
       return typeof value === 'string' || Object.hasOwn(Object(value) as object, 'shelf');

@@ -180,8 +180,8 @@ export class Follower {
       stream.heardMs = out.now;
       if (answer.extent === 'all') stream.drainedMs = askedMs;
       this.#onAnswer(owner, answer, askedMs, out);
-      if (answer.extent === 'more')
-        this.#ask(owner, cell, out, answer.cursor.next === cursor?.next);
+      const hasAdvanced = answer.cursor.next !== cursor?.next;
+      if (answer.extent === 'more') this.#ask(owner, cell, out, !hasAdvanced);
       else if (![...this.#streams.values()].some(one => one.isAsking)) this.#advance(out);
     });
   }
