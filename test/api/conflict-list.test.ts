@@ -52,9 +52,12 @@ describe('the list of conflicts', () => {
       await sim.sleep(10_000);
       assert.equal(count, 2);
       const [first] = await two!.conflicts();
-      const stop = one!.partition(partitionOfConflict(first!.id)).observe({}, changes => {
-        if (changes.some(({ value }) => value === undefined)) sim.partition([[sim.tabOf(one!).id]]);
-      });
+      const stop = one!
+        .partition(partitionOfConflict(first!.id.slice(0, 36)))
+        .observe({}, changes => {
+          if (changes.some(({ value }) => value === undefined))
+            sim.partition([[sim.tabOf(one!).id]]);
+        });
       await two!.resolveConflict(first!.id);
       await sim.sleep(60_000);
       assert.equal(count, 2, 'the read was not cut off');

@@ -189,7 +189,7 @@ describe('the conflicts of a merge', () => {
           key: [undefined, 'milk'],
           a: [undefined, card('a')],
         });
-        expect(await ring.set('list').has('milk')).to.equal(true);
+        expect(await ring.set('list').values()).to.deep.equal(['milk']);
       },
     });
   });

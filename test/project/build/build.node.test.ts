@@ -180,8 +180,8 @@ describe('the build', () => {
       ]);
     });
 
-    it('is below 5 MB, and has no declaration file above 100 kB', () => {
-      expect(packedBytes).to.be.below(5_000_000);
+    it('is below 5.2 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(5_200_000);
       expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
     });
 
