@@ -55,8 +55,9 @@ describe('the list of conflicts', () => {
       const stop = one!
         .partition(partitionOfConflict(first!.id.slice(0, 36)))
         .observe({}, changes => {
-          if (changes.some(({ value }) => value === undefined))
+          if (changes.some(({ value }) => value === undefined)) {
             sim.partition([[sim.tabOf(one!).id]]);
+          }
         });
       await two!.resolveConflict(first!.id);
       await sim.sleep(60_000);
