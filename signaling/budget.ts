@@ -12,11 +12,16 @@ export class Budget {
     this.#now = now;
   }
 
-  /** False, and nothing taken, if that much is not left. */
-  take(amount: number, now: number): boolean {
+  /** Whether that much is left. */
+  has(amount: number, now: number): boolean {
     this.#left = Math.min(this.#burst, this.#left + (now - this.#now) * this.#perMs);
     this.#now = now;
-    if (amount > this.#left) return false;
+    return amount <= this.#left;
+  }
+
+  /** False, and nothing taken, if that much is not left. */
+  take(amount: number, now: number): boolean {
+    if (!this.has(amount, now)) return false;
     this.#left -= amount;
     return true;
   }

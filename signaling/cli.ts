@@ -17,6 +17,14 @@ Runs the signaling server, through which tabs of different browsers find each ot
                  marks a network as having an always-on peer: a new device waits for a member instead
                  of founding an empty network; may be repeated
   --marks FILE   keeps the marks that peers set with the token across restarts
+  --vaults DIR   keeps an encrypted log in this folder for each network that asks for a vault
+  --vault-size SIZE
+                 limit of one vault's data, in bytes or with KiB, MiB or GiB (default 64MiB)
+  --vaults-size SIZE
+                 limit of all vaults' files together (default 10GiB)
+  --vault-count N
+                 maximum number of vaults (default 1000)
+  --vault-rate N maximum number of new vaults in an hour (default 100)
   --help         print this help
 Environment, for closed networks, whose names the server does not know:
   TABRING_SIGNALING_TOKEN          an always-on peer that presents this token marks its network;
@@ -26,16 +34,18 @@ Environment, for links across networks (by default tabs get no STUN or TURN serv
   TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
   TURN_TTL_SECONDS                 lifetime of these credentials (default 86400)
   TURN_USERNAME, TURN_CREDENTIAL   fixed credentials, instead of a secret
-GET PATH/health answers 200 while the server runs.`;
+GET PATH/health answers 200 while the server runs, and 503 if it cannot write its vaults.`;
 
 const GRACE_MS_MAX = 60_000;
+const VAULT_COUNT_MAX = 1_000_000;
+const SIZE_UNITS = ['', 'KiB', 'MiB', 'GiB'];
 
 class UsageError extends Error {}
 
 function parseOptions(args: readonly string[]): SignalingOptions | null {
-  const { port = '9000', host, path, help, 'grace-ms': grace, ...marking } = parse(args);
+  const { port = '9000', host, path, help, 'grace-ms': grace, ...flags } = parse(args);
   if (help === true) return null;
-  const { 'always-on': alwaysOn = [], marks: marksFile } = marking;
+  const { 'always-on': alwaysOn = [], marks: marksFile } = flags;
   checkFlag(() => pathOf(path === undefined ? {} : { path }));
   checkFlag(() => alwaysOn.map(checkMarkedName));
   if (marksFile === '') throw new UsageError('--marks must be the path of a file');
@@ -48,12 +58,33 @@ function parseOptions(args: readonly string[]): SignalingOptions | null {
     alwaysOn,
     operatorToken,
     marksFile,
+    ...vaultOptions(flags),
     port: integer('--port', port, 65_535),
     ...(host === undefined ? {} : { host }),
     ...(path === undefined ? {} : { path }),
     ...(grace === undefined
       ? {}
       : { rendezvous: { graceMs: integer('--grace-ms', grace, GRACE_MS_MAX) } }),
+  };
+}
+
+function vaultOptions(flags: ReturnType<typeof parse>): Partial<SignalingOptions> {
+  const { vaults } = flags;
+  if (vaults === '') throw new UsageError('--vaults must be the path of a folder');
+  const limit = (name: Extract<keyof typeof flags, `vault${string}`>): number | undefined => {
+    const text = flags[name];
+    if (text === undefined) return undefined;
+    if (vaults === undefined) throw new UsageError(`--${name} needs --vaults DIR`);
+    return name.endsWith('size')
+      ? size(`--${name}`, text)
+      : integer(`--${name}`, text, VAULT_COUNT_MAX);
+  };
+  return {
+    vaults,
+    vaultSize: limit('vault-size'),
+    vaultsSize: limit('vaults-size'),
+    vaultCount: limit('vault-count'),
+    vaultRate: limit('vault-rate'),
   };
 }
 
@@ -68,6 +99,11 @@ function parse(args: readonly string[]) {
         'grace-ms': { type: 'string' },
         'always-on': { type: 'string', multiple: true },
         marks: { type: 'string' },
+        vaults: { type: 'string' },
+        'vault-size': { type: 'string' },
+        'vaults-size': { type: 'string' },
+        'vault-count': { type: 'string' },
+        'vault-rate': { type: 'string' },
         help: { type: 'boolean', short: 'h' },
       },
     }).values;
@@ -89,6 +125,13 @@ function integer(name: string, text: string, max: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : NaN;
   if (value <= max) return value;
   throw new UsageError(`${name} must be an integer from 0 to ${max}, got "${text}"`);
+}
+
+function size(name: string, text: string): number {
+  const [, digits, unit = ''] = /^(\d+)([KMG]iB)?$/.exec(text) ?? [];
+  const bytes = Number(digits) * 1024 ** SIZE_UNITS.indexOf(unit);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw new UsageError(`${name} must be a size such as 500KiB, 64MiB or 10GiB, got "${text}"`);
 }
 
 async function main(): Promise<void> {

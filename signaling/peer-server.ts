@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
+import type { Duplex } from 'node:stream';
 import express from 'express';
 import {
   ExpressPeerServer,
@@ -123,6 +124,14 @@ export class PeerServer {
     page.socket.ping();
   }
 
+  /** Accepts a websocket of the PeerServer protocol, and refuses any other. */
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    const sockets = this.#sockets;
+    sockets?.handleUpgrade(request, stream, head, socket =>
+      sockets.emit('connection', socket, request),
+    );
+  }
+
   close(): void {
     clearInterval(this.#sweepTimer);
     this.#timers.stop();
@@ -134,6 +143,9 @@ export class PeerServer {
   #createSockets(given: object): ReturnType<NonNullable<IConfig['createWebSocketServer']>> {
     const sockets = new WebSocketServer({
       ...given,
+      // Attached to the HTTP server, it would refuse the websockets of the vaults.
+      server: undefined,
+      noServer: true,
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
       verifyClient: (info: { req: IncomingMessage }, answer: Verdict) => this.#verify(info, answer),

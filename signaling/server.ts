@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
 import { Marks, type MarksOptions } from './marks.ts';
@@ -17,9 +18,14 @@ import {
   type RendezvousRequest,
 } from './protocol.ts';
 import { Rendezvous, type RendezvousConfig } from './rendezvous.ts';
+import type { VaultLimits } from './vaults/ledger.ts';
+import { VaultSockets } from './vaults/sockets.ts';
+import { Vaults } from './vaults/vaults.ts';
 
 /** Options of `startSignaling`. */
-export type SignalingOptions = MarksOptions & {
+export type SignalingOptions = MarksOptions & VaultLimits & ServerOptions;
+
+type ServerOptions = {
   /** The port to listen on; 0 picks a free port. */
   readonly port: number;
   /** The address to listen on. Default `127.0.0.1`. */
@@ -36,6 +42,8 @@ export type SignalingOptions = MarksOptions & {
   readonly probeMs?: number;
   /** Timeouts and limits of the rendezvous. */
   readonly rendezvous?: Partial<RendezvousConfig>;
+  /** The folder in which the server keeps vaults. Without it, the server offers none. */
+  readonly vaults?: string | undefined;
   /** Called with internal errors of the server. */
   readonly onError?: (error: unknown) => void;
 };
@@ -75,11 +83,13 @@ const DEFAULTS = {
 /** Starts the signaling server. Rejects if an option is invalid or the port is unavailable. */
 export async function startSignaling(options: SignalingOptions): Promise<SignalingServer> {
   const server = createServer({ connectionsCheckingInterval: CHECK_MS });
-  const signaling = new Signaling(server, options);
+  const vaults = options.vaults === undefined ? null : await Vaults.open(options.vaults, options);
+  let signaling: Signaling | undefined;
   try {
+    signaling = new Signaling(server, options, vaults);
     await listen(server, options);
   } catch (error) {
-    await signaling.close();
+    await (signaling ?? vaults)?.close();
     throw error;
   }
   const { port } = server.address() as AddressInfo;
@@ -95,10 +105,13 @@ class Signaling {
   readonly #marks: Marks;
   readonly #rendezvous: Rendezvous;
   readonly #pages: PeerServer;
+  readonly #vaults: Vaults | null;
+  readonly #vaultSockets: VaultSockets;
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
 
-  constructor(server: Server, options: SignalingOptions) {
+  constructor(server: Server, options: SignalingOptions, vaults: Vaults | null) {
+    this.#vaults = vaults;
     this.#server = server;
     this.#options = options;
     this.#path = pathOf(options);
@@ -109,21 +122,37 @@ class Signaling {
       config: options.rendezvous ?? {},
       random: Math.random,
       now: this.#startedAt,
-      isMarked: network => this.#marks.has(network),
+      isMarked: network => this.#marks.has(network) || vaults?.has(network) === true,
     });
     this.#pages = this.#createPages();
-    this.#tidyTimer = setInterval(() => this.#rendezvous.tidy(performance.now()), SWEEP_MS);
+    this.#vaultSockets = new VaultSockets({
+      vaults,
+      connectionCountMax: options.clientCountMax ?? DEFAULTS.clientCountMax,
+      onError: error => options.onError?.(error),
+    });
+    this.#tidyTimer = setInterval(() => {
+      this.#rendezvous.tidy(performance.now());
+      this.#vaultSockets.sweep(performance.now());
+    }, SWEEP_MS);
     server.requestTimeout = REQUEST_TIMEOUT_MS;
     server.headersTimeout = REQUEST_TIMEOUT_MS;
     server.on('request', (request, response) => void this.#onRequest(request, response));
+    server.on('upgrade', (request, stream, head) => {
+      const isVault = request.url?.split('?')[0] === this.#path + VAULT_PATH;
+      (isVault ? this.#vaultSockets : this.#pages).upgrade(request, stream, head);
+    });
+    // A failed `accept` must not end the process. Errors before that reject `startSignaling`.
+    server.once('listening', () => server.on('error', error => options.onError?.(error)));
   }
 
   async close(): Promise<void> {
     clearInterval(this.#tidyTimer);
     this.#pages.close();
+    this.#vaultSockets.close();
     const closed = new Promise<void>(resolve => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
     await closed;
+    await this.#vaults?.close();
   }
 
   #createPages(): PeerServer {
@@ -162,7 +191,7 @@ class Signaling {
         return sendJson(response, 200, this.#describe());
       case this.#path + HEALTH_PATH:
         requireMethod(request, response, ['GET', 'HEAD']);
-        return sendJson(response, 200, { status: 'ok' });
+        return this.#onHealth(response);
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
       case `${this.#path}/${PEER_SERVER_KEY}/id`:
@@ -173,6 +202,12 @@ class Signaling {
     }
   }
 
+  async #onHealth(response: ServerResponse): Promise<void> {
+    const cause = await this.#vaults?.fault();
+    if (cause) sendJson(response, 503, { status: 'cannot-write', cause });
+    else sendJson(response, 200, { status: 'ok' });
+  }
+
   async #onRendezvous(request: IncomingMessage, response: ServerResponse): Promise<void> {
     requireMethod(request, response, ['GET', 'POST', 'OPTIONS']);
     if (request.method === 'OPTIONS') return sendPreflight(response, 'GET, POST');
@@ -180,8 +215,10 @@ class Signaling {
       return sendJson(response, 200, { protocol: PROTOCOL, ...this.#issueIce(Date.now()) });
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
-    const answer = this.#answer(parseRequest(body));
-    sendJson(response, 200, { protocol: PROTOCOL, ...answer });
+    const asked = parseRequest(body);
+    const answer = this.#answer(asked);
+    const hasVault = this.#vaults?.has(asked.network);
+    sendJson(response, 200, { protocol: PROTOCOL, ...answer, ...(hasVault && { hasVault }) });
   }
 
   #answer(request: RendezvousRequest): RendezvousAnswer {
@@ -241,6 +278,7 @@ class Signaling {
       pages: this.#pages.pageCount,
       members: this.#rendezvous.memberCount,
       networks: this.#rendezvous.networkCount,
+      ...this.#vaults?.status,
     };
   }
 }

@@ -1,4 +1,5 @@
 import { BrowserNetwork, type TestNetwork } from '../../src/testing/network.ts';
+import { TemporaryVaults } from '../../src/testing/signaling-process.ts';
 import { startSignalingProcess, type SignalingProcess } from '../signaling-process.ts';
 import { explained } from './tab.ts';
 import { removeProfile, TabBrowser, type BrowserOptions } from './browser.ts';
@@ -35,6 +36,7 @@ export class Lab {
   readonly #server: WebServer;
   readonly #profiles = new Set<string>();
   readonly #networks: TestNetwork[] = [];
+  readonly #vaults = new TemporaryVaults();
   #signaling: SignalingProcess | undefined;
   #signalingPort = 0;
 
@@ -66,13 +68,18 @@ export class Lab {
     return this.#signaling;
   }
 
+  /** The folder with the signaling server's vaults. It survives restarts, and `close` removes it. */
+  get vaultsFolder(): string {
+    return this.#vaults.path;
+  }
+
   /** Starts the signaling server, again at the same port if there was one before. */
   async startSignaling(): Promise<SignalingProcess> {
     const { signaling } = this.#options;
     this.#signaling = await startSignalingProcess({
       port: this.#signalingPort,
       host: this.#host,
-      args: typeof signaling === 'object' ? signaling : [],
+      args: [...this.#vaults.args, ...(typeof signaling === 'object' ? signaling : [])],
       script: this.#options.signalingScript,
     });
     this.#signalingPort = this.#signaling.port;
@@ -119,6 +126,7 @@ export class Lab {
     await Promise.all(this.browsers.map(browser => browser.close()));
     await Promise.all(this.#networks.map(network => network.close()));
     await this.stopSignaling('SIGTERM');
+    await this.#vaults.remove();
     await this.#server.close();
     for (const profile of this.#profiles) removeProfile(profile);
     const errors = this.browsers.flatMap(({ tabs }) => tabs).flatMap(tab => tab.errors);

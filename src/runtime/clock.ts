@@ -1,5 +1,6 @@
 import { TIMER_SLACK } from '../core/kernel/machine.ts';
 import { inNextTask } from './next-task.ts';
+import { trustedWorkerUrl } from './trusted-url.ts';
 
 /** Time and timers for a driver. */
 export interface Clock {
@@ -132,7 +133,7 @@ class PageClock implements Clock {
 function makeWorker(): Worker | null {
   try {
     const url = URL.createObjectURL(new Blob([WORKER_SOURCE], { type: 'text/javascript' }));
-    return new Worker(url, { name: 'tabring clock' });
+    return new Worker(trustedWorkerUrl(url), { name: 'tabring clock' });
   } catch {
     return null; // Refused: timers of hidden tabs are slower, and nothing else is lost.
   }

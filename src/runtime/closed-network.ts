@@ -5,6 +5,7 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { encode } from '../core/kernel/codec.ts';
 import type { Value } from '../core/kernel/value.ts';
 import type { LinkSecret } from './greeting.ts';
+import type { VaultKeys } from './vault/vault-contract.ts';
 
 /**
  * Parameters of scrypt: each guess costs 16 MiB and a tenth of a second. So a short secret is slow to find, and
@@ -18,6 +19,7 @@ export type ClosedNetwork = {
    */
   readonly network: string;
   readonly secret: LinkSecret;
+  readonly vaultKeys: VaultKeys;
 };
 
 /** The network of this name and secret: another secret gives another network. */
@@ -28,7 +30,11 @@ export async function closedNetwork(
   const salt = utf8ToBytes(`tabring closed network: ${name}`);
   const root = await scryptAsync(secret, salt, STRETCHING);
   const derived = (use: string): Uint8Array => hmac(sha256, root, utf8ToBytes(use));
-  return { network: `closed ${bytesToHex(derived('name'))}`, secret: secretOf(derived('links')) };
+  return {
+    network: `closed ${bytesToHex(derived('name'))}`,
+    secret: secretOf(derived('links')),
+    vaultKeys: { token: derived('vault token'), key: derived('vault key') },
+  };
 }
 
 function secretOf(key: Uint8Array): LinkSecret {

@@ -1,3 +1,5 @@
+import { trustedWorkerUrl } from './trusted-url.ts';
+
 /** Referenced for the life of the page. Null if the browser refused it. */
 let worker: SharedWorker | null | undefined;
 
@@ -10,7 +12,7 @@ export function keepProcessForGoodbye(): void {
   if (worker !== undefined || !navigator.userAgent.includes('Firefox/')) return;
   try {
     const url = URL.createObjectURL(new Blob([''], { type: 'text/javascript' }));
-    worker = new SharedWorker(url, { name: 'tabring goodbye' });
+    worker = new SharedWorker(trustedWorkerUrl(url), { name: 'tabring goodbye' });
   } catch {
     worker = null; // Refused by a policy: a lost goodbye is handled like a crash.
   }

@@ -3,6 +3,7 @@ import type { PeerId } from '../core/kernel/machine.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { DriverOptions, PeerDriver } from './driver.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
+import type { VaultClient } from './vault/vault-client.ts';
 import type { KeptSlots } from '../core/replication/views/last-copies.ts';
 
 /** What the API uses of the code that runs a peer. */
@@ -32,6 +33,8 @@ export interface Session {
   readonly hosted: readonly Hosted[];
   /** The peer that holds all cells of this browser; null if each tab takes its own. */
   readonly holder: PeerId | null;
+  /** Null unless the tab wants a vault, or has learned of one. */
+  readonly vault: VaultClient | null;
   /** The content of the holder's store; null if there is no holder, or it is the tab's own peer. */
   readHolder(): Promise<StoreImage | null>;
   /** Resolves when the peer is on a ring. If it rejects, the session is over. */
@@ -54,7 +57,7 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
   /** The page has claimed the store of this peer. */
   onClaimed?(peer: PeerId): void;
-  /** Called when `hosted` or `holder` has changed. */
+  /** Called when `hosted`, `holder` or the state of the vault has changed. */
   onHostedChanged(): void;
   /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */
   onStoreProblem(error: TabringError): void;
@@ -65,8 +68,8 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onRestart(why: string): void;
   /** A page was found whose protocol this one does not speak; called once. */
   onOtherRelease(error: TabringError): void;
-  /** A file of the library that the peer needs later cannot be loaded. */
-  onCodeMissing?(error: TabringError): void;
+  /** A fault that does not stop the peer: a file of the library cannot be loaded, or the vault does not run. */
+  onProblem?(error: TabringError): void;
   /** A member answers through the signaling server, but WebRTC finds no route to it. */
   onNoRoute?(error: TabringError): void;
   /** No member is online, and the page waits for the network's always-on peer instead of founding. */

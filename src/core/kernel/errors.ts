@@ -1,10 +1,17 @@
 /** The base of all error classes of tabring and its services. `code` is stable; `message` is for people. */
 export class CodedError<Code extends string = string> extends Error {
   readonly code: Code;
+  /** Set if the call has exceeded a limit of the stored data: its name, and the most that it allows. */
+  declare readonly limit?: { readonly name: string; readonly max: number };
 
-  constructor(code: Code, message: string, options?: { readonly cause?: unknown }) {
+  constructor(
+    code: Code,
+    message: string,
+    options?: { readonly cause?: unknown; readonly limit?: CodedError['limit'] },
+  ) {
     super(message, options && 'cause' in options ? { cause: options.cause } : {});
     this.code = code;
+    if (options?.limit) this.limit = options.limit;
   }
 }
 
@@ -47,15 +54,20 @@ export class CodedError<Code extends string = string> extends Error {
  *   browser to join through.
  * - `signaling-invalid`: thrown when the signaling address answered with something other than its protocol.
  * - `store-full`: thrown when the browser has no room left for the peer's store. A write that was
- *   under way may still take effect once there is room.
+ *   under way may still take effect once there is room. Or when the vault is full; nothing was written then.
  * - `store-failed`: thrown when the peer's store cannot be opened, read or written.
  * - `store-lost`: thrown when the peer's store is gone: the site's data was cleared, or the database deleted,
  *   or evicted by the browser. Data without another replica is lost, and the peer with it; this tab continues
  *   as a new peer.
  * - `store-retired`: reported as a `problem` when the merge of this peer's network may have dropped changes, as one by
  *   tabs of release 0.5.0 can. So the browser keeps the store. No call rejects with it.
+ * - `incomplete-backup`: reported as a `problem` when a backup of this tab lacks files. No call rejects with it.
  * - `rolled-back`: reported as a `problem` when an always-on peer has gone back to an earlier state, and has lost
  *   confirmed writes. No call rejects with it.
+ * - `vault-refused`: thrown by `join` when it should create a vault, and the server offers none or has no room. Reported
+ *   as a `problem` when no vault is created beside an always-on peer, or when the server cannot write.
+ * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated or gone. Keys wait then. Thrown by
+ *   `join` in a browser that has no data, and finds no other tab.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.
  * - `left`: thrown when the peer has left the ring, or was told to while the call was under way, also by
  *   `Tabring.forget` in any tab of this browser.
@@ -82,7 +94,10 @@ export type TabringErrorCode =
   | 'store-failed'
   | 'store-lost'
   | 'store-retired'
+  | 'incomplete-backup'
   | 'rolled-back'
+  | 'vault-refused'
+  | 'vault-unusable'
   | 'superseded'
   | 'left';
 
@@ -94,7 +109,7 @@ export class TabringError extends CodedError<TabringErrorCode> {
   constructor(
     code: TabringErrorCode,
     message: string,
-    options: { cause?: unknown; transaction?: string } = {},
+    options: { cause?: unknown; transaction?: string; limit?: CodedError['limit'] } = {},
   ) {
     super(code, message, options);
     this.name = 'TabringError';

@@ -7,7 +7,7 @@ import type { ServerBootstrapOptions } from './server-bootstrap.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
 
 export type OpenBootstrapOptions = Pick<BroadcastBootstrapOptions, 'network' | 'localLinks'> &
-  Pick<ServerBootstrapOptions, 'iceServers' | 'alwaysOn' | 'onTrace'> & {
+  Pick<ServerBootstrapOptions, 'iceServers' | 'alwaysOn' | 'onTrace' | 'onVault'> & {
     /** Null for tabs of this browser only. */
     readonly signaling: string | null;
   };

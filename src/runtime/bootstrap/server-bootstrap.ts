@@ -60,6 +60,8 @@ export type ServerBootstrapOptions = {
   readonly config?: Partial<ServerBootstrapConfig>;
   /** Called with a text for the log when the server is lost or found again. */
   readonly onTrace?: (text: string) => void;
+  /** Called with each answer that says that the network has a vault. */
+  readonly onVault?: () => void;
 };
 
 /** Maximum number of failed contacts, and of reached ones, kept, and reported to the server in one request. */
@@ -84,6 +86,7 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #config: ServerBootstrapConfig;
   readonly #clock: Clock;
   readonly #onTrace: (text: string) => void;
+  readonly #onVault: (() => void) | undefined;
   readonly #alwaysOn: AlwaysOnOptions | null;
   readonly #client: RendezvousClient;
   readonly #connection: ServerConnection;
@@ -109,6 +112,7 @@ export class ServerBootstrap implements PageBootstrap {
     this.#config = { ...SERVER_BOOTSTRAP_CONFIG, ...options.config };
     this.#clock = clock;
     this.#onTrace = options.onTrace ?? (() => {});
+    this.#onVault = options.onVault;
     const load = (): Promise<IceLease> => this.#hello(this.#closed.signal);
     // Credentials also expire while the page is paused.
     this.#issued = new IceCache({
@@ -245,6 +249,7 @@ export class ServerBootstrap implements PageBootstrap {
       const failed = [...this.#failed];
       const received = await this.#client.ask(request, { id, token, failed }, signal);
       for (const contact of failed) this.#failed.delete(contact);
+      if (received.hasVault) this.#onVault?.();
       return received;
     });
     this.#lastRequest = answer.catch(() => {}); // Reported to the caller.

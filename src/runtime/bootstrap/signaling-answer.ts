@@ -38,7 +38,8 @@ const helloSchema = v.object({
 });
 
 function answer<Type extends string, Fields extends v.ObjectEntries>(type: Type, fields: Fields) {
-  return v.object({ protocol: v.literal(PROTOCOL), type: v.literal(type), ...fields });
+  const hasVault = v.exactOptional(v.boolean());
+  return v.object({ protocol: v.literal(PROTOCOL), type: v.literal(type), hasVault, ...fields });
 }
 
 const answerSchema = v.variant('type', [

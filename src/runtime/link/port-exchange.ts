@@ -1,3 +1,5 @@
+import { trustedWorkerUrl } from '../trusted-url.ts';
+
 /**
  * Pairs pages that give the same name, and hands each of them one end of a channel. All pages of this origin that give
  * the same source share one worker.
@@ -32,7 +34,7 @@ class SharedExchange implements PortExchange {
 
   constructor() {
     const url = `data:text/javascript,${encodeURIComponent(WORKER_SOURCE)}`;
-    this.#worker = new SharedWorker(url, { name: 'tabring ports' });
+    this.#worker = new SharedWorker(trustedWorkerUrl(url), { name: 'tabring ports' });
     this.#worker.port.onmessage = ({ data: name, ports: [port] }: MessageEvent<string>) => {
       const wanted = [...this.#wanted].find(one => one.name === name);
       if (!wanted || !port) return port?.close();

@@ -58,6 +58,16 @@ export class FirstContacts {
 
   /** Makes a first contact; founds the ring if there are no members. */
   enter(run: PeerRun, position: Id | null, sinceMs = this.#world.now()): void {
+    const meeting = run.owner?.meetVault();
+    if (!meeting) return this.#askForMembers(run, position, sinceMs);
+    void meeting.then(hasMet => {
+      if (run.isOver || run.peer.ring.state.standing !== 'idle') return;
+      if (hasMet) this.#world.command(run, { type: 'join', position });
+      else this.#askForMembers(run, position, sinceMs);
+    });
+  }
+
+  #askForMembers(run: PeerRun, position: Id | null, sinceMs: number): void {
     const world = this.#world;
     const again = () => {
       if (!run.isOver) this.enter(run, position, sinceMs);
@@ -116,6 +126,7 @@ export class FirstContacts {
       return run.owner.isReturning && run.peer.formerPlace ? 'found' : 'noServer';
     }
     if (!signaling.namesFounders) return 'wait';
+    if (!run.peer.formerPlace && run.owner?.awaitsVault()) return 'wait';
     if (this.#awaitsAlwaysOn(run)) {
       const isFounderNear = this.#rivalsOf(run).some(other => this.#canMeet(run, other));
       return isFounderNear ? 'wait' : 'awaitAlwaysOn';

@@ -3,7 +3,7 @@ import { BulkQueue } from '../../core/peer/bulk-queue.ts';
 import type { PeerInput } from '../../core/peer/contract.ts';
 import { encodeMessage, type PeerMessage } from '../../core/peer/protocol.ts';
 import type { Bandwidth } from './bandwidth.ts';
-import type { Network, Node } from './network.ts';
+import { addressOf, type Network, type Node } from './network.ts';
 
 /** One run of one peer, as its links see it. */
 export interface LinkEnd extends Node {
@@ -234,8 +234,9 @@ export class LinkLayer {
 
   #refresh(link: Link): void {
     const wasCut = link.toA.isCut || link.toB.isCut;
-    link.toA.isCut = link.isLost || this.#network.isCut(link.b.id, link.a.id);
-    link.toB.isCut = link.isLost || this.#network.isCut(link.a.id, link.b.id);
+    const [a, b] = [addressOf(link.a), addressOf(link.b)];
+    link.toA.isCut = link.isLost || this.#network.isCut(b, a);
+    link.toB.isCut = link.isLost || this.#network.isCut(a, b);
     this.#flush(link, link.toA);
     this.#flush(link, link.toB);
     const isCut = link.toA.isCut || link.toB.isCut;

@@ -35,8 +35,16 @@ export const LAN: SimulatedNetwork = { latency: { type: 'uniform', minMs: 1, max
 /** ICE reports `failed` some 15 s after the last response. */
 export const LINK_FAILURE_MS = 15_000;
 
-/** A node of the network: a small permanent number, and an id. */
-export type Node = { readonly id: PeerId; readonly number: number };
+/** A node of the network: a small permanent number, and an id. The peer of a vault is wherever its `runner` is. */
+export type Node = { readonly id: PeerId; readonly number: number; readonly runner?: Node };
+
+/** The delay between the peer of a vault and that of its runner. */
+const IN_PAGE_MS = 0.1;
+
+/** The id under which partitions and blocks know the node. */
+export function addressOf(node: Node): PeerId {
+  return (node.runner ?? node).id;
+}
 
 /** Determines which peers can reach each other, and the delay of messages. */
 export class Network {
@@ -68,6 +76,7 @@ export class Network {
 
   /** Draws the delay of a message from one node to another, in milliseconds. */
   delayMs(from: Node, to: Node): number {
+    if (from.runner === to || to.runner === from) return IN_PAGE_MS;
     const { isPerPair, regions } = this.#options;
     let delayMs = isPerPair
       ? drawLatency(this.#latency, this.#pairRandom(from, to)) * this.#random.between(0.9, 1.2)
@@ -141,13 +150,15 @@ export class Network {
 
   /** Whether a new link between these two could open now. */
   canOpen(a: Node, b: Node): boolean {
-    return !this.isCut(a.id, b.id) && !this.isCut(b.id, a.id) && this.canLink(a, b);
+    if (a.runner === b || b.runner === a) return true;
+    const [from, to] = [addressOf(a), addressOf(b)];
+    return !this.isCut(from, to) && !this.isCut(to, from) && this.canLink(a, b);
   }
 
   /** Whether a link between these two is possible without partitions and blocks. */
   canLink(a: Node, b: Node): boolean {
     const { canLink, unlinkableShare = 0 } = this.#options;
-    if (canLink && !canLink(a.id, b.id)) return false;
+    if (canLink && !canLink(addressOf(a), addressOf(b))) return false;
     return unlinkableShare === 0 || this.#pairRandom(a, b).next() >= unlinkableShare;
   }
 

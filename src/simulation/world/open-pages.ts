@@ -20,7 +20,9 @@ export class OpenPages {
   /** The options of each tab's last `join`. */
   readonly #options = new Map<SimulatedPeer, JoinOptions>();
   /** The former peers of tabs that are down. */
-  readonly #formerHosts = new Map<SimulatedPeer, readonly SimulatedPeer[]>();
+  readonly #formerHosts = new Map<SimulatedPeer, SimulatedPeer[]>();
+  /** For each former peer, the one with which its page has continued. */
+  readonly #successors = new Map<SimulatedPeer, SimulatedPeer>();
   #network: string | null = null;
   #secret: string | null = null;
 
@@ -44,6 +46,20 @@ export class OpenPages {
   /** The page that has created the ring, which may be over. */
   of(ring: object): Page | undefined {
     return this.#byRing.get(ring);
+  }
+
+  /** Whether an open page has left this peer with `continueWithout`. */
+  hasFormer(host: SimulatedPeer): boolean {
+    return [...this.#byHost.values()].some(({ formerHosts }) => formerHosts.includes(host));
+  }
+
+  /** A former peer has left its network. If its store still has data, its tab keeps that store and runs it again. */
+  onFormerDrained(former: SimulatedPeer, isComplete: boolean): void {
+    let tab = former;
+    while (this.#successors.has(tab)) tab = this.#successors.get(tab) ?? tab;
+    const hosts = this.#byHost.get(tab)?.formerHosts ?? this.#formerHosts.get(tab) ?? [];
+    if (hosts.includes(former)) hosts.splice(hosts.indexOf(former), 1);
+    if (!isComplete) hosts.push(former);
   }
 
   optionsOf(host: SimulatedPeer): JoinOptions | undefined {
@@ -83,6 +99,7 @@ export class OpenPages {
     this.#byHost.set(to, page);
     this.#options.set(to, options);
     page.formerHosts.push(from);
+    this.#successors.set(from, to);
     from.isSetAside = true;
     page.host = to;
   }

@@ -2,12 +2,27 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerInput } from '../../core/peer/contract.ts';
 import type { Profile } from '../../core/ring/traits.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
-import type { PageClockWorld } from './page.ts';
+import type { VaultSite } from '../../runtime/vault/vault-contract.ts';
+import type { Page, PageClockWorld } from './page.ts';
 import type { PeerRun, RunOwner, SimulatedPeer } from './peer-run.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 
+/** The simulated line, disk and peer on which the real code of a vault runs. */
+export type SimulatedSite = Omit<
+  VaultSite,
+  'isWanted' | 'ended' | 'own' | 'onChanged' | 'onProblem'
+>;
+
+export type SiteOptions = Pick<VaultSite, 'config'> & {
+  readonly hasDisk: boolean;
+  ownRun(): PeerRun | null;
+};
+
 /** What the sessions of a `Tabring` need of the simulation: its runs, links and stores. */
 export interface SessionWorld extends PageClockWorld {
+  /** Whether the signaling server says that the network has a vault. */
+  hasVault(): boolean;
+  vaultSite(page: Page, options: SiteOptions): SimulatedSite;
   /** Starts a run of the peer, which then looks for members. Without an owner the simulation supervises it. */
   start(host: SimulatedPeer, owner: RunOwner | null): PeerRun;
   /** Ends the peer's run after a goodbye. Its page continues. */

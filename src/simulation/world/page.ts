@@ -28,6 +28,8 @@ export class Page {
   host: SimulatedPeer;
   /** Peers of networks that the tab has left with `continueWithout`. They run beside its own. */
   readonly formerHosts: SimulatedPeer[] = [];
+  /** Called when the tab is closed, but not when it crashes. */
+  readonly onClose = new Set<() => void>();
   lifecycle: PageLifecycleListener | null = null;
   readonly #world: PageClockWorld;
   readonly #tasks: (() => void)[] = [];

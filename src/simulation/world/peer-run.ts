@@ -68,6 +68,10 @@ export type RunOwner = {
   onMembersFound(): void;
   /** There is no member. Starts the peer of one of the browser's former networks, and returns whether there is one. */
   bringBack(): boolean;
+  /** Null unless the tab takes part in a vault. Otherwise resolves to whether it has linked the peer to that of the vault. */
+  meetVault(): Promise<boolean> | null;
+  /** There is no member, and the peer has no place. Returns whether a vault keeps it from founding. */
+  awaitsVault(): boolean;
 };
 
 /** One run of one peer, from its start to its end. */
@@ -81,6 +85,11 @@ export type PeerRun = {
   readonly owner: RunOwner | null;
   readonly timers: Map<string, number>;
   readonly disk: SimulatedDisk;
+  /** Of a vault's peer: the run of the tab in which it runs, and the receiver of its events. */
+  readonly runner?: PeerRun;
+  readonly onEvent?: (event: PeerEvent) => void;
+  /** The peer of a vault that this run's tab runs. */
+  vault?: PeerRun;
   readonly calls: Map<number, (result: PeerResult) => void>;
   /** Peers whose messages are stalled until this one suspects them, and for how long after that. */
   readonly stalls: Map<PeerId, number>;

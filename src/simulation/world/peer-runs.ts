@@ -30,15 +30,15 @@ export class PeerRuns {
   readonly byId = new Map<PeerId, PeerRun>();
   readonly steps: Stepper;
   readonly holders: Holders;
+  readonly contacts: FirstContacts;
   readonly #parts: WorldParts;
-  readonly #contacts: FirstContacts;
 
   constructor(parts: WorldParts) {
     const { sim, options, time, network, signaling, tabs, pages } = parts;
     this.#parts = parts;
     this.steps = new Stepper(parts, (run, event) => this.#onEvent(run, event));
     this.holders = new Holders(parts, this);
-    this.#contacts = new FirstContacts({
+    this.contacts = new FirstContacts({
       now: time.now,
       epochMs: options.epochMs ?? 0,
       after: time.after,
@@ -125,7 +125,7 @@ export class PeerRuns {
     for (const listener of sim.onUp) listener(host, damaged);
     this.steps.carryOut(run, peer.start());
     this.holders.onStart(run);
-    this.#contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
+    this.contacts.enter(run, position ?? peer.formerPlace?.position ?? null);
     return run;
   }
 
@@ -152,6 +152,7 @@ export class PeerRuns {
     if (!run) return;
     run.isOver = true;
     run.disk.crash(writes);
+    if (run.vault) run.vault.isOver = true;
     this.byId.delete(host.id);
     this.steps.members.delete(run);
     // The other peers keep their ends of the links, which are dead.
@@ -241,14 +242,14 @@ export class PeerRuns {
         return this.holders.onChanged(run);
       case 'ring.joinFailed':
         return this.#parts.time.after(200, () => {
-          if (!run.isOver) this.#contacts.enter(run, run.peer.formerPlace?.position ?? null);
+          if (!run.isOver) this.contacts.enter(run, run.peer.formerPlace?.position ?? null);
         });
       case 'ring.isolated':
-        return this.#contacts.onIsolated(run);
+        return this.contacts.onIsolated(run);
       case 'detector.suspect':
         return this.#onSuspect(run, event.peer);
       case 'ring.probe':
-        return this.#contacts.onProbe(run, event.peers);
+        return this.contacts.onProbe(run, event.peers);
       case 'lineage.over':
         return this.byId.get(run.id)?.disk.whenDurable(() => {
           if (!run.owner) this.sayGoodbye(run.host);
@@ -283,9 +284,12 @@ export class PeerRuns {
     this.sayGoodbye(host);
     if (this.holders.isAdopted(host)) return this.kill(host);
     this.crash(host);
+    if (host.isSetAside) this.#parts.pages.onFormerDrained(host, isComplete);
     if (isComplete) return;
     this.#parts.time.after(ADOPTION_MS, () => {
-      if (!host.peer) this.adopt(host);
+      // The peer of a former network runs only while its page is open.
+      const hasPage = !host.isSetAside || this.#parts.pages.hasFormer(host);
+      if (!host.peer && hasPage) this.adopt(host);
     });
   }
 

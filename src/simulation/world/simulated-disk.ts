@@ -25,7 +25,7 @@ export interface DiskWorld {
   placement(): Placement | null;
   count(name: string): void;
   /** Called when this run of the peer can no longer use the store. */
-  lose(): void;
+  lose(error: TabringError): void;
   onRefused?(): void;
   onFull?(error: TabringError): void;
   onRoom?(): void;
@@ -38,6 +38,8 @@ export type DiskOptions = {
   readonly incarnation: number;
   /** Maximum time until a write is durable. */
   readonly writeMsMax: number;
+  /** Takes the writes instead of `store`, as the log of a vault does. */
+  readonly remote?: GateStore;
 };
 
 type OnWritten = Parameters<GateStore['write']>[2];
@@ -61,7 +63,7 @@ export class SimulatedDisk implements GateStore {
     this.#options = options;
     this.#world = world;
     this.#gate = new WriteGate({
-      store: this,
+      store: options.remote ?? this,
       after: (delayMs, callback) => this.#after(delayMs, callback),
       placement: () => world.placement(),
       send: (to, message) => world.send(to, message),
@@ -69,7 +71,7 @@ export class SimulatedDisk implements GateStore {
       onRefused: () => world.onRefused?.(),
       onFull: error => world.onFull?.(error),
       onRoom: () => world.onRoom?.(),
-      onLost: () => world.lose(),
+      onLost: error => world.lose(error),
     });
   }
 
@@ -93,6 +95,11 @@ export class SimulatedDisk implements GateStore {
 
   readValue(of: OnDisk, onBytes: (bytes: Uint8Array) => void): void {
     this.#gate.read(of, onBytes);
+  }
+
+  /** See `WriteGate.flush`. */
+  flush(go: () => void): void {
+    this.#gate.flush(go);
   }
 
   /** Calls `happening` once all writes so far are durable; never if the peer crashes before. */

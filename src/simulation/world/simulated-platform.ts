@@ -106,9 +106,15 @@ class SimulatedTab implements Tab {
   }
 
   openSession(request: SessionRequest): Session {
-    const { degree, version, store } = this.#options;
+    const { degree, version, store, vault: wantsVault } = this.#options;
     const storage = store === 'memory' ? store : 'indexeddb';
-    return new SimulatedSession(this.#world, this.#page, { ...request, degree, version, storage });
+    return new SimulatedSession(this.#world, this.#page, {
+      ...request,
+      degree,
+      version,
+      storage,
+      wantsVault,
+    });
   }
 
   persist(): Promise<boolean> {

@@ -10,6 +10,8 @@ import { OpenCalls } from '../../runtime/open-calls.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import { STORE_TABLES } from '../../runtime/store/changes.ts';
 import type { StoreImage } from '../../runtime/store/peer-store.ts';
+import { VaultClient } from '../../runtime/vault/vault-client.ts';
+import { revealsVault } from '../../runtime/vault/vault-contract.ts';
 import { Deferred, pause, unlessAborted } from '../../runtime/wait.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, type Page } from './page.ts';
@@ -24,12 +26,16 @@ const LOOK_MS = 1_000;
 const DRAIN_LOOK_MS = 250;
 
 export type SimulatedSessionOptions = SessionRequest &
-  Pick<RunOwner, 'degree' | 'version'> & { readonly storage: 'indexeddb' | 'memory' };
+  Pick<RunOwner, 'degree' | 'version'> & {
+    readonly storage: 'indexeddb' | 'memory';
+    readonly wantsVault: boolean;
+  };
 
 /** A session whose peer the simulation runs, on simulated links and a simulated disk. */
 export class SimulatedSession implements Session {
   driver: SessionDriver | null = null;
   refusal: TabringError | null = null;
+  vault: VaultClient | null = null;
   readonly #world: SessionWorld;
   readonly #page: Page;
   readonly #options: SimulatedSessionOptions;
@@ -79,6 +85,9 @@ export class SimulatedSession implements Session {
       if (!signal.aborted) this.#begin();
       // With `AbortSignal.any`, Node would keep the whole simulation of a tab that crashes while it waits here.
       await unlessAborted(unlessAborted(this.#placed.reached, this.#ended.signal), signal);
+      if (this.vault && !this.#options.isReturning) {
+        await unlessAborted(this.vault.settled(this.#ended.signal), signal);
+      }
     } catch (error) {
       await this.end();
       throw error;
@@ -172,6 +181,8 @@ export class SimulatedSession implements Session {
       onNoSignaling: () => this.#post(() => this.#placed.fail(signalingDown())),
       onAlwaysOnAway: () => this.#onAlwaysOnAway(),
       bringBack: () => this.#bringBack(),
+      meetVault: () => this.#meetVault(),
+      awaitsVault: () => this.#awaitsVault(),
       onMembersFound: () => void (this.refusal = null),
     };
     const world = this.#world;
@@ -196,6 +207,41 @@ export class SimulatedSession implements Session {
     };
   }
 
+  #openVault(): VaultClient {
+    const { config, wantsVault, storage, onHostedChanged, onProblem } = this.#options;
+    return (this.vault ??= new VaultClient({
+      ...this.#world.vaultSite(this.#page, {
+        config,
+        hasDisk: storage !== 'memory',
+        ownRun: () => this.#run,
+      }),
+      isWanted: wantsVault,
+      ended: this.#ended.signal,
+      own: () => this.driver,
+      onChanged: onHostedChanged,
+      onProblem: error => onProblem?.(error),
+    }));
+  }
+
+  #meetVault(): Promise<boolean> | null {
+    if (!this.#options.wantsVault && !this.#world.hasVault() && !this.vault) return null;
+    const vault = this.#openVault();
+    this.#world.loop.wake();
+    return vault.loaded(Boolean(this.#page.host.peer?.formerPlace), this.#ended.signal).then(
+      () => vault.meet(),
+      () => false, // The session has ended.
+    );
+  }
+
+  #awaitsVault(): boolean {
+    try {
+      return this.vault?.hasNetwork() ?? false;
+    } catch (error) {
+      this.#post(() => this.#placed.fail(error));
+      return true;
+    }
+  }
+
   #onAlwaysOnAway(): void {
     if (this.refusal) return;
     const error = alwaysOnAway();
@@ -213,6 +259,7 @@ export class SimulatedSession implements Session {
 
   #onEvent(event: PeerEvent): void {
     if (this.#calls.onEvent(event)) return;
+    if (revealsVault(event, this.driver?.peer)) this.#openVault();
     if (event.type === 'ring.joined') this.#placed.reach();
     if (event.type === 'replica.drained') this.#drained.reach(event.isComplete);
     this.#options.onEvent(event);

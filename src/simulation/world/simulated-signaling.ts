@@ -1,3 +1,5 @@
+import { SimulatedVault } from './simulated-vault.ts';
+
 /** After the server's start, members are listed again within this time. */
 const RECONNECT_MS = 1_500;
 
@@ -6,6 +8,7 @@ const GRACE_MS = 3_000;
 
 /** The state of the signaling server: whether it runs, and which networks it marks as having an always-on peer. */
 export class SimulatedSignaling {
+  readonly vault: SimulatedVault;
   readonly #now: () => number;
   readonly #alwaysOn: readonly string[];
   /** Infinity while the server is down. */
@@ -17,6 +20,7 @@ export class SimulatedSignaling {
       throw new TypeError("alwaysOn must be an array of network names, such as ['my-app']");
     }
     this.#now = now;
+    this.vault = new SimulatedVault(now);
     this.#alwaysOn = alwaysOn;
   }
 
@@ -35,11 +39,13 @@ export class SimulatedSignaling {
 
   /** `network` is null among bare peers, whose network has no name: then any mark counts. */
   isMarked(network: string | null): boolean {
+    if (this.vault.log.isInUse) return true;
     return network === null ? this.#alwaysOn.length > 0 : this.#alwaysOn.includes(network);
   }
 
   stop(): void {
     this.#startedAtMs = Infinity;
+    this.vault.restart();
   }
 
   start(): void {

@@ -28,8 +28,11 @@ import type {
   SimulationOptions,
   TabRef,
 } from './simulation-options.ts';
+import type { SimulatedVault } from './simulated-vault.ts';
 import { Tabs } from './tabs.ts';
 import { Timeline } from './timeline.ts';
+import { vaultSite } from './vault-site.ts';
+import type { WorldParts } from './world-parts.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
 
@@ -73,6 +76,7 @@ export class Simulation {
   readonly #signaling: SimulatedSignaling;
   readonly #tabs: Tabs;
   readonly #pages: OpenPages;
+  readonly #parts: WorldParts;
   readonly #runs: PeerRuns;
   #nextCall = 1;
 
@@ -90,7 +94,7 @@ export class Simulation {
     this.#bandwidth = new Bandwidth({ now, at, isLocal: (a, b) => browserOf(a) === browserOf(b) });
     this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? []);
     this.#pages = new OpenPages(this.#worldOfPages());
-    this.#runs = new PeerRuns({
+    this.#parts = {
       sim: this,
       options: { ...options },
       time: this.#time,
@@ -100,12 +104,19 @@ export class Simulation {
       signaling: this.#signaling,
       tabs: this.#tabs,
       pages: this.#pages,
-    });
+    };
+    this.#runs = new PeerRuns(this.#parts);
   }
 
   #worldOfPages(): OpenPagesWorld {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
     return {
+      hasVault: () => this.#signaling.isUp && this.vault.log.isInUse,
+      vaultSite: (page, options) => {
+        const { steps, contacts } = this.#runs;
+        const probe = (run: PeerRun): void => contacts.onProbe(run, []);
+        return vaultSite({ ...this.#parts, loop: this.#loop, steps, probe }, page, options);
+      },
       loop: this.#loop,
       random: this.random,
       after: this.#time.after,
@@ -345,6 +356,7 @@ export class Simulation {
   /** Closes the tab, after a goodbye on every link. If its peer is the holder of its browser, a sibling adopts it. */
   close(tab: TabRef): void {
     this.#runs.sayGoodbye(this.tabOf(tab));
+    for (const close of this.#pages.at(this.tabOf(tab))?.onClose ?? []) close();
     this.crash(tab);
   }
 
@@ -415,7 +427,7 @@ export class Simulation {
     this.#refreshLinksOf(from, to);
   }
 
-  /** Stops the signaling server. Links stay, but tabs of different browsers make no first contact. */
+  /** Stops the signaling server. Links stay, but tabs of different browsers make no first contact, and a vault stops. */
   stopSignaling(): void {
     this.#signaling.stop();
   }
@@ -423,6 +435,11 @@ export class Simulation {
   /** Starts the signaling server again, with its marks. It lists members after 1.5 s, and names founders after 3 s. */
   startSignaling(): void {
     this.#signaling.start();
+  }
+
+  /** The signaling server's vault, for faults of its log and of the lines to it. */
+  get vault(): SimulatedVault {
+    return this.#signaling.vault;
   }
 
   /** Closes the channel between two peers; both notice. Returns false when there was none. */

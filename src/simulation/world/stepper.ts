@@ -93,6 +93,7 @@ export class Stepper {
       this.#stepSoon(run, backlog[i] as PeerInput);
     }
     run.backlog = [];
+    if (run.vault) this.wake(run.vault);
   }
 
   stepAwake(run: PeerRun, input: PeerInput): void {
@@ -116,6 +117,7 @@ export class Stepper {
   #end(run: PeerRun, effects: readonly PeerEffect[]): void {
     if (run.isOver) return;
     this.carryOut(run, effects);
+    if (run.runner) return; // The signaling server does not list the peer of a vault.
     if (!run.isOver && run.peer.ring.state.standing === 'member') this.members.add(run);
     else this.members.delete(run);
     for (const check of this.#parts.sim.onStep) check(run.host);
@@ -138,7 +140,7 @@ export class Stepper {
       case 'read':
         return run.disk.readValue(effect.of, bytes => this.step(run, { ...effect, bytes }));
       case 'emit':
-        return this.#onEvent(run, effect.event);
+        return run.onEvent ? run.onEvent(effect.event) : this.#onEvent(run, effect.event);
       case 'dial':
         return this.#dialings.dial(run, effect.peer, effect.session);
       case 'signal':

@@ -1,0 +1,135 @@
+import * as v from 'valibot';
+import { decode } from '../../core/kernel/codec.ts';
+import { count, peerId } from '../../core/kernel/schema.ts';
+
+/** The route of the vaults' WebSocket, below the signaling server's base path. */
+export const VAULT_PATH = '/vault';
+
+/** A larger write takes several records, so that the runner's renewals do not wait long behind one on a slow line. */
+export const RECORD_BYTES_MAX = 64 * 1024;
+
+/** The largest frame of a tab: a record with its envelope. */
+export const REQUEST_BYTES_MAX = RECORD_BYTES_MAX + 1_024;
+
+/** An answer to `read` ends with the record that reaches this size. */
+export const READ_BYTES = 256 * 1024;
+
+/** The number of requests that a runner may have under way. */
+export const REQUEST_COUNT_MAX = 16;
+
+/** The default limit of a vault's data. */
+export const DATA_BYTES_MAX = 64 * 2 ** 20;
+
+const text = v.pipe(v.string(), v.maxLength(512));
+const bytes = v.custom<Uint8Array>(value => value instanceof Uint8Array);
+const record = v.pipe(bytes, v.minLength(1), v.maxLength(RECORD_BYTES_MAX));
+
+/** Names one record of one log. A browser remembers the last one that it saw. */
+export const mark = v.object({ generation: count, peer: peerId, run: text, number: count });
+
+/** What the runner tells the other tabs. The server only passes it on. */
+const note = v.object({
+  status: v.picklist(['starting', 'running', 'full', 'unusable', 'removed', 'needless']),
+  /** The runner's own peer. */
+  runner: v.nullable(peerId),
+  /** Why the log is unusable. */
+  cause: v.nullable(text),
+  /** `first` is the number of the log's first record, and `runFirst` that of this run. */
+  log: v.nullable(v.object({ mark, incarnation: count, first: count, runFirst: count })),
+});
+
+/** `term` counts the elections: the server refuses a request of any term but the current one. */
+const ofRunner = { id: count, term: count };
+
+const tabFrame = v.variant('type', [
+  v.object({
+    type: v.literal('hello'),
+    network: v.pipe(v.string(), v.regex(/^closed [\da-f]{64}$/)),
+    token: v.pipe(bytes, v.length(32)),
+    /** The tab has the option `vault`. */
+    isWanted: v.boolean(),
+  }),
+  /** A sign of life, which is answered with `state`. The tab with the highest `rank` is the next runner. */
+  v.object({ type: v.literal('renew'), rank: count, note: v.nullable(note) }),
+  /** Makes the sender the runner at once. */
+  v.object({ type: v.literal('claim') }),
+  v.object({ type: v.literal('confirm'), ...ofRunner }),
+  v.object({ type: v.literal('open'), ...ofRunner }),
+  v.object({ type: v.literal('read'), ...ofRunner, from: count }),
+  v.object({
+    type: v.literal('append'),
+    ...ofRunner,
+    number: count,
+    record,
+    beginsSegment: v.boolean(),
+    isDurable: v.boolean(),
+  }),
+  v.object({ type: v.literal('trim'), ...ofRunner, first: count }),
+  v.object({ type: v.literal('replace'), ...ofRunner, record, isEnd: v.boolean() }),
+]);
+
+const refusalCode = v.picklist([
+  'no-vaults',
+  'wrong-token',
+  'malformed',
+  'superseded',
+  'damaged',
+  'full',
+  'failed',
+]);
+
+const serverFrame = v.variant('type', [
+  v.object({
+    type: v.literal('state'),
+    /** Null unless the receiver is the runner. */
+    term: v.nullable(count),
+    note: v.nullable(note),
+    hasLog: v.boolean(),
+    /** Some connected tab has the option `vault`. */
+    isWanted: v.boolean(),
+    /** Why no log can be created. */
+    noRoom: v.nullable(text),
+    dataBytesMax: count,
+  }),
+  /** `first` and `last` are the numbers of the log's records. An empty log has the `last` 0. */
+  v.object({
+    type: v.literal('done'),
+    id: count,
+    first: count,
+    last: count,
+    records: v.array(record),
+  }),
+  /** Without an `id`, the connection is refused. */
+  v.object({ type: v.literal('refused'), id: v.nullable(count), code: refusalCode, message: text }),
+]);
+
+export type Mark = v.InferOutput<typeof mark>;
+export type Note = v.InferOutput<typeof note>;
+export type TabFrame = v.InferOutput<typeof tabFrame>;
+export type Hello = Extract<TabFrame, { type: 'hello' }>;
+export type RunnerRequest = Extract<TabFrame, { term: number }>;
+export type ServerFrame = v.InferOutput<typeof serverFrame>;
+export type ServerState = Extract<ServerFrame, { type: 'state' }>;
+export type Done = Extract<ServerFrame, { type: 'done' }>;
+
+/** The server's refusal of a request or a connection. */
+export class VaultRefusal extends Error {
+  readonly code: v.InferOutput<typeof refusalCode>;
+
+  constructor(code: VaultRefusal['code'], message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Null for anything but a frame of a tab. Never throws. */
+export function parseTabFrame(frame: Uint8Array): TabFrame | null {
+  const result = v.safeParse(tabFrame, decode(frame, REQUEST_BYTES_MAX)?.value);
+  return result.success ? result.output : null;
+}
+
+/** Null for anything but a frame of the server. Never throws. */
+export function parseServerFrame(frame: Uint8Array): ServerFrame | null {
+  const result = v.safeParse(serverFrame, decode(frame)?.value);
+  return result.success ? result.output : null;
+}

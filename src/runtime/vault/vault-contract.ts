@@ -1,0 +1,92 @@
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { PeerId } from '../../core/kernel/machine.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import type { PeerConfig, PeerEvent } from '../../core/peer/contract.ts';
+import type { Profile } from '../../core/ring/traits.ts';
+import type { Clock } from '../clock.ts';
+import type { PeerDriver } from '../driver.ts';
+import type { PeerStore } from '../store/peer-store.ts';
+import type { Mark } from './frames.ts';
+
+/** Whether the event shows that the network has a vault: its peer has linked to `own`, or is missed there. */
+export function revealsVault(event: PeerEvent, own: PeerDriver['peer'] | undefined): boolean {
+  if (event.type === 'link.up') return isVaultPeer(event.peer);
+  return (
+    event.type === 'replica.absenceChanged' && !!own?.keeper?.awaited().peers.some(isVaultPeer)
+  );
+}
+
+/** The network's vault, as one tab sees it. */
+export interface VaultSnapshot {
+  /**
+   * `'starting'`: a tab is loading or creating the log. `'full'`: writes that add data are refused. `'away'`: this tab
+   * cannot reach the server, or the server cannot write. `'unusable'`: the log is damaged, outdated or gone.
+   */
+  readonly status: 'starting' | 'running' | 'full' | 'away' | 'unusable';
+  /** The vault's peer; null while it does not run. */
+  readonly peer: PeerId | null;
+  /** The peer of the tab that runs it; null if that is not known. */
+  readonly runner: PeerId | null;
+  /** With `'away'` and `'unusable'`, the cause in English. */
+  readonly cause: string | null;
+}
+
+/** Derived from the network's name and secret. The server gets only the token. */
+export type VaultKeys = { readonly token: Uint8Array; readonly key: Uint8Array };
+
+/** What a browser keeps of a log. The records are a cache: any of them may be missing, or of another log. */
+export interface VaultMemory {
+  mark: Mark | null;
+  /** Some consecutive records that begin at `from`, and end before `end`. */
+  read(from: number, end: number): Promise<Uint8Array[]>;
+  put(number: number, record: Uint8Array): void;
+  /** Deletes the records before this number. */
+  trim(first: number): void;
+}
+
+export type VaultSocket = { send(frame: Uint8Array): void; close(): void };
+
+export type VaultPeerOptions = {
+  readonly store: PeerStore;
+  readonly profile: Profile;
+  readonly config: PeerConfig;
+  /** Ends the run, without a goodbye. */
+  readonly signal: AbortSignal;
+  onEvent(event: PeerEvent): void;
+  onFailed(error: TabringError): void;
+};
+
+/** One run of the vault's peer in this tab. */
+export type VaultPeer = Pick<PeerDriver, 'peer' | 'step' | 'flush'> & {
+  /** Links it to the tab's own peer. */
+  meet(): Promise<void>;
+};
+
+/** What the code of the vault needs of a session, in a page or in a simulation. */
+export interface VaultSite {
+  /** See `Environment`. */
+  readonly environment: Clock & {
+    wallMs(): number;
+    randomBytes(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>;
+    external<T>(work: Promise<T>): Promise<T>;
+  };
+  readonly network: string;
+  readonly keys: VaultKeys;
+  /** The tab has the option `vault`. */
+  readonly isWanted: boolean;
+  readonly config: PeerConfig;
+  readonly memory: VaultMemory;
+  /** Fires when the session is over. */
+  readonly ended: AbortSignal;
+  /** Frames may be sent at once. */
+  connect(listener: { onFrame(frame: Uint8Array): void; onClose(): void }): VaultSocket;
+  /** How well the tab is suited to be the runner, from 0 to 3. */
+  rank(): number;
+  /** The tab's own peer; null until its store is open. */
+  own(): Pick<PeerDriver, 'peer' | 'step' | 'call'> | null;
+  /** Makes the tab's own peer look for members of another ring. */
+  probe(): void;
+  run(options: VaultPeerOptions): Promise<VaultPeer>;
+  onChanged(): void;
+  onProblem(error: TabringError): void;
+}

@@ -1,0 +1,174 @@
+import { encode } from '../../core/kernel/codec.ts';
+import { assert, type PeerId } from '../../core/kernel/machine.ts';
+import { Peer } from '../../core/peer/peer.ts';
+import * as upkeep from '../../core/peer/upkeep.ts';
+import { PageGateStore } from '../../runtime/store/gate-store.ts';
+import { parseTabFrame, type Mark } from '../../runtime/vault/frames.ts';
+import type * as Vault from '../../runtime/vault/vault-contract.ts';
+import type { Attendee } from '../../runtime/vault/vault-server.ts';
+import { throwIfAborted } from '../../runtime/wait.ts';
+import type { EventLoop } from './event-loop.ts';
+import type { SimulatedSite, SiteOptions } from './page-world.ts';
+import { never, type Page } from './page.ts';
+import type { PeerRun } from './peer-run.ts';
+import { SimulatedDisk } from './simulated-disk.ts';
+import { SimulatedStore } from './simulated-store.ts';
+import type { Stepper } from './stepper.ts';
+import type { WorldParts } from './world-parts.ts';
+
+type VaultWorld = WorldParts & {
+  readonly steps: Stepper;
+  readonly loop: EventLoop;
+  probe(run: PeerRun): void;
+};
+
+const SERVER = { id: 'server' as PeerId, number: 0 };
+
+/** The minimum advance of the peer's clock between two readings. */
+const CLOCK_STEP_MS = 0.001;
+
+export function vaultSite(
+  world: VaultWorld,
+  page: Page,
+  { hasDisk, ownRun, config }: SiteOptions,
+): SimulatedSite {
+  const [{ serviceData } = page.host] = world.tabs.inBrowser(page.host.profile.browser);
+  if (hasDisk && !serviceData.has('vault')) serviceData.set('vault', new SimulatedMemory());
+  const own = (): PeerRun => {
+    const run = ownRun();
+    assert(run !== null, 'the peer of a tab runs before the server answers');
+    return run;
+  };
+  return {
+    config: { ...world.options.config, ...config },
+    environment: page.environment,
+    // A simulation has one network, so it skips the costly derivation.
+    network: `closed ${'0'.repeat(64)}`,
+    keys: { token: new Uint8Array(32), key: new Uint8Array(32) },
+    memory: hasDisk ? (serviceData.get('vault') as SimulatedMemory) : new SimulatedMemory(),
+    connect: listener => connect(world, page, listener),
+    rank: () => 2 * Number(page.host.profile.isLasting),
+    probe: () => world.probe(own()),
+    run: options => runPeer(world, page, { ...options, runner: own() }),
+  };
+}
+
+class SimulatedMemory implements Vault.VaultMemory {
+  mark: Mark | null = null;
+  readonly #records = new Map<number, Uint8Array>();
+
+  async read(from: number, end: number): Promise<Uint8Array[]> {
+    const found: Uint8Array[] = [];
+    for (let number = from; number < end; number++) {
+      const record = this.#records.get(number);
+      if (!record) break;
+      found.push(record);
+    }
+    return found;
+  }
+
+  put(number: number, record: Uint8Array): void {
+    this.#records.set(number, record);
+  }
+
+  trim(first: number): void {
+    for (const number of this.#records.keys()) if (number < first) this.#records.delete(number);
+  }
+}
+
+/** A WebSocket: frames arrive in order, and none arrives after one was lost. */
+function connect(
+  { time, network, signaling, loop }: VaultWorld,
+  page: Page,
+  listener: Parameters<SimulatedSite['connect']>[0],
+): Vault.VaultSocket {
+  const { vault } = signaling;
+  const { server } = vault;
+  const arrivalMs = { up: 0, down: 0 };
+  let isLost = false;
+  let tab: Attendee | null = null;
+  const carry = (way: 'up' | 'down', arrive: () => void): void => {
+    arrivalMs[way] = Math.max(arrivalMs[way], time.now() + network.delayMs(page.host, SERVER));
+    time.at(arrivalMs[way], () => {
+      isLost ||= vault.cutOff.has(page.host.id);
+      if (!isLost) arrive();
+    });
+  };
+  const answer: Attendee['send'] = frame => {
+    const bytes = encode(frame);
+    vault.sentBytes += bytes.length;
+    carry('down', () => page.post(() => listener.onFrame(bytes)));
+  };
+  const receive = (bytes: Uint8Array): void => {
+    if (!signaling.isUp || server !== vault.server) {
+      return carry('down', () => page.post(() => listener.onClose()));
+    }
+    const frame = parseTabFrame(bytes);
+    assert(frame !== null, 'a tab sends valid frames');
+    if (frame.type === 'hello') server.add((tab = { isWanted: frame.isWanted, send: answer }));
+    if (tab) server.receive(tab, frame).catch((error: unknown) => loop.fail(error));
+    if (frame.type !== 'renew') loop.wake();
+  };
+  const close = (): void => {
+    page.onClose.delete(close);
+    carry('up', () => tab && server === vault.server && server.remove(tab));
+  };
+  page.onClose.add(close);
+  return { send: bytes => page.isOver || carry('up', () => receive(bytes)), close };
+}
+
+/** The run is not among those of the tabs, because a replaced runner may still run a peer with the same id. */
+async function runPeer(
+  { sim, time, steps }: VaultWorld,
+  page: Page,
+  options: Vault.VaultPeerOptions & { readonly runner: PeerRun },
+): Promise<Vault.VaultPeer> {
+  const { store, profile, config, signal, runner } = options;
+  const image = await store.open();
+  throwIfAborted(signal);
+  if (runner.isOver) return never();
+  const { peer: id, incarnation } = image;
+  const { random } = page.environment;
+  let readMs = 0;
+  const now = (): number => (readMs = Math.max(time.now(), readMs + CLOCK_STEP_MS));
+  const peer = new Peer({ ...image, profile, config, upkeep, now, random, canSetAside: true });
+  const host = { ...runner.host, id, incarnation, peer, profile, store: new SimulatedStore() };
+  const post = (task: () => void): void => page.post(() => run.isOver || task());
+  const remote = new PageGateStore(store);
+  const write = remote.write.bind(remote);
+  // A step is no task of the page, so the simulation would not wait for the promises of its write.
+  remote.write = (...args) => post(() => write(...args));
+  const run: PeerRun = {
+    ...{ id, number: runner.number, peer, host, runner, owner: null, process: null, slowness: 1 },
+    ...{ links: new Map(), timers: new Map(), calls: new Map(), stalls: new Map() },
+    ...{ outgoing: new Map(), backlog: [], isOver: false },
+    get pausedUntilMs() {
+      return runner.pausedUntilMs;
+    },
+    onEvent: event => post(() => options.onEvent(event)),
+    disk: new SimulatedDisk(
+      { store: host.store, incarnation, writeMsMax: 0, remote },
+      {
+        random: sim.random,
+        after: time.after,
+        send: (to, message) => run.isOver || steps.deliver(run, to, message),
+        placement: () => peer.keeper?.placement ?? null,
+        count: () => {},
+        lose: error => options.onFailed(error),
+      },
+    ),
+  };
+  runner.vault = run;
+  signal.addEventListener('abort', () => {
+    for (const other of [...run.links.keys()]) steps.links.hangUp(run, other);
+    run.isOver = true;
+    run.disk.crash('lost');
+  });
+  steps.carryOut(run, peer.start());
+  return {
+    peer,
+    step: input => steps.step(run, input),
+    flush: () => new Promise(resolve => run.disk.flush(resolve)),
+    meet: async () => steps.open(runner, run, null),
+  };
+}

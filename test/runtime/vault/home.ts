@@ -1,0 +1,66 @@
+import type { JoinOptions, Tabring, TabringError } from '../../../src/index.ts';
+import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+
+export const WITHOUT_VAULT = { network: 'home', secret: 'the secret of this home' };
+export const HOME = { ...WITHOUT_VAULT, vault: true };
+export const DAY_MS = 86_400_000;
+
+/** The one-way delay between tabs, and to the server. */
+export const DELAY_MS = 30;
+
+/** Simulated people who share a network with a vault. */
+export class Home {
+  readonly sim: Simulation;
+  readonly problems: TabringError[] = [];
+
+  constructor(options: Partial<SimulationOptions> = {}) {
+    const network = { latency: { type: 'uniform', minMs: DELAY_MS, maxMs: DELAY_MS } } as const;
+    this.sim = new Simulation({
+      seed: 1,
+      slotCount: 4,
+      hasCodec: false,
+      epochMs: 1.8e12,
+      network,
+      ...options,
+    });
+  }
+
+  /** Opens the page on a new device, or again in the tab of `ring`. */
+  async open(options: Partial<JoinOptions> = {}, tab?: Tabring): Promise<Tabring> {
+    const ring = await this.sim.join({ ...HOME, ...options }, tab && { tab });
+    ring.on('problem', ({ error }) => this.problems.push(error));
+    return ring;
+  }
+
+  /** Closes these tabs, and lets a night pass. */
+  async night(...rings: Tabring[]): Promise<void> {
+    for (const ring of rings) this.sim.close(ring);
+    await this.sim.sleep(DAY_MS / 2);
+  }
+
+  /** What a new device reads while it is alone. */
+  async readAlone(...keys: string[]): Promise<unknown[]> {
+    const ring = await this.open();
+    const values = await Promise.all(keys.map(key => ring.get(key)));
+    await this.night(ring);
+    return values;
+  }
+}
+
+export function inHome(work: (home: Home) => Promise<void>, options?: Partial<SimulationOptions>) {
+  return async (): Promise<void> => {
+    const home = new Home(options);
+    await home.sim.drive(() => work(home), { withinMs: 100 * DAY_MS });
+  };
+}
+
+export function codeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    value => `resolved to ${JSON.stringify(value)}`,
+    (error: TabringError) => error.code,
+  );
+}
+
+export function isRunner(ring: Tabring): boolean {
+  return ring.snapshot().vault?.runner === ring.id;
+}

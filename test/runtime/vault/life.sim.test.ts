@@ -1,0 +1,192 @@
+// A vault is created, filled, compacted and removed, in simulated tabs.
+import { expect } from 'chai';
+import { collection, outbox } from '../../../src/services/collections/index.ts';
+import { olderCores } from '../../support/older-core.ts';
+import { codeOf, DAY_MS, HOME, inHome, type Home } from './home.ts';
+
+const logBytes = ({ sim }: Home): number =>
+  sim.vault.log.records.reduce((sum, { length }) => sum + length, 0);
+
+describe('a vault', () => {
+  it(
+    'needs a secret, and room on the server',
+    inHome(async home => {
+      expect(await codeOf(home.open({ secret: undefined }))).to.equal('invalid-argument');
+      home.sim.vault.log.noRoom = 'the server has too many vaults';
+      expect(await codeOf(home.open())).to.equal('vault-refused');
+    }),
+  );
+
+  it(
+    'is not created beside an always-on peer',
+    inHome(async home => {
+      await home.open({ role: 'always-on', vault: false });
+      const ann = await home.open();
+      await ann.put('k', 1);
+      await home.sim.sleep(5_000);
+      home.sim.vault.log.noRoom = 'that does not matter here';
+      await home.sim.join(HOME);
+      expect(home.sim.vault.log.exists).to.equal(false);
+      expect(ann.snapshot().vault).to.equal(undefined);
+      expect(home.problems.map(({ message }) => message)).to.eql([
+        'no vault is created: the network has an always-on peer',
+      ]);
+    }),
+  );
+
+  it(
+    'takes the data of tabs of release 0.5.0, and gives it back',
+    inHome(
+      async home => {
+        const old = await home.open({ vault: false });
+        await old.put('old', 1);
+        const ann = await home.open();
+        await old.put('beside', 2);
+        await home.night(old, ann);
+        expect(await home.readAlone('old', 'beside')).to.eql([1, 2]);
+        const [again, bob] = [
+          await home.open({ role: 'member' }, ann),
+          await home.open({ role: 'member' }),
+        ];
+        await bob.put('new', 3);
+        await bob.removeVault();
+        expect(home.sim.vault.log.records).to.have.length(1);
+        const later = await home.open();
+        home.sim.stopSignaling();
+        await home.sim.sleep(2_000);
+        for (const ring of [again, bob, later]) {
+          expect(await Promise.all(['old', 'beside', 'new'].map(key => ring.get(key)))).to.eql([
+            1, 2, 3,
+          ]);
+          expect(ring.snapshot().vault).to.equal(undefined);
+        }
+        expect(home.problems).to.eql([]);
+      },
+      { coreOf: olderCores('56a692f7', ({ number }) => number === 1) },
+    ),
+  );
+
+  for (const options of [{}, { role: 'guest' }, { role: 'member', store: 'memory' }] as const) {
+    it(
+      `is not removed by a lone new device with ${JSON.stringify(options)}`,
+      inHome(async home => {
+        await home.night(await home.open());
+        const visitor = await home.open(options);
+        expect(await codeOf(visitor.removeVault())).to.equal('unreachable');
+        await visitor.put('k', 1);
+        await home.night(visitor);
+        expect(await home.readAlone('k')).to.eql([1]);
+      }),
+    );
+  }
+
+  it(
+    'refuses more data in every tab when it is full, and still reads and deletes',
+    inHome(async home => {
+      home.sim.vault.log.dataBytesMax = 300_000;
+      const [ann, bob] = [await home.open(), await home.open()];
+      const notes = collection(bob, 'notes', { indexes: { n: ['n'] } });
+      await notes.insertAll(Array.from({ length: 200 }, (_, n) => ({ id: `r${n}`, n })));
+      await ann.put('large', new Uint8Array(400_000));
+      const writes = [ann.put('k', 1), bob.put('l', 1), notes.insert({ id: 'x', n: 0 })];
+      expect(await Promise.all(writes.map(codeOf))).to.eql(writes.map(() => 'store-full'));
+      await home.sim.sleep(2_000);
+      expect(bob.snapshot().vault?.status).to.equal('full');
+      await notes.delete('r0');
+      await bob.transaction(async tx => {
+        await Promise.all(Array.from({ length: 198 }, (_, n) => notes.in(tx).delete(`r${n + 1}`)));
+      });
+      await home.night(ann, bob);
+      const later = await home.open();
+      expect(
+        await collection(later, 'notes', { indexes: { n: ['n'] } })
+          .where({})
+          .all(),
+      ).to.have.length(1);
+      await later.delete('large');
+      await later.put('k', 1);
+    }),
+  );
+
+  it(
+    'is removed by a member that has just joined',
+    inHome(async home => {
+      await home.night(await home.open());
+      await (await home.open({ role: 'member' })).removeVault();
+      expect(home.sim.vault.log.isEnded).to.equal(true);
+    }),
+  );
+
+  it(
+    'rejects an offline edit when it is full, and commits the deletion behind it',
+    inHome(async home => {
+      home.sim.vault.log.dataBytesMax = 100_000;
+      const ann = await home.open();
+      const notes = collection(ann, 'notes', { offline: true });
+      const decided = async (edit: Promise<unknown>) => {
+        await edit;
+        await home.sim.sleep(3_000);
+        expect(outbox(ann).state.pending).to.eql([]);
+        return outbox(ann).state.rejected;
+      };
+      await decided(notes.insert({ id: 'large', text: 'x'.repeat(120_000) }));
+      const [rejected] = await decided(notes.insert({ id: 'small' }));
+      expect(rejected?.error).to.deep.include({
+        code: 'store-full',
+        limit: { name: 'vault-bytes', max: 100_000 },
+      });
+      await decided(notes.delete('large'));
+      expect(await decided(outbox(ann).retry(rejected!.id))).to.eql([]);
+      expect(await notes.where({}).all()).to.eql([{ id: 'small' }]);
+    }),
+  );
+
+  it(
+    'keeps its log bounded although each runner leaves right after a write',
+    inHome(async home => {
+      let ring = await home.open();
+      for (let i = 0; i < 10; i++) await ring.put(`k${i}`, new Uint8Array(50_000));
+      for (let i = 0; i < 50; i++) {
+        await ring.put('k0', new Uint8Array(50_000).fill(i));
+        ring = await home.open({}, ring);
+        expect(logBytes(home)).to.be.below(5 * 500_000);
+      }
+      await home.night(ring);
+      expect(await home.readAlone('k0', 'k9')).to.eql(
+        [49, 0].map(n => new Uint8Array(50_000).fill(n)),
+      );
+    }),
+  );
+
+  it(
+    'drops a deleted value from its log at the first visit a day later',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('private', new Uint8Array(50_000));
+      await ann.delete('private');
+      await home.sim.sleep(5_000);
+      home.sim.close(ann);
+      expect(logBytes(home)).to.be.above(50_000);
+      await home.sim.sleep(DAY_MS);
+      await home.open();
+      await home.sim.sleep(2_000);
+      expect(logBytes(home)).to.be.below(20_000);
+    }),
+  );
+
+  it(
+    'sends a returning browser only the new records',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('large', new Uint8Array(500_000));
+      await home.sim.sleep(5_000);
+      await home.night(ann);
+      const bob = await home.open();
+      await bob.put('k', 1);
+      await home.night(bob);
+      const before = home.sim.vault.sentBytes;
+      expect(await (await home.open({}, ann)).get('k')).to.equal(1);
+      expect(home.sim.vault.sentBytes - before).to.be.below(50_000);
+    }),
+  );
+});

@@ -1,0 +1,108 @@
+// Who runs a vault, and what a replaced runner may still do. Simulated tabs run the real code of both sides.
+import { expect } from 'chai';
+import { codeOf, DELAY_MS, inHome, isRunner } from './home.ts';
+
+describe('the runner of a vault', () => {
+  it(
+    'serves no stale read after it was replaced, not even to its own page',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('k', 'old');
+      await sim.sleep(5_000);
+      // Ann's laptop sleeps, and wakes up without a network.
+      sim.partition([[ann.id], [bob.id]]);
+      sim.vault.cutOff.add(ann.id);
+      sim.pause(ann, 10_000);
+      await Promise.all([bob.put('k', 'new'), sim.sleep(10_001)]);
+      expect([ann, bob].map(isRunner), 'both take themselves for the runner').to.eql([true, true]);
+      expect(await codeOf(ann.get('k'))).to.equal('no-majority');
+      expect(ann.snapshot().vault?.status).to.equal('away');
+      sim.heal();
+      sim.vault.cutOff.clear();
+      expect(await ann.get('k', { timeoutMs: 30_000 })).to.equal('new');
+    }),
+  );
+
+  it(
+    'keeps the write of a founder who leaves at once',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('k', 1);
+      home.sim.crash(ann);
+      expect(await home.readAlone('k')).to.eql([1]);
+    }),
+  );
+
+  for (const [how, withinMs] of [
+    ['close', 1_000],
+    ['crash', 6_000],
+  ] as const) {
+    for (const count of [1, 3]) {
+      it(
+        `is followed by one of ${count} within ${withinMs} simulated ms of a ${how}`,
+        inHome(async home => {
+          const { sim } = home;
+          const ann = await home.open();
+          const others = [];
+          for (let i = 0; i < count; i++) others.push(await home.open());
+          await ann.put('k', 1);
+          await sim.sleep(70_000);
+          expect(isRunner(ann)).to.equal(true);
+          sim[how](ann);
+          const beganMs = sim.nowMs;
+          const read = await Promise.all(others.map(ring => ring.get('k')));
+          expect(read).to.eql(others.map(() => 1));
+          expect(sim.nowMs - beganMs).to.be.below(withinMs);
+          expect(others.flatMap(ring => ring.waitingFor)).to.eql([]);
+        }),
+      );
+    }
+  }
+
+  it(
+    'needs one round trip to the server for a put',
+    inHome(async home => {
+      const ann = await home.open();
+      await home.sim.sleep(15_000);
+      const beganMs = home.sim.nowMs;
+      for (let i = 0; i < 50; i++) await ann.put(`k${i % 5}`, i);
+      expect((home.sim.nowMs - beganMs) / 50 / (2 * DELAY_MS)).to.be.within(1, 1.2);
+    }),
+  );
+
+  it(
+    'may be a guest without the option or a disk',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('k', 1);
+      await home.night(ann);
+      const guest = await home.open({ vault: false, role: 'guest', store: 'memory' });
+      await guest.put('k', Number(await guest.get('k')) + 1);
+      await home.night(guest);
+      expect(await (await home.open({}, ann)).get('k')).to.equal(2);
+    }),
+  );
+
+  it(
+    'may be a tab that was open before the vault was created',
+    inHome(async home => {
+      const ann = await home.open({ vault: false });
+      await ann.put('k', 1);
+      home.sim.close(await home.open());
+      expect(await ann.get('k')).to.equal(1);
+      expect(isRunner(ann)).to.equal(true);
+    }),
+  );
+
+  it(
+    'is one of several new devices that arrive together',
+    inHome(async home => {
+      const rings = await Promise.all([home.open(), home.open(), home.open()]);
+      await Promise.all(rings.map((ring, i) => ring.put(`k${i}`, i)));
+      for (const ring of rings) home.sim.crash(ring);
+      await home.night();
+      expect(await home.readAlone('k0', 'k1', 'k2')).to.eql([0, 1, 2]);
+    }),
+  );
+});

@@ -1,0 +1,203 @@
+// Three people run transactions on lists through a vault, while its runner is cut off, sleeps or crashes, and the server
+// restarts. The history must be strictly serializable. Afterwards each tab must commit, and so must a lone new device.
+import { TabringError, type Tabring } from '../../../src/index.ts';
+import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
+import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
+import type { StoredLog } from '../../../src/runtime/vault/vault-server.ts';
+import type { StormReport } from '../../support/storm.ts';
+import { DAY_MS, Home, isRunner } from './home.ts';
+
+const KEYS = ['a', 'b', 'c'];
+const FAULT_COUNT = 6;
+
+/** The time after the last fault in which the rings must have merged. */
+const HEAL_MS = 30_000;
+
+/** The calls that a fault may cause to fail. */
+const EXPECTED = new Set([
+  'no-majority',
+  'timeout',
+  'conflict',
+  'outcome-unknown',
+  'signaling-unreachable',
+]);
+
+class VaultStorm {
+  readonly home: Home;
+  readonly history: ListTransaction[] = [];
+  readonly violations: string[] = [];
+  readonly counts: Record<string, number> = {};
+  readonly #random;
+  readonly #rings = new Set<Tabring>();
+  readonly #placement;
+  #nextElement = 0;
+  #isOver = false;
+
+  constructor(seed: number) {
+    const network = { latency: { type: 'uniform', minMs: 5, maxMs: 60 } } as const;
+    this.home = new Home({ seed, network });
+    this.#random = this.home.sim.random.fork();
+    this.#placement = seed % 5 === 0 ? ('spread' as const) : ('auto' as const);
+  }
+
+  async run(): Promise<void> {
+    const { sim } = this.home;
+    for (let i = 0; i < 3; i++) await this.#open();
+    for (const [name, fault] of this.#random.sample(Object.entries(this.#faults()), FAULT_COUNT)) {
+      await sim.sleep(this.#random.between(500, 5_000));
+      const rings = [...this.#rings];
+      this.#count(name);
+      await fault(rings.find(isRunner) ?? this.#random.pick(rings));
+    }
+    this.#isOver = true;
+    await sim.sleep(HEAL_MS);
+    for (const ring of this.#rings) await this.#mustCommit(ring);
+    for (const ring of this.#rings) sim.crash(ring);
+    await this.#mustCommit(await this.home.open());
+  }
+
+  #faults(): Record<string, (runner: Tabring) => Promise<unknown>> {
+    const { sim } = this.home;
+    const cut = async (ring: Tabring, { server = false, tabs = false, sleeps = false }) => {
+      const forMs = this.#random.between(3_000, 9_000);
+      if (server) sim.vault.cutOff.add(ring.id);
+      if (tabs) sim.partition([[ring.id]]);
+      if (sleeps) sim.pause(ring, forMs);
+      await sim.sleep(forMs + 1);
+      if (sleeps) await Promise.all([this.#read(ring), this.#transact(ring, KEYS)]);
+      sim.heal();
+      sim.vault.cutOff.clear();
+    };
+    return {
+      cutsFromServer: ring => cut(ring, { server: true }),
+      cutsFromTabs: ring => cut(ring, { tabs: true }),
+      cutsFromBoth: ring => cut(ring, { server: true, tabs: true }),
+      sleeps: ring => cut(ring, { sleeps: true }),
+      sleepsCutOff: ring => cut(ring, { server: true, tabs: true, sleeps: true }),
+      restarts: () => this.#restartServer(),
+      closes: ring => this.#replace(ring, 'close'),
+      crashes: ring => this.#replace(ring, 'crash'),
+      compactions: async ring => {
+        if (!(await this.#beginCompaction(ring))) return;
+        this.#count('crashesInCompactions');
+        await (this.#random.next() < 0.7 ? this.#replace(ring, 'crash') : this.#restartServer());
+      },
+    };
+  }
+
+  async #restartServer(): Promise<void> {
+    const { sim } = this.home;
+    sim.stopSignaling();
+    await sim.sleep(this.#random.between(0, 5_000));
+    sim.startSignaling();
+  }
+
+  /** Overwrites a large value until the server gets a record of a compaction. False if the writes have failed. */
+  #beginCompaction(ring: Tabring): Promise<boolean> {
+    const log: StoredLog = this.home.sim.vault.log;
+    const append = log.append.bind(log);
+    let [hasBegun, leftCount] = [false, this.#random.below(3)];
+    return new Promise((resolve, reject) => {
+      log.append = (record, options) => {
+        hasBegun ||= options.beginsSegment;
+        if (hasBegun && leftCount-- === 0) resolve(true);
+        return append(record, options);
+      };
+      const fill = async (left: number): Promise<boolean> => {
+        await ring.put('ballast', new Uint8Array(150_000)).catch(expected);
+        return left > 0 && leftCount >= 0 && fill(left - 1);
+      };
+      fill(8).then(resolve, reject);
+    });
+  }
+
+  /** The tab ends. Its person comes back in it, or on a new device. */
+  async #replace(ring: Tabring, how: 'close' | 'crash'): Promise<void> {
+    this.#rings.delete(ring);
+    this.home.sim[how](ring);
+    await this.home.sim.sleep(this.#random.between(0, 5_000));
+    await this.#open(this.#random.next() < 0.6 ? ring : undefined);
+  }
+
+  async #open(tab?: Tabring): Promise<void> {
+    const { sim } = this.home;
+    const role = this.#random.pick(['auto', 'member'] as const);
+    const ring = await this.home.open({ role, placement: this.#placement }, tab);
+    this.#rings.add(ring);
+    const work = async (): Promise<void> => {
+      while (!this.#isOver && sim.isOpen(ring)) {
+        const keys = this.#random.sample(KEYS, 1 + this.#random.below(2));
+        await (this.#random.next() < 0.4 ? this.#read(ring) : this.#transact(ring, keys));
+        await new Promise<void>(resolve => ring.after(this.#random.between(0, 1_000), resolve));
+      }
+    };
+    work().catch((error: unknown) => this.violations.push(String(error)));
+  }
+
+  #read(ring: Tabring): Promise<boolean> {
+    const key = this.#random.pick(KEYS);
+    return this.#record(ring, async ops => {
+      const list = ((await ring.get(key, { timeoutMs: 4_000 })) ?? null) as number[] | null;
+      ops.push({ type: 'read', key, list });
+    });
+  }
+
+  #transact(ring: Tabring, keys: readonly string[], timeoutMs = 4_000): Promise<boolean> {
+    return this.#record(ring, ops =>
+      ring.transaction(
+        async tx => {
+          ops.length = 0;
+          for (const key of keys) {
+            const list = ((await tx.get(key)) ?? []) as number[];
+            const element = this.#nextElement++;
+            tx.put(key, [...list, element]);
+            ops.push({ type: 'read', key, list }, { type: 'append', key, element });
+          }
+        },
+        { timeoutMs },
+      ),
+    );
+  }
+
+  /** Returns whether the call has succeeded. That of a tab which ends stays in the history with an unknown outcome. */
+  async #record(ring: Tabring, call: (ops: ListOp[]) => Promise<void>): Promise<boolean> {
+    const { sim } = this.home;
+    const at = this.history.length;
+    const begun = { id: `t${at}`, process: ring.id, invokedMs: sim.nowMs, ops: [] };
+    this.history.push({ ...begun, returnedMs: null, outcome: 'unknown' });
+    const code = await call(begun.ops).then(() => null, expected);
+    const outcome = code === null ? 'committed' : 'aborted';
+    if (code !== 'outcome-unknown') this.history[at] = { ...begun, returnedMs: sim.nowMs, outcome };
+    this.#count(code ?? 'committed');
+    return code === null;
+  }
+
+  async #mustCommit(ring: Tabring): Promise<void> {
+    if (await this.#transact(ring, KEYS, 10_000)) return;
+    const state = JSON.stringify([ring.status, ring.snapshot().vault, ring.waitingFor]);
+    this.violations.push(`${ring.id} cannot commit after the faults: ${state}`);
+  }
+
+  #count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1;
+  }
+}
+
+function expected(error: unknown): string {
+  if (error instanceof TabringError && EXPECTED.has(error.code)) return error.code;
+  throw error;
+}
+
+export async function runStorm(seed: number): Promise<StormReport> {
+  const storm = new VaultStorm(seed);
+  const { home, history, violations, counts } = storm;
+  await home.sim
+    .drive(() => storm.run(), { withinMs: DAY_MS / 24 })
+    .catch((error: Error) => violations.push(String(error.stack)));
+  const problems = home.problems.filter(({ code }) => code !== 'signaling-unreachable');
+  violations.push(
+    ...checkSerializability(history).violations.map(({ text }) => text),
+    ...problems.map(({ code, message }) => `problem ${code}: ${message}`),
+  );
+  return { violations, counts, traceHash: home.sim.traceHash };
+}
