@@ -80,3 +80,10 @@ export function integer(name: string, text: string, [min, max]: readonly [number
   if (value >= min && value <= max) return value;
   throw new Error(`${name} must be an integer from ${min} to ${max}, got "${text}"`);
 }
+
+/** Whether a backup includes files. It does so unless `--no-NAME` is given. */
+export function wantsFiles(values: Readonly<Record<string, unknown>>, name: string): boolean {
+  if (!values[`no-${name}`]) return true;
+  if (values[name]) throw new Error(`--${name} and --no-${name} exclude each other: pass only one`);
+  return false;
+}

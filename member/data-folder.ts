@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from './exit.ts';
 
@@ -12,6 +12,9 @@ export const PROFILE = 'Default';
 export const MAY_FOUND = 'may-found';
 
 export const MARKS = 'marks.json';
+
+/** Begins the name of the folder that `restore` fills. It stays only if that command is killed. */
+export const PARTIAL_RESTORE = 'partial-restore-';
 
 const MAY_FOUND_TEXT =
   'While this file exists, tabring-member may found an empty network. It is removed at the first join.\n';
@@ -29,6 +32,10 @@ export class DataFolder {
     this.path = path;
     this.mayFoundFile = join(path, MAY_FOUND);
     this.marksFile = join(path, MARKS);
+    const names = existsSync(path) && statSync(path).isDirectory() ? readdirSync(path) : [];
+    if (!names.includes(PROFILE) && names.some(name => name.startsWith(PARTIAL_RESTORE))) {
+      throw new Error(`A restore into ${path} has not finished. Run tabring-member restore again.`);
+    }
     try {
       mkdirSync(path, { recursive: true, mode: 0o700 });
       if (!existsSync(join(path, PROFILE))) writeFileSync(this.mayFoundFile, MAY_FOUND_TEXT);

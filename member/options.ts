@@ -48,7 +48,7 @@ Runs an always-on peer: headless tabs that keep a network's data available.
   --backups FOLDER      writes snapshots of the network into this folder
   --backup-every TIME   their interval, such as 30m, 6h or 7d (default 24h)
   --backup-keep N       how many are kept (default 7)
-  --backup-files        includes the pinned files
+  --no-backup-files     leaves the files and attachments out of them
   --recipient KEY       encrypts them for this public key of age; may be repeated
   --browser-flag=FLAG   an extra flag for the browser; may be repeated
   --help                print this help

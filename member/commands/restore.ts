@@ -17,7 +17,7 @@ import {
   TEXT,
   TEXTS,
 } from '../arguments.ts';
-import { MARKS, MAY_FOUND, PROFILE } from '../data-folder.ts';
+import { MARKS, MAY_FOUND, PARTIAL_RESTORE, PROFILE } from '../data-folder.ts';
 import { CommandError, onDisk } from '../exit.ts';
 import { applicationOf } from '../options.ts';
 import type { Connection, RestoreRequest } from '../page/tool-contract.ts';
@@ -62,7 +62,7 @@ ${NETWORK_USAGE}
 ${IDENTITY_USAGE}
   --allow-partial       accepts a snapshot of a continuation that had no copy of some data
   --replace             replaces the network of the same name and secret, and DISCARDS ALL WRITES SINCE THE BACKUP
-  --retire ID           with --replace: also discards this lineage, such as an earlier restore; may be repeated
+  --retire ID           with --replace: also discards this lineage, such as a restore by release 0.5.0; may be repeated
   --yes                 with --replace: does not ask for the network's name again
   --force               with --replace: goes ahead although the old network still has a majority
 ${SECRET_USAGE} It need not be that of the snapshot.`,
@@ -128,7 +128,7 @@ async function checkEmpty(data: string): Promise<void> {
   const names = existsSync(data)
     ? await onDisk('Cannot read the data folder', () => readdir(data))
     : [];
-  if (names.every(name => HARMLESS.has(name))) return;
+  if (names.every(name => HARMLESS.has(name) || name.startsWith(PARTIAL_RESTORE))) return;
   const text = `${data} is not empty, and restore never overwrites data. Move it away, or choose another folder with --data.`;
   throw new CommandError('refused', text);
 }
@@ -170,6 +170,7 @@ function describeLoss(
       : []),
     'Browsers of these lineages give up their data when they meet the restored network:',
     ...[...new Set([lineage, ...continues, ...retire])].map(id => `  ${id}`),
+    'So do those of earlier restores and of continuations. They keep a retired copy.',
     'Queue messages and alarms since the backup may run again.',
   ]
     .map(printable)
@@ -182,7 +183,11 @@ async function inNewProfile<T>(data: string, make: (profile: string) => Promise<
     onDisk('Cannot write the data folder', work);
   const isNew = !existsSync(data);
   await writing(() => mkdir(data, { recursive: true, mode: 0o700 }));
-  const partial = await writing(() => mkdtemp(join(data, 'partial-restore-')));
+  const killed = (await writing(() => readdir(data))).filter(name =>
+    name.startsWith(PARTIAL_RESTORE),
+  );
+  const partial = await writing(() => mkdtemp(join(data, PARTIAL_RESTORE)));
+  for (const name of killed) await writing(() => rm(join(data, name), { recursive: true }));
   try {
     const result = await make(partial);
     // If a peer has been started with the folder meanwhile, its profile is in the way and the rename fails.

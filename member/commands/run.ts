@@ -96,7 +96,8 @@ async function run(options: CommandOptions, context: Context): Promise<void> {
     const page: SchedulePorts['page'] = async () => {
       if (monitor.status.state === 'unreachable') return null;
       const { tool } = member;
-      if (backsUpItself(options)) return tool && (work => work(tool));
+      // An application's page has its own copy of the library, so only then the backup needs a second browser.
+      if (!application || application.type === 'module') return tool && (work => work(tool));
       const own = await member.connection();
       const connection = own && { network, signaling: own.signaling, secret: secret ?? own.secret };
       return connection && (work => withGuest(connection, browser, work));
@@ -117,15 +118,6 @@ async function run(options: CommandOptions, context: Context): Promise<void> {
     await server?.close();
   }
   log('ended');
-}
-
-/**
- * Whether the peer's own tab can take the backups, which saves the memory of a second browser. An application's page
- * has its own copy of the library, and a module without `--space` may have opened the files with options of its own.
- */
-function backsUpItself({ application, schedule, space }: CommandOptions): boolean {
-  if (application !== null && application.type !== 'module') return false;
-  return schedule?.hasFiles !== true || space !== undefined;
 }
 
 /** The operator's token; otherwise a random one for the command's own signaling server. */

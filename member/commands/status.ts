@@ -36,7 +36,7 @@ Exit code: 0 if every key is available, ${EXIT.blocked} if keys are blocked, ${E
         throw error;
       },
     );
-    const found = { ...statusOf(network, health), load: null }; // The guest's own load says nothing.
+    const found = statusOf(network, health && { ...health, load: undefined }); // The guest's own load says nothing.
     console.log(values.json ? JSON.stringify(found) : describeStatus(found).join('\n'));
     if (!found.isAvailable) process.exitCode = EXIT.blocked;
   },

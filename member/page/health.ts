@@ -2,10 +2,14 @@ import { ROLLBACKS, type Joined } from '../../src/api/lifecycle/member-host.ts';
 import { LISTED } from '../../src/core/replication/lineage/changes/conflicts.ts';
 import { CONFLICTS } from '../../src/core/replication/lineage/changes/names.ts';
 import type { RangeOptions, Tabring } from '../../src/index.ts';
+import { diskName, SERVE_LOCK } from '../../src/services/files/disk/names.ts';
 
 /** The partition in which the commands note their last backup, so that every peer can tell its time. */
 const BACKUPS = 'tabring/backups';
 const LATEST = 'latest';
+
+/** These partitions say which rows have which files. */
+const HOLDINGS = '0123456789abcdef'.split('').map(digit => `tabring/attachments/${digit}`);
 
 const TIMEOUT_MS = 15_000;
 
@@ -21,6 +25,9 @@ export type Rollback = {
   readonly atMs: number;
   readonly isKept: boolean;
 };
+
+/** What a command notes in the network about its backup. */
+export type BackupNote = { readonly atMs: number; readonly missingFileCount: number };
 
 /** The state of a network, as one of its peers sees it. */
 export type Health = {
@@ -44,17 +51,23 @@ export type Health = {
   /** Whether keys are blocked by damage of this peer's store. */
   readonly isDamaged?: boolean;
   /** The share of its nearest limit that this peer uses. */
-  readonly load?: number;
+  readonly load?: number | undefined;
   /** Absent if they cannot be read. */
   readonly rollbacks?: readonly Rollback[];
   /** Null if there has been no backup; absent if that cannot be read. */
   readonly lastBackupMs?: number | null;
+  /** The number of files that the last backup lacks. */
+  readonly missingFileCount?: number;
+  /** Whether rows have attachments although this browser keeps no files. Only an always-on peer says so. */
+  readonly lacksAttachments?: boolean;
   /** The number of unresolved conflicts; absent if they cannot be read. */
   readonly conflictCount?: number;
 };
 
 type Notes = {
   readonly lastBackupMs: number | null;
+  readonly missingFileCount: number;
+  readonly lacksAttachments: boolean;
   readonly isAwaiting: boolean;
   readonly rollbacks: readonly Rollback[];
   readonly conflictCount: number;
@@ -82,14 +95,29 @@ export async function healthOf({ ring, inspect }: Joined): Promise<Health> {
     load: inspection?.load ?? 0,
     ...(notes && {
       lastBackupMs: notes.lastBackupMs,
+      missingFileCount: notes.missingFileCount,
+      lacksAttachments: notes.lacksAttachments,
       rollbacks: notes.rollbacks,
       conflictCount: notes.conflictCount,
     }),
   };
 }
 
-export function noteBackup(ring: Tabring, atMs: number): Promise<void> {
-  return ring.partition(BACKUPS).put(LATEST, { atMs });
+export function noteBackup(ring: Tabring, note: BackupNote): Promise<void> {
+  return ring.partition(BACKUPS).put(LATEST, { ...note, lineage: ring.lineage.id });
+}
+
+/**
+ * The application may have opened the files itself, with its own copy of the library. So this looks for the lock that
+ * the tab which serves the browser's disk holds.
+ */
+async function lacksAttachments(ring: Tabring): Promise<boolean> {
+  if (ring.role !== 'always-on' || ring.storagePrefix === null) return false;
+  const { held = [] } = await navigator.locks.query();
+  const lock = `${diskName(ring.storagePrefix)}/${SERVE_LOCK}`;
+  if (held.some(({ name }) => name === lock)) return false;
+  const pages = await Promise.all(HOLDINGS.map(name => ring.partition(name).range({ limit: 1 })));
+  return pages.some(({ entries }) => entries.length > 0);
 }
 
 /** Any member can write the row. */
@@ -123,15 +151,20 @@ async function countConflicts(ring: Tabring, partition: string): Promise<number>
 /** Null if a continuation has no copy of them, or their keys have just lost their majority. */
 async function readNotes(ring: Tabring): Promise<Notes | null> {
   try {
-    const [backup, awaited, reports, counts] = await Promise.all([
+    const [backup, awaited, reports, counts, isLacking] = await Promise.all([
       ring.partition(BACKUPS).get(LATEST),
       ring.partition('tabring/reunions').get('awaited'),
       ring.partition(ROLLBACKS).range({ limit: ROLLBACK_COUNT_MAX }),
       Promise.all(CONFLICTS.map(name => countConflicts(ring, name))),
+      lacksAttachments(ring),
     ]);
-    const atMs: unknown = Reflect.get(Object(backup), 'atMs');
+    const { atMs, missingFileCount, lineage } = Object(backup) as Record<string, unknown>;
+    // A restored network has the note of the backup before its snapshot.
+    const isOwn = lineage === ring.lineage.id && typeof missingFileCount === 'number';
     return {
       lastBackupMs: typeof atMs === 'number' ? atMs : null,
+      missingFileCount: isOwn ? missingFileCount : 0,
+      lacksAttachments: isLacking,
       isAwaiting: awaited !== undefined,
       rollbacks: reports.entries.map(([peer, row]) => rollbackOf(peer, row)),
       conflictCount: counts.reduce((sum, count) => sum + count, 0),

@@ -48,12 +48,16 @@ const MERGE_TRACES: ReadonlySet<unknown> = new Set([
 /** A page that leaves may join again at once, as `<tab-ring>` does when its options change. */
 const REJOIN_MS = 1_000;
 
+/** An application that keeps files has opened them this long after its join. */
+const OPENING_MS = 10_000;
+
 const send = Reflect.get(window, REPORT_NAME) as (json: string) => void;
 const report = (what: Report): void => send(JSON.stringify(what));
 
 const joined = new Set<Joined>();
 let joiningCount = 0;
 let hasJoined = false;
+let joinedMs = 0;
 let connection: ReturnType<Control['connection']> = null;
 
 const host: MemberHost = async (options, join) => {
@@ -120,6 +124,7 @@ function watch(one: Joined): Tabring {
   const { ring } = one;
   joined.add(one);
   hasJoined = true;
+  joinedMs = performance.now();
   // An application's page must not take the role away, for example because no user is signed in.
   ring.setRole = () => {};
   let problem: string | null = null;
@@ -172,9 +177,11 @@ const control: Control = {
   space: tabringSettings.space,
   report,
   hasOtherMembers: () => [...joined].some(one => one.hasOtherMembers()),
-  health() {
+  async health() {
     const one = [...joined].find(({ ring }) => ring.status === 'joined' || ring.status === 'alone');
-    return one ? healthOf(one) : Promise.resolve(null);
+    if (!one) return null;
+    const isOpening = control.space !== undefined || performance.now() - joinedMs < OPENING_MS;
+    return { ...(await healthOf(one)), ...(isOpening && { lacksAttachments: false }) };
   },
   connection: () => connection,
   takeClients: batch => clients?.take(batch),

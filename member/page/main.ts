@@ -34,12 +34,7 @@ async function run(): Promise<void> {
   }
   const ring = await Tabring.join({ ...options, network });
   const files = space === undefined ? undefined : keepFiles(ring, { ...filesOptions, space });
-  serveTool(
-    backupTool(
-      () => ring,
-      () => files,
-    ),
-  );
+  serveTool(backupTool(() => ring));
   const timer = setTimeout(() => control.report({ type: 'started' }), START_MS);
   try {
     const opened = await files;

@@ -1,6 +1,5 @@
 import type { Tabring } from '../../src/index.ts';
 import { toBase64 } from '../../src/kit/bytes.ts';
-import type { Files } from '../../src/services/files/index.ts';
 import type { SnapshotProgress, SnapshotStream } from '../../src/snapshots/index.ts';
 import { noteBackup } from './health.ts';
 import { TOOL_NAME, type BackupTool, type ToolAnswer } from './tool-contract.ts';
@@ -28,17 +27,15 @@ export function serveTool(tool: BackupTool): void {
   });
 }
 
-export function backupTool(
-  ring: () => Tabring,
-  files: () => Promise<Files> | undefined,
-): BackupTool {
+export function backupTool(ring: () => Tabring): BackupTool {
   let backup: Backup | null = null;
   let progress: SnapshotProgress | null = null;
   return {
-    async beginBackup(hasFiles) {
+    async beginBackup(hasFiles, bytesMax) {
       const { backUp } = await import('../../src/snapshots/index.ts');
       const stream = backUp(ring(), {
-        files: hasFiles ? await files() : undefined,
+        files: hasFiles,
+        bytesMax,
         onProgress: latest => (progress = latest),
       });
       backup = { stream, reader: stream.getReader() };
@@ -56,6 +53,6 @@ export function backupTool(
       await reader?.cancel();
     },
 
-    noteBackup: atMs => noteBackup(ring(), atMs),
+    noteBackup: note => noteBackup(ring(), note),
   };
 }

@@ -1,5 +1,5 @@
 import type { SnapshotProgress, SnapshotSummary } from '../../src/snapshots/index.ts';
-import type { Health } from './health.ts';
+import type { BackupNote, Health } from './health.ts';
 
 /** How a tab reaches a network. It is passed through the browser's pipe, never in a URL or on a command line. */
 export type Connection = {
@@ -24,12 +24,13 @@ export type BackupPart =
 
 /** What the built-in page of the peer offers. Arguments and results are JSON. */
 export interface BackupTool {
-  beginBackup(hasFiles: boolean): Promise<void>;
+  /** Files that do not fit into `bytesMax` are left out. */
+  beginBackup(hasFiles: boolean, bytesMax: number): Promise<void>;
   /** The next bytes of the backup, and at last its summary. */
   readBackup(): Promise<BackupPart>;
   /** Frees what the owners keep for a backup, also for one that is not complete. */
   endBackup(): Promise<void>;
-  noteBackup(atMs: number): Promise<void>;
+  noteBackup(note: BackupNote): Promise<void>;
 }
 
 /** What the page of the subcommands offers. */

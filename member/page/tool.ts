@@ -26,10 +26,7 @@ let joinedMs = 0;
 const host: MemberHost = async (options, join) => (joined = await join(options)).ring;
 
 const tool: Tool = {
-  ...backupTool(
-    () => required(joined).ring,
-    () => openFiles(required(joined).ring, { space: 0 }),
-  ),
+  ...backupTool(() => required(joined).ring),
 
   async join({ secret: given, ...connection }) {
     const secret = typeof given === 'object' ? Uint8Array.from(given) : given;

@@ -3,13 +3,13 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Encrypter } from 'age-encryption';
 import type { SnapshotSummary } from '../../src/snapshots/index.ts';
-import { fileNameOf, FLAG, integer, TEXT, TEXTS } from '../arguments.ts';
+import { fileNameOf, FLAG, integer, TEXT, TEXTS, wantsFiles } from '../arguments.ts';
 import { pause } from '../bounded.ts';
 import { messageOf } from '../exit.ts';
 import type { Problem } from '../status/status.ts';
 import { counted, printable, timeText } from '../terminal.ts';
 import { encrypterOf } from './age.ts';
-import { describeSnapshot } from './snapshot-file.ts';
+import { describeLack, describeSnapshot } from './snapshot-file.ts';
 import { PARTIAL, takeBackup, type BackupRequest } from './take-backup.ts';
 
 const UNITS_MS: Readonly<Record<string, number>> = {
@@ -29,14 +29,16 @@ const LOOK_MS = 1_000;
 const LATE_MS_MIN = 60_000;
 const LATE_MS_MAX = 3_600_000;
 
-/** What follows the network's name in the name of a scheduled backup: its time, and a hash of its lineage. */
-const NAME_END = /^-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8})\.tabring(\.age)?$/;
+/** What follows the network's name in the name of a scheduled backup: its time, a hash of its lineage, and a mark if it lacks something. */
+const NAME_END =
+  /^-(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)Z-([0-9a-f]{8})(-incomplete)?\.tabring(\.age)?$/;
 
 export const SCHEDULE_OPTIONS = {
   backups: TEXT,
   'backup-every': TEXT,
   'backup-keep': TEXT,
   'backup-files': FLAG,
+  'no-backup-files': FLAG,
   recipient: TEXTS,
 } as const;
 
@@ -45,6 +47,7 @@ type Values = {
   'backup-every'?: string;
   'backup-keep'?: string;
   'backup-files'?: boolean;
+  'no-backup-files'?: boolean;
   recipient?: string[];
 };
 
@@ -65,7 +68,12 @@ export type SchedulePorts = {
   readonly report: (line: string) => void;
 };
 
-type Stored = { readonly name: string; readonly atMs: number; readonly lineage: string };
+type Stored = {
+  readonly name: string;
+  readonly atMs: number;
+  readonly lineage: string;
+  readonly isComplete: boolean;
+};
 
 /** Null without `--backups`. Throws an `Error` that names the mistake. */
 export function scheduleOf(values: Values): Schedule | null {
@@ -85,7 +93,7 @@ export function scheduleOf(values: Values): Schedule | null {
     folder: resolve(folder),
     everyMs,
     keepCount: integer('--backup-keep', keep, [1, 10_000]),
-    hasFiles: values['backup-files'] === true,
+    hasFiles: wantsFiles(values, 'backup-files'),
     encrypter: encrypterOf(values.recipient),
   };
 }
@@ -148,8 +156,10 @@ async function backUpIfDue(
       await rm(join(folder, name), { force: true });
     }
   }
-  const nameOf = ({ lineage }: SnapshotSummary): string =>
-    `${prefix}-${timeText(startMs).replaceAll(':', '')}-${hashOf(lineage)}.tabring${encrypter ? '.age' : ''}`;
+  const nameOf = (found: SnapshotSummary): string => {
+    const end = `${describeLack(found) ? '-incomplete' : ''}.tabring${encrypter ? '.age' : ''}`;
+    return `${prefix}-${timeText(startMs).replaceAll(':', '')}-${hashOf(found.lineage)}${end}`;
+  };
   const { path, summary } = await takeBackup({
     ...schedule,
     withPage,
@@ -160,8 +170,9 @@ async function backUpIfDue(
   report(`${path}: ${describeSnapshot(summary)}`);
   const { length: missingCount } = summary.missingFiles;
   if (missingCount > 0) {
+    const codes = [...new Set(summary.missingFiles.map(({ code }) => code))].join(', ');
     report(
-      `it lacks ${counted(missingCount, 'pinned file')}; \`tabring-member verify\` lists them`,
+      `it lacks ${counted(missingCount, 'pinned file')} (${codes}); \`tabring-member verify\` lists them`,
     );
   }
   for (const name of outdated(names, nameOf(summary), { prefix, keepCount })) {
@@ -172,7 +183,7 @@ async function backUpIfDue(
 
 /**
  * The backups to delete once `added` is written. Only those of its lineage count: a peer that has lost its disk may
- * have founded an empty network, whose backups must not displace the ones with the data.
+ * have founded an empty network, whose backups must not displace the ones with the data. The last complete one stays.
  */
 export function outdated(
   names: readonly string[],
@@ -181,18 +192,23 @@ export function outdated(
 ): string[] {
   const [own] = storedAmong([added], prefix);
   const others = storedAmong(names, prefix).filter(
-    ({ name, lineage }) => lineage === own?.lineage && name !== added,
+    // A file from the future was named by a wrong clock, and must not take the place of a real one.
+    ({ name, lineage, atMs }) => lineage === own?.lineage && name !== added && atMs <= own.atMs,
   );
-  return others.slice(0, Math.max(0, others.length + 1 - keepCount)).map(({ name }) => name);
+  const spared = own?.isComplete ? null : others.findLast(({ isComplete }) => isComplete);
+  const oldest = others.slice(0, Math.max(0, others.length + 1 - keepCount));
+  return oldest.filter(one => one !== spared).map(({ name }) => name);
 }
 
 /** The scheduled backups of one network, oldest first. */
 function storedAmong(names: readonly string[], prefix: string): Stored[] {
   const stored = names.flatMap((name): Stored[] => {
-    const [, day, hour, minute, second, lineage] =
+    const [, day, hour, minute, second, lineage, mark] =
       (name.startsWith(prefix) && NAME_END.exec(name.slice(prefix.length))) || [];
     const atMs = Date.parse(`${day}T${hour}:${minute}:${second}Z`);
-    return lineage === undefined || Number.isNaN(atMs) ? [] : [{ name, atMs, lineage }];
+    return lineage === undefined || Number.isNaN(atMs)
+      ? []
+      : [{ name, atMs, lineage, isComplete: !mark }];
   });
   return stored.sort((a, b) => a.atMs - b.atMs);
 }

@@ -107,21 +107,27 @@ export function lackingText({ lackingShare = 0 }: SnapshotSummary): string {
   return `about ${Math.ceil(100 * lackingShare)} % of the data`;
 }
 
-/** Throws `incomplete`, with the data and the pinned files that the snapshot lacks. */
+/** Throws `incomplete`, with what the snapshot lacks. */
 export function checkComplete(summary: SnapshotSummary): void {
+  const text = describeLack(summary);
+  if (text !== null) throw new CommandError('incomplete', text);
+}
+
+/** The data and the pinned files that the snapshot lacks; null if it is complete. */
+export function describeLack(summary: SnapshotSummary): string | null {
   const { missingFiles, lackingShare } = summary;
   const lines = missingFiles.map(({ id, code }) => `  ${id} (${code})`);
   if (lines.length > 0) {
-    lines.unshift(
-      `The snapshot lacks ${counted(lines.length, 'pinned file')} that no peer could provide:`,
-    );
+    const isFull = missingFiles.some(({ code }) => code === 'no-space');
+    const why = `that no peer could provide${isFull ? ', or for which the disk had no room' : ''}`;
+    lines.unshift(`The snapshot lacks ${counted(lines.length, 'pinned file')} ${why}:`);
   }
   if (lackingShare) {
     lines.unshift(
       `The snapshot lacks ${lackingText(summary)}, of which the continuation had no copy.`,
     );
   }
-  if (lines.length > 0) throw new CommandError('incomplete', lines.join('\n'));
+  return lines.length > 0 ? lines.join('\n') : null;
 }
 
 async function startOf(path: string): Promise<{ size: number; start: string }> {

@@ -1,13 +1,20 @@
 import { randomBytes } from 'node:crypto';
-import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { open, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import type { Encrypter } from 'age-encryption';
 import { assert } from '../../src/core/kernel/machine.ts';
 import type { SnapshotProgress, SnapshotSummary } from '../../src/snapshots/index.ts';
-import { messageOf, onDisk } from '../exit.ts';
+import { CommandError, messageOf, onDisk } from '../exit.ts';
+import { sizeText } from '../terminal.ts';
 import type { CallTool } from '../tool-tab.ts';
 
 /** The end of a file's name while it is written. */
 export const PARTIAL = /\.[0-9a-f]{8}\.partial$/;
+
+/** The always-on peer's data may be on the same disk. So a backup leaves this much of it free, whichever is less. */
+const RESERVE = { bytes: 256 * 2 ** 20, share: 0.05 } as const;
+
+/** Encryption makes a file larger by less than this share. */
+const ENCRYPTION_SHARE = 1e-3;
 
 export type BackupRequest = {
   /** Runs work with a page that is on the ring. */
@@ -16,8 +23,8 @@ export type BackupRequest = {
   readonly encrypter: Encrypter | null;
   /** The temporary file is named after this path, and lies beside it. */
   readonly path: string;
-  /** The final path, in the same folder; by default `path`. */
-  readonly finalPath?: (summary: SnapshotSummary) => string;
+  /** Gives the final path, in the same folder, when the snapshot is written. */
+  readonly finalPath: (summary: SnapshotSummary) => string | Promise<string>;
   readonly onProgress?: (progress: SnapshotProgress) => void;
   /** Takes a problem that leaves the snapshot whole. */
   readonly warn: (line: string) => void;
@@ -35,8 +42,9 @@ export async function takeBackup(request: BackupRequest): Promise<Backup> {
   const file = await writing(() => open(partial, 'wx', 0o600));
   try {
     return await withPage(async call => {
-      await call('beginBackup', hasFiles);
-      const { bytes, summary: summaryOf } = bytesOf(call, request.onProgress);
+      const bytesMax = await writing(() => roomFor(partial));
+      await call('beginBackup', hasFiles, bytesMax);
+      const { bytes, summary: summaryOf } = bytesOf(call, bytesMax, request.onProgress);
       const stored = encrypter ? await encrypter.encrypt(bytes) : bytes;
       try {
         await writing(() => writeFile(file, stored));
@@ -44,13 +52,15 @@ export async function takeBackup(request: BackupRequest): Promise<Backup> {
         await call('endBackup').catch(() => {}); // It would only repeat why the backup has failed.
       }
       const summary = summaryOf();
-      const path = request.finalPath?.(summary) ?? request.path;
-      await writing(async () => {
+      const path = await writing(async () => {
         await file.sync();
         await file.close();
-        await rename(partial, path);
+        const final = await request.finalPath(summary);
+        await rename(partial, final);
+        return final;
       });
-      await call('noteBackup', summary.takenAtMs).catch((error: unknown) => {
+      const note = { atMs: summary.takenAtMs, missingFileCount: summary.missingFiles.length };
+      await call('noteBackup', note).catch((error: unknown) => {
         warn(`The time of the backup could not be recorded in the network: ${messageOf(error)}`);
       });
       return { path, summary };
@@ -61,9 +71,19 @@ export async function takeBackup(request: BackupRequest): Promise<Backup> {
   }
 }
 
+/** The size of the largest snapshot that may be written at this path. */
+async function roomFor(path: string): Promise<number> {
+  const { bavail, blocks, bsize } = await statfs(path);
+  // Some network file systems state no size.
+  if (blocks === 0) return Number.MAX_SAFE_INTEGER;
+  const room = bavail * bsize - Math.min(RESERVE.bytes, RESERVE.share * blocks * bsize);
+  return Math.min(Math.max(0, Math.floor(room * (1 - ENCRYPTION_SHARE))), Number.MAX_SAFE_INTEGER);
+}
+
 /** `summary` may be called when `bytes` has ended. */
 function bytesOf(
   call: CallTool,
+  bytesMax: number,
   onProgress: BackupRequest['onProgress'],
 ): { readonly bytes: ReadableStream<Uint8Array>; readonly summary: () => SnapshotSummary } {
   let summary: SnapshotSummary | null = null;
@@ -75,6 +95,10 @@ function bytesOf(
         return stream.close();
       }
       if (part.progress) onProgress?.(part.progress);
+      if ((part.progress?.bytes ?? 0) > bytesMax) {
+        const text = `Cannot write the snapshot: it needs more than the ${sizeText(bytesMax)} that the disk can spare`;
+        throw new CommandError('disk', text);
+      }
       stream.enqueue(Buffer.from(part.base64, 'base64'));
     },
   });

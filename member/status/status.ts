@@ -38,6 +38,8 @@ export type Status = {
   readonly lastBackup: string;
   /** The health route fails while there is one. */
   readonly problems: readonly Problem[];
+  /** What the operator should change, although all works now. */
+  readonly warnings: readonly string[];
   /** The share of its nearest limit that the peer uses; null if unknown. */
   readonly load: number | null;
   /** The number of unresolved conflicts; null if unknown. They do not make the peer unhealthy. */
@@ -67,6 +69,7 @@ export function statusOf(
     disks: health?.diskCount ?? null,
     lastBackup: lastBackupMs === null ? 'never' : timeText(lastBackupMs ?? NaN),
     problems: [...(health ? problemsOf(health) : []), ...ofCommand],
+    warnings: health ? warningsOf(health) : [],
     load: health?.load ?? null,
     conflicts: health?.conflictCount ?? null,
   };
@@ -76,11 +79,16 @@ export function isHealthy({ isAvailable, problems }: Status): boolean {
   return isAvailable && problems.length === 0;
 }
 
-function problemsOf({ isStoreFull, isDamaged, rollbacks = [] }: Health): Problem[] {
+function problemsOf(health: Health): Problem[] {
+  const { isStoreFull, isDamaged, missingFileCount, rollbacks = [] } = health;
   const problems = rollbacks.map((one): Problem => ({
     code: 'rolled-back',
     text: `${describeRollback(one)}; see "A rollback" in the runbook`,
   }));
+  if (missingFileCount) {
+    const text = `the last backup lacks ${counted(missingFileCount, 'file')}; \`tabring-member verify\` lists what is missing`;
+    problems.push({ code: 'backup', text });
+  }
   if (isStoreFull) {
     const text = 'the disk or the quota is full: reads go on, but writes fail';
     problems.push({ code: 'store-full', text });
@@ -113,16 +121,21 @@ export function describeStatus(status: Status): string[] {
     `last backup: ${lastBackup}`,
     `lineage: ${lineage}`,
     ...(status.conflicts ? [`conflicts: ${status.conflicts} unresolved`] : []),
-    ...describeLoad(status.load ?? 0),
+    ...status.warnings.map(text => `warning: ${text}`),
     ...problems,
   ].map(printable);
 }
 
-/** In steps of 5 %, so that the log gets few lines. */
-function describeLoad(load: number): string[] {
-  if (load < LOAD_WARNED) return [];
-  const percent = 5 * Math.floor(20 * load);
-  return [`warning: the data is at ${percent} % of this peer's limits; at 100 % it cannot grow`];
+function warningsOf({ load = 0, lacksAttachments }: Health): string[] {
+  const warnings: string[] = [];
+  if (load >= LOAD_WARNED) {
+    const percent = 5 * Math.floor(20 * load); // In steps of 5 %, so that the log gets few lines.
+    warnings.push(`the data is at ${percent} % of this peer's limits; at 100 % it cannot grow`);
+  }
+  if (lacksAttachments) {
+    warnings.push('rows have attachments, but this peer keeps no files: start it with --space');
+  }
+  return warnings;
 }
 
 function describeKeys({ state, blockedShare }: Status): string {

@@ -15,7 +15,7 @@ import type { Value } from '../core/kernel/value.ts';
 import { handlerName, PAYLOAD_BYTES_MAX } from '../core/messaging/mail-message.ts';
 import type { Priority } from '../core/peer/call-lanes.ts';
 import { RESERVED_KEY_PREFIX } from '../core/replication/lineage/lineage-tag.ts';
-import { describeFlaw, describeSize } from './refused-value.ts';
+import { describeFlaw, describeSize, limitOfFlaw } from './refused-value.ts';
 
 /** Default timeout of a call. */
 export const CALL_TIMEOUT_MS = 10_000;
@@ -32,8 +32,8 @@ const SECRET_LENGTH_MAX = 1_024;
 /** The longest timeout of a message: other peers remember its id for no longer than this. */
 const MESSAGE_TIMEOUT_MS_MAX = 600_000;
 
-export function invalid(message: string): TabringError {
-  return new TabringError('invalid-argument', message);
+export function invalid(message: string, limit?: TabringError['limit']): TabringError {
+  return new TabringError('invalid-argument', message, { limit });
 }
 
 /** Throws `invalid-argument` unless `key` is a well-formed string of 1 to 1,024 bytes of UTF-8. */
@@ -119,11 +119,11 @@ export function checkMessageTimeout(timeoutMs: unknown): void {
 /** Encodes a value for storage. Throws `invalid-argument` for a value that cannot be stored. */
 export function encodeValue(value: unknown): Uint8Array {
   const flaw = findFlaw(value, DEPTH_MAX);
-  if (flaw) throw invalid(describeFlaw(value, flaw));
+  if (flaw) throw invalid(describeFlaw(value, flaw), limitOfFlaw(flaw));
   const bytes = encode(value as Value);
   if (bytes.length > VALUE_BYTES_MAX) {
     const size = describeSize(value as Value, bytes.length);
-    throw invalid(`${size}; the limit is 1 MiB`);
+    throw invalid(`${size}; the limit is 1 MiB`, { name: 'value-bytes', max: VALUE_BYTES_MAX });
   }
   return bytes;
 }

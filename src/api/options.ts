@@ -138,6 +138,11 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
    */
   readonly secret?: string | Uint8Array | undefined;
   /**
+   * Creates a vault if the network has none: an encrypted log on the signaling server, with which any one tab can read and
+   * write alone. Needs `secret`, https, and a server with `--vaults`. Tabs without the option use the vault too.
+   */
+  readonly vault?: boolean | undefined;
+  /**
    * If false, `join` rejects with `nobody-there` instead of founding the network when no other tab is there and this
    * browser was never in the network. This reveals a mistyped name or secret. Default true.
    */
@@ -184,6 +189,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly store: 'indexeddb' | 'memory' | PeerStore;
   readonly config: PeerConfig | null;
   readonly secret: string | Uint8Array | null;
+  readonly vault: boolean;
   readonly mayFound: boolean;
   readonly confirmClose: boolean;
   readonly version: string | null;
@@ -211,6 +217,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   onMajorityLoss: true,
   continueAfterMs: true,
   secret: true,
+  vault: true,
   mayFound: true,
   version: true,
   onObstacle: true,
@@ -266,6 +273,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     store,
     config: options.config ?? null,
     secret: checkSecret(options.secret),
+    vault: checkVault(options, isInPage),
     mayFound: options.mayFound ?? true,
     confirmClose: confirmClose && isInPage,
     version: checkVersion(options.version),
@@ -274,6 +282,15 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     onLineageConflict,
     continueAfterMs: checkMajorityLoss(options),
   };
+}
+
+function checkVault({ vault = false, secret, signaling }: JoinOptions, isInPage: boolean): boolean {
+  if (typeof vault !== 'boolean') throw invalid('vault must be a boolean');
+  if (vault && !secret) throw invalid('vault needs a secret');
+  if (vault && isInPage && !(signaling && crypto.subtle)) {
+    throw invalid('vault needs signaling, and a page on https or localhost');
+  }
+  return vault;
 }
 
 function checkMajorityLoss({

@@ -80,8 +80,14 @@ function stepText(name: string | number): string {
   return `[${JSON.stringify(isCut ? `${name.slice(0, NAME_CHARS_MAX)}…` : name)}]`;
 }
 
+export function limitOfFlaw({ isTooDeep }: Flaw): { name: string; max: number } | undefined {
+  return isTooDeep ? { name: 'value-depth', max: DEPTH_MAX } : undefined;
+}
+
 /** Why a value cannot be stored, apart from its size; null if it can. */
-export function whyUnstorable(value: unknown): string | null {
+export function whyUnstorable(
+  value: unknown,
+): { text: string; limit: ReturnType<typeof limitOfFlaw> } | null {
   const flaw = findFlaw(value, DEPTH_MAX);
-  return flaw && describeFlaw(value, flaw);
+  return flaw && { text: describeFlaw(value, flaw), limit: limitOfFlaw(flaw) };
 }

@@ -8,7 +8,7 @@ import { Part } from '../runtime/part.ts';
 import { forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
-import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
+import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
@@ -295,6 +295,28 @@ export class Tabring extends RingMessaging {
    */
   continueWithout(options: ContinueOptions = {}): Promise<void> {
     return this.#parts.supervisor.continuer.start(options);
+  }
+
+  /**
+   * Moves the data of the network's vault to the members that are online, and deletes its log. The option `vault` then
+   * creates no other one.
+   *
+   * @throws TabringError `unreachable` unless members with a disk take all data: the vault then stays;
+   *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (60 s by default),
+   *   `aborted`, `left`.
+   */
+  async removeVault(options: CallOptions = {}): Promise<void> {
+    const { supervisor } = this.#parts;
+    const timeoutMs = checkCall(options, 60_000);
+    supervisor.checkNotLeft();
+    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment);
+    try {
+      const { vault } = await Promise.race([supervisor.ready, givenUp]);
+      if (!vault) throw invalid('the network has no vault');
+      await vault.remove(givenUp);
+    } finally {
+      dispose();
+    }
   }
 
   /**

@@ -31,5 +31,10 @@ export function hasLeft(error: unknown): error is TabringError {
 
 /** Whether a transaction that was rejected with this error may still take effect. */
 export function mayTakeEffect(error: unknown): error is TabringError {
-  return error instanceof TabringError && !UNWRITTEN.has(error.code);
+  return error instanceof TabringError && !UNWRITTEN.has(error.code) && !isVaultFull(error);
+}
+
+/** Whether a full vault has refused a write. Unlike at a full disk, the write never takes effect. */
+export function isVaultFull(error: unknown): boolean {
+  return error instanceof TabringError && error.limit?.name === 'vault-bytes';
 }

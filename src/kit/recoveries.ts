@@ -1,2 +1,2 @@
-export { RECOVERIES } from '../core/replication/lineage/recoveries-key.ts';
+export { RECOVERIES, RETIREMENTS } from '../core/replication/lineage/recoveries-key.ts';
 export { hasBases } from '../core/replication/lineage/lineage-tag.ts';

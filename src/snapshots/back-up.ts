@@ -1,30 +1,39 @@
 import { aborted } from '../api/calls/give-up.ts';
 import { lineageIdOf } from '../api/lifecycle/lineage.ts';
+import { ProblemEvent } from '../api/problem-event.ts';
 import type { RingParts } from '../api/ring-parts.ts';
 import { partsOfRings, type Tabring } from '../api/tabring.ts';
+import { TabringError } from '../core/kernel/errors.ts';
 import { assert } from '../core/kernel/machine.ts';
 import { RELEASE } from '../core/kernel/release.ts';
 import { lineageOf, nameOf } from '../core/replication/lineage/lineage-tag.ts';
-import { sharedTime } from '../kit/time/index.ts';
-import { Deferred, onAbort } from '../kit/waiting.ts';
+import { outboxFlushes } from '../kit/outboxes.ts';
+import { Deferred, onAbort, withTimeout } from '../kit/waiting.ts';
 import type { Files } from '../services/files/types.ts';
 import { BlockWriter } from './block-writer.ts';
 import { CutReader } from './cut-reader.ts';
 import { takeCut } from './cut.ts';
 import { checks } from './errors.ts';
+import { blocksOfFiles, type FilesRequest } from './file-blocks.ts';
 import { formatOf, inBlocks, networkIdOf, type Block } from './format.ts';
 import { Owners } from './owners.ts';
-import { blocksOfFiles, PinnedFiles } from './pinned-files.ts';
+import { PinnedFiles } from './pinned-files.ts';
 import { Tally } from './tally.ts';
 import type { SnapshotOptions, SnapshotProgress, SnapshotSummary } from './types.ts';
 import { checkOptions } from './verify.ts';
 
 const TIMEOUT_MS = 30_000;
+const FLUSH_MS = 10_000;
 
 /** Options of `backUp`. */
 export interface BackUpOptions extends SnapshotOptions {
-  /** The result of `openFiles`. With it, the snapshot also contains the files that are pinned in it. */
-  readonly files?: Files | undefined;
+  /**
+   * Whether the snapshot contains the files that are pinned in it, such as attachments. Default true. The result of
+   * `openFiles` also means yes, and the backup then reads them with that handle.
+   */
+  readonly files?: Files | boolean | undefined;
+  /** Files that would make the snapshot larger than this are left out, and listed in `missingFiles`. Default: no limit. */
+  readonly bytesMax?: number | undefined;
   /** How long the backup may wait for the replicas, at its start and for each page of items. Default 30,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -41,6 +50,7 @@ type Step = Omit<SnapshotProgress, 'bytes'> & { readonly block: Block };
 /**
  * Streams a snapshot of the whole network at one instant. It contains every write that was confirmed before the call,
  * and no transaction in part. Writes pause for a moment when the stream is first read. Works in any tab, also in a guest.
+ * A file that cannot be read is listed in the summary's `missingFiles`, and the ring fires a `problem`.
  * In a continuation it has only the data of that side: see `continues` and `lackingShare` in its summary.
  *
  * The stream fails with TabringError `no-majority`; `busy` during a merge of networks, or when peers
@@ -51,14 +61,16 @@ type Step = Omit<SnapshotProgress, 'bytes'> & { readonly block: Block };
  */
 export function backUp(ring: Tabring, options: BackUpOptions = {}): SnapshotStream {
   const parts = partsOf(ring);
-  const { files, signal: given, onProgress } = checkOptions(options);
-  if (files !== undefined && checks.files(files).ring !== ring) {
+  const { files = true, bytesMax = Infinity, signal: given, onProgress } = checkOptions(options);
+  if (typeof files !== 'boolean' && checks.files(files).ring !== ring) {
     throw checks.refusal('files', 'opened on the same ring', files);
   }
+  if (bytesMax !== Infinity) checks.number('bytesMax', bytesMax, [0, Number.MAX_SAFE_INTEGER]);
   const controller = new AbortController();
   const { signal } = controller;
-  const steps = stepsOf(parts, { ...options, signal });
   const [writer, tally] = [new BlockWriter(), new Tally()];
+  const roomBytes = (): number => bytesMax - writer.bytes;
+  const steps = stepsOf(parts, { ...options, ring, files, signal, roomBytes });
   const summary = new Deferred<SnapshotSummary>();
   let stopListening = (): void => {};
 
@@ -83,7 +95,11 @@ export function backUp(ring: Tabring, options: BackUpOptions = {}): SnapshotStre
     if (!done) return;
     stopListening();
     stream.close();
-    summary.reach(tally.summary(writer.bytes));
+    const result = tally.summary(writer.bytes);
+    summary.reach(result);
+    if (result.missingFiles.length === 0) return;
+    const text = `the backup lacks ${result.missingFiles.length} of its files: see missingFiles in its summary`;
+    ring.dispatchEvent(new ProblemEvent(new TabringError('incomplete-backup', text)));
   };
 
   const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
@@ -114,16 +130,19 @@ export function partsOf(ring: Tabring): RingParts {
 /** All blocks but the trailer. */
 async function* stepsOf(
   parts: RingParts,
-  { files, signal, timeoutMs = TIMEOUT_MS }: BackUpOptions & { readonly signal: AbortSignal },
+  request: FilesRequest & Pick<BackUpOptions, 'timeoutMs'>,
 ): AsyncGenerator<Step, void> {
+  const { files, signal, timeoutMs = TIMEOUT_MS } = request;
   const { environment, network, tab } = parts;
   const ports = { owners: new Owners(parts, signal), environment, signal, timeoutMs };
-  const time = files && sharedTime(files.ring);
-  await time?.ready();
+  // The page has awaited its offline edits, so it expects them. Those that cannot be sent now stay in its outbox.
+  const flush = outboxFlushes.get(request.ring);
+  const wait = { signal, timeoutMs: Math.min(FLUSH_MS, timeoutMs) };
+  if (flush) await Promise.allSettled([withTimeout(environment, wait, TabringError, flush)]);
   const cut = await takeCut(ports);
   const { terms, takenAtMs } = cut;
   const reader = new CutReader(cut, ports);
-  const pinned = new PinnedFiles(time?.now() ?? takenAtMs);
+  const pinned = new PinnedFiles();
   try {
     const header = {
       network,
@@ -133,8 +152,9 @@ async function* stepsOf(
       release: RELEASE,
       replicationDegree: terms.degree,
       slotCount: terms.slotCount,
-      hasFiles: files !== undefined,
+      hasFiles: files !== false,
       ...(terms.continues && { continues: terms.continues.map(lineageOf).map(nameOf) }),
+      ...(terms.ancestry && { root: nameOf(lineageOf(terms.ancestry.root)) }),
     };
     yield { phase: 'items', share: 0, block: { kind: 'header', body: header } };
     for (let items = await reader.next(); items; items = await reader.next()) {
@@ -146,11 +166,10 @@ async function* stepsOf(
   } finally {
     reader.close();
   }
-  if (!files) return;
-  const { heads } = pinned;
+  const heads = await pinned.heads(request.ring);
   const totalBytes = heads.reduce((sum, { size }) => sum + size, 0);
   let [doneBytes, endBytes] = [0, 0];
-  for await (const block of blocksOfFiles(files, heads, signal)) {
+  for await (const block of blocksOfFiles(heads, request)) {
     if (block.kind === 'file') endBytes += block.body.size;
     if (block.kind === 'data') doneBytes += block.body.length;
     if (block.kind === 'missing') doneBytes = endBytes;

@@ -52,6 +52,7 @@ export const BODIES = {
     slotCount: ringTerms.entries.slotCount,
     hasFiles: v.boolean(),
     continues: v.exactOptional(v.array(lineageId)),
+    root: v.exactOptional(lineageId),
   }),
   items: v.array(v.strictTuple([key, valueBytes])),
   file: v.object({ id: fileIdSchema, size: count, copies: count }),

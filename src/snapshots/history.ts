@@ -1,4 +1,5 @@
 import type { PeerId } from '../core/kernel/machine.ts';
+import type { Ancestry } from '../core/replication/lineage/ancestry.ts';
 import {
   nameOf,
   overKey,
@@ -11,7 +12,8 @@ import { isOriginsKey } from '../core/replication/lineage/origins-key.ts';
 import { dateBefore, recoveryItems } from '../core/replication/lineage/recovery.ts';
 import { AWAITED_KEY, awaitedIn, mergeNotes } from '../core/replication/lineage/reunions.ts';
 import { survivorItems } from '../core/replication/lineage/survivors.ts';
-import type { Lineage } from '../core/replication/views/view.ts';
+import { compareLineages, type Lineage } from '../core/replication/views/view.ts';
+import { CONTINUED_COUNT_MAX, type Founding } from '../core/ring/ring-message.ts';
 import type { StoredItem } from './format.ts';
 import { parseLineage, verifiedLineage } from './lineage-id.ts';
 import type { SnapshotSummary } from './types.ts';
@@ -51,6 +53,16 @@ export class History {
     return this.#networkIds.has(networkId);
   }
 
+  /** What lets the new lineage recognise those that it replaces. With `restoredAtMs` 0, it replaces only the named ones. */
+  ancestry({ root, continues, lineage }: SnapshotSummary, restoredAtMs: number): Ancestry {
+    const known = [...this.#retired.values(), ...this.#over.toSorted(compareLineages)];
+    return {
+      root: foundingOf(verifiedLineage(root ?? continues?.at(-1) ?? lineage)),
+      restoredAtMs,
+      retired: known.slice(0, CONTINUED_COUNT_MAX).map(foundingOf),
+    };
+  }
+
   /** The new lineage, and the items by which it stays when it meets any of the former ones. */
   found(
     founder: PeerId,
@@ -88,6 +100,10 @@ export class History {
     // The former lineages are retired, so the marks that would let them merge are left out.
     return [...listed, ...items.filter(({ key }) => !isOfLineage(key))];
   }
+}
+
+function foundingOf({ foundedAtMs, id }: Lineage): Founding {
+  return { foundedAtMs, founder: id };
 }
 
 /** Whether the item only describes the relations of the snapshot's own lineage, and must not be restored. */

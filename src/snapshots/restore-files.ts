@@ -62,6 +62,7 @@ async function addFile(
   try {
     const added = await files.add(new ReadableStream({ pull }, { highWaterMark: 0 }), {
       copies,
+      pin: 'tabring/restored',
       signal,
     });
     if (added.id !== id) throw damaged(`the bytes of file ${id} have another hash`);

@@ -27,10 +27,10 @@ export interface RestoreOptions extends SnapshotOptions {
   readonly secret?: string | Uint8Array | undefined;
   /**
    * Allows a restore under the name and secret of the snapshot. Browsers of the former network then give up their
-   * data when they return, so all writes since the backup are discarded. Default false.
+   * data when they return, so all writes since the backup are discarded. So are earlier restores. Default false.
    */
   readonly replace?: boolean | undefined;
-  /** With `replace`: the ids of further lineages to discard, such as that of an earlier restore. */
+  /** With `replace`: the ids of further lineages to discard, such as a restore by release 0.5.0, or one with a wrong clock. */
   readonly retire?: readonly string[] | undefined;
   /** Allows a snapshot whose `lackingShare` is above 0. The keys that it lacks are then absent. Default false. */
   readonly allowPartial?: boolean | undefined;
@@ -48,7 +48,7 @@ export interface Restored {
 }
 
 /** A snapshot that has been verified, and may be restored. */
-type Plan = Pick<RestoreOptions, 'signal' | 'onProgress'> & {
+type Plan = Pick<RestoreOptions, 'signal' | 'onProgress' | 'replace'> & {
   readonly source: SnapshotSource;
   readonly snapshot: SnapshotSummary;
   readonly history: History;
@@ -145,9 +145,11 @@ async function fill(store: PeerStore, plan: Plan): Promise<Restored> {
   if (records.length + damaged.length > 0) {
     throw new SnapshotError('exists', 'the store has data: restore needs an empty one');
   }
-  const { lineage, items } = history.found(peer, snapshot, Date.now());
+  const nowMs = Date.now();
+  const { lineage, items } = history.found(peer, snapshot, nowMs);
+  const ancestry = history.ancestry(snapshot, plan.replace ? nowMs : 0);
   const { replicationDegree: degree, slotCount } = snapshot;
-  const terms = { foundedAtMs: lineage.foundedAtMs, founder: peer, degree, slotCount };
+  const terms = { foundedAtMs: lineage.foundedAtMs, founder: peer, degree, slotCount, ancestry };
   const place: Change = { table: 'meta', key: PLACE_KEY, value: { position: idOf(peer), terms } };
   try {
     await store.write(cellsOf(lineage, snapshot), 'strict');

@@ -20,16 +20,18 @@ export interface SnapshotHeader {
   readonly release: string;
   readonly replicationDegree: number;
   readonly slotCount: number;
-  /** Whether the backup was asked to include the pinned files. */
+  /** False if the backup has left out the pinned files on purpose. */
   readonly hasFiles: boolean;
   /** Only in a snapshot of a continuation: the ids of the lineages that it continues, whose latest writes it may lack. */
   readonly continues?: readonly string[];
+  /** Only after a restore or a continuation for good: the id of the lineage with which the network's history began. */
+  readonly root?: string;
 }
 
 /** A pinned file that the backup could not read. */
 export interface MissingFile {
   readonly id: string;
-  /** The code of the `FilesError`, such as `away` or `lost`. */
+  /** The code of the error, such as `away` or `lost`; `no-space` if the file did not fit into `bytesMax`. */
   readonly code: string;
 }
 

@@ -63,6 +63,7 @@ describe('scheduled backups', () => {
       name(1, 'bbbbbbbb'),
       name(1, 'aaaaaaaa', 'shop-test'),
       `${name(1)}.copy`,
+      name(9),
       'notes.txt',
     ];
     const names = [name(4), `${name(2)}.age`, name(3), ...others];
@@ -71,6 +72,16 @@ describe('scheduled backups', () => {
     assert.deepEqual(deleted(7), []);
     assert.deepEqual(deleted(3), [`${name(2)}.age`]);
     assert.deepEqual(deleted(1), [`${name(2)}.age`, name(3), name(4)]);
+  });
+
+  it('keep the last complete one while the later ones lack files', () => {
+    const name = (day: number, mark = ''): string =>
+      `shop-2026-03-0${day}T020000Z-aaaaaaaa${mark}.tabring`;
+    const names = [name(1), name(2), name(3, '-incomplete'), name(4, '-incomplete')];
+    const deleted = (added: string): string[] =>
+      outdated(names, added, { prefix: 'shop', keepCount: 2 });
+    assert.deepEqual(deleted(name(5, '-incomplete')), [names[0], names[2]]);
+    assert.deepEqual(deleted(name(5)), names.slice(0, 3));
   });
 });
 

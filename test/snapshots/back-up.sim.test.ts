@@ -72,7 +72,7 @@ describe('backUp', () => {
       assert.deepEqual(summary, await verifySnapshot(bytes));
       assert.deepEqual(
         [summary.network, summary.lineage, summary.itemCount, summary.bytes, summary.hasFiles],
-        [ring.network, ring.lineage.id, 60, bytes.length, false],
+        [ring.network, ring.lineage.id, 60, bytes.length, true],
       );
       const shares = progress.map(({ share }) => share!);
       assert.deepEqual(

@@ -220,12 +220,20 @@ export class Calls {
         result.limit === 'keys'
           ? 'this transaction uses too many rows with long keys. The limit is 2 MiB for the keys of all rows and index entries: use several transactions'
           : 'this transaction uses too many rows for the tabs of release 0.4.0 or earlier that keep its data. Their limit is about 50 rows with three indexes (256 keys, 128 ranges and 1.5 MiB): update these tabs, or use several transactions';
-      return new TabringError('invalid-argument', text);
+      const limit =
+        result.limit === 'keys'
+          ? { name: 'transaction-key-bytes', max: 2 ** 21 }
+          : { name: 'older-transaction-keys', max: 256 };
+      return new TabringError('invalid-argument', text, { limit });
     }
     if (result.type === 'full') {
+      if (result.vaultBytesMax !== undefined) {
+        const limit = { name: 'vault-bytes', max: result.vaultBytesMax };
+        return new TabringError('store-full', 'the vault is full: delete data first', { limit });
+      }
       const text =
         'the partition is full (10,000 values or 16 MiB), or the tabs that keep the key are full (500,000 values, 512 MiB in memory, or their disks): delete data first';
-      return new TabringError('busy', text);
+      return new TabringError('busy', text, { limit: { name: 'partition-values', max: 10_000 } });
     }
     if (result.type === 'conflict') {
       const text = 'other writes had the key until the timeout; nothing was written';

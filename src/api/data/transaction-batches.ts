@@ -29,7 +29,10 @@ export class TransactionBatches {
     }
     if (values.size < rows.length) throw invalid('the sort keys of insertAll must all differ');
     if (this.#rowCount + rows.length > BATCH_ROWS_MAX) {
-      throw invalid(`a transaction can pass at most ${BATCH_ROWS_MAX} rows to insertAll`);
+      throw invalid(`a transaction can pass at most ${BATCH_ROWS_MAX} rows to insertAll`, {
+        name: 'transaction-rows',
+        max: BATCH_ROWS_MAX,
+      });
     }
     this.#rowCount += rows.length;
     this.#rows.set(partition, values);

@@ -389,7 +389,10 @@ export class TransactionRun implements Transaction {
     if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < LARGE_ITEMS_MAX) {
       return;
     }
-    throw invalid('a transaction can use at most 16,000 keys, set elements and ranges');
+    throw invalid('a transaction can use at most 16,000 keys, set elements and ranges', {
+      name: 'transaction-keys',
+      max: LARGE_ITEMS_MAX,
+    });
   }
 
   #items(hasWrites: boolean): CommitItem[] {
@@ -457,7 +460,10 @@ export class TransactionRun implements Transaction {
 
 function checkBytes(bytes: number): number {
   if (bytes <= LARGE_VALUE_BYTES_MAX) return bytes;
-  throw invalid(`a transaction can write at most 4 MiB; this one would write ${bytes} bytes`);
+  throw invalid(`a transaction can write at most 4 MiB; this one would write ${bytes} bytes`, {
+    name: 'transaction-bytes',
+    max: LARGE_VALUE_BYTES_MAX,
+  });
 }
 
 function olderOf(a: Base | undefined, b: Base | undefined): Base | undefined {

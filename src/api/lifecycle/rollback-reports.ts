@@ -45,7 +45,7 @@ export function reportRollbacks(ring: Ring, network: string, label: string | nul
   };
   const reportMerge = (): void => {
     const text =
-      'a merge with an earlier release, or of two networks that have continued for good, may have dropped changes; this browser keeps its copy: see retiredStores';
+      'a merge may have dropped changes, so this browser keeps its copy: see retiredStores';
     setTimeout(() => ring.dispatchEvent(new ProblemEvent(new TabringError('store-retired', text))));
   };
   const stops = [onRollback(report), onRetiredByMerge(network, reportMerge)];

@@ -16,13 +16,17 @@ export function reportPeer(
     const theirs = peerOf(id)?.ring.state.terms;
     return !ours || !theirs || isSameNetwork(ours, theirs);
   });
+  const vault = session?.vault;
+  const ofVault = vault?.run || vault?.snapshot?.status === 'starting' ? [vault.run?.peer] : [];
   return {
     network: tab.network,
     status,
     missing: awaited?.missing.map(({ id, label }) => label ?? id) ?? [],
     // A peer that holds the cells of its browser stays for good.
     isHandingOver: hosted.some(({ isHolder }) => !isHolder),
-    places: [session?.driver?.peer, ...hosted.map(({ id }) => peerOf(id))].map(reportPlace),
+    places: [session?.driver?.peer, ...hosted.map(({ id }) => peerOf(id)), ...ofVault].map(
+      reportPlace,
+    ),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { VaultSnapshot } from '../../runtime/vault/vault-contract.ts';
 import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId, PeerRef } from '../../core/kernel/machine.ts';
 import type { PlacementMode } from '../../core/ring/traits.ts';
@@ -25,6 +26,8 @@ export interface RingMember {
   readonly cells?: number;
   /** Set if it keeps a standby copy. */
   readonly hasStandby?: true;
+  /** Set if its tab is closed or suspended, and another tab runs it. An earlier release does not pass this on. */
+  readonly isAdopted?: true;
   /** The application's version of its page, if it was given to `join`. */
   readonly version?: string;
   /** The release of tabring that it runs. */
@@ -116,6 +119,8 @@ export interface RingSnapshot {
   readonly hosted: readonly HostedSnapshot[];
   /** The peer that holds all replicas of this browser, which may be this one. Missing if there is none. */
   readonly holder?: PeerId;
+  /** Missing if the network has no vault. */
+  readonly vault?: VaultSnapshot;
   /** All peers of the ring in clockwise order, as the last survey found them; empty before one. */
   readonly members: readonly RingMember[];
   readonly replicas: {

@@ -17,10 +17,12 @@ export function takeSnapshot(parts: SnapshotParts): RingSnapshot {
   const { session, storage, isStoreFull, hasWebLocks, ...known } = parts;
   const driver = session?.driver ?? null;
   const kind = session?.storage ?? 'memory';
+  const vault = session?.vault?.snapshot;
   return peerSnapshot(driver?.peer ?? null, {
     ...known,
     hosted: session?.hosted ?? [],
     ...(session?.holder && { holder: session.holder }),
+    ...(vault && { vault }),
     platform: { storage: kind, hasWebLocks },
     store: { ...storeSnapshot(kind, storage), isFull: isStoreFull },
     counters: driver
@@ -50,6 +52,7 @@ export type SnapshotSurroundings = Pick<
   | 'pipes'
   | 'hosted'
   | 'holder'
+  | 'vault'
 >;
 
 /** Takes a snapshot of a peer, whatever runs it. Null: there is no peer yet. */

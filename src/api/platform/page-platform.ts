@@ -130,11 +130,13 @@ class PageTab implements Tab {
 
   openSession(request: SessionRequest): Session {
     const { degree, localLinks, signaling, signalingToken: token, version } = this.#options;
-    const { network, store } = this;
+    const { network, store, storagePrefix } = this;
     const iceServers = this.#iceServers;
     const onTrace = (text: string): void => request.onTrace('bootstrap', text);
     const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused: this.#onProblem } : null;
-    return new PageSession({
+    const keys = this.#closed?.vaultKeys;
+    const onVault = (): void => session.openVault();
+    const session: PageSession = new PageSession({
       ...request,
       network,
       degree,
@@ -145,9 +147,20 @@ class PageTab implements Tab {
       ...(version !== null && { version }),
       ...(this.#closed && { secret: this.#closed.secret }),
       profile: this.#profile,
-      bootstrap: openBootstrap({ network, signaling, iceServers, localLinks, alwaysOn, onTrace }),
+      bootstrap: openBootstrap({
+        network,
+        signaling,
+        iceServers,
+        localLinks,
+        alwaysOn,
+        onTrace,
+        onVault,
+      }),
       store,
+      ...(keys &&
+        signaling && { vault: { keys, signaling, storagePrefix, isWanted: this.#options.vault } }),
     });
+    return session;
   }
 
   async persist(): Promise<boolean> {

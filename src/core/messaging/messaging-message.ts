@@ -39,6 +39,7 @@ const member = v.object({
   /** The number of its active cells. */
   cells: v.exactOptional(count),
   hasStandby: v.exactOptional(v.literal(true)),
+  isAdopted: v.exactOptional(v.literal(true)),
   /** The version of its page, as its application names it. */
   version: v.exactOptional(versionName),
   /** The release of tabring that it runs. */

@@ -6,7 +6,7 @@ import type { RingState } from '../ring/ring-state.ts';
 import { SURVEY_MEMBERS_MAX, type SurveyMember, type SurveyVisit } from './messaging-message.ts';
 
 type OnMembers = (members: readonly SurveyMember[] | null) => void;
-type Holdings = Pick<SurveyMember, 'items' | 'cells' | 'hasStandby'>;
+type Holdings = Pick<SurveyMember, 'items' | 'cells' | 'hasStandby' | 'isAdopted'>;
 type Open = {
   readonly deadlineMs: number;
   readonly onMembers: OnMembers;

@@ -1,4 +1,5 @@
 import { assert, pushTo, type PeerId, type StoreTable } from '../kernel/machine.ts';
+import { ancestryOf } from '../replication/lineage/ancestry.ts';
 import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
 import { firstRecords } from '../replication/lineage/changes/inheriting.ts';
@@ -82,8 +83,17 @@ export function continuationOf(
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
   const confirmed = withoutUnconfirmed(items, found, open, gathered);
-  const [parent, isParentOrdinary] = [nameOf(lineageOf(former)), !former.continues];
-  const heritage = { parent, isParentOrdinary, isForGood, placement, floors, items, confirmed };
+  const parent = nameOf(lineageOf(former));
+  const root = nameOf(lineageOf(former.continues?.at(-1) ?? former));
+  const heritage = {
+    parent,
+    root,
+    isForGood,
+    placement,
+    floors,
+    items,
+    confirmed,
+  };
   const puts = [
     ...originsOf(isForGood ? items : confirmed, placement, terms),
     ...(hasBases(terms) ? firstRecords(heritage) : []),
@@ -135,13 +145,15 @@ function termsOf(
 /** Turns the items of a new continuation into those of an ordinary network, and returns its terms. */
 function endRecovery(
   items: Map<string, Item>,
-  { continues = [], ...own }: RingTerms,
+  continuation: RingTerms,
   lacksCopies: boolean,
 ): RingTerms {
+  const { continues = [], ...own } = continuation;
   const former = [...continues.map(lineageOf), ...awaitedIn(items.get(AWAITED_KEY)?.value)];
   const replaces = [...continues.slice(-1), ...(own.replaces ?? [])].slice(0, CONTINUED_COUNT_MAX);
   const atMs = Math.floor(own.foundedAtMs);
-  const terms = { ...own, foundedAtMs: dateBefore(former, atMs), replaces };
+  const ancestry = ancestryOf(continuation);
+  const terms = { ...own, foundedAtMs: dateBefore(former, atMs), replaces, ancestry };
   const lineage = lineageOf(terms);
   items.delete(AWAITED_KEY);
   let hasLost = lacksCopies;

@@ -303,6 +303,8 @@ export type PeerConfig = {
    * value stays.
    */
   readonly onLineageConflict?: OnLineageConflict;
+  /** Rewrites the effects of each step. The peer of a vault makes its answers wait for the server in this way. */
+  readonly fence?: (effects: readonly PeerEffect[]) => readonly PeerEffect[];
 };
 
 /** The classes of `upkeep.ts`. */

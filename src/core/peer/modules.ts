@@ -142,6 +142,7 @@ export class PeerModules {
         items: this.keeper?.items.size ?? 0,
         cells: this.keeper?.cellsIn('active').length ?? 0,
         ...(this.roster.own.traits.hasStandby && { hasStandby: true }),
+        ...(!this.messaging.isAttended && { isAdopted: true }),
       }),
     });
     this.calls = new PeerCalls(

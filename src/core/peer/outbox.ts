@@ -47,7 +47,7 @@ export class PeerOutbox implements LinkOutbox<PeerMessage, PeerEvent> {
     this.#openWrite = null;
     this.#effects = [];
     this.#nowMs = null;
-    return effects;
+    return this.#environment.config?.fence?.(effects) ?? effects;
   }
 
   nextEvent(): PeerEvent | undefined {

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { id, parserOf } from '../kernel/schema.ts';
-import type { Lineage } from '../replication/views/view.ts';
+import { lineageOf } from '../replication/lineage/lineage-tag.ts';
+import { isSameLineage, type Lineage } from '../replication/views/view.ts';
 import { ringTerms } from '../ring/ring-message.ts';
 
 /** The key of the record in the store's table `meta`. */
@@ -20,6 +21,6 @@ export const parsePlace = parserOf(place);
  */
 export function byPreference(destination?: Lineage): (a: PeerPlace, b: PeerPlace) => number {
   const isWanted = ({ terms }: PeerPlace): number =>
-    Number(terms.founder === destination?.id && terms.foundedAtMs === destination.foundedAtMs);
+    Number(destination !== undefined && isSameLineage(lineageOf(terms), destination));
   return (a, b) => isWanted(b) - isWanted(a) || b.terms.foundedAtMs - a.terms.foundedAtMs;
 }

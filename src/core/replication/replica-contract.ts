@@ -111,6 +111,8 @@ export type ReplicaConfig = {
   /** A peer refuses to add to this number of values, or to this size of the items in its memory. */
   readonly valueCountMax: number;
   readonly memoryBytesMax: number;
+  /** The peer of a vault also refuses while this returns its limit in bytes, which it has then reached. */
+  readonly reachedVaultLimit?: () => number | undefined;
   /** No standby copy is kept of more data than this. */
   readonly standbyBytesMax: number;
 };

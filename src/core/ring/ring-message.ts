@@ -45,6 +45,13 @@ export const ringTerms = v.object({
   copiedAtMs: v.exactOptional(quantity),
   /** The ordinary networks that have been continued for good in this one's history, the latest first. */
   replaces: foundings,
+  /**
+   * From the first recovery on. `root`: the network with which this one's history began. `restoredAtMs`: when the latest
+   * restore in that history has replaced the network, or 0. `retired`: networks that this restore knew of.
+   */
+  ancestry: v.exactOptional(
+    v.object({ root: v.object(founding), restoredAtMs: quantity, retired: foundings }),
+  ),
 });
 
 /** May I have a place on the ring? Routed to the peer responsible for the wished position. */
@@ -304,6 +311,7 @@ const ringRoutedSchemas = [
 ] as const;
 
 export type RingTerms = v.InferOutput<typeof ringTerms>;
+export type Founding = Pick<RingTerms, keyof typeof founding>;
 export type RingJoin = v.InferOutput<typeof ringJoin>;
 export type RingJoinOk = v.InferOutput<typeof ringJoinOk>;
 export type RingOtherLineage = v.InferOutput<typeof ringOtherLineage>;
@@ -347,6 +355,6 @@ export const RING_MESSAGES: MessageFamily<RingMessage, RingRouted> = {
 };
 
 /** Whether both terms are of one founding: only then can two rings be parts of one ring. */
-export function isSameNetwork(a: RingTerms, b: RingTerms): boolean {
+export function isSameNetwork(a: Founding, b: Founding): boolean {
   return a.foundedAtMs === b.foundedAtMs && a.founder === b.founder;
 }

@@ -78,7 +78,8 @@ export function isWithinLimits(
   prepared: Prepared,
   number: number,
 ): boolean {
-  const isAtLimit = items.memoryBytes >= config.memoryBytesMax;
+  const isAtLimit =
+    items.memoryBytes >= config.memoryBytesMax || config.reachedVaultLimit?.() !== undefined;
   if (!isAtLimit && items.valueCount < config.valueCountMax) return true;
   const { plan } = prepared;
   const { key = '', writer } = plan.items[number] ?? {};

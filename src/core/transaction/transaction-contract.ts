@@ -85,8 +85,8 @@ export type CommitResult =
   | { readonly type: 'conflict'; readonly id: TransactionId | null; readonly isMixed: boolean }
   /** Fewer than a majority of some item's replicas can be reached; nothing was written. */
   | { readonly type: 'noMajority'; readonly answerCount: number; readonly neededCount: number }
-  /** A partition would exceed its limits; nothing was written. */
-  | { readonly type: 'full' }
+  /** A partition or a vault would exceed its limits; nothing was written. */
+  | { readonly type: 'full'; readonly vaultBytesMax?: number }
   /** It exceeds the limit of its keys' size, or the limits of an owner of an earlier release; nothing was written. */
   | { readonly type: 'tooLarge'; readonly limit: 'keys' | 'older' }
   /** This peer has too many open transactions; nothing was written. */

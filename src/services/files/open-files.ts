@@ -38,7 +38,7 @@ export async function openFiles(ring: Tabring, options: FilesOptions = {}): Prom
   const settings = settingsOf(options);
   return withTimeout(checks.ring(ring).environment, options, FilesError, async signal => {
     const running = runningOf(ring);
-    const differs = (name: keyof Settings): boolean =>
+    const differs = (name: keyof Settings & keyof FilesOptions): boolean =>
       running !== undefined &&
       options[name] !== undefined &&
       shown(settings, name) !== shown(running.settings, name);
@@ -77,9 +77,24 @@ export async function borrowFiles(ring: Tabring): Promise<Borrowed> {
   });
 }
 
+/**
+ * A handle for a backup. It keeps no other state open, and any open replaces its own, so it decides none of the
+ * application's options. In both cases its calls reject with `closed`, and the backup asks for another handle.
+ */
+export async function openReader(ring: Tabring): Promise<Files> {
+  const known = latest.get(ring);
+  const shared =
+    known && !known.signal.aborted
+      ? known
+      : begin(ring, { ...settingsOf({ space: 0, confirmClose: false }), isReader: true });
+  // The disk may have files that the application guards, and its `authorize` is not known here.
+  const release = shared.settings.isReader ? shared.acquire({ authorize: () => false }) : () => {};
+  return new TabFiles(await shared.parts, shared.settings.copies, release);
+}
+
 function runningOf(ring: Tabring): SharedFiles | undefined {
   const shared = latest.get(ring);
-  return shared?.signal.aborted ? undefined : shared;
+  return shared?.signal.aborted || shared?.settings.isReader ? undefined : shared;
 }
 
 function begin(ring: Tabring, settings: Settings): SharedFiles {

@@ -7,6 +7,7 @@ import type { Disk } from './disk/disk.ts';
 import { openDisk } from './disk/open-disk.ts';
 import { FilesError } from './errors.ts';
 import { Keeping } from './keeping/keeping.ts';
+import { PinReminder } from './keeping/pin-reminder.ts';
 import type { Location, Transfer } from './keeping/port.ts';
 import { portOf } from './keeping/ring-port.ts';
 import type { KeepingTiming } from './keeping/timing.ts';
@@ -26,6 +27,8 @@ export interface Settings {
   readonly confirmClose: boolean;
   readonly timing: KeepingTiming;
   readonly disk: Disk | undefined;
+  /** Only a backup has opened the files, so this tab keeps none for others. */
+  readonly isReader?: true;
 }
 
 /** The state that all handles of a ring share. It closes with the last handle, with the ring, or with the disk. */
@@ -106,7 +109,8 @@ export class SharedFiles {
     const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage });
     onAbort(signal, () => keeping.close());
     const space = disk.isDurable ? settings.space : 0;
-    const parts = { ring, disk, space, swarm, keeping, asks, signal };
+    const reminder = new PinReminder({ port, signal });
+    const parts = { ring, disk, space, swarm, keeping, reminder, asks, signal };
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;

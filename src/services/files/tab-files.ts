@@ -11,8 +11,10 @@ import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments
 import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
 import type { Keeping } from './keeping/keeping.ts';
+import type { PinReminder } from './keeping/pin-reminder.ts';
 import { checkPinName } from './keeping/pins.ts';
 import type { Bytes } from './manifest.ts';
+import { PASSING } from './passing.ts';
 import { blobOf, streamOf } from './read.ts';
 import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders, type Probe } from './swarm/search.ts';
@@ -28,6 +30,7 @@ export interface FilesParts {
   readonly space: number;
   readonly swarm: Swarm;
   readonly keeping: Keeping;
+  readonly reminder: PinReminder;
   /** Whether the page asks before it unloads during a write of the files, or of an app on them. */
   readonly asks: boolean;
   /** Fires when they are closed for all handles. */
@@ -67,10 +70,13 @@ export class TabFiles extends Resource implements api.Files {
     const release = cache ? undefined : beginWrite(this);
     let adding: Promise<api.AddedFile> | undefined;
     try {
-      return await this.#transfer(
+      const file = await this.#transfer(
         options,
         signal => (adding = addFile(data, { ...options, copies, signal }, this.#parts)),
       );
+      // A caller that names the pin knows that it ends.
+      if (!cache && options.pin === undefined) this.#parts.reminder.onAdded(file.id);
+      return file;
     } finally {
       release?.();
       await Promise.allSettled([adding]); // A call that is ended early first removes its pieces.
@@ -194,7 +200,8 @@ export class TabFiles extends Resource implements api.Files {
     return this.#call(options, work).finally(beginActivity(this.ring));
   }
 
-  #begin(id: api.FileId, { holders, wait = false }: api.FetchOptions): Fetch {
+  #begin(id: api.FileId, options: api.FetchOptions): Fetch {
+    const { holders, wait = false } = options;
     const { swarm, keeping } = this.#parts;
     const probe = async (): Promise<Probe> => {
       const { absence, sources } = await keeping.inspect(id, { isDoubted: true });
@@ -203,7 +210,12 @@ export class TabFiles extends Resource implements api.Files {
     const origin = holders
       ? namedHolders(holders)
       : { isKept: true, locate: () => keeping.locate(id), probe };
-    return swarm.fetch(checkId(id), { origin, wait, isRepair: false });
+    return swarm.fetch(checkId(id), {
+      origin,
+      wait,
+      isRepair: false,
+      isPassing: PASSING in options,
+    });
   }
 
   async #using<T>(

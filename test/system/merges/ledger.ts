@@ -24,8 +24,18 @@ export interface Outcome {
   readonly cells: ReadonlyMap<Cell, readonly string[]>;
   /** All values of all listed conflicts, as text. */
   readonly listed: string;
-  /** Whether the list has a value that lacks this cell, and has lost for that reason. */
-  isDeletionListed(cell: Cell): boolean;
+  /** What the listed values have in this cell, if they have lost for that reason: a token, or null for nothing. */
+  losersOf(cell: Cell): (string | null)[];
+}
+
+/** An addition to sums. If it has failed, it may or may not have added its amounts. */
+type Addition = { readonly amounts: Readonly<Record<Cell, number>>; confirmedIn: string | null };
+
+/** What a restore has brought back, and whether a lineage descends from it; undefined for a later founder's. */
+export interface Restored {
+  readonly outcome: Outcome;
+  readonly sums: Readonly<Record<Cell, unknown>>;
+  isCurrent(lineage: string): boolean | undefined;
 }
 
 export class Ledger {
@@ -34,7 +44,10 @@ export class Ledger {
   #dismissed = '';
   /** The values that people have decided for. That overrules a deletion. */
   readonly #wanted = new Set<string>();
-  readonly #sums = new Map<Cell, { least: number; most: number }>();
+  /** The deletions that people have seen in the list, and have decided against. */
+  readonly #overruled = new Set<Change>();
+  #additions: Addition[] = [];
+  #restored: Restored | null = null;
   readonly #log: (who: string, text: string) => void;
   #count = 0;
 
@@ -67,22 +80,54 @@ export class Ledger {
     for (const change of own.values()) Object.assign(change, { isConfirmed: true, place: where() });
   }
 
-  /** Runs a write that adds these amounts. If it fails, it may or may not have added them. */
-  async add(amounts: Readonly<Record<Cell, number>>, work: () => Promise<unknown>): Promise<void> {
-    const move = (isDone: boolean): void => {
-      for (const [cell, amount] of Object.entries(amounts)) {
-        const sum = this.#sums.get(cell) ?? { least: 0, most: 0 };
-        sum[amount > 0 === isDone ? 'least' : 'most'] += amount;
-        this.#sums.set(cell, sum);
-      }
-    };
-    move(false);
+  /** Runs a write that adds these amounts. */
+  async add(
+    amounts: Addition['amounts'],
+    work: () => Promise<unknown>,
+    where: () => Place,
+  ): Promise<void> {
+    const addition: Addition = { amounts, confirmedIn: null };
+    this.#additions.push(addition);
     await work();
-    move(true);
+    addition.confirmedIn = where().lineage;
+  }
+
+  /** From now on, only the restored data and the changes of its descendants count. */
+  onRestore(restored: Restored): void {
+    this.#restored = restored;
+    this.#additions = [];
+  }
+
+  /** The changes that the latest restore has discarded, and that are in the data or in the list all the same. */
+  revived(outcome: Outcome): string[] {
+    return this.#changes
+      .filter(change => this.#isDiscarded(change) && has(outcome, change))
+      .map(({ cell, token }) => `${token} of ${cell} is back after the restore`);
+  }
+
+  #isDiscarded(change: Change): boolean {
+    const isStale = change.isConfirmed && this.#isCurrent(change) === false;
+    return isStale && !has(this.#restored!.outcome, change);
+  }
+
+  #isCurrent({ place }: Change): boolean | undefined {
+    return this.#restored ? this.#restored.isCurrent(place.lineage) : true;
+  }
+
+  /** Whether the change has to be kept. */
+  #counts(change: Change): boolean {
+    const restored = this.#restored?.outcome;
+    return restored && has(restored, change)
+      ? true
+      : change.isConfirmed && this.#isCurrent(change) === true;
   }
 
   /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
-  onChoice(chosen: unknown, rejected: unknown): void {
+  onChoice(key: unknown, chosen: unknown, rejected: unknown): void {
+    for (const change of rejected === undefined ? this.#changes : []) {
+      const isOfKey = change.cell.split('.')[0] === String(key);
+      if (isOfKey && change.token === null) this.#overruled.add(change);
+    }
     const tokensOf = (value: unknown): string[] =>
       JSON.stringify(value ?? '').match(/<\d+>/g) ?? [];
     this.#dismissed += tokensOf(rejected).filter(token => !tokensOf(chosen).includes(token));
@@ -106,27 +151,30 @@ export class Ledger {
       const { cell, token } = change;
       const held = cells.get(cell) ?? [];
       // A deletion does not concern a value that was created independently of the one that it has deleted.
+      const isRelated = (other: string): boolean =>
+        [...change.seen].some(seen => ancestryOf(seen).at(-1) === ancestryOf(other).at(-1));
       const isBack = (): boolean =>
-        held
-          .map(ancestryOf)
-          .some(
-            line =>
-              !line.some(one => this.#wanted.has(one)) &&
-              [...change.seen].some(seen => ancestryOf(seen).at(-1) === line.at(-1)),
-          );
-      if (token === null ? !isBack() || outcome.isDeletionListed(cell) : held.includes(token)) {
-        return true;
-      }
+        held.some(one => isRelated(one) && !ancestryOf(one).some(each => this.#wanted.has(each)));
+      // A founder's row may have taken the free key. That row then stands for the deletion in the list.
+      const isListed = (): boolean =>
+        outcome.losersOf(cell).some(loser => loser === null || !isRelated(loser));
+      if (token === null ? !isBack() || isListed() : held.includes(token)) return true;
+      if (this.#overruled.has(change)) return true;
       if (token && (listed.includes(token) || this.#dismissed.includes(token))) return true;
       // A writer that has seen a token in its last attempt may have begun before the token was written.
       const later = this.#changes.slice(token ? 0 : this.#changes.indexOf(change) + 1);
       const isOverwritten = later.some(
-        other => other !== change && other.cell === cell && other.seen.has(token) && isKept(other),
+        other =>
+          other !== change &&
+          other.cell === cell &&
+          other.seen.has(token) &&
+          !this.#isDiscarded(other) &&
+          isKept(other),
       );
       return isOverwritten || isElsewhere(change);
     };
     return this.#changes
-      .filter(change => change.isConfirmed && !isKept(change))
+      .filter(change => this.#counts(change) && !isKept(change))
       .map(
         ({ cell, token }) =>
           `${token ?? 'the deletion'} of ${cell} is lost: it has ${cells.get(cell)?.join() || 'nothing'}`,
@@ -135,9 +183,24 @@ export class Ledger {
 
   /** The sums that differ from what was added. */
   inexact(found: Readonly<Record<Cell, unknown>>): string[] {
-    return [...this.#sums].flatMap(([cell, { least, most }]) => {
+    const cells = new Set(this.#additions.flatMap(({ amounts }) => Object.keys(amounts)));
+    return [...cells].flatMap(cell => {
+      let least = Number(this.#restored?.sums[cell] ?? 0);
+      let most = least;
+      for (const { amounts, confirmedIn } of this.#additions) {
+        const isDiscarded =
+          confirmedIn !== null && this.#restored?.isCurrent(confirmedIn) === false;
+        const amount = isDiscarded ? 0 : (amounts[cell] ?? 0);
+        least += confirmedIn === null ? Math.min(0, amount) : amount;
+        most += confirmedIn === null ? Math.max(0, amount) : amount;
+      }
       const sum = Number(found[cell] ?? 0);
       return sum >= least && sum <= most ? [] : `${cell} is ${sum}, expected ${least} to ${most}`;
     });
   }
+}
+
+/** Whether the change's value is in its cell, or in the list of conflicts. */
+function has({ cells, listed }: Outcome, { cell, token }: Change): boolean {
+  return token !== null && (cells.get(cell)?.includes(token) === true || listed.includes(token));
 }

@@ -59,6 +59,8 @@ export async function openPage(
 ) {
   const onError = (): void => {};
   const write = (work: Parameters<Ledger['write']>[0]): Promise<void> => ledger.write(work, where);
+  const add = (amounts: Record<string, number>, work: () => Promise<unknown>): Promise<void> =>
+    ledger.add(amounts, work, where);
   const title = version === 0 ? 'title' : 'name';
   const cards = collection(ring, 'cards', {
     row: v.object({ ...FIELDS, [title]: Text }) as v.GenericSchema<Card>,
@@ -130,18 +132,18 @@ export async function openPage(
       if (own.length === 0) return;
       const { id, key, kept, other } = random.pick(own);
       const isOther = random.next() < 0.7;
-      ledger.onChoice(isOther ? other : kept, isOther ? kept : other);
+      ledger.onChoice(key, isOther ? other : kept, isOther ? kept : other);
       await ring.resolveConflict(id, isOther ? 'other' : 'kept');
       onChoice(JSON.stringify({ key, kept, other, isOther }));
     },
     like: () =>
-      ledger.add({ likes: 1 }, () =>
+      add({ likes: 1 }, () =>
         ring.transaction(async tx => tx.put('likes', ((await tx.get<number>('likes')) ?? 0) + 1)),
       ),
     pay: () => {
       const [from = '', to = ''] = random.sample(ACCOUNTS, 2);
       const amounts = { [from]: -30, [to]: 30 };
-      return ledger.add(amounts, () =>
+      return add(amounts, () =>
         ring.transaction(async tx => {
           for (const [id, amount] of Object.entries(amounts)) {
             await accounts
@@ -239,22 +241,23 @@ export async function openPage(
           faults.push(`the photo of ${card.id} has no pin`);
         }
       }
-      const isDeletionListed = (cell: string): boolean => {
+      const losersOf = (cell: string): (string | null)[] => {
         const [subject, field = ''] = cell.split('.');
         const names = field === 'title' ? ['title', 'name'] : [field];
-        return conflicts.some(
-          ({ key, other, fields }) =>
-            String(key) === subject &&
-            (other === undefined || (field !== '' && !names.some(name => name in Object(other)))) &&
-            (fields.length === 0 || fields.some(name => names.includes(name))),
-        );
+        return conflicts.flatMap(({ key, other, fields }) => {
+          const isOfCell = fields.length === 0 || fields.some(name => names.includes(name));
+          if (String(key) !== subject || !isOfCell) return [];
+          if (field === '') return other === undefined ? [null] : [];
+          const value: unknown = names.map(name => Reflect.get(Object(other), name)).find(Boolean);
+          return [/<\d+>/.exec(JSON.stringify(value ?? ''))?.[0] ?? null];
+        });
       };
       const balances = (await accounts.where({}).all()).map(({ id, balance }) => [id, balance]);
       return {
         outcome: {
           cells,
           listed: JSON.stringify(conflicts.map(({ other }) => other)),
-          isDeletionListed,
+          losersOf,
         },
         sums: { likes: await ring.get('likes'), ...Object.fromEntries(balances) },
         faults,

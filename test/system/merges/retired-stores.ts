@@ -18,9 +18,12 @@ type Retired = { readonly atMs: number; readonly all: string; readonly data: str
 export class RetiredStores {
   readonly retired: Retired[] = [];
   readonly #label: string | null;
-  readonly #toRetire = new Map<SimulatedPeer, number>();
+  /** When each was retired. A restore discards data on purpose, so those stores do not count. */
+  readonly #toRetire = new Map<SimulatedPeer, number | 'restored'>();
   /** By lineage, when a peer of today's release last ran in it. */
   readonly #lastLaterMs = new Map<string, number>();
+  /** The lineages of which tabs of release 0.5.0 owned all replicas when they merged. */
+  readonly #mergedByOlder = new Set<string>();
 
   constructor(label: string | null) {
     this.#label = label;
@@ -39,7 +42,9 @@ export class RetiredStores {
       const value = decode(bytes)?.value;
       return typeof value === 'string' || Object.hasOwn(Object(value) as object, 'shelf');
     };
-    this.retired.push({ atMs, all: textOf(values), data: textOf(values.filter(isData)) });
+    if (atMs !== 'restored') {
+      this.retired.push({ atMs, all: textOf(values), data: textOf(values.filter(isData)) });
+    }
     const deletions = records.map(({ table, key }) => ({ table, key, value: undefined }));
     host.store.commit(deletions, incarnation);
     return new Peer({ ...environment, records: [], canSetAside: true });
@@ -47,8 +52,13 @@ export class RetiredStores {
 
   watch(sim: Simulation): void {
     sim.onEvent.push((host, event) => {
-      if (event.type === 'lineage.over' && event.isSetAside) this.#toRetire.set(host, sim.nowMs);
+      if (event.type === 'lineage.over' && event.isSetAside) {
+        this.#toRetire.set(host, event.retired ? 'restored' : sim.nowMs);
+      }
       const terms = host.peer?.ring.state.terms;
+      if (terms && event.type === 'lineage.over' && this.#ownsAlone(host)) {
+        this.#mergedByOlder.add(nameOf(lineageOf(terms)));
+      }
       if (!terms || host.profile.label === this.#label || !host.peer?.keeper?.items.size) return;
       this.#lastLaterMs.set(nameOf(lineageOf(terms)), sim.nowMs);
     });
@@ -63,9 +73,19 @@ export class RetiredStores {
     );
   }
 
-  /** Whether no tab of today's release has ever had the change, so that none could keep it. */
-  wasUnseen({ place: { who, lineage, atMs } }: Change): boolean {
+  /**
+   * Whether no tab of today's release could keep the change. Either none has ever had it, or it is a deletion, and they
+   * had handed all replicas to an older tab. That one forgets deletions before it merges.
+   */
+  wasUnseen({ token, place: { who, lineage, atMs } }: Change): boolean {
+    if (token === null && this.#mergedByOlder.has(lineage)) return true;
     return who === this.#label && (this.#lastLaterMs.get(lineage) ?? 0) < atMs;
+  }
+
+  #ownsAlone({ id, peer, profile }: SimulatedPeer): boolean {
+    const slots = [...(peer?.keeper?.parts.slots.all() ?? [])];
+    const isOwn = slots.every(({ view }) => view?.owners.every(owner => owner === id));
+    return profile.label === this.#label && slots.length > 0 && isOwn;
   }
 }
 

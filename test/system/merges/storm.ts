@@ -1,9 +1,14 @@
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { codeOf } from '../../../src/kit/errors.ts';
-import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import {
+  Simulation,
+  type SimulatedPeer,
+  type SimulationOptions,
+} from '../../../src/simulation/index.ts';
 import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
 import { Ledger, type Change } from './ledger.ts';
 import { addLikes, openPage, type Page } from './page.ts';
+import { Restores } from './restores.ts';
 import { RetiredStores } from './retired-stores.ts';
 
 const DAY_COUNT = 5;
@@ -24,14 +29,16 @@ export function traitsOf(seed: number) {
 
 export interface MergeStormOptions extends Pick<SimulationOptions, 'coreOf'> {
   readonly log?: (line: string) => void;
+  /** People take backups, and on up to three days one of them replaces the network. No tab is of an earlier release. */
+  readonly hasRestores?: boolean;
 }
 
 /** People visit a page on five days, often alone, and continue when they are blocked. At the end they all meet. */
 export function runStorm(
   seed: number,
-  { log, ...more }: MergeStormOptions = {},
+  { log, hasRestores = false, ...more }: MergeStormOptions = {},
 ): Promise<StormReport> {
-  const traits = traitsOf(seed);
+  const traits = { ...traitsOf(seed), ...(hasRestores && { hasOlder: false }) };
   const stores = new RetiredStores(traits.hasOlder ? 'dia' : null);
   const sim = new Simulation({
     seed,
@@ -43,6 +50,7 @@ export function runStorm(
     ...more,
   });
   stores.watch(sim);
+  const restores = hasRestores ? new Restores(sim) : null;
   const random = sim.random.fork();
   const options: JoinOptions = {
     network: 'merges',
@@ -79,11 +87,11 @@ export function runStorm(
     say(who, `${what} ${String(result)}`);
   };
 
-  async function arrive(who: string, day: number): Promise<Page> {
+  async function arrive(who: string, day: number, tab?: SimulatedPeer): Promise<Page> {
     const known = rings.get(who);
     const ring = await (known
       ? sim.reload(known)
-      : sim.join({ ...options, label: who }, { browser: who }));
+      : sim.join({ ...options, label: who }, tab ? { tab } : { browser: who }));
     rings.set(who, ring);
     say(who, 'arrives');
     if (!ring.lineage.isContinuation) founded.add(ring.lineage.id);
@@ -140,6 +148,9 @@ export function runStorm(
         if (sim.isOpen(ring)) {
           await attempt(who, 'write', isSplit ? page.splitRuns(count('splits')) : page.anyWrite());
         }
+        if (restores && sim.isOpen(ring) && random.next() < 0.05) {
+          await attempt(who, 'backup', restores.backUp(ring));
+        }
         await sim.sleep(random.between(0, 3_000));
       }
     };
@@ -151,11 +162,23 @@ export function runStorm(
     await working;
   }
 
+  /** An operator restores a backup, looks at the data, and is one of the people from then on. */
+  async function restore(all: Restores, day: number): Promise<void> {
+    const who = `operator${count('restores')}`;
+    const page = await arrive(who, day, await all.restore(options.network, random));
+    await sim.sleep(traits.hasServices ? 45_000 : 5_000);
+    const { outcome, sums } = await page.audit();
+    ledger.onRestore({ outcome, sums, isCurrent: lineage => all.isCurrent(lineage) });
+    say(who, `has restored ${JSON.stringify([...outcome.cells])}`);
+    sim.close(page.ring);
+  }
+
   async function story(): Promise<string[]> {
     const first: Page[] = [];
     for (const who of PEOPLE) first.push(await arrive(who, 0));
     await sim.sleep(10_000);
     await first[0]!.begin();
+    await restores?.backUp(first[0]!.ring);
     await sim.sleep(5_000);
     for (const { ring } of random.sample(first, first.length)) {
       sim[random.next() < 0.5 ? 'crash' : 'close'](ring);
@@ -163,6 +186,7 @@ export function runStorm(
     }
     for (let day = 1; day <= DAY_COUNT; day++) {
       await sim.sleep(86_400_000);
+      if (restores && day >= 3 && (day === 3 || random.next() < 0.6)) await restore(restores, day);
       const isNew = traits.hasFounders && day === 2;
       const visitors = [...rings.keys()].filter(() => random.next() < 0.75);
       if (isNew) await visit('eve', day);
@@ -193,7 +217,7 @@ export function runStorm(
     await sim.sleep(traits.hasServices ? 45_000 : 0);
     const { outcome, sums, faults, conflictCount } = await pages[0]!.audit();
     log?.(`listed at the end: ${outcome.listed}`);
-    const isExact = !traits.hasOlder && founded.size === 1;
+    const isExact = !traits.hasOlder && founded.size === 1 + (restores?.lineages.length ?? 0);
     Object.assign(counts, {
       confirmed: ledger.confirmedCount,
       conflicts: conflictCount,
@@ -208,6 +232,7 @@ export function runStorm(
     return [
       ...(stores.retired.length > 0 && !mayRetire ? ['a store was retired without need'] : []),
       ...ledger.lost(outcome, isElsewhere),
+      ...ledger.revived(outcome),
       ...(isExact ? ledger.inexact(sums) : []),
       ...faults,
     ];

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { Alarm } from '../../kernel/alarm.ts';
 import { decode } from '../../kernel/codec.ts';
 import { remember, type PeerId } from '../../kernel/machine.ts';
+import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Absence, ReplicaOut } from '../replica-contract.ts';
 import { ViewGroups, type KeeperPorts, type ReplicaParts } from '../replica-parts.ts';
 import { slotsOf } from '../views/slot-runs.ts';
@@ -77,6 +78,7 @@ export class Absences {
   #unknown: { readonly mark: Uint8Array; readonly untilMs: number } | null = null;
   /** Whether a request has failed since no slot was blocked. */
   #wasRefused = false;
+  #wasVaultSilent = false;
   #isMerging = false;
   #isChecking = false;
   readonly #check = new Alarm('replica.absence');
@@ -264,6 +266,7 @@ export class Absences {
     this.#uncopied = new Set(checked.filter(slot => !found.holding.get(slot)?.replicas.size));
     const sourceCount = (slot: number): number => found.holding.get(slot)?.replicas.size ?? 0;
     this.#starved = new Set(checked.filter(slot => sourceCount(slot) < placement.recoveryQuorum));
+    this.#wasVaultSilent = [...found.silent].some(isVaultPeer);
     this.#unfilled = new Map();
     for (const [slot, { epoch, replicas }] of found.holding) {
       // After goodbyes the remaining owners need no majority, but enough cells with data to fill the others.
@@ -356,11 +359,25 @@ export class Absences {
       // Most requests outlast such a pause, so it is reported only once one has failed.
       return isPassing && !this.#wasRefused ? null : { reason: 'majority', peers, isPassing };
     }
-    const peers = this.#unfilled.get(slot) === view.epoch ? this.#awayOf(slot) : [];
+    const isUnfilled = this.#unfilled.get(slot) === view.epoch && !this.#isInVault(slot);
+    const peers = isUnfilled ? this.#awayOf(slot) : [];
     // Then no peer is missing, but only a continuation or a restore makes the slot available.
     const known = this.#starved.has(slot) && slots.get(slot);
     const isBeyondRepair = known && (isDamaged(known) || this.#damaged.has(known));
     return peers.length > 0 || isBeyondRepair ? { reason: 'majority', peers } : null;
+  }
+
+  /**
+   * Whether a vault with most cells is back since the last check, or had most cells before this view. It then needs no
+   * other source, because a damaged log is never run.
+   */
+  #isInVault(slot: number): boolean {
+    const { slots, placement } = this.#parts;
+    const { view, before } = slots.get(slot) ?? {};
+    const { owners = [] } = (this.#wasVaultSilent ? view : (before ?? view)) ?? {};
+    return (
+      owners.filter(one => isVaultPeer(one) && !this.#isAway(one)).length >= placement.majority
+    );
   }
 
   #hasTooFewOwners(slot: number): boolean {

@@ -79,7 +79,7 @@ export class Dissolver {
     this.#finder = tools.finder;
     this.#notes = notes;
     this.#putBack = new PutBack(parts, notes.of, onConflict);
-    this.#delivery = new Delivery(parts, notes.of, onConflict);
+    this.#delivery = new Delivery(parts, notes, onConflict);
   }
 
   /** The number of slots known to be settled, and of all slots. */
@@ -367,12 +367,15 @@ export class Dissolver {
   }
 
   /**
-   * A network that has continued for good has no bases, so another such network cannot tell all that it has deleted. Nor
-   * can one that an earlier release has founded, because it has no marks.
+   * Whether the merge has delivered every deletion. Key by key, a continuation delivers only those of keys that it has
+   * inherited, but another continuation may have the deleted value too. A network that has continued for good has no
+   * bases, so another such network cannot tell all that it has deleted. Nor can one that an earlier release has founded,
+   * because it has no marks.
    */
   #isWhole(kinship: Kinship | null, { lineage, isReplacement }: Gate): boolean {
+    if (!kinship && this.#parts.ring.terms?.continues) return false;
     const { of, areWhole } = this.#notes;
-    const lacksMarks = isReplacement && !kinship && !this.#parts.ring.terms?.continues;
+    const lacksMarks = isReplacement && !kinship;
     return areWhole && !(isRecovery(lineage) && (isRecovery(of) || lacksMarks));
   }
 

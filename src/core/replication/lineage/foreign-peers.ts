@@ -1,7 +1,9 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import type { RingTerms } from '../../ring/ring-message.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
 import type { LineageParts } from './lineage-contract.ts';
 import type { Heir, Shape } from './lineage-message.ts';
+import { lineageOf } from './lineage-tag.ts';
 
 /** How long an answer stays valid. */
 export const READY_MS = 4_000;
@@ -27,6 +29,8 @@ type Foreign = {
   shape: Shape | null;
   /** Whether it has a place in its network. */
   isPlaced: boolean;
+  /** Those of its network, if it has stated them. */
+  terms?: RingTerms;
 };
 
 /** The linked peers of other networks, and what they have said. */
@@ -61,6 +65,13 @@ export class ForeignPeers extends Map<PeerId, Foreign> {
     if (this.size <= FOREIGN_COUNT_MAX) return;
     const oldest = this.keys().next().value;
     if (oldest !== undefined) this.delete(oldest);
+  }
+
+  /** Like `meet`, for a peer that has stated the terms of its network. */
+  meetWith(peer: PeerId, terms: RingTerms, nowMs: number, isPlaced = true): void {
+    this.meet(peer, lineageOf(terms), nowMs, isPlaced);
+    const foreign = this.get(peer);
+    if (foreign) foreign.terms = terms;
   }
 
   /** A linked peer of that network: preferably one that has answered; never one that does not answer. */

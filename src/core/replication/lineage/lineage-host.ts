@@ -2,7 +2,7 @@ import { isSameBytes } from '../../kernel/bytes.ts';
 import { encode } from '../../kernel/codec.ts';
 import type { PeerId } from '../../kernel/machine.ts';
 import { partitionOf } from '../content/partition-key.ts';
-import { isElement } from '../content/sort-key.ts';
+import { isElement, partitionKey, toElement } from '../content/sort-key.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
 import { boundsKeyOf, loserItems } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
@@ -21,6 +21,7 @@ import {
   tagOf,
   WHOLE,
 } from './lineage-tag.ts';
+import { RETIREMENTS } from './recoveries-key.ts';
 import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
 import { awaitedNote, CLEAN_KEY, cleanNote, LATEST_KEY, mergeNotes } from './reunions.ts';
@@ -125,6 +126,21 @@ export class LineageHost {
       };
       if (wanted !== null) decide(wanted);
       else this.#has(ALWAYS_ON_KEY, decide, out);
+    });
+  }
+
+  /** Records that a restore has retired these lineages, unless they have ended before. Calls back only if that succeeds. */
+  retire([lineage, ...rest]: readonly Lineage[], onDone: () => void, out: ReplicaOut): void {
+    if (!lineage) return onDone();
+    const next = (): void => this.retire(rest, onDone, out);
+    const marks = [
+      { key: partitionKey(RETIREMENTS) + toElement(nameOf(lineage)), value: encode(true) },
+      { key: overKey(lineage), value: Uint8Array.of(RETIRED) },
+    ];
+    const waitForNextQuestion = (): void => {};
+    this.#read(overKey(lineage), out, found => {
+      if (found?.value) next();
+      else if (found) this.#overwriteAll(marks, out, waitForNextQuestion, next);
     });
   }
 

@@ -67,6 +67,8 @@ export const lineageAsk = v.object({
   isReplaced: v.exactOptional(v.literal(true)),
   /** From a continuation: the ordinary network that it continues, `copiedAtMs` of its terms, and its real size. */
   copy: v.exactOptional(v.object({ of: lineage, atMs: quantity, size: quantity })),
+  /** Of the asker's network, for its ancestry. Missing from release 0.5.0 and earlier. */
+  terms: v.exactOptional(ringTerms),
 });
 
 /**

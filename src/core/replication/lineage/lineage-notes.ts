@@ -35,12 +35,12 @@ export class LineageNotes {
     this.#areWhole = known === null || known.areWhole === true;
   }
 
-  /** False once a slot has gone through a peer of release 0.5.0 or earlier, which can drop changes. */
+  /** False once a slot may have dropped changes, for example through a peer of release 0.5.0 or earlier. */
   get areWhole(): boolean {
     return this.#areWhole;
   }
 
-  /** Takes over what another peer says about the slots that it has reported as settled. */
+  /** Notes whether some slots are whole. A peer of an earlier release says nothing, which counts as no. */
   hear(areWhole: boolean | undefined): void {
     if (areWhole || !this.#areWhole) return;
     this.#areWhole = false;

@@ -30,16 +30,26 @@ export function hasBases({ foundedAtMs }: Pick<Lineage, 'foundedAtMs'>): boolean
   return foundedAtMs % 1 === WITH_BASES;
 }
 
+const OVER_PREFIX = `${RESERVED_KEY_PREFIX}lineage/`;
+
 /** Key in the network that stays: present once all data of this lineage has been put back there. */
 export function overKey(lineage: Lineage): string {
-  return `${RESERVED_KEY_PREFIX}lineage/${nameOf(lineage)}`;
+  return OVER_PREFIX + nameOf(lineage);
 }
 
 /** The one byte of an `overKey` if a restore has retired the lineage: its later data was not put back. */
 export const RETIRED = 2;
 
-/** That byte if the merge is known to have dropped no change. Otherwise it is 1. */
+/** That byte if the merge is known to have dropped no change. */
 export const WHOLE = 3;
+
+/** That byte after any other merge. */
+export const LOSSY = 1;
+
+/** Whether the item records the end of a merge that may have dropped changes. */
+export function isLossyEnd(key: string, value: Uint8Array | null): boolean {
+  return value?.[0] === LOSSY && key.startsWith(OVER_PREFIX);
+}
 
 /**
  * Key in a network that has continued this lineage for good. Applications treat the lineage as merged, but unlike

@@ -5,6 +5,7 @@ import type { LinkEvent } from '../../ring/link-table.ts';
 import type { RingTerms } from '../../ring/ring-message.ts';
 import { roleOf } from '../../ring/traits.ts';
 import { AlwaysOnMark } from './always-on-mark.ts';
+import { lineOf, supersedes } from './ancestry.ts';
 import { withEndNotice } from './end-notices.ts';
 import { ForeignPeers, READY_MS } from './foreign-peers.ts';
 import { Histories, mayStepAside, type Rollback } from './histories.ts';
@@ -61,10 +62,18 @@ const SEND_AWAY_MS = 5_000;
 const COPY_LEAD_MS = 5_000;
 
 /** A question of another network, and the network in which this peer had its place when it arrived. */
-type Question = { readonly from: PeerId; readonly ask: LineageAsk; readonly own: Lineage };
+type Question = {
+  readonly from: PeerId;
+  readonly ask: Pick<LineageAsk, 'of'>;
+  readonly own: Lineage;
+};
 
 /** A question, and the parts of a peer with replicas that decide it. */
-type Hearing = Question & { readonly keeper: ReplicaKeeper; readonly host: LineageHost };
+type Hearing = Question & {
+  readonly ask: LineageAsk;
+  readonly keeper: ReplicaKeeper;
+  readonly host: LineageHost;
+};
 
 type Answer = Pick<LineageAskOk, 'isOver' | 'isStaying' | 'isReplaced'> & End;
 
@@ -147,13 +156,13 @@ export class Lineages {
 
   /** A member of another network said hello. */
   onHello(peer: PeerId, terms: RingTerms, out: Out): void {
-    this.#foreign.meet(peer, lineageOf(terms), out.now);
+    this.#foreign.meetWith(peer, terms, out.now);
     this.#wake(out);
   }
 
   /** The member that was asked for a place is of another network than our store. */
   onRefused(contact: PeerId, terms: RingTerms, out: Out): void {
-    this.#foreign.meet(contact, lineageOf(terms), out.now);
+    this.#foreign.meetWith(contact, terms, out.now);
     this.#refused = { contact, untilMs: out.now + REFUSED_MS, kin: null };
     this.#wake(out);
   }
@@ -295,6 +304,7 @@ export class Lineages {
       ...(!this.own && { isUnplaced: true }),
       ...(isReplaced && { isReplaced }),
       ...(copy && { copy: { ...copy, size } }),
+      ...(terms && { terms }),
     });
   }
 
@@ -302,6 +312,10 @@ export class Lineages {
   #considerAll(own: Lineage, out: Out): boolean {
     let isOpen = false;
     for (const [peer, { lineage, isStaying }] of this.#foreign) {
+      if (this.#foreign.isUsable(peer) && this.#endsByRestore(peer, own, out)) {
+        isOpen = true;
+        continue;
+      }
       // Peers of a younger network ask us.
       if (!this.#foreign.isUsable(peer) || compareLineages(lineage, own) >= 0) continue;
       if (isStaying) this.#consider(own, { lineage, contact: { peer, way: [peer] } }, out);
@@ -310,6 +324,27 @@ export class Lineages {
       this.#ask(peer, own, out);
     }
     return isOpen;
+  }
+
+  /**
+   * Whether a restore has replaced the peer's network or ours, so that the two must not merge. The one that stays records
+   * the end of the other before it says so, because outboxes and services wait for that record.
+   */
+  #endsByRestore(peer: PeerId, own: Lineage, out: Out): boolean {
+    const [ours, foreign] = [this.#parts.ring.terms, this.#foreign.get(peer)];
+    if (!ours || !foreign?.terms) return false;
+    const { lineage: of, terms: theirs } = foreign;
+    const hasWon = supersedes(ours, theirs);
+    if (!hasWon && !supersedes(theirs, ours)) return false;
+    if (this.#heir && isSameLineage(this.#heir.lineage, of)) this.#heir = null;
+    if (!hasWon) this.#ask(peer, own, out);
+    if (!hasWon || out.now - foreign.askedMs < ASK_MS) return true;
+    foreign.askedMs = out.now;
+    this.#parts.keeper()?.upkeep.run(({ host }) => {
+      const tell = (): void => this.#answerAsStaying({ from: peer, ask: { of }, own, host }, out);
+      host.retire(lineOf(theirs).map(lineageOf), tell, out);
+    });
+    return true;
   }
 
   /** Another network was found: decides whether to merge into it, or notes a contact in it. */
@@ -506,8 +541,10 @@ export class Lineages {
     const { own } = this;
     if (!own) return out.count('lineage.notMember');
     if (isSameLineage(of, own)) return out.count('lineage.sameNetwork');
-    this.#foreign.meet(from, of, out.now, !isUnplaced);
+    if (ask.terms) this.#foreign.meetWith(from, ask.terms, out.now, !isUnplaced);
+    else this.#foreign.meet(from, of, out.now, !isUnplaced);
     this.#wake(out);
+    if (this.#endsByRestore(from, own, out)) return;
     if (!isUnplaced) {
       this.#kin.introduce(from, of, [...this.#foreign.kinOf(of, from), ...this.#neighbours()], out);
     }
@@ -533,11 +570,13 @@ export class Lineages {
       !isRecovery(copy?.of ?? own) &&
       !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
     const isMuchLarger = isLarger(ask.size, count) && this.#parts.isSettled(ask.of);
+    // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
+    const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
       hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
       isBlocked: keeper.awaited().share > 0,
-      isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !hasAlwaysOn(roster)),
+      isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !isFixed),
     });
     if (ruling === 'stays') return this.#answerAsStaying(hearing, out);
     if (ruling === 'yields') return this.#yield(hearing, out);
@@ -565,7 +604,7 @@ export class Lineages {
    * Other slots of this network may lack their majority, even if none of this peer's does. A network that merged into
    * it would wait for those.
    */
-  #answerAsStaying(hearing: Hearing, out: Out): void {
+  #answerAsStaying(hearing: Question & Pick<Hearing, 'host'>, out: Out): void {
     const { ask, host } = hearing;
     const onKnown = (isReplaced: boolean | null): void =>
       this.#answer(

@@ -11,7 +11,7 @@ import {
   type SettleOutcome,
   type Shape,
 } from './lineage-message.ts';
-import { lineageOf, nameOf, overKey, WHOLE } from './lineage-tag.ts';
+import { lineageOf, LOSSY, nameOf, overKey, WHOLE } from './lineage-tag.ts';
 import { partitionOf } from '../content/partition-key.ts';
 import { itemBytes } from '../content/item-table.ts';
 import { isOnDisk, type HeldItem } from '../content/large-values.ts';
@@ -201,7 +201,7 @@ export class PutBack {
 
   /** Records in the other network that all of the lineage has been put back. */
   end(gate: Gate, way: 'keys' | 'changes', isWhole: boolean, onEnd: () => void): void {
-    const value = Uint8Array.of(isWhole ? WHOLE : 1);
+    const value = Uint8Array.of(isWhole ? WHOLE : LOSSY);
     const item = { key: overKey(this.#of), version: this.#firstVersion, value, over: null };
     // The origins tell the other network that the data of the two has been mixed.
     const origins = this.#continued.map(of => ({ of, version: null }));

@@ -149,6 +149,8 @@ export const vote = v.object({
   counter: optionalCounter,
   /** The vote is no because the item's partition would exceed its limits. */
   isFull: v.exactOptional(v.literal(true)),
+  /** With `isFull`: the voter is a vault that has reached this size. */
+  vaultBytesMax: v.exactOptional(count),
 });
 export const votes = v.pipe(v.array(vote), v.maxLength(8 * LARGE_ITEMS_MAX));
 

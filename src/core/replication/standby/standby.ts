@@ -1,4 +1,5 @@
 import { Alarm } from '../../kernel/alarm.ts';
+import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Roster } from '../../ring/roster.ts';
 import type { From } from '../../routing/router.ts';
 import type { Absences } from '../lineage/absences.ts';
@@ -78,6 +79,7 @@ export class Standby {
   #neededMs: number;
   #pausedUntilMs = -Infinity;
   #isOwner = false;
+  #hasMetVault = false;
   #isSurveying = false;
   /** The last survey's result, as far as a change of it is worth an event. */
   #told = '';
@@ -119,7 +121,11 @@ export class Standby {
 
   get #isWanted(): boolean {
     const { roster } = this.#tools;
-    return this.#rank >= 0 && roster.own.traits.role === 'member' && roster.placement === 'compact';
+    const { role, isInMemory } = roster.own.traits;
+    if (roster.placement !== 'compact') return false;
+    // A vault lets phones and short visits do all the work. Without their copies, the data would be on one disk.
+    if (role === 'probation' && !isInMemory) return this.#hasMetVault;
+    return this.#rank >= 0 && role === 'member';
   }
 
   /** Whether this peer is to have a copy, and has none yet. */
@@ -230,13 +236,14 @@ export class Standby {
       const isNew = this.#copy !== null && out.now < this.#neededMs + NEW_OWNER_MS;
       if (!isNew) return this.#drop(out);
     }
+    this.#hasMetVault ||= this.#tools.roster.linked.some(({ ref }) => isVaultPeer(ref.peer));
     const rank = this.#rank;
     const isWanted = this.#isWanted;
     // While slots are blocked, the copy may be the only one.
     if (isWanted || isBlocked) this.#wantedMs = out.now;
     else if (this.#wantedMs + UNWANTED_MS <= out.now) return this.#drop(out);
     if (!isWanted || this.#follower) return;
-    const isDesignated = !this.#copy && rank < placement.degree;
+    const isDesignated = !this.#copy && rank < placement.degree && !this.#hasMetVault;
     const dueMs = Math.max(this.#pausedUntilMs, isDesignated ? this.#startMs + OWNER_WAIT_MS : 0);
     if (out.now < dueMs) return this.#alarm.setAt(dueMs, out);
     this.#follower = new Follower(

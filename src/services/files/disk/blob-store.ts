@@ -1,4 +1,5 @@
 import { beginLockWait } from '../../../kit/locks.ts';
+import { trustedWorkerUrl } from '../../../kit/trusted-url.ts';
 import type { Answer, Request } from './blob-worker.ts';
 import { isNamed } from './disk-errors.ts';
 import { WORKER_SOURCE } from './worker-source.ts';
@@ -98,7 +99,7 @@ export class BlobStore {
 
 function startWorker(url: string): Worker {
   try {
-    return new Worker(url, { name: 'tabring disk' });
+    return new Worker(trustedWorkerUrl(url), { name: 'tabring disk' });
   } catch (error) {
     // Trusted Types refuse with a `TypeError`.
     throw new DOMException(`the worker is refused: ${String(error)}`, 'SecurityError');

@@ -1,4 +1,5 @@
 import { closed } from './disk-errors.ts';
+import { SERVE_LOCK } from './names.ts';
 
 /** Requests an exclusive lock among tabs. Returns a function that releases it, or withdraws the request. */
 export type Lock = (name: string, granted: () => void) => () => void;
@@ -52,7 +53,7 @@ export class Lifetime {
   /** See `Disk.serve`. */
   serve(start: (signal: AbortSignal) => void): () => void {
     const term = new AbortController();
-    const unlock = this.#lock('serve', () => start(term.signal));
+    const unlock = this.#lock(SERVE_LOCK, () => start(term.signal));
     return this.until(() => {
       term.abort(closed('is no longer served by this tab'));
       unlock();

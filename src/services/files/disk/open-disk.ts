@@ -9,6 +9,7 @@ import { DISK_ID_BYTES, type Disk } from './disk.ts';
 import { Lifetime } from './lifetime.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { MemoryVolume } from './memory-volume.ts';
+import { diskName } from './names.ts';
 import { Space } from './space.ts';
 import { WebLocks } from './web-locks.ts';
 
@@ -32,7 +33,7 @@ export async function openDisk(ring: Ring, options: OpenDiskOptions = {}): Promi
   const { environment, storagePrefix } = ring;
   try {
     if (storagePrefix !== null && navigator.storage?.getDirectory !== undefined) {
-      return await openBrowserDisk(`${storagePrefix}files`, ring, options);
+      return await openBrowserDisk(diskName(storagePrefix), ring, options);
     }
   } catch (error) {
     if (!REFUSALS.some(name => isNamed(error, name))) throw fromBrowser(error);

@@ -27,11 +27,11 @@ export class Keeping {
   readonly #recruiter: Recruiter;
   readonly #custodian: Custodian;
   readonly #sole: SoleCopies;
-  readonly #stopServing: () => void;
+  readonly #stopServing: () => void = () => {};
   #service: Service | null = null;
   #hasDiskRow: Promise<void> | null = null;
 
-  constructor(settings: Omit<Context, 'signal'>) {
+  constructor(settings: Omit<Context, 'signal'> & { readonly isReader?: true }) {
     const { signal } = this.#closing;
     const space = settings.disk.isDurable ? settings.space : 0;
     const context = { ...settings, space, signal };
@@ -41,6 +41,7 @@ export class Keeping {
     this.#recruiter = new Recruiter(context, roster);
     this.#sole = new SoleCopies(context);
     this.#custodian = new Custodian(context, roster, this.#recruiter, this.#sole);
+    if (settings.isReader) return;
     context.port.handle(payload => this.#answer(payload), signal);
     this.#stopServing = context.disk.serve(term => {
       this.#service = new Service({ ...context, signal: term }, roster, this.#custodian);

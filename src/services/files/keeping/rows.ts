@@ -137,6 +137,13 @@ export async function readLiveRecord(port: RingPort, id: FileId): Promise<FileRe
   return checkLive(id, current);
 }
 
+/** Whether the file exists, and has at most temporary pins. */
+export async function lacksLastingPin(port: RingPort, id: FileId): Promise<boolean> {
+  const { entries } = await port.range(partitionOf(id), { prefix: `p/${id}/`, limit: PAGE_ROWS });
+  if (entries.some(([, value]) => value === true)) return false;
+  return (await readRecord(port, id))?.droppedAt === null;
+}
+
 export async function readBytes(port: RingPort, id: FileId): Promise<Uint8Array | null> {
   return parseBytes(await port.get(partitionOf(id), `b/${id}`));
 }

@@ -129,8 +129,10 @@ export class Download {
   }
 
   tick(nowMs: number): void {
-    for (const { peer, isAwaited, heardMs } of [...this.#sources.values()]) {
-      if (isAwaited && nowMs - heardMs > SILENCE_MS) this.#fail(peer, 'silent');
+    for (const { peer, isAwaited, heardMs, neighbour } of [...this.#sources.values()]) {
+      // A holder answers the requests of all files in order. On a slow line, this file's turn may be far off.
+      const silentMs = nowMs - Math.max(heardMs, neighbour.blockMs);
+      if (isAwaited && silentMs > SILENCE_MS) this.#fail(peer, 'silent');
     }
     if (!this.#ports.wishes().isWanting) this.#progressMs = nowMs;
     else if (nowMs - this.#progressMs > STALL_MS) this.#replaceSource(nowMs);

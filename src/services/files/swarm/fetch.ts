@@ -14,6 +14,8 @@ export interface FetchRequest {
   /** Whether the call waits for absent holders. */
   readonly wait: boolean;
   readonly isRepair: boolean;
+  /** Whether the pieces only pass through memory, and take no room on the disk. */
+  readonly isPassing?: boolean;
 }
 
 type Waiter = {
@@ -30,6 +32,7 @@ export class Fetch implements Demand {
   readonly isRepair: boolean;
   /** Resolves after `end`. */
   readonly ended: Promise<void>;
+  readonly #isPassing: boolean;
   readonly #share: Share;
   readonly #search: HolderSearch;
   readonly #withdraw: () => void;
@@ -40,6 +43,7 @@ export class Fetch implements Demand {
 
   constructor(share: Share, request: FetchRequest) {
     this.isRepair = request.isRepair;
+    this.#isPassing = request.isPassing ?? false;
     this.ended = new Promise(resolve => (this.#onEnd = resolve));
     this.#share = share;
     this.#search = new HolderSearch(request, share.download, share.ports);
@@ -143,7 +147,8 @@ export class Fetch implements Demand {
 
   async #reserve(manifest: Manifest, retention: Retention): Promise<void> {
     this.#isReserved = true;
-    await this.#share.copy.reserve(manifest, retention);
+    if (this.#isPassing) await this.#share.copy.bypassDisk();
+    else await this.#share.copy.reserve(manifest, retention);
   }
 
   /** A disk in RAM accepts a file of any size, and then drops its oldest pieces. */

@@ -78,6 +78,13 @@ export class LocalCopy {
     this.#refresh();
   }
 
+  /** Sends the pieces to the spare disk, until a call reserves room. A file that has its room already keeps it. */
+  async bypassDisk(): Promise<void> {
+    if (this.#context.disk.file(this.id)) return;
+    await this.#useSpareDisk(new FilesError('no-space', `file ${this.id} has no room on the disk`));
+    this.#refresh();
+  }
+
   /** Other tabs of the browser change the disk too, and so does `add`. */
   onDiskChange(): void {
     if (this.manifest) this.#refresh();

@@ -57,6 +57,8 @@ export class Neighbour {
   didRequest = false;
   /** When the pipe last carried a subscription. */
   usedMs: number;
+  /** When the neighbour last sent a block of any file. */
+  blockMs = -Infinity;
   readonly #context: Context;
   readonly #events: NeighbourEvents;
   #jobs: Job[] = [];
@@ -176,7 +178,10 @@ export class Neighbour {
 
   /** A message for an unknown file has crossed the end of its subscription, and is ignored. */
   #handle(message: Message): void {
-    if (message.type === 'block') this.#context.counters.bytesIn += message.bytes.length;
+    if (message.type === 'block') {
+      this.#context.counters.bytesIn += message.bytes.length;
+      this.blockMs = this.#context.ring.environment.now();
+    }
     if (message.type === 'hello') {
       this.disk = message.disk;
     } else if (message.type === 'choke') {

@@ -1,3 +1,4 @@
+import { trustedWorkerUrl } from '../../../kit/trusted-url.ts';
 import { serviceWorkers } from './answer-worker.ts';
 import { CLAIM } from './messages.ts';
 import { workerScope } from './scope.ts';
@@ -33,7 +34,7 @@ export async function registerFileWorker(
   } catch {
     return false; // The user has blocked the site's data.
   }
-  const registration = await container.register(scriptUrl, options);
+  const registration = await container.register(trustedWorkerUrl(scriptUrl), options);
   if (!location.href.startsWith(registration.scope)) {
     throw new TypeError(
       `this page must be within the worker's scope, which is ${registration.scope}`,

@@ -72,7 +72,8 @@ describe('keeping files (simulated)', () => {
   it('touches only the row of each disk, once, in five idle minutes', () =>
     simulateFiles(2, async ({ simulation, files, rings }) => {
       const added = await Promise.all(
-        [1, 2, 3].map(n => files[0]!.add(sample(3_000, n), { copies: 2 })),
+        // Without the name of a pin, add would look for one after a minute.
+        [1, 2, 3].map(n => files[0]!.add(sample(3_000, n), { copies: 2, pin: 'draft' })),
       );
       await Promise.all(added.map(({ id }) => files[0]!.kept(id)));
       await simulation.sleep(10_000);

@@ -7,6 +7,7 @@ import type { ReplicaParts } from '../../replica-parts.ts';
 import { Placement } from '../../views/placement.ts';
 import { isSameLineage, type Lineage } from '../../views/view.ts';
 import { EXCHANGE_ITEMS_MAX, type Commit, type FoundItem } from '../lineage-message.ts';
+import type { LineageNotes } from '../lineage-notes.ts';
 import { hasBases, lineageOf, nameOf, overKey, replacedKey } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
 import type { Gate } from '../put-back.ts';
@@ -39,12 +40,12 @@ type Marks = { readonly copies: Copies; next: number };
  */
 export class Delivery {
   readonly #parts: ReplicaParts;
-  readonly #of: Lineage;
+  readonly #notes: LineageNotes;
   readonly #onConflict: OnLineageConflict | null;
 
-  constructor(parts: ReplicaParts, of: Lineage, onConflict: OnLineageConflict | null) {
+  constructor(parts: ReplicaParts, notes: LineageNotes, onConflict: OnLineageConflict | null) {
     this.#parts = parts;
-    this.#of = of;
+    this.#notes = notes;
     this.#onConflict = onConflict;
   }
 
@@ -54,7 +55,7 @@ export class Delivery {
    */
   relate(gate: Gate, onFound: (kinship: Kinship | null) => void, onFailed: () => void): void {
     const isContinuation = this.#parts.ring.terms?.continues !== undefined;
-    if (gate.shape === null || (isContinuation && !hasBases(this.#of))) return onFound(null);
+    if (gate.shape === null || (isContinuation && !hasBases(this.#notes.of))) return onFound(null);
     let kinship: Kinship | null | undefined;
     const job = function* (find: Job<Kinship | null>): Job<void> {
       kinship = yield* find;
@@ -94,6 +95,7 @@ export class Delivery {
           for (const item of loaded) pushTo(bySlot, placement.slotOf(item.key), item);
           const floorOf = (slot: number): number => this.#parts.slots.get(slot)?.collected ?? 0;
           const data = group.map(slot => new SlotData(slot, bySlot.get(slot) ?? [], floorOf(slot)));
+          this.#notes.hear(kinship.sender === kinship.root || !data.some(one => one.lacksSteps));
           const job = deliver(data, kinship, target, () =>
             group.forEach(slot => settled.add(slot)),
           );
@@ -106,7 +108,7 @@ export class Delivery {
 
   *#kinship({ lineage: to, continues }: Gate): Job<Kinship | null> {
     const { terms } = this.#parts.ring;
-    const root = terms?.continues?.map(lineageOf).at(-1) ?? this.#of;
+    const root = terms?.continues?.map(lineageOf).at(-1) ?? this.#notes.of;
     const ancestors = [root, ...(terms?.replaces?.map(lineageOf) ?? [])];
     const keys = (one: Lineage): string[] => [
       overKey(one),
@@ -114,16 +116,16 @@ export class Delivery {
       replacedKey(one),
     ];
     const found = yield* readAll(ancestors.flatMap(keys));
-    const sender = nameOf(this.#of);
+    const sender = nameOf(this.#notes.of);
     const kinship = { sender, root: nameOf(root), delivery: deliveryName(sender, nameOf(to)) };
     for (const one of ancestors) {
       const [isOver, isMarked, isReplaced] = keys(one).map(key => found(key).value !== null);
       const isContinued = [to, ...continues].some(other => isSameLineage(one, other));
-      const hasCommon = isOver === true || (isContinued && !isSameLineage(one, this.#of));
+      const hasCommon = isOver === true || (isContinued && !isSameLineage(one, this.#notes.of));
       if (hasCommon || isMarked) return { ...kinship, common: nameOf(one), hasCommon };
       if (isReplaced || isContinued) return null;
     }
-    return root === this.#of ? null : { ...kinship, common: kinship.root, hasCommon: false };
+    return root === this.#notes.of ? null : { ...kinship, common: kinship.root, hasCommon: false };
   }
 }
 

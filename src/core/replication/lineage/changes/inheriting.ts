@@ -25,7 +25,8 @@ import type { Step, Trail } from './steps.ts';
 export type Heritage = {
   /** The id of the lineage that is continued. */
   readonly parent: string;
-  readonly isParentOrdinary: boolean;
+  /** The id of the ordinary lineage that the parent is, or continues. */
+  readonly root: string;
   readonly isForGood: boolean;
   readonly placement: Placement;
   readonly floors: RecoveredState['floors'];
@@ -39,7 +40,7 @@ export type Heritage = {
  * steps, so that both lineages can deliver them, and the present values become the base.
  */
 export function firstRecords(heritage: Heritage): Put[] {
-  const { parent, isParentOrdinary, placement, floors } = heritage;
+  const { parent, root, isForGood, placement, floors } = heritage;
   const labels = labelsOfDirectories(heritage.items, placement);
   const slotsOf = (items: readonly Item[]): SlotData[] => {
     const bySlot = new Map<number, Item[]>();
@@ -53,10 +54,12 @@ export function firstRecords(heritage: Heritage): Put[] {
   const isKnown = (slot: number): boolean => floors.has(slot) && !slots[slot]?.isUnknown;
   const puts = slots.flatMap((now, slot) => {
     const before = confirmed[slot] ?? now;
-    const marks = isParentOrdinary ? marksOf(before, parent) : [];
+    const marks = parent === root ? marksOf(before, parent) : [];
     return [...stepRecords(heritage, { now, before, isKnown }), ...marks, ...baseOf(now, heritage)];
   });
-  return isParentOrdinary ? [...puts, { key: markedKey(parent), value: encode(true) }] : puts;
+  // A continuation may lack the slot with this note. Without it, the root would merge key by key.
+  const note = { key: markedKey(root), value: encode(true) };
+  return parent === root || isForGood ? [...puts, note] : puts;
 }
 
 /** By slot, the labels of all runs. Runs of release 0.4.0 and earlier do not state their names. */
@@ -105,7 +108,7 @@ type Slot = {
 
 /** The parent's changes, and the writes that were cut off: as trails for keys, and as records for rows. */
 function stepRecords(heritage: Heritage, slot: Slot): Put[] {
-  const { parent, isParentOrdinary, isForGood, placement, floors } = heritage;
+  const { parent, root, isForGood, placement, floors } = heritage;
   const { now, before, isKnown } = slot;
   const author = tagOfLineage(parent);
   const puts: Put[] = [];
@@ -120,7 +123,7 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
     puts.push(...rowEntries(collection, source, record).map(toPut));
   };
   const trails = now.trails();
-  const written = isParentOrdinary ? new Map<string, never>() : before.written();
+  const written = parent === root ? new Map<string, never>() : before.written();
   const steps = new Map<string, Step[]>();
   for (const [key, trail] of trails) steps.set(key, withOwnStep(trail, author, null));
   for (const [key, one] of written) {

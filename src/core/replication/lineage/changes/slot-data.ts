@@ -1,8 +1,12 @@
 import type { Item } from '../../replica-message.ts';
+import { isLossyEnd } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
 import { Copies, isKeyTrail, markIn, type Copy, type Mark } from './bases.ts';
 import { addLabels, kindOf, type KeyKind, type Labels } from './key-kinds.ts';
 import { isSameState, readTrail, UNKNOWN, type State, type Trail, type Written } from './steps.ts';
+
+/** A digest that no value has, so the change conflicts with whatever else the receiver has. */
+const UNCERTAIN = '?';
 
 /** A key's step from one copy of an ordinary lineage to a later one. */
 export type Inherited = { readonly before: State; readonly after: State; readonly counter: number };
@@ -61,6 +65,17 @@ export class SlotData {
     return written;
   }
 
+  /**
+   * Whether the slot shows that this continuation, or one whose changes it has, has taken in a lossy merge. The values of
+   * such a merge arrive without their steps, so deleting one looks like no change, and its author may deliver it again.
+   */
+  get lacksSteps(): boolean {
+    return this.items.some(
+      ({ key, value }) =>
+        isLossyEnd(key, value) && (this.written().has(key) || this.trails().get(key)?.steps[0]),
+    );
+  }
+
   /** By key, the trails of plain keys. */
   trails(): Map<string, Trail> {
     const trails = this.items.flatMap(({ key, value }) =>
@@ -78,9 +93,14 @@ export class SlotData {
     const keys = new Set([root, own, theirs].flatMap(copy => [...(copy?.entries.keys() ?? [])]));
     for (const key of keys) {
       const [mine, other] = [markIn(own, key), theirs && markIn(theirs, key)];
-      const { state: before } = other && other.counter < mine.counter ? other : mine;
+      let { state: before } = other && other.counter < mine.counter ? other : mine;
       const { state: after, counter } = markIn(root, key);
       if (isSameState(before, after) || !this.#isData(key)) continue;
+      // Both sides may have got a new key from that lineage. As an insertion, it would undo the receiver's deletion.
+      if (before === null && other && other.state !== null) {
+        if (isSameState(other.state, after)) continue;
+        before = UNCERTAIN;
+      }
       const start = this.copies.base?.entries.get(key)?.state ?? null;
       found.set(key, { before, after: isSameState(start, after) ? start : after, counter });
     }

@@ -1,0 +1,1 @@
+export { trustedWorkerUrl } from '../runtime/trusted-url.ts';
