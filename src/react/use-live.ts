@@ -1,10 +1,10 @@
-import { useMemo, type DependencyList } from 'react';
+import { useEffect, useMemo, useRef, type DependencyList } from 'react';
 import {
   live,
   Live,
+  type LiveBindingOptions,
   type LiveFunction,
   type LiveState,
-  type LocalFirstOptions,
   type PartitionStore,
 } from '../services/collections/index.ts';
 import { useSnapshot } from './use-snapshot.ts';
@@ -21,11 +21,14 @@ export function useLive<Value>(
   ring: PartitionStore | null | undefined,
   read: LiveFunction<Value>,
   dependencies: DependencyList = [],
-  { localFirst = false }: LocalFirstOptions = {},
+  { localFirst = false, keepValue = false }: LiveBindingOptions = {},
 ): LiveState<Value> {
+  const shown = useRef<Live<Value> | null>(null);
   const source = useMemo(
-    () => (ring ? live(ring, read, { localFirst }) : null),
+    () =>
+      ring ? live(ring, read, { localFirst, former: keepValue ? shown.current : null }) : null,
     [ring, localFirst, ...dependencies],
   );
+  useEffect(() => void (shown.current = source), [source]);
   return useSnapshot(source, ({ state }) => state, Live.LOADING);
 }

@@ -12,9 +12,9 @@ import {
 import {
   live,
   Live,
+  type LiveBindingOptions,
   type LiveFunction,
   type LiveState,
-  type LocalFirstOptions,
   type PartitionStore,
 } from '../services/collections/index.ts';
 
@@ -43,10 +43,11 @@ export function useLive<Value>(
   ring: MaybeRefOrGetter<PartitionStore | null | undefined>,
   read: LiveFunction<Value>,
   dependencies: readonly MaybeRefOrGetter<unknown>[] = [],
-  options: LocalFirstOptions = {},
+  { keepValue = false, ...options }: LiveBindingOptions = {},
 ): LiveRefs<Value> {
   const state = shallowRef<LiveState<Value>>(Live.LOADING);
   const restart = shallowRef();
+  let former: Live<Value> | null = null;
   watch(
     () => dependencies.map(one => toValue(one)),
     () => triggerRef(restart),
@@ -54,8 +55,7 @@ export function useLive<Value>(
   );
   watchEffect(onCleanup => {
     const [store] = [toValue(ring), restart.value];
-    state.value = Live.LOADING;
-    if (!store) return;
+    if (!store) return void ([state.value, former] = [Live.LOADING, null]);
     let stopTracking = (): void => {};
     // The function runs later and often, so each run has an effect of its own, which only notes what the run reads.
     const tracked: LiveFunction<Value> = tx => {
@@ -69,7 +69,8 @@ export function useLive<Value>(
       });
       return result as Promise<Value>;
     };
-    const source = live(store, tracked, options);
+    const source = live(store, tracked, { ...options, former });
+    [state.value, former] = [source.state, keepValue ? source : null];
     const stop = source.listen(() => (state.value = source.state));
     onCleanup(() => {
       stop();

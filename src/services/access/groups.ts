@@ -60,7 +60,7 @@ export class Groups {
     this.#owner = owner;
   }
 
-  /** Creates a group. A person becomes its admin, and may create 100 groups. A peer's group begins without members. */
+  /** Creates a group. A person becomes its admin, and may have 100 groups that it has created. A peer's group begins without members. */
   async create(options: CreateGroupOptions = {}): Promise<GroupInfo> {
     const { label = '' } = checks.object('options', options);
     return (await this.#change({ type: 'create', label }, options)) as GroupInfo;
@@ -120,6 +120,19 @@ export class Groups {
   /** Ends the caller's membership, if it has one. Rejects with `last-admin` if members would remain without an admin. */
   async leave(group: string, options: WaitOptions = {}): Promise<void> {
     await this.#change({ type: 'leave', group }, options);
+  }
+
+  /** Gives a group another label, of at most 200 characters. */
+  async rename(group: string, label: string, options: WaitOptions = {}): Promise<void> {
+    await this.#change({ type: 'rename', group, label }, options);
+  }
+
+  /**
+   * Deletes a group for good. When it resolves, the group has no members and no invitations. Gateways then delete its rows
+   * and their attachments in the background, also after a crash.
+   */
+  async delete(group: string, options: WaitOptions = {}): Promise<void> {
+    await this.#change({ type: 'delete', group }, options);
   }
 
   async #change(call: GroupCall, options: WaitOptions): Promise<unknown> {

@@ -114,7 +114,10 @@ export class People {
     await trackWrite(this.#owner, this.#call({ type: 'setLevel', id, level }, options));
   }
 
-  /** Removes a person for good. When it resolves, no write of that person can commit any more. */
+  /**
+   * Removes a person for good. When it resolves, no write of that person can commit any more. People can
+   * remove themselves; that rejects with `last-admin` if it would leave the members of a group without an admin.
+   */
   async remove(id: string, options: WaitOptions = {}): Promise<void> {
     reportOutsideWrite('people.remove');
     await trackWrite(this.#owner, this.#call({ type: 'remove', id }, options));

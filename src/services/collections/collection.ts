@@ -2,7 +2,7 @@ import type { Value } from '../../index.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
-import type { WaitOptions } from '../../kit/waiting.ts';
+import { onAbort, type WaitOptions } from '../../kit/waiting.ts';
 import { trackWrite } from '../../kit/writes.ts';
 import {
   checkOptions,
@@ -13,7 +13,7 @@ import {
   type SearchResult,
   type UntypedOptions,
 } from './collection-options.ts';
-import { isInDraft, isInLive } from './local/offline/drafting.ts';
+import { isInDraft, isInLive } from './local/offline/copy/drafting.ts';
 import { loadedEngine, OfflineLink } from './local/offline/on-demand.ts';
 import { pendingOf } from './local/pending-writes.ts';
 import { remoteOf } from './local/remote.ts';
@@ -144,6 +144,7 @@ export class Collection<Row, Input = Row> extends Resource {
     this.#offline = options.offline ? new OfflineLink(context) : null;
     this.#rows = {
       context,
+      isOffline: this.#offline !== null,
       use: this.#offline?.use ?? use,
       deleteRows: (query, call) => this.#bulk(rows => rows.deleteRows(query, call), call),
     };
@@ -352,7 +353,11 @@ export class Collection<Row, Input = Row> extends Resource {
     });
     this.#searches.add(search);
     void search.refresh();
+    const stopClearing = onAbort(remoteOf(store)?.forgotten, () =>
+      search.end({ hits: [], isComplete: true }),
+    );
     return untilLeft(store, () => {
+      stopClearing();
       this.#searches.delete(search);
       search.stop();
     });

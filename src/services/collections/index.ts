@@ -13,7 +13,7 @@ export type { Violation } from './ring/constraints/violations.ts';
 export type { BackgroundOptions } from './support/environment.ts';
 export { CollectionError, type CollectionErrorCode } from './model/errors.ts';
 export type { Folded } from './model/folded.ts';
-export { keepIdentity } from './model/queries/keep-identity.ts';
+export { keepIdentity } from './live/keep-identity.ts';
 export type { RowId } from './model/index-entry.ts';
 export {
   actions,
@@ -29,8 +29,8 @@ export type {
   OutboxStatus,
   PendingAction,
   RejectedAction,
-} from './local/offline/contract.ts';
-export { OutboxError, type OutboxErrorCode } from './local/offline/errors.ts';
+} from './local/offline/disk/contract.ts';
+export { OutboxError, type OutboxErrorCode } from './local/offline/disk/errors.ts';
 export { outbox, Outbox } from './local/offline/outbox.ts';
 export type { Query } from './query.ts';
 export type { TransactionQuery } from './transaction-query.ts';
@@ -68,7 +68,14 @@ export type {
   ImportFileOptions,
 } from './import-export/options.ts';
 export type { InsertAllOptions } from './ring/writes/insert-all.ts';
-export { live, Live, type LiveFunction, type LiveState } from './live/live.ts';
+export {
+  live,
+  Live,
+  type LiveBindingOptions,
+  type LiveFunction,
+  type LiveOptions,
+  type LiveState,
+} from './live/live.ts';
 export { LiveController } from './bindings/live-controller.ts';
 export { RowsController } from './bindings/rows-controller.ts';
 export { RowsSource, type RowsOptions, type RowsState } from './bindings/rows-source.ts';

@@ -1,5 +1,5 @@
 import { Handle } from '../../kit/closing.ts';
-import { observeQuery, type ObservedRows, type QueryObserver } from './local/observe-query.ts';
+import { observeQuery, type ObservedRows, type QueryObserver } from './live/observe-query.ts';
 import { checks } from './model/errors.ts';
 import { PendingView } from './local/pending-writes.ts';
 import type { IndexField } from './model/folded.ts';

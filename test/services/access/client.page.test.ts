@@ -15,13 +15,17 @@ import { connect } from '../../../src/services/access/client/index.ts';
 import { allow, serve, type Gateway } from '../../../src/services/access/gateway/index.ts';
 import { RingOutbox } from '../../../src/services/collections/elements/index.ts';
 import {
+  actions,
   collection,
+  importFile,
+  live,
+  RowsSource,
   outbox,
   Presence,
   type PartitionStore,
 } from '../../../src/services/collections/index.ts';
 import { join, leaveAll } from '../../api/rings.ts';
-import { codeOf } from '../../support/errors.ts';
+import { codeOf, errorOf } from '../../support/errors.ts';
 import { until, untilEqual } from '../collections/tasks.ts';
 
 const row = v.object({ id: v.string() });
@@ -172,6 +176,81 @@ describe('a client in a page', () => {
       [],
       undefined,
     ]);
+  });
+
+  it('splits a bill in its group, deletes the group, removes itself, and is forgotten in all its pages', async () => {
+    type Bill = { id: string; home: string; cents?: string; isPaid?: boolean };
+    const open = (store: PartitionStore) => {
+      const bills = collection<Bill>(store, 'bills', {
+        indexes: { byHome: ['home'] },
+        offline: store !== ring,
+      });
+      const { split } = actions(store, 'bills', {
+        async split(tx, { home }: { home: string }) {
+          const all = await bills.in(tx).where({}).all();
+          for (const { id } of all) await bills.in(tx).insert({ id: tx.id(id), home });
+          return all.length;
+        },
+      });
+      return { bills, split };
+    };
+    const [own, group] = [open(ring), 'home'];
+    const rules = [
+      allow(own.bills, {
+        group,
+        read: 'reader',
+        update: ['writer', ({ changed }) => changed.join() === 'isPaid'],
+      }),
+      allow(own.split, {
+        group,
+        reads: 'groups',
+        call: 'writer',
+        accepts: v.object({ home: v.string() }),
+        returns: true,
+      }),
+    ];
+    const gateway = await serve(ring, { rules, groups: { create: 'reader' }, onError });
+    await gateway.create();
+    const client = await gateway.connect();
+    await client.accept(await gateway.invite({ level: 'reader' }));
+    const [{ id: home }, { id: kept }] = [
+      await client.groups.create(),
+      await client.groups.create(),
+    ];
+    const lines: number[] = [];
+    const table = `id,home,cents\nrent,${home},1\nother,x,2\nTotal,x,3`;
+    await importFile(own.bills, table, { onWarning: ({ line }) => lines.push(line) });
+    const { bills, split } = open(client);
+    const list = new RowsSource(bills.where({}));
+    const stop = list.listen(() => {});
+    await untilEqual(() => list.state.rows.length, 1);
+    const call = split({ home });
+    await call.saved;
+    const share = (await bills.localRows()).find(({ id }) => id !== 'rent')!;
+    await bills.update(share.id, { isPaid: true });
+    await outbox(client).flush();
+    const paid = await bills.get(share.id, { consistency: 'linearizable' });
+    expect([lines, await call.committed, paid?.isPaid]).to.deep.equal([[4], 1, true]);
+    const tooLong = await errorOf(own.bills.insert({ id: 'long', home: 'x'.repeat(2_000) }));
+    expect(tooLong).to.have.nested.property('limit.name', 'index-bytes');
+
+    await client.groups.rename(kept, 'Flat');
+    await client.groups.delete(home);
+    expect(await client.groups.list()).to.deep.equal([{ id: kept, label: 'Flat', level: 'admin' }]);
+    await own.bills.insert({ id: 'private', home: kept });
+    await untilEqual(() => list.state.rows.map(({ id }) => id).join(), 'private');
+    const second = await gateway.connect();
+    const theirs = open(second).bills;
+    const count = live(second, tx => theirs.in(tx).where({}).count());
+    const stops = [stop, count.listen(() => {})];
+    await untilEqual(() => count.state.value, 1);
+    await client.forget();
+    await untilEqual(() => [list.state.rows.length, count.state.value].join(), '0,');
+    for (const one of stops) one();
+    const next = await gateway.connect();
+    const { id } = await next.accept(await gateway.invite({ level: 'reader' }));
+    await next.people.remove(id!);
+    expect([next.user.isRemoved, await own.bills.where({ home }).count()]).to.deep.equal([true, 0]);
   });
 
   it('sends its edits before it forgets them, and forgets after it was closed', async () => {

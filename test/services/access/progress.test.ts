@@ -128,7 +128,7 @@ describe('a denied call', () => {
         expect([
           await visitor.write('comments', 'insert', text('a', '')),
           (await visitor.call({ type: 'list' })).code,
-          (await reader.call({ type: 'remove', id: reader.id })).code,
+          (await reader.call({ type: 'remove', id: '0'.repeat(32) })).code,
           await visitor.accept({ secret: '0'.repeat(64) }),
           await reader.accept({ secret }),
           transactionCount,

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { outbox } from '../../../src/services/collections/index.ts';
+import { outbox, type OutboxError } from '../../../src/services/collections/index.ts';
 import { MemoryRecords } from '../../../src/services/collections/remote/client-side.ts';
 import { givenIdentity } from '../../../src/services/access/client/identity.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
@@ -93,6 +93,84 @@ describe('a gateway', () => {
       {},
       APART,
     ));
+
+  it('hands a client the rows from after the backup, before its copy loses them', () =>
+    Club.run(
+      async (club, old) => {
+        const ann = await club.admit('writer', { offline: true });
+        for (const id of ['changed', 'edited']) await ann.db.comments.insert(text(id, ann.id));
+        await outbox(ann.client).flush();
+        const bytes = await bytesOf(backUp(old.ring));
+        await ann.db.comments.update('changed', { text: 'later' });
+        await ann.db.comments.insert(text('new', ann.id));
+        // The backup does not know Bob, so the gateway refuses his copy.
+        const bob = await club.admit('writer', { offline: true });
+        await bob.db.comments.close();
+        await bob.db.notes.insert(text('note', bob.id));
+        const [told, shown]: [unknown[], string[]] = [[], []];
+        const onError = (who: string) => (error: unknown) => {
+          const { code, collection, rows } = error as OutboxError;
+          told.push([
+            who,
+            code,
+            collection,
+            rows
+              .map(row => row['text'] as string)
+              .sort()
+              .join(),
+          ]);
+          if (who === 'ann') told.push(`ann still sees ${shown.at(-1)}`);
+        };
+        await outbox(ann.client, { onError: onError('ann') }).flush();
+        await outbox(bob.client, { onError: onError('bob') }).flush();
+        ann.db.comments.where({}).observe(rows => shown.push(rows.map(row => row.text).join()));
+        const post = await restore(club, old, bytes);
+        await ann.db.comments.update('edited', { text: 'offline' });
+        await post.gateway.resume();
+        await club.until(() => shown.at(-1) === 'changed,offline');
+        await club.sim.sleep(60_000);
+        expect(told).to.have.deep.members([
+          ['ann', 'restored', 'comments', 'later,new'],
+          'ann still sees later,edited,new',
+          ['bob', 'restored', 'notes', 'note'],
+        ]);
+      },
+      {},
+      APART,
+    ));
+
+  for (const isBack of [true, false]) {
+    it(`does so after a second restore, if the first one's server is ${isBack ? 'back' : 'gone'}`, () =>
+      Club.run(
+        async (club, old) => {
+          const ann = await club.admit('writer', { offline: true });
+          const told: unknown[] = [];
+          const onError = (error: unknown): void =>
+            void told.push(...(error as OutboxError).rows.map(row => row['text']));
+          const box = outbox(ann.client, { onError });
+          await box.flush();
+          const bytes = await bytesOf(backUp(old.ring));
+          const first = await restore(club, old, bytes);
+          await first.gateway.resume();
+          await ann.db.comments.insert(text('between', ann.id));
+          await box.flush();
+          await club.sim.sleep(5_000);
+          first.door.isDown = true;
+          club.sim.close(first.ring);
+          const second = await club.serve(
+            await club.sim.join(JOIN, await restoredTab(club.sim, bytes)),
+          );
+          await second.gateway.resume();
+          await club.until(() => box.state.status === 'other-network');
+          expect(told).to.deep.equal([]);
+          await (isBack ? club.sim.reload(first.ring) : box.continueHere());
+          await club.until(async () => (await ann.db.comments.where({}).count()) === 0, 120_000);
+          expect(told).to.deep.equal(['between']);
+        },
+        {},
+        APART,
+      ));
+  }
 
   it('refuses the old address after a move, and keeps the people', () =>
     Club.run(

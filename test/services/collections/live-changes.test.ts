@@ -1,6 +1,11 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
-import { collection, type PartitionStore } from '../../../src/services/collections/index.ts';
+import {
+  collection,
+  live as liveFunction,
+  RowsSource,
+  type PartitionStore,
+} from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
 import { isLong } from '../../support/scale.ts';
 import { NETWORK, withRings, World } from '../../support/world.ts';
@@ -112,6 +117,40 @@ describe('a live query', () => {
       await untilQuiet(store);
       stop();
       expect(shown).to.deep.equal([0, 1, 0]);
+    }));
+
+  it('gives a row that was changed in place and saved a new identity, and warns once of the default size', () =>
+    inVirtualTime(async () => {
+      const [store, warnings, { warn }] = [new MemoryStore(), [] as string[], console];
+      const cards = cardsOf(store);
+      await cards.insertAll(cardsUpTo(51));
+      const list = new RowsSource(cards.where({}), 2);
+      const page = liveFunction(
+        store,
+        async tx => (await cards.in(tx).where({}).page({ size: 2 })).rows,
+      );
+      console.warn = (text: string) => warnings.push(text);
+      try {
+        const stops = [list.listen(() => {}), page.listen(() => {})];
+        await untilQuiet(store);
+        for (const rowsOf of [() => list.state.rows, () => page.state.value!]) {
+          const [changed, kept] = rowsOf() as [Card, Card];
+          changed.points += 1;
+          await cards.put(changed);
+          await untilQuiet(store);
+          expect(rowsOf()[0]).to.deep.equal(changed);
+          expect(rowsOf()[0]).not.to.equal(changed);
+          expect(rowsOf()[1]).to.equal(kept);
+        }
+        expect(warnings).to.deep.equal([]);
+        stops.push(...[cards, cardsOf(store)].map(own => own.where({}).observe(() => {})));
+        await untilQuiet(store);
+        for (const stop of stops) stop();
+      } finally {
+        console.warn = warn;
+      }
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.include('more than the default of 50 rows');
     }));
 
   it('shows whole commits, and costs under 20 kB for one changed row of 100', () =>

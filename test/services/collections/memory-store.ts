@@ -32,7 +32,8 @@ type Observer = {
   readonly tell: (changes: readonly StoreChange[]) => void;
 };
 
-const refused = (message: string): TabringError => new TabringError('invalid-argument', message);
+const refused = (message: string, limit?: TabringError['limit']): TabringError =>
+  new TabringError('invalid-argument', message, { limit });
 
 /**
  * Ordered partitions as a ring has them, in memory and strict: every call takes a while, transactions
@@ -346,13 +347,19 @@ class TransactionRun implements StoreTransaction {
     this.#writes.set(id, { partition, sortKey, bytes });
     this.#count(id);
     if (this.#byteCount <= TRANSACTION_BYTES_MAX) return;
-    throw refused('a transaction writes at most 1.5 MiB');
+    throw refused('a transaction writes at most 1.5 MiB', {
+      name: 'transaction-bytes',
+      max: TRANSACTION_BYTES_MAX,
+    });
   }
 
   #count(id: string): void {
     this.#ids.add(id);
     if (this.#ids.size > TRANSACTION_KEYS_MAX) {
-      throw refused('a transaction can use at most 256 keys');
+      throw refused('a transaction can use at most 256 keys', {
+        name: 'transaction-keys',
+        max: TRANSACTION_KEYS_MAX,
+      });
     }
   }
 

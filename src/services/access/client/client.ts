@@ -129,6 +129,7 @@ export class Client extends Resource {
   readonly #files: FilesOnDemand;
   readonly #listeners: Readonly<Record<EventType, Listeners>>;
   readonly #stops: (() => unknown)[] = [];
+  readonly #forgotten = new AbortController();
   #told: { status: ClientStatus; message: string | undefined; isOutdated: boolean };
   #user: User;
   #remembered: Promise<void> | undefined;
@@ -168,16 +169,16 @@ export class Client extends Resource {
     connection.listeners.add(() => this.#onChange());
     const stops = [
       parts.onDue?.(() => connection.hurry()),
-      identity.onForgotten?.(() => void this.#stop()),
+      identity.onForgotten?.(() => void this.#stopForgotten()),
     ];
     this.#stops.push(...stops.filter(stop => stop !== undefined));
     for (const name of ['AccessError', 'Refusal']) revivers.set(name, errorOf);
     Object.defineProperty(this, REMOTE, { value: this.#remote() });
   }
 
-  /** The user that a gateway has named last, also in an earlier visit. Each change creates a new object. */
+  /** The user that a gateway has named last, also in an earlier visit; a visitor after `forget`. Each change creates a new object. */
   get user(): User {
-    return this.#user;
+    return this.#forgotten.signal.aborted ? VISITOR : this.#user;
   }
 
   get status(): ClientStatus {
@@ -259,7 +260,7 @@ export class Client extends Resource {
         const text = `nothing was deleted, because edits of the outbox are not committed (${unsent.length})`;
         throw new AccessError('unsent', text);
       }
-      await this.#stop();
+      await this.#stopForgotten();
       await this.#identity.forget();
       return unsent;
     });
@@ -287,6 +288,13 @@ export class Client extends Resource {
   /** Rejects with `unsupported`: define an action instead. */
   async transaction(): Promise<never> {
     throw unsupported('transactions');
+  }
+
+  #stopForgotten(): Closing {
+    const wasPerson = this.user.id !== null;
+    this.#forgotten.abort(new AccessError('denied', 'this device was forgotten: connect again'));
+    if (wasPerson) this.#listeners.userchange.emit();
+    return this.#stop();
   }
 
   #stop(): Closing {
@@ -340,6 +348,7 @@ export class Client extends Resource {
     const sender = new RemoteSender(connection);
     return {
       needsRing,
+      forgotten: this.#forgotten.signal,
       device: records && recordsDevice(records, this.environment),
       open: context => {
         const backend = new RemoteCollection(connection, sender, this.#files, context);
@@ -347,9 +356,9 @@ export class Client extends Resource {
       },
       send: (...call) => sender.send(...call),
       receipts: (browser, signal) => sender.receipts(browser, signal),
-      watchReads: async onStale => {
-        const { RemoteWatch } = await this.environment.external(import('./remote-watch.ts'));
-        return new RemoteWatch(connection, onStale);
+      isRetired: async (lineage, signal) => {
+        const call = { type: 'hasMerged', lineage: ringLineage(lineage) } as const;
+        return (await connection.callOnce(call, { signal })).items[0] === true;
       },
       wholeRows: (...call) => wholeRows(connection, ...call),
       waitingRoom: isNeeded => this.#files.waitingRoom(isNeeded),

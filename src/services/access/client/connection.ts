@@ -245,6 +245,11 @@ export class Connection {
       const text = `the gateway's release has no ${feature === 'files' ? 'attachments' : feature}`;
       return entry.onError(new AccessError('unsupported', text));
     }
+    const own = frame.type === 'call' && frame.call.type === 'groups' && frame.call.call.type;
+    if ((own === 'rename' || own === 'delete') && !this.offers('group-edits')) {
+      const text = `the gateway's release cannot ${own} a group`;
+      return entry.onError(new AccessError('unsupported', text));
+    }
     const bytes = encodeFrame(frame);
     if (!this.#pieces || !entry.onSending || bytes.length <= SMALL_BYTES) {
       return this.#link.channel.send(bytes);

@@ -27,9 +27,11 @@ export interface Credentials {
   address(): string;
 }
 
-export function errorOf({ name, code, message }: Failure): Error {
+export function errorOf({ name, code, message, limit }: Failure): Error {
   if (name === 'Refusal') return new Refusal(message);
-  if (name === 'CollectionError') return new CollectionError(code as CollectionErrorCode, message);
+  if (name === 'CollectionError') {
+    return new CollectionError(code as CollectionErrorCode, message, { limit });
+  }
   return new AccessError(code as AccessErrorCode, message);
 }
 

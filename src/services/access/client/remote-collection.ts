@@ -10,25 +10,24 @@ import {
   withEngine,
   type Backend,
   type Intent,
-  type ObserveTerms,
   type QueryOptions,
+  type Read,
   type RowCall,
   type RowContext,
-  type RowFeed,
   type RowPage,
-  type RowSink,
   type RowSource,
   type RowStep,
   type RowWindow,
   type SourcePorts,
   type StoredRow,
+  type Watch,
 } from '../../collections/remote/client-side.ts';
 import type { FileCall } from '../../collections/remote/file-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import type { Answer, Call } from '../protocol/frames.ts';
 import type { FilesOnDemand } from './client-files.ts';
 import type { Connection } from './connection.ts';
-import { LiveQuery } from './live-query.ts';
+import { QueryWatch } from './query-watch.ts';
 import { RemoteCopy } from './remote-copy.ts';
 import type { RemoteSender } from './remote-sender.ts';
 import { about, checkCursor, oldGateway, unsupported } from './wire-query.ts';
@@ -84,10 +83,15 @@ export class RemoteCollection implements Backend {
     return (await this.#ask(call, query, options)).value as number;
   }
 
-  observe(query: QueryOptions, { size }: ObserveTerms, sink: RowSink): RowFeed {
-    const topic = { type: 'query', ...about(this.#context, query), size } as const;
-    const onError = (error: unknown): void => sink.onError(this.#explained(error, query));
-    return new LiveQuery(this.#connection, topic, { ...sink, onError });
+  async watch(onStale: () => void, { query, window, isObserved }: Read): Promise<Watch> {
+    const connection = this.#connection;
+    if (!isObserved) {
+      const { RemoteWatch } = await connection.environment.external(import('./remote-watch.ts'));
+      return new RemoteWatch(connection, onStale);
+    }
+    const topic = { type: 'query', ...about(this.#context, query), size: window.size } as const;
+    const explain = (error: unknown): unknown => this.#explained(error, query);
+    return new QueryWatch(connection, { topic, onStale, explain });
   }
 
   source(ports: SourcePorts): RowSource {

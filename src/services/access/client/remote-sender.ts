@@ -16,7 +16,12 @@ import {
   type StorePage,
 } from '../../collections/remote/client-side.ts';
 import { pack } from '../protocol/arguments.ts';
-import { IGNORED_COUNT_MAX, type Decision, type WireAction } from '../protocol/frames.ts';
+import {
+  IGNORED_COUNT_MAX,
+  SEEN_COUNT_MAX,
+  type Decision,
+  type WireAction,
+} from '../protocol/frames.ts';
 import type { Connection } from './connection.ts';
 
 /** Longer than the gateway's transaction. A link that is silent ends sooner by itself. */
@@ -26,7 +31,8 @@ const BATCH_BYTES_MAX = 2 * 2 ** 20 - 2 ** 14;
 /** Further actions wait for the next batch, so that one batch does not use up the budget of bytes. */
 const USUAL_BYTES_MAX = 2 ** 20;
 const DEPTH_MAX = 58;
-const SEEN_COUNT_MAX = 10_000;
+
+const NO_RUN = { outline: 0, created: [] };
 
 const DENIED: Failure = {
   name: 'AccessError',
@@ -56,7 +62,7 @@ export class RemoteSender {
     const sendable = given ? [] : toWire(all, action => !this.results.has(idOf(action)));
     const failure = given ?? (sendable.length === 0 ? unsendable(wireOf(first)) : null);
     const actions = failure
-      ? [{ ...wireOf({ ...first, args: null, input: null, ignored: [] }), seen: [] }]
+      ? [wireOf({ ...first, args: null, input: null, ignored: [], seen: [], run: NO_RUN })]
       : sendable;
     await beforeSending(all.slice(0, actions.length));
     const call = {
@@ -117,7 +123,7 @@ function toWire(
   let byteCount = 0;
   for (const action of actions) {
     const wire = { ...wireOf(action), canWait: canWait(action) };
-    if (!isValue(wire, DEPTH_MAX) || wire.seen.length > SEEN_COUNT_MAX) break;
+    if (!isValue(wire, DEPTH_MAX) || rowCountOf(wire) > SEEN_COUNT_MAX) break;
     byteCount += sizeOf(wire);
     if (byteCount > (batch.length === 0 ? BATCH_BYTES_MAX : USUAL_BYTES_MAX)) break;
     batch.push(wire);
@@ -125,10 +131,14 @@ function toWire(
   return batch;
 }
 
+function rowCountOf({ seen, run }: WireAction): number {
+  return seen.length + (run?.created.length ?? 0);
+}
+
 function unsendable(action: WireAction): Failure {
   const message = !isValue(action, DEPTH_MAX)
     ? `the action has more than ${DEPTH_MAX - 1} levels, a malformed text, or a property named __proto__`
-    : action.seen.length > SEEN_COUNT_MAX
+    : rowCountOf(action) > SEEN_COUNT_MAX
       ? `the action writes more than ${SEEN_COUNT_MAX} rows`
       : `the action has ${sizeOf(action)} bytes; the limit is ${BATCH_BYTES_MAX}`;
   return { name: 'AccessError', code: 'invalid-argument', message };
@@ -157,7 +167,8 @@ function wireOf(action: Outgoing): WireAction {
     ...(isRecord(action.input) && { stored: pack(differing(action.args as Fields, action.input)) }),
     kind: kind === 'row' ? 'row' : 'named',
     args: pack('input' in action ? action.input : action.args),
-    seen: seen.map(row => ({ collection: row.collection, id: row.id, creation: row.creation })),
+    seen: seen.map(({ by: _by, ...row }) => row),
+    ...(action.run && { run: action.run }),
   };
 }
 

@@ -3,7 +3,6 @@ import { css } from 'lit';
 export const styles = css`
   :host {
     display: block;
-    font-size: 0.9rem;
     line-height: 1.45;
     overflow-wrap: anywhere;
   }
@@ -18,9 +17,9 @@ export const styles = css`
   .row {
     display: flex;
     flex-wrap: wrap;
-    gap: 0.4rem 0.5rem;
+    gap: 0.4em 0.5em;
     align-items: center;
-    padding-block: 0.3rem;
+    padding-block: 0.3em;
   }
 
   fieldset {
@@ -45,7 +44,7 @@ export const styles = css`
 
   [part='status'] + .row,
   [part='invite'] {
-    margin-block-start: 0.4rem;
+    margin-block-start: 0.4em;
   }
 
   [part='link'],
@@ -54,35 +53,36 @@ export const styles = css`
   }
 
   .grow {
-    flex: 1 1 8rem;
+    flex: 1 1 8em;
     min-inline-size: 0;
   }
 
   label {
     display: grid;
-    gap: 0.15rem;
+    gap: 0.15em;
   }
 
   label > span,
   .muted {
     color: var(--_muted);
-    font-size: 0.85rem;
+    font-size: 0.95em;
   }
 
   select {
+    max-inline-size: 100%;
     min-block-size: 2.25rem;
-    padding-inline: 0.4rem;
+    padding-inline: 0.4em;
     border: 1px solid light-dark(#868f9c, #6b788c);
-    border-radius: 0.5rem;
+    border-radius: 0.5em;
     background: var(--_surface);
     color: inherit;
     font: inherit;
   }
 
   li :is(button, select) {
-    min-block-size: 1.75rem;
-    padding-block: 0.1rem;
-    font-size: 0.8rem;
+    min-block-size: 2.15em;
+    padding-block: 0.1em;
+    font-size: 0.9em;
   }
 
   [part='people'] > li,
@@ -91,12 +91,12 @@ export const styles = css`
   }
 
   li ul {
-    padding-inline-start: 1rem;
+    padding-inline-start: 1em;
   }
 
   summary {
     inline-size: fit-content;
-    margin-block-end: 0.3rem;
+    margin-block-end: 0.3em;
     cursor: pointer;
   }
 
@@ -106,8 +106,8 @@ export const styles = css`
   }
 
   .notice {
-    margin-block: 0.5rem;
-    padding-inline-start: 0.75rem;
+    margin-block: 0.5em;
+    padding-inline-start: 0.75em;
     border-inline-start: 3px solid var(--_suspect);
   }
 `;

@@ -1,26 +1,25 @@
+import type { ACCESS_TEXTS } from '../../../elements/texts/access.ts';
+import type { Translator } from '../../../elements/texts/translator.ts';
 import { codeOf, messageOf } from '../../../kit/errors.ts';
 
+export type Key = keyof typeof ACCESS_TEXTS;
+export type Words = Translator<Key>;
+
 /** The messages of these codes are written for programmers. */
-const TEXTS = new Map<unknown, string>([
-  ['already-admitted', 'This device has joined already.'],
-  ['denied', 'You are not allowed to do this.'],
-  [
-    'invalid-invitation',
-    'This link is used up, expired, withdrawn or incomplete. Ask for a new one.',
-  ],
-  ['last-admin', 'The group needs an admin. Make another member an admin first.'],
-  ['timeout', 'There was no answer in time. Try again.'],
-  ['unreachable', 'There is no connection. Try again later.'],
-]);
+const EXPLAINED_CODES = [
+  'already-admitted',
+  'denied',
+  'invalid-invitation',
+  'last-admin',
+  'timeout',
+  'unreachable',
+] as const;
 
-export function describeFailure(error: unknown): string {
-  return TEXTS.get(codeOf(error)) ?? `This has failed: ${messageOf(error)}`;
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
-}
-
-export function dateOf(timeMs: number): string {
-  return new Date(timeMs).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'short' });
+export function describeFailure(error: unknown, words: Words): string {
+  const code = codeOf(error);
+  const explained = EXPLAINED_CODES.find(each => each === code);
+  return words.text(`failure.${explained ?? 'other'}`, {
+    message: messageOf(error),
+    code: typeof code === 'string' ? code : '',
+  });
 }

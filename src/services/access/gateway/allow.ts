@@ -17,8 +17,19 @@ export interface RuleUser {
   readonly groups: User['groups'];
 }
 
-/** A minimum level, or a synchronous function that returns exactly `true` to allow the call. */
-export type Permission<Call> = Level | ((call: Call & { readonly user: RuleUser }) => boolean);
+/**
+ * A minimum level, a synchronous function that returns exactly `true` to allow the call, or both, as in
+ * `['writer', isOwn]`. A function alone is asked about readers too.
+ */
+export type Permission<Call> =
+  | Level
+  | ((call: Call & { readonly user: RuleUser }) => boolean)
+  | readonly [
+      level: Exclude<Level, 'visitor'>,
+      test: (call: Call & { readonly user: RuleUser }) => boolean,
+    ];
+
+type ReadRule<Row> = (call: { readonly user: RuleUser }) => boolean | Scope<Row>;
 
 /** Fields, and the values that they must have in the rows that a user may read. */
 export type Scope<Row> = {
@@ -39,10 +50,13 @@ export interface CollectionRules<Row> {
   /**
    * The field that has the id of a row's group. Only members reach the row, and levels are those in its group. An index
    * must begin with the field, and unique indexes must include it. Moving a row needs `delete` in its group, and
-   * `insert` in the other one.
+   * `insert` in the other one. False says that the rows belong to no group, although they refer to rows that do.
    */
-  readonly group?: keyof Row & string;
-  readonly read?: Level | ((call: { readonly user: RuleUser }) => boolean | Scope<Row>);
+  readonly group?: (keyof Row & string) | false;
+  readonly read?:
+    | Level
+    | ReadRule<Row>
+    | readonly [level: Exclude<Level, 'visitor'>, scope: ReadRule<Row>];
   /** With false, clients can read a row only by its key. Default true. */
   readonly list?: boolean;
   /** A field that must be the caller's id in a new row, and that no client can change. */
@@ -53,7 +67,10 @@ export interface CollectionRules<Row> {
 }
 
 /** A collection with its rules, as a gateway keeps it. */
-export type ServedCollection = CollectionRules<StoredRow> & {
+export type ServedCollection = Omit<CollectionRules<StoredRow>, 'group'> & {
+  readonly group?: string;
+  /** Whether its rule says `group: false`. */
+  readonly isShared: boolean;
   readonly context: OperationContext;
   readonly collection: Collection<StoredRow, StoredRow>;
 };
@@ -62,9 +79,14 @@ export type ServedCollection = CollectionRules<StoredRow> & {
 export interface ActionRules<Args> {
   /**
    * The field of the argument that has the id of a group. Only members may call, and `call` is a level in that group. The
-   * action can change only the rows of groups in which the caller has that level. It can read all rows.
+   * action can change only the rows of groups in which the caller has that level.
    */
   readonly group?: string;
+  /**
+   * With `group`. `'groups'`: to the action, the rows of groups that its caller is not in look missing. Constraints still
+   * see them. `'all'`: it reads all rows, and must check them itself. That is the default, but `serve` then warns.
+   */
+  readonly reads?: 'groups' | 'all';
   readonly call: Permission<{ readonly args: Args }>;
   /** Validates the argument. The action and `call` get its output. */
   readonly accepts: StandardSchema<unknown, Args>;
@@ -106,17 +128,28 @@ export function allow<Args>(
 ): Rule;
 export function allow(target: object, rules: object): Rule {
   const terms = checks.object('the rules', rules) as Record<string, unknown>;
-  checks.optional('string', { group: terms['group'] });
+  const isShared = contexts.has(target) && terms['group'] === false;
+  if (!isShared) checks.optional('string', { group: terms['group'] });
   if (contexts.has(target)) {
     checkNames(terms, ['group', 'read', 'list', 'author', 'insert', 'update', 'delete']);
     checks.optional('boolean', { list: terms['list'] });
     checks.optional('string', { author: terms['author'] });
     for (const name of ['read', 'insert', 'update', 'delete']) {
-      const isForVisitors = name === 'read' && terms['group'] === undefined;
+      const isForVisitors = name === 'read' && typeof terms['group'] !== 'string';
       if (terms[name] !== undefined) checkPermission(name, terms[name], isForVisitors);
     }
   } else if (definitions.has(target)) {
-    checkNames(terms, ['group', 'call', 'accepts', 'returns']);
+    checkNames(terms, ['group', 'reads', 'call', 'accepts', 'returns']);
+    const { reads, group } = terms;
+    if (reads !== undefined && reads !== 'groups' && reads !== 'all') {
+      throw checks.refusal('reads', "'groups' or 'all'", reads);
+    }
+    if (reads !== undefined && group === undefined) {
+      throw new AccessError(
+        'invalid-argument',
+        'reads needs group: an action without one reads all rows',
+      );
+    }
     checks.optional('boolean', { returns: terms['returns'] });
     checkPermission('call', terms['call'], false);
     const accepts = terms['accepts'] as Partial<StandardSchema> | undefined;
@@ -130,9 +163,13 @@ export function allow(target: object, rules: object): Rule {
 export function checkPermission(name: string, given: unknown, isForVisitors: boolean): void {
   const levels = isForVisitors ? LEVELS : LEVELS.slice(1);
   if (typeof given === 'function' || levels.includes(given as Level)) return;
+  const [level, test, ...others] = Array.isArray(given) ? (given as unknown[]) : [];
+  if (LEVELS.indexOf(level as Level) > 0 && typeof test === 'function' && others.length === 0) {
+    return;
+  }
   throw checks.refusal(
     name,
-    `${levels.map(level => `'${level}'`).join(', ')} or a function`,
+    `${levels.map(one => `'${one}'`).join(', ')} or a function, or a pair such as ['writer', function]`,
     given,
   );
 }
@@ -142,4 +179,15 @@ export function checkNames(terms: object, known: readonly string[]): void {
   const unknown = Object.keys(terms).find(name => !known.includes(name));
   if (unknown === undefined) return;
   throw new AccessError('invalid-argument', `${unknown} is no rule: expected ${known.join(', ')}`);
+}
+
+export type AnyPermission =
+  | Level
+  | ((call: never) => unknown)
+  | readonly [Level, (call: never) => unknown];
+
+/** The least level that a permission needs, and its function if it has one. */
+export function termsOf(permission: AnyPermission): readonly [Level, ((call: never) => unknown)?] {
+  if (typeof permission === 'string') return [permission];
+  return typeof permission === 'function' ? ['reader', permission] : permission;
 }

@@ -12,6 +12,7 @@ import type { FileCalls } from './attachments/file-calls.ts';
 import { loadFileCalls } from './attachments/on-demand.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied } from './failures.ts';
+import { isRetired } from './records.ts';
 import { mayAsk } from './registry.ts';
 import { RowCalls } from './row-calls.ts';
 import type { Caller, Services } from './services.ts';
@@ -29,7 +30,10 @@ function isRowCall(call: Call): call is RowCall {
 
 /** Whether the caller repeats its own removal, whose answer was lost. */
 function isOwnRemoval(call: Call, { device, user }: Caller): boolean {
-  return user.isRemoved && call.type === 'removeDevice' && call.id === device;
+  if (!user.isRemoved) return false;
+  return call.type === 'remove'
+    ? call.id === user.id
+    : call.type === 'removeDevice' && call.id === device;
 }
 
 /** Whether an outbox needs the call, or a visitor needs it in order to write. */
@@ -88,8 +92,13 @@ export class Calls {
         return { items, value: null };
       }
       case 'hasMerged': {
-        const value = await this.#forOutbox(() => ring.lineage.hasMerged(call.lineage, { signal }));
-        return { items: [], value };
+        const [value, isOver] = await this.#forOutbox(() =>
+          Promise.all([
+            ring.lineage.hasMerged(call.lineage, { signal }),
+            isRetired(ring, call.lineage),
+          ]),
+        );
+        return { items: [isOver], value };
       }
       case 'accept':
         await admissions.accept(call, caller);

@@ -5,6 +5,7 @@ import {
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import { guarded, stepFilters, type ActionWork } from '../../collections/remote/gateway-side.ts';
+import { HiddenRow, keyTaken } from './own-groups.ts';
 
 /** The rule for the write of one row. It gets rows as the application reads them. */
 export interface RowRule {
@@ -12,8 +13,6 @@ export interface RowRule {
   isVisible(row: StoredRow): boolean;
   /** Throws to refuse the write. `after` is the validator's output, or undefined for a deletion. */
   check(before: StoredRow | undefined, after: StoredRow | undefined): void;
-  /** The error for an allowed write whose key a hidden row has. */
-  taken(): Error;
 }
 
 /** The work of an action of an untrusted writer. The rule runs before unique checks, constraints and run splits. */
@@ -29,7 +28,7 @@ export function checkedWork(action: SavedAction, work: ActionWork, rule: RowRule
         const before = isHidden ? undefined : read;
         if (before || after) rule.check(before, after && visible(after));
         if (!isHidden) return after;
-        if (after) throw rule.taken();
+        if (after) throw keyTaken();
         throw new HiddenRow();
       };
       // Without `row`, no room is made for the row until `change` has returned it.
@@ -48,6 +47,3 @@ export function checkedWork(action: SavedAction, work: ActionWork, rule: RowRule
     }
   };
 }
-
-/** Ends the deletion of a hidden row before it writes anything. */
-class HiddenRow extends Error {}

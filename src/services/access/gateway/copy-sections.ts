@@ -17,9 +17,8 @@ import { rowKey, type OperationContext } from '../../collections/remote/gateway-
 import { AccessError } from '../errors.ts';
 import { Rounds } from '../rounds.ts';
 import type { Limits } from './limits.ts';
-import { RETRY_MS } from './query-source.ts';
 import type { ScopePart } from './rules.ts';
-import { Shared } from './source.ts';
+import { RETRY_MS, Shared } from './source.ts';
 
 /** Finding out that a scope is too large can mean reading it up to the limit. */
 const TOO_LARGE_RETRY_MS = 300_000;

@@ -1,14 +1,20 @@
-import { codeOf, messageOf } from '../../../kit/errors.ts';
+import { codeOf, isVaultFull } from '../../../kit/errors.ts';
 import type { Reporter } from '../../../kit/listeners.ts';
 import { CollectionError, type Failure } from '../../collections/remote/client-side.ts';
-import { failureOf, isTransient } from '../../collections/remote/gateway-side.ts';
+import {
+  failureOf,
+  hintOf,
+  isTransient,
+  limitOf,
+  TRANSACTION_LIMITS,
+} from '../../collections/remote/gateway-side.ts';
 import { AccessError, Refusal } from '../errors.ts';
 
 /** The texts of collections can quote other rows, so a client gets these instead. */
 const TEXTS = new Map<unknown, string>([
   [
     'depends-on-rejected',
-    'the row is not the one that this edit was made for: another row has its key now',
+    'the row is not the one that this edit was made for: that row is gone, or was never created',
   ],
   ['duplicate', 'another row has the same key, or the same value in a unique index'],
   ['invalid-argument', 'the gateway has refused an argument, a condition or a cursor'],
@@ -23,40 +29,24 @@ const TEXTS = new Map<unknown, string>([
   ['referenced', 'another row refers to this row'],
 ]);
 
-/** The limits that an error may name. Its own text has sizes and fields, which may be those of hidden rows. */
-const LIMITS: readonly (readonly [pattern: RegExp, text: string])[] = [
-  [
-    /^the field (.{1,100}) must be null, or an attachment/,
-    'the field $1 must be null, or an attachment: { id, size } as files.add returns it',
-  ],
-  [/^the size of (an attachment) must be/, 'the size of $1 must be that of its file'],
-  [
-    /^the in conditions of a query may have at most ([\d,]+)/,
-    "the in conditions of a query, together with the user's groups, may have at most $1 combinations",
-  ],
-  [/the limit is (1 MiB)$/, 'the row is too large: the limit is $1'],
-  [
-    /is too long for an index: \d+ bytes, and the limit is (\d+)$/,
-    'the key, or the values of an index, are too long: the limit is $1 bytes',
-  ],
-  [
-    /is nested too deeply; the limit is (\d+) levels/,
-    'the row is nested too deeply: the limit is $1 levels',
-  ],
-  [
-    /^this transaction is full after \d+ changed rows. The limit is ([^:]+):/,
-    'the write or action does too much: the limit is $1',
-  ],
-  [/^a transaction can \w+ at most ([^;]+)/, 'the write or action does too much: the limit is $1'],
-];
+const NO_INDEX_FOR_ACTION =
+  "no index of the gateway serves a query of this edit: the gateway adds no group to an action's query";
 
-function limitIn(error: unknown): string | undefined {
-  for (const [pattern, text] of LIMITS) {
-    const limit = pattern.exec(messageOf(error))?.[1];
-    if (limit !== undefined) return text.replace('$1', limit);
-  }
-  return undefined;
-}
+const tooMuch = (limit: unknown): string =>
+  `the write or action does too much: the limit is ${String(limit)}`;
+
+/** By the names of limits. An error's own text has sizes and fields, which may be those of hidden rows. */
+const LIMIT_TEXTS: Readonly<Record<string, (max: number) => string>> = {
+  'index-bytes': max =>
+    `the key, or the values of an index, are too long: the limit is ${max} bytes`,
+  'query-combinations': max =>
+    `the in conditions of a query, together with the user's groups, may have at most ${max.toLocaleString('en-US')} combinations`,
+  'transaction-bytes': max => tooMuch(TRANSACTION_LIMITS['transaction-bytes']?.(max)),
+  'transaction-keys': max => tooMuch(TRANSACTION_LIMITS['transaction-keys']?.(max)),
+  'transaction-rows': max => tooMuch(`${max} rows in insertAll`),
+  'value-bytes': max => `the row is too large: the limit is ${max / 2 ** 20} MiB`,
+  'value-depth': max => `the row is nested too deeply: the limit is ${max} levels`,
+};
 
 /** Names the path of a value that the client itself has sent. */
 export class UnknownField extends CollectionError {
@@ -72,7 +62,7 @@ export function denied(): AccessError {
 
 /** Whether the ring has refused a write because a partition or its tabs are full. */
 export function isStoreFull(error: unknown): boolean {
-  return codeOf(error) === 'busy' && messageOf(error).includes('the partition is full');
+  return limitOf(error)?.name === 'partition-values';
 }
 
 /** An action cannot know whether its caller may attach a file, so this is no mistake of the action. */
@@ -94,6 +84,9 @@ export function publicFailure(
   // No text of these two classes contains stored data, unless the application has put it there.
   if (error instanceof Refusal || error instanceof AccessError) return failureOf(error);
   if (error instanceof UnknownField) return failureOf(error);
+  if (isVaultFull(error)) {
+    return failureOf(new AccessError('no-space', "the network's vault is full: delete data first"));
+  }
   const code = codeOf(error);
   if (isTransient(error)) {
     return failureOf(
@@ -101,16 +94,23 @@ export function publicFailure(
     );
   }
   const { name } = failureOf(error);
-  const isInvalid = code === 'invalid-argument' || code === 'invalid-row';
-  // It has only the names of fields. Those of an action's query are not the client's business.
-  const advice =
-    code === 'no-index' &&
-    !isOfWrite &&
-    /: declare indexes: \{[^}]{1,150}\}/.exec(messageOf(error));
+  const [limit, hint, usual] = [limitOf(error), hintOf(error), TEXTS.get(code)];
+  // The advice has only the names of fields. Those of an action's query are not the client's business.
+  const advised = isOfWrite
+    ? NO_INDEX_FOR_ACTION
+    : hint === undefined
+      ? usual
+      : `${usual}: ${hint}`;
   const message =
-    (isInvalid ? limitIn(error) : undefined) ?? TEXTS.get(code)?.concat(advice ? advice[0] : '');
+    (limit && LIMIT_TEXTS[limit.name]?.(limit.max)) ??
+    (code === 'no-index' ? advised : (hint ?? usual));
   if (message !== undefined && ['CollectionError', 'OutboxError', 'TabringError'].includes(name)) {
-    return { name: name === 'OutboxError' ? name : 'CollectionError', code: String(code), message };
+    return {
+      name: name === 'OutboxError' ? name : 'CollectionError',
+      code: String(code),
+      message,
+      ...(limit && { limit }),
+    };
   }
   reporter.reportError(error);
   return failureOf(new AccessError('failed', 'the call has failed at the gateway'));

@@ -18,6 +18,7 @@ import { People, type InviteOptions, type NewInvitation } from '../people.ts';
 import { Admissions } from './admissions.ts';
 import type { Authority, Reading, Verdict } from './authority.ts';
 import { Door } from './door.ts';
+import { GroupDeletions } from './group-deletions.ts';
 import { GroupRegistry } from './group-registry.ts';
 import { createKeys } from './keys.ts';
 import { GAINS_KEY, ROOT_KEY } from './records.ts';
@@ -58,6 +59,7 @@ export class Gateway extends Resource {
   readonly groups: Groups;
   readonly #parts: GatewayParts;
   readonly #services: Services;
+  readonly #deletions: GroupDeletions;
   readonly #listeners: Listeners;
   readonly #lifetime = new AbortController();
   readonly #stops: (() => void)[];
@@ -79,7 +81,8 @@ export class Gateway extends Resource {
       rules,
     );
     const registry = new Registry(ring, authority);
-    const groups = new GroupRegistry(ring, authority, rules);
+    this.#deletions = new GroupDeletions({ ring, authority, rules, reporter });
+    const groups = new GroupRegistry(ring, authority, rules, this.#deletions);
     this.#parts = parts;
     this.#services = {
       ...parts,
@@ -263,8 +266,11 @@ export class Gateway extends Resource {
   #serve(reading: Reading): void {
     if (this.#open) return this.#open.door.review(reading);
     const door = new Door(this.#services, reading);
-    const stop = this.#parts.acceptor(reading.root.address)(channel => door.enter(channel));
-    this.#open = { door, stop };
+    const stops = [
+      this.#parts.acceptor(reading.root.address)(channel => door.enter(channel)),
+      ...(this.#parts.rules.hasGroups ? [this.#deletions.start(reading.root)] : []),
+    ];
+    this.#open = { door, stop: () => stops.forEach(stop => stop()) };
   }
 
   #shut(reason: string): void {

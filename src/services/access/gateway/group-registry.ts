@@ -9,6 +9,7 @@ import type { Answer, GroupCall } from '../protocol/frames.ts';
 import { GROUP_ID_LENGTH, GROUP_SECRET_START, hasLevel, type User } from '../protocol/levels.ts';
 import type { Authority } from './authority.ts';
 import { denied } from './failures.ts';
+import type { GroupDeletions } from './group-deletions.ts';
 import {
   isValid,
   lackOfRoom,
@@ -43,7 +44,7 @@ const NONCE_COUNT_MAX = 4;
 type CallOf<Type extends GroupCall['type']> = Extract<GroupCall, { type: Type }>;
 
 /** It stays when the last member leaves, so that the rows of the group can be reached again. */
-type GroupRecord = { readonly label: string };
+type GroupRecord = { readonly label: string; readonly creator?: string };
 
 /** One attempt of a call. */
 interface Step extends Attempt {
@@ -55,6 +56,7 @@ interface Step extends Attempt {
 
 interface GroupStep extends Step {
   readonly group: string;
+  readonly record: GroupRecord;
   readonly members: Roster;
 }
 
@@ -63,11 +65,13 @@ export class GroupRegistry {
   readonly #ring: Tabring;
   readonly #authority: Authority;
   readonly #rules: Rules;
+  readonly #deletions: GroupDeletions;
 
-  constructor(ring: Tabring, authority: Authority, rules: Rules) {
+  constructor(ring: Tabring, authority: Authority, rules: Rules, deletions: GroupDeletions) {
     this.#ring = ring;
     this.#authority = authority;
     this.#rules = rules;
+    this.#deletions = deletions;
   }
 
   /** Whether this user may make the call. It depends on no other group than the user's own. */
@@ -78,7 +82,7 @@ export class GroupRegistry {
     if (user.level === 'admin' || call.type === 'leave') return true;
     if (call.type === 'list') return !call.all;
     // Also without a membership, because the call may repeat one whose answer was lost.
-    if (call.type === 'remove' && call.person === user.id) return true;
+    if (call.type === 'delete' || (call.type === 'remove' && call.person === user.id)) return true;
     const level = user.groups[call.group];
     return call.type === 'members' ? level !== undefined : level === 'admin';
   }
@@ -96,7 +100,7 @@ export class GroupRegistry {
     const secret = call.type === 'invite' && GROUP_SECRET_START + call.group + seed.slice(0, 32);
     const id = secret ? await invitationId(ring, secret) : '';
     if (call.type === 'invite' || call.type === 'invitations') await time.ready();
-    return this.#authority.change(async (tx): Promise<Answer> => {
+    const answer = await this.#authority.change(async (tx): Promise<Answer> => {
       const root = await this.#authority.rootIn(tx, { isPeer: device === null });
       const actor = device === null ? null : await personOf(tx, root, device);
       if (actor === undefined) throw denied();
@@ -108,6 +112,10 @@ export class GroupRegistry {
       if (call.type === 'list') return { items: await list(step, call), value: null };
       if (call.type === 'create') {
         return { items: [], value: await create(step, call, seed.slice(0, GROUP_ID_LENGTH)) };
+      }
+      if (call.type === 'delete') {
+        await deleteGroup(step, call.group);
+        return { items: [], value: null };
       }
       const isLeaving =
         call.type === 'leave' || (call.type === 'remove' && call.person === user?.id);
@@ -123,6 +131,9 @@ export class GroupRegistry {
         case 'revoke':
           invitationsOf(own).delete(call.id);
           break;
+        case 'rename':
+          recordsOf(own, own.group).put(own.group, { ...own.record, label: call.label });
+          break;
         case 'setLevel':
           await setLevel(own, call, nonce);
           break;
@@ -132,6 +143,8 @@ export class GroupRegistry {
       }
       return { items: [], value: null };
     }, wait);
+    if (call.type === 'delete') await this.#deletions.begin(call.group, wait);
+    return answer;
   }
 }
 
@@ -149,19 +162,22 @@ async function withGroup(step: Step, group: string): Promise<GroupStep> {
     membersOf(step.tx, step.root, group),
   ]);
   if (!record) throw new AccessError('not-found', 'no group has this id');
-  return { ...step, group, members: roster };
+  return { ...step, group, record, members: roster };
 }
 
 async function create(step: Step, { label }: CallOf<'create'>, id: string): Promise<GroupInfo> {
   const { tx, root, actor, memberships } = step;
   const info: GroupInfo = { id, label, level: actor && 'admin' };
   if (await recordsOf(step, id).get(id)) return info;
-  recordsOf(step, id).put(id, { label });
+  recordsOf(step, id).put(id, { label, ...(actor && { creator: actor.id }) });
   if (!actor) return info;
   const key = namesOf(root).createdCount(actor.id);
   const count = (await tx.get<number>(key)) ?? 0;
   if (count >= GROUP_COUNT_MAX) {
-    throw new AccessError('too-large', `a person creates at most ${GROUP_COUNT_MAX} groups`);
+    throw new AccessError(
+      'too-large',
+      `a person creates at most ${GROUP_COUNT_MAX} groups: delete one first`,
+    );
   }
   const refusal = lackOfRoom(memberships, new Map());
   if (refusal) throw refusal;
@@ -169,6 +185,26 @@ async function create(step: Step, { label }: CallOf<'create'>, id: string): Prom
   const membership = newMembership(step.environment, 'admin');
   await writeMembership(tx, root, { group: id, person: actor.id }, membership);
   return info;
+}
+
+/** Without its record and its invitations, the group gets no further member. `GroupDeletions` does the rest. */
+async function deleteGroup(step: Step, group: string): Promise<void> {
+  const { tx, root, actor, memberships } = step;
+  const names = namesOf(root);
+  const lastKey = names.lastDeleted(actor?.id ?? 'peer');
+  const last = (await tx.get<readonly string[]>(lastKey)) ?? [];
+  if (last.includes(group) && !(await recordsOf(step, group).get(group))) return;
+  if (actor && ![actor.level, memberships.get(group)?.level].includes('admin')) throw denied();
+  const own = await withGroup(step, group);
+  recordsOf(step, group).delete(group);
+  for (const id of (await readAll(tx, names.groupInvitations(group))).keys()) {
+    invitationsOf(own).delete(id);
+  }
+  tx.partition(names.deletions).put(group, true);
+  tx.put(lastKey, [...last, group].slice(-NONCE_COUNT_MAX));
+  if (own.record.creator === undefined) return;
+  const key = names.createdCount(own.record.creator);
+  tx.put(key, Math.max(0, ((await tx.get<number>(key)) ?? 0) - 1));
 }
 
 async function list(step: Step, { all }: CallOf<'list'>): Promise<GroupInfo[]> {
@@ -285,8 +321,8 @@ async function remove(step: GroupStep, person: string): Promise<void> {
   await writeMembership(tx, root, { group, person }, null, before.id);
 }
 
-async function checkAdminRemains(
-  { tx, root, members: roster }: GroupStep,
+export async function checkAdminRemains(
+  { tx, root, members: roster }: Pick<GroupStep, 'tx' | 'root' | 'members'>,
   person: string,
   { level }: Membership,
   { isLeaving = false } = {},

@@ -46,7 +46,7 @@ export function checkGroupField({ context, group, list = true }: ServedCollectio
 }
 
 /** A declared reference to a collection with a group. */
-interface Reference {
+export interface Reference {
   readonly child: ServedCollection;
   readonly field: string;
   readonly parent: ServedCollection;
@@ -54,10 +54,10 @@ interface Reference {
 
 /** Keeps the references of a gateway's writes within a group. */
 export class GroupReferences {
-  readonly #all: readonly Reference[];
+  readonly all: readonly Reference[];
 
   constructor(collections: ReadonlyMap<string, ServedCollection>) {
-    this.#all = [...collections.values()].flatMap(child =>
+    this.all = [...collections.values()].flatMap(child =>
       child.context.indexes.flatMap(({ fields: [field = ''], constraints = [] }) =>
         constraints.flatMap(constraint => {
           const parent = constraint.type === 'references' && collections.get(constraint.collection);
@@ -72,7 +72,7 @@ export class GroupReferences {
    * field needs a parent in a group of `writer`, which is null for the trusted code of an action.
    */
   async check(tx: Transaction, changes: readonly RowChange[], writer: User | null): Promise<void> {
-    const checks = this.#all.flatMap(reference => {
+    const checks = this.all.flatMap(reference => {
       const { child, field, parent } = reference;
       const parents = child.group === undefined ? [] : changed(changes, parent, [parent.group]);
       return [

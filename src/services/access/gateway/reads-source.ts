@@ -6,13 +6,9 @@ import {
   latestVersion,
   type Outcome,
   type Read,
+  type Snapshot,
 } from '../../collections/remote/client-side.ts';
-import {
-  RingWatch,
-  rowKey,
-  rowOrderOf,
-  unlessOutdated,
-} from '../../collections/remote/gateway-side.ts';
+import { rowKey, rowOrderOf } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import {
   READS_BYTES_MAX,
@@ -23,11 +19,10 @@ import {
   type WireRead,
 } from '../protocol/frames.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
-import { Rounds } from '../rounds.ts';
 import { publicFailure } from './failures.ts';
-import { checkSize, ScopedQuery, scopeOf } from './reads.ts';
+import { ScopedQuery, scopeOf } from './reads.ts';
 import type { Services } from './services.ts';
-import { Source } from './source.ts';
+import { WatchSource } from './watch-source.ts';
 
 type ReadsTopic = Extract<Topic, { type: 'reads' }>;
 
@@ -75,53 +70,35 @@ export function editReads(topic: Topic | undefined, { add, drop }: CallOf<'edit'
 }
 
 /** The rows of all reads of a client's live function, as of one moment. See `ReadHead` for the entries. */
-export class ReadsSource extends Source {
+export class ReadsSource extends WatchSource {
   readonly #services: Services;
   readonly #topic: ReadsTopic;
   readonly #user: User;
-  readonly #watch: RingWatch;
-  readonly #rounds = new Rounds(() => this.#update());
   #planned = new Map<WireRead, Planned>();
   #weight = 0;
-  #mustBeFresh = false;
-  #isStopped = false;
 
   constructor(services: Services, topic: ReadsTopic, user: User) {
-    super();
+    super(services.ring);
     [this.#services, this.#topic, this.#user] = [services, topic, user];
-    this.#watch = new RingWatch(services.ring, () => void this.#rounds.next());
   }
 
-  /** With a list of keys, it need not catch up. */
-  sync(keys: readonly string[] | null): Promise<void> {
-    this.#mustBeFresh ||= keys === null;
-    return this.#rounds.next();
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#watch.stop();
+  override stop(): void {
+    super.stop();
     this.#weigh(0);
   }
 
-  async #update(): Promise<void> {
-    if (this.#isStopped || this.error !== null) return;
-    const isFresh = this.#mustBeFresh;
-    this.#mustBeFresh = false;
-    try {
-      const planned = this.#plan();
-      const all = [...planned.values()];
-      this.#weigh(all.reduce((sum, { weight }) => sum + weight, 0));
-      const snapshot = await this.#watch.take(
-        all.flatMap(({ read }) => read ?? []),
-        isFresh,
-      );
-      for (const one of all) if (one.read) one.outcome = snapshot.get(one.read);
-      this.#show(planned);
-    } catch (error) {
-      this.stop(); // The client subscribes anew.
-      this.fail(error);
-    }
+  protected async show(take: (reads: readonly Read[]) => Promise<Snapshot>): Promise<void> {
+    const planned = this.#plan();
+    const all = [...planned.values()];
+    this.#weigh(all.reduce((sum, { weight }) => sum + weight, 0));
+    const snapshot = await take(all.flatMap(({ read }) => read ?? []));
+    for (const one of all) if (one.read) one.outcome = snapshot.get(one.read);
+    this.#show(planned);
+  }
+
+  protected onError(error: unknown): void {
+    this.stop(); // The client subscribes anew.
+    this.fail(error);
   }
 
   /** A rule may depend on more than the user, so it is asked each time. */
@@ -136,13 +113,20 @@ export class ReadsSource extends Source {
         scopes.set(wire.collection, scope);
         if (known && isSameValue(known.scope, scope)) return known;
         const scoped = new ScopedQuery(served, wire.query, scope, limits);
-        const [{ context }, query] = [served, scoped.options];
-        if (!query) {
+        const read = scoped.readOf({
+          size: wire.size ?? limits.rowCount + 1,
+          after: wire.after ?? undefined,
+        });
+        if (!read) {
           return { scope, weight: KEY_WEIGHT, outcome: { page: { rows: [], end: null } } };
         }
-        const window = { size: wire.size ?? limits.rowCount + 1, after: wire.after ?? undefined };
-        const weight = weightOf(query, context.key);
-        return { scope, weight, scoped, read: { context, query, window }, outcome: undefined };
+        return {
+          scope,
+          weight: weightOf(read.query, read.context.key),
+          scoped,
+          read,
+          outcome: undefined,
+        };
       } catch (error) {
         return known?.scope === null
           ? known
@@ -208,20 +192,19 @@ export class ReadsSource extends Source {
   }
 
   #entriesOf(id: number, { scoped, read, outcome }: Planned): [string, Value][] {
-    const { limits, reporter } = this.#services;
+    const { reporter } = this.#services;
     const head = (value: ReadHead): [string, Value] => [String(id), value];
     try {
       if (outcome && 'error' in outcome) throw outcome.error;
       if (!scoped || !read || !outcome) return [head({ id, end: null })];
       const { context, query } = read;
-      const rows = scoped.visible(unlessOutdated(context, query, outcome.page.rows));
-      checkSize(rows.length, sizeOf(rows), limits);
+      const { rows, end } = scoped.pageOf(outcome);
       const order = rowOrderOf(context, query);
       const entries = rows.map((row): [string, Value] => [
         `${id} ${rowKey(row[context.key] as RowId)}`,
         [order.placeOf(row) ?? '', row, id] satisfies ReadRow,
       ]);
-      return [head({ id, end: outcome.page.end }), ...entries];
+      return [head({ id, end }), ...entries];
     } catch (error) {
       return [head({ id, failure: publicFailure(error, reporter) })];
     }

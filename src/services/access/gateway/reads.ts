@@ -1,8 +1,11 @@
 import { sizeOf } from '../../../kit/value-size.ts';
 import type { Query } from '../../collections/index.ts';
 import {
+  type Outcome,
   type QueryOptions,
+  type Read,
   type RowPage,
+  type RowWindow,
   type StoredRow,
 } from '../../collections/remote/client-side.ts';
 import {
@@ -110,9 +113,9 @@ export class ScopedQuery {
     this.#limits = limits;
   }
 
-  /** What to read; null if the conditions contradict the scope. */
-  get options(): QueryOptions | null {
-    return this.#query && this.#options;
+  /** Null if the conditions contradict the scope. */
+  readOf(window: RowWindow): Read | null {
+    return this.#query && { context: this.#context, query: this.#options, window };
   }
 
   /** All rows of each query, as of one moment. None of them may contradict its scope. */
@@ -170,30 +173,13 @@ export class ScopedQuery {
     return (await this.read(1, null, signal)).rows.length;
   }
 
-  /** The first result comes from a reading that begins now. Returns an unsubscribe function. */
-  observe(
-    size: number,
-    onPage: (page: RowPage) => void,
-    onError: (error: unknown) => void,
-  ): () => void {
-    if (!this.#query) {
-      onPage({ rows: [], end: null });
-      return () => {};
-    }
-    const tell = (
-      found: readonly StoredRow[],
-      { hasMore }: { readonly hasMore: boolean },
-    ): void => {
-      const rows = this.visible(found);
-      try {
-        checkSize(rows.length, sizeOf(rows), this.#limits);
-      } catch (error) {
-        return onError(error);
-      }
-      // A live query has no cursor. Any end says that there are more rows.
-      onPage({ rows, end: hasMore ? '' : null });
-    };
-    return this.#query.observe(tell, { size, onError, watchHasMore: true });
+  /** The visible page of the outcome of `readOf`; undefined stands for that of no read. Throws its error. */
+  pageOf(outcome: Outcome | undefined): RowPage {
+    if (!outcome) return { rows: [], end: null };
+    if ('error' in outcome) throw outcome.error;
+    const rows = this.visible(unlessOutdated(this.#context, this.#options, outcome.page.rows));
+    checkSize(rows.length, sizeOf(rows), this.#limits);
+    return { rows, end: outcome.page.end };
   }
 
   /** The rows that the user may read. */

@@ -8,6 +8,7 @@ import type { Answer, CallOf, PeopleCall } from '../protocol/frames.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
 import type { Authority } from './authority.ts';
 import { denied } from './failures.ts';
+import { checkAdminRemains } from './group-registry.ts';
 import {
   invitationId,
   isOpen,
@@ -24,7 +25,7 @@ import {
   type PersonRecord,
   type Root,
 } from './records.ts';
-import { dropMemberships } from './rosters.ts';
+import { dropMemberships, membershipsOf, membersOf } from './rosters.ts';
 
 const OPEN_COUNT_MAX = { person: 20, admin: 1_000 };
 /** One transaction deletes at most this many dead invitations. `accept` refuses the others all the same. */
@@ -47,7 +48,7 @@ const DONE: Answer = { items: [], value: null };
 export function mayAsk(call: PeopleCall, user: Omit<User, 'groups'>): boolean {
   if (user.level === 'admin' || !isPerson(user)) return user.level === 'admin';
   if (call.type === 'invite') return call.person === user.id;
-  return call.type !== 'setLevel' && call.type !== 'remove';
+  return call.type === 'remove' ? call.id === user.id : call.type !== 'setLevel';
 }
 
 /** Reads and changes people and invitations. Each call is one transaction, which also checks the caller's right. */
@@ -207,17 +208,23 @@ async function setLevel(step: Step, { id, level, nonce }: CallOf<'setLevel'>): P
 }
 
 async function remove(step: Step, id: string): Promise<void> {
-  const { tx, root } = step;
+  const { tx, root, isAdmin } = step;
+  // Only an admin may leave a group without one. Others remove only themselves, and are not suspect.
+  for (const [group, membership] of isAdmin ? [] : await membershipsOf(tx, root, id)) {
+    if (membership.level !== 'admin') continue;
+    const members = await membersOf(tx, root, group);
+    await checkAdminRemains({ tx, root, members }, id, membership, { isLeaving: true });
+  }
   const [person] = await Promise.all([
     readPerson(tx, root, id),
     purge(step, each => each.issuer === id || each.person === id),
-    dropMemberships(tx, root, id),
+    dropMemberships(tx, root, id, { isSuspect: isAdmin }),
   ]);
   if (!person && (await isRemoved(tx, root, id))) return;
   if (!person) throw unknown('person');
   tx.partition(namesOf(root).people).delete(id);
   // The person could come back with it.
-  tx.partition(namesOf(root).invitations).delete(person.invitation);
+  if (isAdmin) tx.partition(namesOf(root).invitations).delete(person.invitation);
   markRemoved(step, id);
 }
 

@@ -84,11 +84,18 @@ export async function writeMembership(
 }
 
 /** For a person who is removed from the network, whose own mark covers all groups. */
-export async function dropMemberships(tx: Transaction, root: Root, person: string): Promise<void> {
+export async function dropMemberships(
+  tx: Transaction,
+  root: Root,
+  person: string,
+  { isSuspect }: { readonly isSuspect: boolean },
+): Promise<void> {
   for (const [group, { invitation }] of await membershipsOf(tx, root, person)) {
     deleteMembership(tx, root, { group, person });
     // The person could come back with it, as a newcomer.
-    if (invitation !== null) tx.partition(namesOf(root).groupInvitations(group)).delete(invitation);
+    if (isSuspect && invitation !== null) {
+      tx.partition(namesOf(root).groupInvitations(group)).delete(invitation);
+    }
   }
 }
 

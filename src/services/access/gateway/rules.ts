@@ -9,8 +9,10 @@ import {
 } from '../../collections/remote/client-side.ts';
 import {
   definitions,
+  inDependencyOrder,
   ringContextOf,
   type RowChange,
+  type RowsFilter,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { hasLevel, type Level, type User } from '../protocol/levels.ts';
@@ -18,6 +20,9 @@ import {
   checkNames,
   checkPermission,
   Rule,
+  termsOf,
+  type AnyPermission as Given,
+  type CollectionRules,
   type ActionRules,
   type GroupOptions,
   type Permission,
@@ -34,7 +39,8 @@ import {
   isGroupPattern,
   levelIn,
 } from './group-rules.ts';
-import { warnOfOpenScope } from './open-scopes.ts';
+import { ownGroups } from './own-groups.ts';
+import { warnOfOpenReads, warnOfOpenScope, warnOfSharedChild } from './warnings.ts';
 
 type Scalar = string | number | boolean;
 
@@ -55,7 +61,7 @@ interface Terms {
   readonly groups: GroupOptions | undefined;
 }
 
-type AnyPermission = Level | ((call: never) => unknown) | undefined;
+type AnyPermission = Given | undefined;
 
 export function isInScope(row: StoredRow, scope: Fixed): boolean {
   return scope.every(([field, value]) =>
@@ -106,12 +112,13 @@ export class Rules {
     this.takesNewcomers = checks.type('groups.newcomers', newcomers, 'boolean');
     this.hasGroups =
       groups !== undefined ||
-      rules.some(({ terms }) => 'group' in terms && terms.group !== undefined) ||
+      rules.some(({ terms }) => 'group' in terms && typeof terms.group === 'string') ||
       [...this.#presence.keys()].some(isGroupPattern);
     this.#references = new GroupReferences(this.#collections);
     this.#reporter = reporter;
     for (const served of this.#collections.values()) checkGroupField(served);
-    for (const served of this.#collections.values()) warnOfOpenScope(served.context, served);
+    for (const served of this.#collections.values()) warnOfOpenScope(served);
+    for (const reference of this.#references.all) warnOfSharedChild(reference);
   }
 
   /** Throws `denied` for a collection without a rule. */
@@ -173,6 +180,20 @@ export class Rules {
     this.check(call, user, { args }, levelFor(user, group, args));
   }
 
+  /** The collections, each before those that it refers to. */
+  childrenFirst(): ServedCollection[] {
+    const parentsOf = (served: ServedCollection): ServedCollection[] =>
+      this.#references.all.flatMap(({ child, parent }) => (child === served ? parent : []));
+    return inDependencyOrder([...this.#collections.values()], parentsOf)
+      .flat()
+      .reverse();
+  }
+
+  /** Hides the rows of the groups that the user is not in. */
+  ownGroups(user: User): RowsFilter {
+    return ownGroups(user, name => this.#collections.get(name)?.group);
+  }
+
   mayCreateGroup(user: User): boolean {
     return this.#ask(this.#create, user, {}, user.level) === true;
   }
@@ -199,7 +220,6 @@ export class Rules {
     };
     return {
       isVisible: row => scope !== null && isInScope(row, scope),
-      taken: () => new CollectionError('duplicate', 'a hidden row has this key'),
       check: (before, after) => {
         if (
           after &&
@@ -249,10 +269,11 @@ export class Rules {
   }
 
   #ask(rule: AnyPermission, user: User, call: object, level: Level): unknown {
-    if (!passes(rule, level)) return false;
-    if (typeof rule !== 'function') return true;
+    if (!rule || !passes(rule, level)) return false;
+    const [, test] = termsOf(rule);
+    if (!test) return true;
     try {
-      const result = rule(frozen({ ...structuredClone(call), user: ruleUser(user) }) as never);
+      const result = test(frozen({ ...structuredClone(call), user: ruleUser(user) }) as never);
       if (!(result instanceof Promise)) return result;
       result.catch((error: unknown) => this.#reporter.reportError(error));
       throw new AccessError(
@@ -275,8 +296,11 @@ export class Rules {
     }
     if (context) {
       if (this.#collections.has(title)) throw refusal('has two rules: combine them');
+      const { group, ...others } = terms as CollectionRules<StoredRow>;
       this.#collections.set(title, {
-        ...terms,
+        ...others,
+        ...(typeof group === 'string' && { group }),
+        isShared: group === false,
         context,
         collection: target as ServedCollection['collection'],
       });
@@ -285,6 +309,7 @@ export class Rules {
       const key = JSON.stringify([group.name, name]);
       const versions = this.#actions.get(key) ?? new Map<number, ServedAction>();
       if (versions.has(group.version)) throw refusal('has two rules: combine them');
+      warnOfOpenReads(target, title, terms as ActionRules<unknown>);
       const run = group.functions[name] as ActionFunction<unknown>;
       this.#actions.set(
         key,
@@ -295,7 +320,7 @@ export class Rules {
 }
 
 function passes(rule: AnyPermission, level: Level): boolean {
-  return rule !== undefined && hasLevel({ level }, typeof rule === 'function' ? 'reader' : rule);
+  return rule !== undefined && hasLevel({ level }, termsOf(rule)[0]);
 }
 
 /** The level that counts for a row or an argument, under a rule with this `group`. */

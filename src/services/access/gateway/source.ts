@@ -1,6 +1,9 @@
 import type { Value } from '../../../index.ts';
 import { isSameValue } from '../../collections/remote/client-side.ts';
 
+/** The pause before a source reads again after a failure. */
+export const RETRY_MS = 1_000;
+
 /** Keys that have changed, with their former entries. */
 export type Replaced = ReadonlyMap<string, Value | undefined>;
 

@@ -213,7 +213,7 @@ export function grantOf(services: Services, topic: Topic, user: User): Grant {
       const query = new ScopedQuery(served, topic.query, scope, limits);
       return granted(
         [topic.type, query.name, topic.size],
-        () => new QuerySource(ring.environment, query, topic.size, context.key),
+        () => new QuerySource(ring, query, topic.size),
       );
     }
     if (!list) throw denied();

@@ -18,7 +18,9 @@ import {
   recordChanges,
   RESULT_LIMIT,
   untrustedStep,
+  withFilter,
   withIds,
+  type ActionWork,
   type RowChange,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError, Refusal } from '../errors.ts';
@@ -29,7 +31,7 @@ import { checkedWork } from './checked-work.ts';
 import { isPerson, type User } from '../protocol/levels.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied, isRefusedFile, isStoreFull, publicFailure, UnknownField } from './failures.ts';
-import { mayPass, mayWrite, ruleUser } from './rules.ts';
+import { mayPass, mayWrite, ruleUser, type ServedAction } from './rules.ts';
 import type { Caller, Services } from './services.ts';
 
 /** The collections for which a dropped field was reported. A client must not be able to flood the log. */
@@ -113,15 +115,7 @@ export class BatchWriter {
         if (!isPerson(user) || user.id === person) return isPerson(user);
         throw new AccessError('unreachable', 'the batch was sent for another user');
       },
-      run: async (tx, action, { user, changes }, keep) => {
-        const count = changes.length;
-        const result = await this.#run(tx, action, user, keep);
-        const { rules } = this.#services;
-        const { kind, group, name, version } = action;
-        const served = kind === 'row' ? null : rules.action(group, name, version);
-        await rules.checkChanges(tx, changes.slice(count), user, served);
-        return result;
-      },
+      run: (tx, action, writer, keep) => this.#run(tx, action, writer, keep),
       failureOf: error => {
         const isOutdated = needsNewPage(error) || error instanceof UnknownField;
         // Only the first action of a batch is ever rejected.
@@ -183,14 +177,17 @@ export class BatchWriter {
   async #run(
     tx: Transaction,
     action: WireAction,
-    user: User,
+    { user, changes }: { readonly user: User; readonly changes: readonly RowChange[] },
     keep: (result: Value) => void,
   ): Promise<Value> {
     const { rules } = this.#services;
+    const count = changes.length;
+    const check = (served: ServedAction | null): Promise<void> =>
+      rules.checkChanges(tx, changes.slice(count), user, served);
     this.#called = null;
     // Awaited, so that the stack trace shows the transaction to a write that lacks `in(tx)`.
     if (action.kind === 'named') {
-      const result = await this.#call(tx, action, user);
+      const result = await this.#call(tx, action, user, check);
       if (result !== undefined) keep(result);
       return null;
     }
@@ -202,6 +199,7 @@ export class BatchWriter {
       own => applyStep(served.context, own, step),
       rule,
     )(tx);
+    await check(null);
     if (typeof result === 'boolean') return result;
     return action.name === 'update' && rule.isVisible(result as StoredRow)
       ? (result as StoredRow)
@@ -209,13 +207,15 @@ export class BatchWriter {
   }
 
   /** Returns the packed result, if the rule lets the caller have it. */
-  async #call(tx: Transaction, action: WireAction, user: User): Promise<Value | undefined> {
+  async #call(
+    tx: Transaction,
+    action: WireAction,
+    user: User,
+    check: (served: ServedAction) => Promise<void>,
+  ): Promise<Value | undefined> {
     const { rules } = this.#services;
-    const { group, call, accepts, returns, run } = rules.action(
-      action.group,
-      action.name,
-      action.version,
-    );
+    const served = rules.action(action.group, action.name, action.version);
+    const { group, call, accepts, returns, reads, run } = served;
     if (!mayPass(call, user, group) || user.id === null) throw denied();
     const result = await accepts['~standard'].validate(unpack(action.args));
     if (result.issues) {
@@ -227,11 +227,17 @@ export class BatchWriter {
     rules.checkCall({ call, group }, user, result.value);
     const context = { user: ruleUser(user) };
     this.#called = action;
-    const returned = await guarded(
-      saved(action),
-      own => run(withIds(own, saved(action), this.#caller.device), result.value, context),
-      () => false,
-    )(tx);
+    const work: ActionWork = async own => {
+      const start = () =>
+        run(withIds(own, saved(action), this.#caller.device), result.value, context);
+      const value = await (reads === 'groups'
+        ? withFilter(own, rules.ownGroups(user), start)
+        : start());
+      // Here, because `guarded` may then give a creation id to a row that the action has only read.
+      await check(served);
+      return value;
+    };
+    const returned = await guarded(saved(action), work, () => false)(tx);
     if (!returns || returned === undefined) return undefined;
     const packed = packResult(returned);
     if (packed !== undefined) return packed;

@@ -8,11 +8,21 @@ import { LEVELS } from './levels.ts';
 
 export const PROTOCOL = 1;
 /** What a gateway offers beyond the first release of the protocol. */
-export const FEATURES: string[] = ['digests', 'pieces', 'in', 'live', 'groups', 'files'];
+export const FEATURES: string[] = [
+  'digests',
+  'pieces',
+  'in',
+  'live',
+  'groups',
+  'files',
+  'group-edits',
+];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
 export const BATCH_COUNT_MAX = 32;
 export const IGNORED_COUNT_MAX = 256;
+/** The rows that an action has written in its first run. */
+export const SEEN_COUNT_MAX = 10_000;
 /** The reads of one live function. They fit a frame together with their digests. */
 export const READS_BYTES_MAX = 1.75 * 2 ** 20;
 const READ_COUNT_MAX = 20_000;
@@ -67,6 +77,7 @@ const failureSchema = v.object({
   message: text(300),
   code: v.nullable(text(300)),
   dependsOn: v.exactOptional(text(300)),
+  limit: v.exactOptional(v.object({ name: text(300), max: count })),
 });
 
 const actionSchema = v.object({
@@ -94,9 +105,12 @@ const actionSchema = v.object({
       collection: name,
       id: v.union([text(1_024), v.number()]),
       creation: v.nullable(name),
+      isPromised: v.exactOptional(v.boolean()),
     }),
-    10_000,
+    SEEN_COUNT_MAX,
   ),
+  /** Hashes of a named action's first run on the client's rows. */
+  run: v.exactOptional(v.object({ outline: count, created: list(list(count, 8), SEEN_COUNT_MAX) })),
 });
 
 /** Random, and the same when a client repeats the call after a break. */
@@ -133,6 +147,9 @@ export const groupCallSchema = v.variant('type', [
   kind('setLevel', { group: id, person: id, level: memberLevel }),
   kind('remove', { group: id, person: id }),
   kind('leave', { group: id }),
+  /** These two only if the gateway offers `group-edits`. */
+  kind('rename', { group: id, label }),
+  kind('delete', { group: id }),
 ]);
 
 const rowId = v.union([text(1_024), v.number()]);
@@ -202,6 +219,7 @@ const callSchema = v.variant('type', [
     drop: list(count, READ_COUNT_MAX),
     isFresh: v.boolean(),
   }),
+  /** The only item of the answer says whether a restore has replaced the lineage. Earlier releases send none. */
   kind('hasMerged', { lineage: name }),
 ]);
 

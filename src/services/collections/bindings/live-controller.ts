@@ -1,6 +1,11 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import { live, Live, type LiveFunction, type LiveState } from '../live/live.ts';
-import type { LocalFirstOptions } from '../support/query-types.ts';
+import {
+  live,
+  Live,
+  type LiveBindingOptions,
+  type LiveFunction,
+  type LiveState,
+} from '../live/live.ts';
 import type { PartitionStore } from '../support/store.ts';
 
 /**
@@ -17,7 +22,7 @@ export class LiveController<Value> implements ReactiveController {
   readonly #host: ReactiveControllerHost;
   readonly #read: LiveFunction<Value>;
   readonly #inputs: () => readonly [PartitionStore | null | undefined, ...unknown[]];
-  readonly #options: LocalFirstOptions;
+  readonly #options: LiveBindingOptions;
   #known: readonly unknown[] = [];
   #live: Live<Value> | undefined;
   #isConnected = false;
@@ -28,7 +33,7 @@ export class LiveController<Value> implements ReactiveController {
     ring: () => PartitionStore | null | undefined,
     read: LiveFunction<Value>,
     dependencies: () => readonly unknown[] = () => [],
-    options: LocalFirstOptions = {},
+    options: LiveBindingOptions = {},
   ) {
     this.#host = host;
     this.#read = read;
@@ -57,7 +62,10 @@ export class LiveController<Value> implements ReactiveController {
     if (inputs.length !== known.length || inputs.some((one, at) => !Object.is(one, known[at]))) {
       this.#unlisten();
       this.#known = inputs;
-      this.#live = inputs[0] ? live(inputs[0], this.#read, this.#options) : undefined;
+      const former = this.#options.keepValue ? this.#live : null;
+      this.#live = inputs[0]
+        ? live(inputs[0], this.#read, { ...this.#options, former })
+        : undefined;
     }
     // Lit also updates a disconnected element. A subscription that began then would never end.
     if (this.#isConnected) this.#stop ??= this.#live?.listen(() => this.#host.requestUpdate());

@@ -1,7 +1,7 @@
 import { Handle } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
-import { keepIdentity } from '../model/queries/keep-identity.ts';
+import { keepIdentity } from '../live/keep-identity.ts';
 import type { Query } from '../query.ts';
 import type { LocalFirstOptions } from '../support/query-types.ts';
 

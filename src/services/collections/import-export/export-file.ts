@@ -2,7 +2,8 @@ import type { Value } from '../../../index.ts';
 import type { Collection } from '../collection.ts';
 import { wholeRows } from '../local/whole-rows.ts';
 import { invalid, outdatedPage } from '../model/errors.ts';
-import type { StoredRow } from '../model/index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { compareKeys } from '../model/sort-key.ts';
 import { contexts, environmentOfCollection } from '../support/backend.ts';
 import { latestVersion } from '../support/latest-version.ts';
 import { callOptions } from '../support/store.ts';
@@ -32,7 +33,9 @@ export async function exportRows<Row, Input>(
   const [context, call] = [contexts.get(collection), callOptions(options)];
   if (!context) throw invalid('the first argument of exportFile must be a collection');
   const whole = await wholeRows([context], call);
-  const rows = whole?.[0] ?? ((await collection.where({}).all(call)) as readonly StoredRow[]);
+  const rows = whole?.[0]
+    ? inKeyOrder(whole[0], collection.key)
+    : ((await collection.where({}).all(call)) as readonly StoredRow[]);
   const { version = 0 } = latestVersion(context.store, context.name) ?? {};
   if (version > context.validator.version) {
     throw outdatedPage(
@@ -43,6 +46,12 @@ export async function exportRows<Row, Input>(
   const pacer = new Pacer(environmentOfCollection(collection), signal);
   const job = { schema: collection.row, key: collection.key, pacer };
   return format === 'csv' ? writeTable(rows, separator, job) : writeLines(rows, job);
+}
+
+/** A gateway sends the rows of several groups in the order of an index. */
+function inKeyOrder(rows: readonly StoredRow[], key: string): StoredRow[] {
+  const keyed = rows.map(row => [rowKey(row[key] as RowId), row] as const);
+  return keyed.sort(([a], [b]) => compareKeys(a, b)).map(([, row]) => row);
 }
 
 async function writeLines(rows: readonly StoredRow[], job: Job): Promise<Blob> {

@@ -13,8 +13,9 @@ import { checkOptions, type FileContent, type ImportFileOptions } from './option
 import { Pacer } from './pacer.ts';
 import type { Fields } from './row-reader.ts';
 import { findTable, isBlank } from './table-header.ts';
-import { TableRecords } from './table-rows.ts';
-import { surveyTable } from './table-survey.ts';
+import { TableRecords, usualDecimal } from './table-rows.ts';
+import { noFacts, surveyTable } from './table-survey.ts';
+import { Totals } from './totals.ts';
 
 /** The share of the check that the first pass over a table takes. */
 const SURVEY_RATIO = 0.2;
@@ -93,7 +94,12 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
   };
   const facts = await surveyTable(body(0, SURVEY_RATIO), table, options);
   const records = new TableRecords(table, facts, options);
+  const amounts = table.columns.map((name, at) =>
+    (reader.names.find(name) ?? name) === key ? undefined : (facts[at] ?? noFacts()),
+  );
+  const totals = new Totals(amounts, options.decimal ?? usualDecimal(table.separator));
   for await (const { line, cells } of body(SURVEY_RATIO, 1 - SURVEY_RATIO)) {
+    totals.add({ line, cells });
     const record = records.recordOf(line, cells.map(withoutMark));
     const row = await reader.read(record);
     if (row[key] === '' && !record.cells.some(cell => cell.column === key && cell.isStored)) {
@@ -101,6 +107,13 @@ async function* tableRows({ text, reader, key, options, pacer }: Job): FileRows 
     }
     yield [line, row];
   }
+  const { line } = totals;
+  if (line === null) return;
+  const message = `line ${line} has the sums of the lines above it, and is imported as a row: remove it if it is a line of totals`;
+  const { onWarning, signal } = options;
+  if (onWarning) await unlessAborted(Promise.resolve(onWarning({ line, message })), signal);
+  // oxlint-disable-next-line no-console -- The line may be a row, so the import goes on.
+  else console.warn(`tabring: ${message}`);
 }
 
 async function write<Row, Input>(

@@ -53,6 +53,11 @@ export interface ImportFileOptions extends StoreCallOptions, CellFormats {
   readonly replace?: boolean;
   /** Called while the file is read and checked, with a ratio from 0 to 1. Nothing is written yet. */
   readonly onCheckProgress?: (ratio: number) => void;
+  /**
+   * Called before anything is written if the last line of a table looks like a line of totals. The line is imported, unless
+   * this throws or rejects; the import waits for it. Default: a warning in the console.
+   */
+  readonly onWarning?: (warning: { readonly line: number; readonly message: string }) => unknown;
   /** Called with the number of rows that are written, and the number of all rows. */
   readonly onProgress?: (count: number, total: number) => void;
 }
@@ -91,6 +96,7 @@ export function checkOptions(options: ImportFileOptions, versionMax: number): vo
   for (const name of ['ignoreUnknown', 'allowShortLines', 'stored'] as const) {
     checks.type(name, options[name] ?? false, 'boolean');
   }
+  checks.optional('function', { onWarning: options.onWarning });
   checks.integer('version', options.version ?? versionMax, [0, versionMax]);
   checkColumn(options);
   for (const field of Object.keys(fields)) checkColumn(columnOptions(options, field));

@@ -9,6 +9,11 @@ import { MARKS, NO_MARKS, readMarks, type StoredType } from './stored-marks.ts';
 import type { Table } from './table-header.ts';
 import { noFacts, type ColumnFacts } from './table-survey.ts';
 
+/** Spreadsheets separate with semicolons where the comma is the decimal sign. */
+export function usualDecimal(separator: string): Decimal | null {
+  return separator === ';' ? ',' : separator === ',' ? '.' : null;
+}
+
 /** Makes records of the lines of a table. */
 export class TableRecords {
   readonly #columns: readonly Column[];
@@ -20,8 +25,7 @@ export class TableRecords {
     facts: readonly ColumnFacts[],
     options: ImportFileOptions,
   ) {
-    // Spreadsheets separate with semicolons where the comma is the decimal sign.
-    const usual = separator === ';' ? ',' : separator === ',' ? '.' : null;
+    const usual = usualDecimal(separator);
     this.#columns = columns.map(
       (name, at) => new Column(name, facts[at] ?? noFacts(), usual, options),
     );

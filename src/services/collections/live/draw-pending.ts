@@ -55,10 +55,10 @@ export function drawPending(all: readonly Committed[]): {
 }
 
 /** A gateway's cursors belong to its own index, so the first row of a later page limits the pending ones. */
-function drawn({ entry: { window, order, view }, page, overlay }: Committed): RowPage {
+function drawn({ entry: { window, order, view, isObserved }, page, overlay }: Committed): RowPage {
   const own = view.draw(page, overlay);
-  if (own === page) return page;
+  if (own === page || isObserved) return own;
   const first = page.rows[0] && order.placeOf(page.rows[0]);
   const isBehind = (row: StoredRow) => first && order.compare(order.placeOf(row) ?? '', first) >= 0;
-  return { rows: window.after === undefined ? own.rows : own.rows.filter(isBehind), end: page.end };
+  return { ...page, rows: window.after === undefined ? own.rows : own.rows.filter(isBehind) };
 }

@@ -1,5 +1,5 @@
 import { inMicrotask } from '../../../kit/microtask.ts';
-import type { Outcome, Read } from '../support/watch.ts';
+import type { Outcome, Read } from '../support/backend.ts';
 
 /** The outcomes of a live function's reads in this browser's replica or standby copy. Each is read once. */
 export class LastKnown {

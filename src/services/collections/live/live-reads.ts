@@ -1,17 +1,17 @@
-import { codeOf, hasLeft, isContended, isRetryable, messageOf } from '../../../kit/errors.ts';
+import { codeOf, isContended, isRetryable, messageOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { loadedEngine, reportOutbox, withEngine } from '../local/offline/on-demand.ts';
 import { PendingView } from '../local/pending-writes.ts';
 import { remoteOf } from '../local/remote.ts';
 import { invalid } from '../model/errors.ts';
+import type { RowPage } from '../model/queries/row-order.ts';
 import { isSameValue } from '../model/values/same-value.ts';
-import type { RowContext } from '../support/backend.ts';
-import { environmentOf } from '../support/environment.ts';
+import type { Outcome, Read, Snapshot, Watch, RowContext } from '../support/backend.ts';
+import { environmentOf, isFinal } from '../support/environment.ts';
 import { unlessOutdated } from '../support/latest-version.ts';
 import { rowOrderOf } from '../support/query-steps.ts';
 import type { PartitionStore } from '../support/store.ts';
-import type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';
 import { drawPending, type Entry } from './draw-pending.ts';
 import { LastKnown } from './last-known.ts';
 import { TableWatch, type OrderedRead } from './table-watch.ts';
@@ -19,7 +19,15 @@ import { TableWatch, type OrderedRead } from './table-watch.ts';
 /** The pause after a failure that may pass by itself, and after any other. */
 const [RETRY_MS, LATE_RETRY_MS] = [1_000, 30_000];
 
-/** The reads of one live function, and their latest outcomes with this tab's pending writes. */
+export interface ReadTerms {
+  readonly localFirst: boolean;
+  /** Whether the outcomes have this tab's pending writes. */
+  readonly isOptimistic: boolean;
+  /** Whether offline copies may answer. */
+  readonly usesCopies: boolean;
+}
+
+/** The reads of one live function, or the one read of an observed query, and their latest outcomes. */
 export class LiveReads {
   /** An unchanged outcome keeps its identity. */
   snapshot: Snapshot = new Map();
@@ -28,7 +36,7 @@ export class LiveReads {
   readonly #store: PartitionStore;
   readonly #entries = new Map<string, Entry>();
   readonly #contextIds = new Map<RowContext, number>();
-  readonly #localFirst: boolean;
+  readonly #terms: ReadTerms;
   /** With `localFirst`, it stands in for the ring until that has answered all reads at once. */
   #lastKnown: LastKnown | undefined;
   #failure: unknown = null;
@@ -48,11 +56,11 @@ export class LiveReads {
   #isStopped = false;
   #cancelRetry = (): void => {};
 
-  constructor(store: PartitionStore, localFirst: boolean) {
+  constructor(store: PartitionStore, terms: ReadTerms) {
     this.#store = store;
-    this.#localFirst = localFirst;
+    this.#terms = terms;
     this.listeners = new Listeners(environmentOf(store));
-    if (!localFirst || remoteOf(store)) return;
+    if (!terms.localFirst || remoteOf(store)) return;
     const reads = (): Iterable<Read> => this.#entries.values();
     this.#lastKnown = new LastKnown(reads, () => this.#draw());
   }
@@ -70,7 +78,7 @@ export class LiveReads {
   }
 
   /** Returns the same object for equal reads, and follows it until `retain` leaves it out. */
-  add({ context, query, window }: Read): OrderedRead {
+  add({ context, query, window, isObserved = false }: Read): OrderedRead {
     if (context.store !== this.#store) {
       throw invalid(`${context.name} must be opened on the ring or client that was passed to live`);
     }
@@ -80,14 +88,24 @@ export class LiveReads {
     const name = `${id} ${query.isScanAllowed} ${window.size} ${order.name} ${window.after ?? ''}`;
     const known = this.#entries.get(name);
     if (known) return known;
-    const ports = { redraw: () => this.#drawSoon(), reread: () => this.#pull(true) };
+    // A text field that shows an observed row loses keystrokes unless the write is drawn during its call.
+    const redraw = (): void => (isObserved ? this.#draw() : this.#drawSoon());
+    const ports = { redraw, reread: () => this.#pull(true) };
     const view = new PendingView(context, order, { size: window.size }, ports);
-    const entry = { context, query, window, order, view };
+    if (!this.#terms.isOptimistic) view.close();
+    const entry = { context, query, window, isObserved, order, view };
     this.#entries.set(name, entry);
     this.#failure = null;
     this.#pull(this.#isEdited);
     this.#standIn?.update();
     return entry;
+  }
+
+  /** Shows a page that the last visit has saved, unless the read has an outcome. */
+  suggest(read: Read, page: RowPage): void {
+    if (this.#taken.size > 0) return;
+    this.#taken = new Map([[read, { page }]]);
+    this.#draw();
   }
 
   retain(isUsed: (read: Read) => boolean): void {
@@ -127,8 +145,8 @@ export class LiveReads {
         [this.#failure, this.#mustBeFresh] = [error, true];
         if (this.#isStopped) break;
         const pauseMs = isRetryable(error) ? RETRY_MS : LATE_RETRY_MS;
-        const isFinal = hasLeft(error) || (codeOf(error) === 'aborted' && remoteOf(this.#store));
-        if (!isFinal) this.#cancelRetry = environment.after(pauseMs, () => this.#pull(true));
+        const isOver = isFinal(error) || (codeOf(error) === 'aborted' && remoteOf(this.#store));
+        if (!isOver) this.#cancelRetry = environment.after(pauseMs, () => this.#pull(true));
       }
       this.#draw();
     }
@@ -141,39 +159,36 @@ export class LiveReads {
     const onStale = (): void => this.#pull(false);
     const onPending = (isSettled: boolean): void =>
       isSettled ? this.#pull(true) : this.#drawSoon();
-    if (!this.#tables && (loadedEngine(store) || reportOutbox(store).status === 'connecting')) {
+    const { isOptimistic, usesCopies } = this.#terms;
+    const hasEngine = () => loadedEngine(store) || reportOutbox(store).status === 'connecting';
+    if (!this.#tables && usesCopies && hasEngine()) {
       this.#tables = await withEngine(
         store,
-        engine => new TableWatch(engine, { onStale, onPending }),
+        engine => new TableWatch(engine, { isOptimistic, onStale, onPending }),
       );
     }
     const [entries, isFresh] = [[...this.#entries.values()], this.#mustBeFresh];
     this.#isStale = this.#mustBeFresh = false;
     this.#isEdited &&= !isFresh;
-    const ends = isFresh ? entries.map(({ view }) => view.beginReading()) : [];
-    if (isFresh && this.#tables) ends.push(this.#tables.beginReading());
-    const local = entries.length === 0 ? new Map() : await this.#tables?.take(entries);
+    const begin = () =>
+      [...entries.map(({ view }) => view), this.#tables].map(one => one?.beginReading());
+    let ends = isFresh ? begin() : [];
+    const [first] = entries;
+    const local = first ? await this.#tables?.take(entries, () => (ends = begin())) : new Map();
     this.#isLocal = !!local;
     if (local) this.#watch?.stop();
-    else this.#watch ??= await this.#openWatch(onStale);
+    else this.#watch ??= await first?.context.use(rows => rows.watch(onStale, first));
     if (this.#isStopped) return;
     this.#standIn?.update();
     this.#taken = local ?? (await (this.#watch as Watch).take(entries, isFresh));
-    if (this.#standIn && [...this.#entries.values()].some(entry => !this.#taken.has(entry))) {
-      // The function has gone on to further reads. The last known rows stay, and they may lack this tab's commits.
-      this.#mustBeFresh ||= isFresh;
-      return;
-    }
+    // The function has gone on to further reads, or the link has ended. The last known rows may lack this tab's commits.
+    const isLastKnown = (entry: Entry): boolean => {
+      const taken = this.#taken.get(entry);
+      return taken ? 'page' in taken && !!taken.page.isLocal : !!this.#standIn;
+    };
+    if ([...this.#entries.values()].some(isLastKnown)) return void (this.#mustBeFresh ||= isFresh);
     if (!local) this.#lastKnown = undefined;
-    for (const end of ends) end();
-  }
-
-  /** Their code is loaded only by pages that need it. */
-  async #openWatch(onStale: () => void): Promise<Watch> {
-    const [store, remote] = [this.#store, remoteOf(this.#store)];
-    if (remote) return remote.watchReads(onStale);
-    const loading = environmentOf(store).external(import('../ring/queries/ring-watch.ts'));
-    return new (await loading).RingWatch(store, onStale);
+    for (const end of ends) end?.();
   }
 
   #drawSoon(): void {
@@ -189,11 +204,12 @@ export class LiveReads {
     const snapshot = new Map<Read, Outcome>();
     const outcomes = this.#standIn?.outcomes ?? this.#taken;
     const isOffline = this.#isLocal && this.#tables?.isOnline === false;
-    const isMarked = this.#localFirst && (isOffline || !!this.#standIn);
     const pages = [...this.#entries.values()].flatMap(entry => {
       const taken = outcomes.get(entry);
-      if (this.#isLocal || !taken || 'error' in taken) return [];
-      const overlay = [...(this.#tables?.pendingOf(entry.context.name) ?? [])];
+      // Copies have each write as soon as the outbox has it. Only an observed query must show it sooner.
+      const isDrawn = this.#terms.isOptimistic && (!this.#isLocal || entry.isObserved);
+      if (!isDrawn || !taken || 'error' in taken) return [];
+      const overlay = this.#isLocal ? [] : [...(this.#tables?.pendingOf(entry.context.name) ?? [])];
       return { entry, page: taken.page, overlay };
     });
     const drawn = drawPending(pages);
@@ -201,8 +217,9 @@ export class LiveReads {
     for (const entry of this.#entries.values()) {
       const [page, former] = [drawn.pages.get(entry), this.snapshot.get(entry)];
       const found = page ? { page } : outcomes.get(entry);
+      const isMarked = (this.#terms.localFirst || entry.isObserved) && (isOffline || this.#standIn);
       const outcome = checked(entry, isMarked ? asLocal(found) : found);
-      if (outcome) snapshot.set(entry, former && isSame(former, outcome) ? former : outcome);
+      if (outcome) snapshot.set(entry, former && isSame(entry, former, outcome) ? former : outcome);
     }
     this.snapshot = snapshot;
     this.listeners.emit();
@@ -222,7 +239,13 @@ function asLocal(outcome: Outcome | undefined): Outcome | undefined {
   return outcome && 'page' in outcome ? { page: { ...outcome.page, isLocal: true } } : outcome;
 }
 
-function isSame(a: Outcome, b: Outcome): boolean {
-  if ('page' in a && 'page' in b) return isSameValue(a.page, b.page);
+function isSame({ isObserved }: Read, a: Outcome, b: Outcome): boolean {
+  const parts = ({ rows, end, isLocal = false, pending }: RowPage) => [
+    rows,
+    end,
+    isLocal,
+    isObserved && [...(pending ?? [])],
+  ];
+  if ('page' in a && 'page' in b) return isSameValue(parts(a.page), parts(b.page));
   return 'error' in a && 'error' in b && messageOf(a.error) === messageOf(b.error);
 }

@@ -1,14 +1,13 @@
 import { Deferred } from '../../../kit/waiting.ts';
-import { runAsLive } from '../local/offline/drafting.ts';
-import { copyOf } from '../local/offline/local-rows.ts';
+import { runAsLive } from '../local/offline/copy/drafting.ts';
+import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { invalid } from '../model/errors.ts';
 import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
-import type { RowContext, TransactionRows } from '../support/backend.ts';
+import type { Outcome, Read, Snapshot, RowContext, TransactionRows } from '../support/backend.ts';
 import { FIRST_SIZE, readWhere } from '../support/query-steps.ts';
 import type { QueryOptions } from '../support/query-types.ts';
 import { Draft } from '../support/row-steps.ts';
 import type { LiveTransaction, StoreTransaction } from '../support/store.ts';
-import type { Outcome, Read, Snapshot } from '../support/watch.ts';
 import type { LiveReads } from './live-reads.ts';
 import type { OrderedRead } from './table-watch.ts';
 
@@ -85,9 +84,10 @@ export class LiveRun {
       const { rows, end } = await this.#read(own, isFirst || window.size === Infinity);
       return { rows: rows.map(copyOf), end }; // The function may change them.
     };
+    const get: TransactionRows['get'] = async id =>
+      (await find(readWhere({ [context.key]: id }, false), ALL)).rows[0];
     return {
-      find,
-      get: async id => (await find(readWhere({ [context.key]: id }, false), ALL)).rows[0],
+      ...{ find, get, stored: get },
       // Only the rows show what pending writes do to their number.
       count: async query => (await this.#read({ context, query, window: ALL }, true)).rows.length,
       apply: () =>

@@ -2,8 +2,12 @@ import { Handle } from '../../../kit/closing.ts';
 import { codeOf, messageOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
+import { onAbort } from '../../../kit/waiting.ts';
+import type { Caller } from '../local/offline/disk/contract.ts';
+import { isBelow } from '../local/offline/disk/rights.ts';
+import { remoteOf } from '../local/remote.ts';
 import { checks } from '../model/errors.ts';
-import type { RowContext } from '../support/backend.ts';
+import type { Read, RowContext } from '../support/backend.ts';
 import { environmentOf, observeState } from '../support/environment.ts';
 import { readWhere } from '../support/query-steps.ts';
 import type { LocalFirstOptions } from '../support/query-types.ts';
@@ -13,7 +17,6 @@ import {
   type LiveTransaction,
   type PartitionStore,
 } from '../support/store.ts';
-import type { Read } from '../support/watch.ts';
 import { LiveReads } from './live-reads.ts';
 import { LiveRun } from './live-run.ts';
 import { shareParts } from './share-parts.ts';
@@ -28,9 +31,21 @@ const [WIDE_SIZE, WIDE_MS] = [5_000, 30_000];
 /** Reads collections with `in(tx)`, and returns any value. It runs often, so it must have no other effect. */
 export type LiveFunction<Value> = (tx: LiveTransaction) => Value | Promise<Value>;
 
+/** Options of `live`. */
+export interface LiveOptions<Value> extends LocalFirstOptions {
+  /** Another function of the same ring or client, whose value stays until this one has its first. */
+  readonly former?: Live<Value> | null | undefined;
+}
+
+/** Options of `useLive` and `LiveController`. */
+export interface LiveBindingOptions extends LocalFirstOptions {
+  /** After a dependency has changed, the former value stays while `isLoading` is true, as for "show more". Default false. */
+  readonly keepValue?: boolean;
+}
+
 /** An immutable snapshot of a live function's result. */
 export interface LiveState<Value> {
-  /** The latest result; undefined before the first. It stays after an error, unless that is `denied`. */
+  /** The latest result; undefined before the first. It stays after an error, unless the user may have lost its rows. */
   readonly value: Value | undefined;
   /** What the last run has thrown, or why the rows cannot be read now; null otherwise. */
   readonly error: unknown;
@@ -56,7 +71,7 @@ export interface LiveState<Value> {
 export function live<Value>(
   ring: PartitionStore,
   read: LiveFunction<Value>,
-  options: LocalFirstOptions = {},
+  options: LiveOptions<NoInfer<Value>> = {},
 ): Live<Value> {
   return new Live(
     checkStore(ring),
@@ -76,28 +91,39 @@ export class Live<Value> extends Handle {
   readonly #listeners: Listeners;
   #state: LiveState<Value> = Live.LOADING;
   #stop: (() => void) | undefined;
+  /** A client's user at the last result, and whether it has lost rights since the first. */
+  #user: Caller | undefined;
+  #hasLostRights = false;
 
   /** Use `live` to create this object. */
   constructor(
     store: PartitionStore,
     read: LiveFunction<Value>,
-    { localFirst = false }: LocalFirstOptions = {},
+    { localFirst = false, former }: LiveOptions<Value> = {},
   ) {
     super();
     this.#localFirst = localFirst;
     this.#store = store;
     this.#read = read;
     this.#listeners = new Listeners(environmentOf(store));
+    if (!former || former.#store !== store) return;
+    this.#state = { ...former.state, error: null, isLoading: true };
+    [this.#user, this.#hasLostRights] = [former.#user, former.#hasLostRights];
   }
 
   /** The current snapshot. Each change creates a new object. */
   get state(): LiveState<Value> {
+    const forgotten = remoteOf(this.#store)?.forgotten;
+    // Also without a subscriber, which a view may get only after it has drawn this.
+    if (forgotten?.aborted && this.#state.error !== forgotten.reason) {
+      this.#state = { value: undefined, error: forgotten.reason, isLoading: false };
+    }
     return this.#state;
   }
 
   /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */
   readonly subscribe = (subscriber: (state: LiveState<Value>) => void): (() => void) =>
-    observeState(this, environmentOf(this.#store), subscriber, () => this.#state);
+    observeState(this, environmentOf(this.#store), subscriber, () => this.state);
 
   /** Like `subscribe`, but without the first call and without an argument. */
   listen(listener: () => void): () => void {
@@ -118,12 +144,24 @@ export class Live<Value> extends Handle {
       (result, keys) => this.#show(result, keys),
       this.#localFirst,
     );
-    return untilLeft(this.#store, () => runner.stop());
+    const stopClearing = onAbort(remoteOf(this.#store)?.forgotten, () => {
+      runner.stop();
+      this.#listeners.emit();
+    });
+    return untilLeft(this.#store, () => {
+      stopClearing();
+      runner.stop();
+    });
   }
 
-  #show({ error, ...result }: Result<Value>, keys: readonly string[]): void {
+  #show({ error, hasThrown = false, ...result }: Result<Value>, keys: readonly string[]): void {
     const former = this.#state;
-    const kept = codeOf(error) === 'denied' ? undefined : former.value;
+    const user = remoteOf(this.#store)?.caller();
+    this.#hasLostRights ||= !!user && !!this.#user && isBelow(user, this.#user);
+    this.#user = user;
+    // The rows of a lost group only look missing, and a function that expects them throws.
+    const isLost = codeOf(error) === 'denied' || (hasThrown && this.#hasLostRights);
+    const kept = isLost ? undefined : former.value;
     const value = 'value' in result ? shareParts(former.value, result.value, keys) : kept;
     const isLocal = 'value' in result ? result.isLocal : former.isLocal && kept !== undefined;
     // Each attempt fails with a new object.
@@ -140,6 +178,8 @@ type Result<Value> = {
   readonly value?: Value;
   readonly isLocal?: boolean;
   readonly error: unknown;
+  /** Whether the function has ended with this error. */
+  readonly hasThrown?: boolean;
 };
 
 /** Runs the function, one run at a time, whenever the last run is outdated. */
@@ -163,7 +203,7 @@ class Runner<Value> {
     localFirst: boolean,
   ) {
     [this.#store, this.#read, this.#show] = [store, read, show];
-    this.#reads = new LiveReads(store, localFirst);
+    this.#reads = new LiveReads(store, { localFirst, isOptimistic: true, usesCopies: true });
     this.#reads.listeners.add(() => {
       if (this.#isRunning) this.#run?.onNews();
       else if (this.#run?.isOutdated) void this.#runAll();
@@ -185,7 +225,7 @@ class Runner<Value> {
       const run = (this.#run = new LiveRun(reads, this.#wide));
       const result = await run.start(this.#read).then(
         (value): Result<Value> => ({ value: value as Value, isLocal: run.isLocal, error: null }),
-        (error: unknown): Result<Value> => ({ error }),
+        (error: unknown): Result<Value> => ({ error, hasThrown: true }),
       );
       run.end();
       if (this.#isStopped) return;

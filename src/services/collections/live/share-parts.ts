@@ -2,6 +2,9 @@ import { isSameValue } from '../model/values/same-value.ts';
 
 type Members = ReadonlyMap<unknown, unknown>;
 
+/** The members that each part had when it was returned. The application may change a row in place, and then save it. */
+const returned = /* @__PURE__ */ new WeakMap<object, Members>();
+
 /**
  * Returns `next` with each unchanged part taken from `former`, so that views can compare by identity. It looks into
  * plain objects, arrays and maps, and changes neither argument. `keys` are the fields that name the rows in an array.
@@ -27,7 +30,7 @@ export function shareParts<T>(former: unknown, next: T, keys: readonly string[])
       return [name, share(isInPlace ? old.get(name) : moved, one)];
     });
     open.delete(after);
-    if (hasExactly(old, shared)) return before;
+    if (hasExactly(old, shared) && hasExactly(returned.get(before) ?? old, shared)) return before;
     if (hasExactly(members, shared)) return after;
     if (after instanceof Map) return new Map(shared);
     const empty = Array.isArray(after)
@@ -40,7 +43,18 @@ export function shareParts<T>(former: unknown, next: T, keys: readonly string[])
   };
   const shared = share(former, next) as T;
   // Copies would not refer to each other.
-  return hasCycle ? next : shared;
+  return remember(hasCycle ? next : shared);
+}
+
+function remember<T>(value: T): T {
+  for (const open: unknown[] = [value]; open.length > 0;) {
+    const part = open.pop();
+    const members = isObject(part) && !returned.has(part) && membersOf(part);
+    if (!members) continue;
+    returned.set(part, part instanceof Map ? new Map(members) : members);
+    for (const member of members.values()) open.push(member);
+  }
+  return value;
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

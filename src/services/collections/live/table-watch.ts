@@ -1,18 +1,21 @@
 import { codeOf } from '../../../kit/errors.ts';
 import type { CopyPorts, Engine } from '../local/offline/engine.ts';
-import { areOfOneMoment } from '../local/offline/joins.ts';
-import type { Table, TableListener } from '../local/offline/table.ts';
+import { selectRows } from '../local/offline/copy/local-rows.ts';
+import { areOfOneMoment } from '../local/offline/disk/joins.ts';
+import type { Table, TableListener } from '../local/offline/copy/table.ts';
 import type { PendingWrite } from '../local/pending-writes.ts';
 import { CollectionError } from '../model/errors.ts';
-import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { rowKey, type RowId } from '../model/index-entry.ts';
 import type { RowOrder, RowPage } from '../model/queries/row-order.ts';
 import { decodeKey } from '../model/sort-key.ts';
 import { latestVersion } from '../support/latest-version.ts';
-import type { Outcome, Read, Snapshot } from '../support/watch.ts';
+import type { Outcome, Read, Snapshot } from '../support/backend.ts';
 
 export type OrderedRead = Read & { readonly order: RowOrder };
 
 export interface TablePorts {
+  /** Whether the rows include the pending actions. */
+  readonly isOptimistic: boolean;
   /** `take` may have something new. */
   onStale(): void;
   /** Other rows are pending. With `isSettled`, an action has left the outbox. */
@@ -38,6 +41,8 @@ export class TableWatch {
   readonly #ports: TablePorts;
   readonly #followed = new Map<string, Followed>();
   readonly #stopListening: () => void;
+  /** The observed queries that have shown pending rows before the first copy, and go on doing so. */
+  readonly #begun = new WeakSet<Read>();
   #names: readonly string[] = [];
   #status = '';
   /** The names that were last noted as a join. */
@@ -53,16 +58,18 @@ export class TableWatch {
     });
   }
 
-  /** Null unless copies can answer all reads. It lacks those whose copy is about to arrive. */
-  async take(reads: readonly OrderedRead[]): Promise<Snapshot | null> {
+  /** Null unless copies can answer all reads. It lacks those whose copy is about to arrive. `onRead` is called at its moment. */
+  async take(reads: readonly OrderedRead[], onRead: () => void): Promise<Snapshot | null> {
     const engine = this.#engine;
     this.#names = [...new Set(reads.map(({ context }) => context.name))];
     const tables = (): (Table | undefined)[] => this.#names.map(name => engine.tables.get(name));
+    // A call may wait for the ring. An observed query must meanwhile show the rows that the next edit would run on.
+    const hasCalls = !reads.every(({ isObserved }) => isObserved);
     return engine.view(() => {
       this.#follow(tables());
       this.#status = this.#statusNow();
       // A new action is published only after the last call of its task.
-      for (const { table } of this.#followed.values()) table.publish();
+      for (const { table } of this.#followed.values()) if (table.hasNews) table.publish();
       const wasLocal = this.#isLocal;
       this.#isLocal = tables().every(table => table && !table.isTooLarge);
       const wanted = new Set(this.#isLocal ? reads : []);
@@ -71,12 +78,13 @@ export class TableWatch {
         for (const [key, { isSettled }] of held) if (isSettled && wasLocal) held.delete(key);
       }
       if (!this.#isLocal) return null;
+      onRead();
       this.#noteJoin();
       const apart = this.#apart();
       if (apart.length > 0) this.#copies.synchronizer.wake();
       const outcomes = reads.map(read => [read, this.#outcomeOf(read, apart)] as const);
       return new Map(outcomes.filter((entry): entry is [OrderedRead, Outcome] => !!entry[1]));
-    });
+    }, hasCalls);
   }
 
   /** Whether the copies follow the committed rows. */
@@ -139,7 +147,7 @@ export class TableWatch {
     const apart = this.#apart();
     const statusOf = (table?: Table) =>
       table && [
-        table.hasCopy || codeOf(roundError),
+        table.hasCopy || (roundError !== null && String(codeOf(roundError))),
         codeOf(table.failure),
         latestVersion(table.context.store, table.name)?.version,
         this.#followed.get(table.name)?.table === table,
@@ -160,13 +168,15 @@ export class TableWatch {
       const own: Followed = { table, listener, pages: new Map(), held: new Map() };
       this.#followed.set(table.name, own);
       table.listeners.add(listener);
-      listener(new Set([...table.keys()].filter(key => table.isPending(key))));
+      listener(new Set(table.pendingKeys()));
     }
   }
 
   #onChange({ table, pages, held }: Followed, changed: ReadonlySet<string>): void {
     const [keys, count] = [[...changed], pages.size];
-    const edited = keys.filter(key => table.isPending(key) || held.get(key)?.isSettled === false);
+    const { isOptimistic } = this.#ports;
+    const isEdited = (key: string) => table.isPending(key) || held.get(key)?.isSettled === false;
+    const edited = isOptimistic ? keys.filter(isEdited) : [];
     for (const key of edited) {
       const [id, row] = [decodeKey(key)[0] as RowId, table.row(key, true)];
       held.set(key, { id, apply: () => row, isSettled: !table.isPending(key) });
@@ -174,7 +184,7 @@ export class TableWatch {
     for (const [read, { page, keys: shown }] of keys.length > 0 ? pages : []) {
       const { order } = read;
       const mayChange = (key: string): boolean => {
-        const row = table.row(key, true);
+        const row = table.row(key, isOptimistic);
         // The row may have been the only one behind the page.
         return shown.has(key) || page.end !== null || (row !== undefined && order.meets(row));
       };
@@ -189,25 +199,23 @@ export class TableWatch {
   }
 
   #outcomeOf(read: OrderedRead, apart: readonly string[]): Outcome | undefined {
-    const { order, window } = read;
     const { table, pages, held } = this.#followed.get(read.context.name) as Followed;
     if (apart.includes(table.name)) {
       const text = `the offline copy of ${table.name} is of another moment than the others that this function reads: it needs a connection once`;
       return this.#isOffline ? { error: new CollectionError('incomplete', text) } : undefined;
     }
-    const error = table.failure ?? (table.hasCopy ? null : this.#copies.synchronizer.error);
-    // Without a copy, no rows would mean that there are none. Pending rows show once the others cannot be read.
-    if (error === null && !table.hasCopy) return undefined;
-    if (error !== null && (table.failure !== null || held.size === 0)) return { error };
-    const known = pages.get(read);
+    if (table.failure !== null) return { error: table.failure };
+    const known = table.hasCopy && pages.get(read);
     if (known) return known;
-    const rows: StoredRow[] = [];
-    for (const key of order.onlyKey === null ? table.keys() : [order.onlyKey]) {
-      const row = table.row(key, true);
-      if (row && order.meets(row)) rows.push(row);
+    const page = selectRows(table, read, this.#ports.isOptimistic);
+    if (!table.hasCopy) {
+      // Without a copy, no rows would mean that there are none. A function gets pending rows once the others cannot be read.
+      const { error } = this.#copies.synchronizer;
+      if (read.isObserved && page.rows.length > 0) this.#begun.add(read);
+      const isShown = read.isObserved ? this.#begun.has(read) : error !== null && held.size > 0;
+      if (!isShown) return error === null ? undefined : { error };
     }
-    const page = order.page(rows, window);
-    const outcome = { page, keys: new Set(page.rows.map(row => rowKey(order.idOf(row)))) };
+    const outcome = { page, keys: new Set(page.rows.map(row => rowKey(read.order.idOf(row)))) };
     pages.set(read, outcome);
     return outcome;
   }

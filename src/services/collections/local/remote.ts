@@ -1,12 +1,11 @@
 import type { StoredRow } from '../model/values/stored-row.ts';
 import type { Backend, RowContext, Use } from '../support/backend.ts';
 import type { PartitionStore, StoreCallOptions, StorePage } from '../support/store.ts';
-import type { Watch } from '../support/watch.ts';
-import type { Batch } from './offline/batch.ts';
-import type { Caller } from './offline/contract.ts';
-import type { Device } from './offline/device.ts';
-import type { DraftRun } from './offline/draft.ts';
-import type { Action, SavedAction } from './offline/records.ts';
+import type { Batch } from './offline/outbox/batch.ts';
+import type { Caller } from './offline/disk/contract.ts';
+import type { Device } from './offline/disk/device.ts';
+import type { DraftRun } from './offline/copy/draft.ts';
+import type { Action, SavedAction } from './offline/disk/records.ts';
 
 /** An action as a client sends it. */
 export type Outgoing = SavedAction & {
@@ -18,6 +17,8 @@ export type Outgoing = SavedAction & {
 export interface Remote {
   /** Replaces the browser's storage. */
   readonly device: Device | undefined;
+  /** Fires with an error `denied` when this or another tab forgets the device. Views must then drop its rows. */
+  readonly forgotten: AbortSignal;
   open(context: RowContext): Use<Backend>;
   /**
    * Decides some of the first actions, and returns how many this call has committed. A `refresh` of a copy that begins
@@ -39,8 +40,8 @@ export interface Remote {
     copies: readonly (readonly StoredRow[])[],
     options: StoreCallOptions,
   ): Promise<(readonly StoredRow[])[] | null>;
-  /** Follows the reads of a live function. */
-  watchReads(onStale: () => void): Promise<Watch>;
+  /** Whether a restore has replaced this lineage. False if the other side is of an earlier release. */
+  isRetired(lineage: string, signal: AbortSignal): Promise<boolean>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
   /**

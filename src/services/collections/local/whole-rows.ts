@@ -3,7 +3,7 @@ import type { RowContext } from '../support/backend.ts';
 import { readWhere } from '../support/query-steps.ts';
 import type { StoreCallOptions } from '../support/store.ts';
 import { PATIENCE_MS, within } from '../support/waiting.ts';
-import { isTransient } from './offline/failures.ts';
+import { isTransient } from './offline/disk/failures.ts';
 import { loadedEngine, reportOutbox, withEngine } from './offline/on-demand.ts';
 import { remoteOf } from './remote.ts';
 import { useRing } from './use-ring.ts';

@@ -39,6 +39,6 @@ export function checkAttachments(
     const value = after?.[field] ?? null;
     if (value === null || isAttachment(value) || isSameValue(value, before?.[field])) continue;
     const text = `the field ${field} must be null, or an attachment: { id, size } as files.add returns it`;
-    throw new CollectionError('invalid-row', text);
+    throw new CollectionError('invalid-row', text, { hint: text });
   }
 }

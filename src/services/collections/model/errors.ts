@@ -44,9 +44,14 @@ export type CollectionErrorCode =
 
 interface Details {
   readonly cause?: unknown;
+  readonly limit?: CodedError['limit'];
+  /** See `hintOf`. */
+  readonly hint?: string | undefined;
   readonly position?: number;
   readonly line?: number;
 }
+
+const hints = /* @__PURE__ */ new WeakMap<object, string>();
 
 /** The error class of collections. Branch on `code`; `message` is for people and may change. */
 export class CollectionError extends CodedError<CollectionErrorCode> {
@@ -60,12 +65,22 @@ export class CollectionError extends CodedError<CollectionErrorCode> {
     this.name = 'CollectionError';
     this.position = details.position ?? null;
     this.line = details.line ?? null;
+    if (details.hint !== undefined) hints.set(this, details.hint);
   }
 }
 
 /** Shorthand for the most frequent error. */
-export function invalid(message: string): CollectionError {
-  return new CollectionError('invalid-argument', message);
+export function invalid(message: string, limit?: CodedError['limit']): CollectionError {
+  return new CollectionError('invalid-argument', message, { limit });
+}
+
+export function limitOf(error: unknown): CodedError['limit'] {
+  return error instanceof CodedError ? error.limit : undefined;
+}
+
+/** The part of an error's message that quotes no stored value, so that a gateway may pass it on. */
+export function hintOf(error: unknown): string | undefined {
+  return hints.get(error as object);
 }
 
 export function aborted(cause: unknown): CollectionError {

@@ -93,7 +93,9 @@ function checkLength(key: string, what: string): string {
   const length = utf8Length(key);
   if (length <= KEY_BYTES_MAX) return key;
   const text = `${what} is too long for an index: ${length} bytes, and the limit is ${KEY_BYTES_MAX}`;
-  throw new CollectionError('invalid-row', text);
+  throw new CollectionError('invalid-row', text, {
+    limit: { name: 'index-bytes', max: KEY_BYTES_MAX },
+  });
 }
 
 /** The error for a row whose unique value another row has. */

@@ -1,14 +1,19 @@
 /* What a client needs in order to be the store of collections. Not part of the package's API. */
 
-export type { Batch } from '../local/offline/batch.ts';
-export { rowIntent } from '../local/offline/row-intent.ts';
-export { isReopened } from '../local/offline/drafting.ts';
-export { revivers } from '../local/offline/failures.ts';
-export { MemoryRecords, recordsDevice } from '../local/offline/memory-device.ts';
+export type { Batch } from '../local/offline/outbox/batch.ts';
+export { rowIntent } from '../local/offline/outbox/row-intent.ts';
+export { isReopened } from '../local/offline/copy/drafting.ts';
+export { revivers } from '../local/offline/disk/failures.ts';
+export { MemoryRecords, recordsDevice } from '../local/offline/disk/memory-device.ts';
 export { withEngine } from '../local/offline/on-demand.ts';
-export { pack, unpack } from '../local/offline/packed.ts';
-export { Receipts } from '../local/offline/receipts.ts';
-export { idOf, type Failure, type Intent, type SavedAction } from '../local/offline/records.ts';
+export { pack, unpack } from '../local/offline/disk/packed.ts';
+export { Receipts } from '../local/offline/outbox/receipts.ts';
+export {
+  idOf,
+  type Failure,
+  type Intent,
+  type SavedAction,
+} from '../local/offline/disk/records.ts';
 export { REMOTE } from '../local/remote.ts';
 export { CollectionError, type CollectionErrorCode } from '../model/errors.ts';
 export type { RowPage, RowWindow } from '../model/queries/row-order.ts';
@@ -17,12 +22,13 @@ export { isSameValue } from '../model/values/same-value.ts';
 export type { StoredRow } from '../model/values/stored-row.ts';
 export type { RemoteRooms } from '../presence/presence.ts';
 export type {
+  Outcome,
+  Read,
+  Snapshot,
+  Watch,
   Backend,
-  ObserveTerms,
   RowCall,
   RowContext,
-  RowFeed,
-  RowSink,
   RowStep,
 } from '../support/backend.ts';
 export { environmentOf } from '../support/environment.ts';
@@ -38,4 +44,3 @@ export { hashOf } from '../model/values/hash-value.ts';
 export { latestVersion } from '../support/latest-version.ts';
 export type { Outgoing } from '../local/remote.ts';
 export { compareKeys } from '../model/sort-key.ts';
-export type { Outcome, Read, Snapshot, Watch } from '../support/watch.ts';

@@ -1,8 +1,8 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { stepOf } from '../local/offline/catalog.ts';
-import { notUpgraded, renamed } from '../local/offline/older-edits.ts';
-import { keepingUndeclared } from '../local/offline/partial-put.ts';
-import type { Intent } from '../local/offline/records.ts';
+import { stepOf } from '../local/offline/outbox/catalog.ts';
+import { notUpgraded, renamed } from '../local/offline/outbox/older-edits.ts';
+import { keepingUndeclared } from '../local/offline/outbox/partial-put.ts';
+import type { Intent } from '../local/offline/disk/records.ts';
 import { invalid, outdatedPage } from '../model/errors.ts';
 import { rowKey, VERSION, type StoredRow } from '../model/index-entry.ts';
 import { ignoredBy } from '../model/schema/ignored-fields.ts';
@@ -22,7 +22,7 @@ export function ringQuery(context: OperationContext, query: QueryOptions): Query
   const deleteRows = (): never => {
     throw invalid('this query only reads');
   };
-  return new Query({ context, use: context.use, deleteRows }, query);
+  return new Query({ context, isOffline: false, use: context.use, deleteRows }, query);
 }
 
 /** A write as a client sends it. */
@@ -59,7 +59,7 @@ export async function untrustedStep(
     const input = version < validator.version ? await upgradedInput(context, intent, given) : given;
     const step = await (name === 'insert' ? insertStep : putStep)(context, input);
     await checkKept(input);
-    return keepingUndeclared(context, intent, step);
+    return keepingUndeclared(context, { ...intent, args: storedRowOf(intent) }, step);
   }
   const step = await stepOf(context, { ...intent, version: validator.version });
   if (name !== 'update') return step;
@@ -79,6 +79,11 @@ export async function untrustedStep(
   return { id: step.id, change };
 }
 
+/** The new row as its author's page would store it. */
+function storedRowOf({ args, stored }: UntrustedIntent): StoredRow {
+  return visible({ ...(args as Fields), ...(isRecord(stored) && stored) } as StoredRow);
+}
+
 /** `upgrade` converts stored values, so the input is chosen that gives its result. */
 async function upgradedInput(
   context: OperationContext,
@@ -86,9 +91,8 @@ async function upgradedInput(
   given: Fields,
 ): Promise<Fields> {
   const { validator } = context;
-  const { version, stored } = intent;
-  const old = visible({ ...given, ...(isRecord(stored) && stored) } as StoredRow);
-  const wanted = await validator.read({ ...old, [VERSION]: version });
+  const { version } = intent;
+  const wanted = await validator.read({ ...storedRowOf(intent), [VERSION]: version });
   const guess = await validator.upgrade(given, version).catch(() => null); // It may expect stored values.
   const outputOf = async (input: Fields): Promise<Fields> => (await validator.validate(input)).row;
   const input = await inputFor(

@@ -23,8 +23,11 @@ export interface OperationContext extends RowContext {
   untilBuilt(): Promise<void>;
   /** The backlog of the rows that may be in the wrong place of this index; null if there can be none. */
   backlogOf(index: IndexDeclaration): IndexDeclaration | null;
-  /** Resolves when rows that older pages have written are in their place in this index. */
-  catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void>;
+  /**
+   * Moves the rows that older pages have written to their place in this index. Resolves to false if one stays in the wrong
+   * place, because its upgrade would take another row's unique value.
+   */
+  catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<boolean>;
   /** The tab's lineage and the last merge, as far as this collection has waited for them. */
   history(): History;
   /** Has the background work look for rows that break a constraint. */

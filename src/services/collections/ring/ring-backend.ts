@@ -9,11 +9,9 @@ import type { FileCall } from '../support/attachments.ts';
 import {
   contexts,
   type Backend,
-  type ObserveTerms,
+  type Watch,
   type RowCall,
   type RowContext,
-  type RowFeed,
-  type RowSink,
   type RowStep,
   type TransactionRows,
 } from '../support/backend.ts';
@@ -26,6 +24,7 @@ import {
   leftSignal,
   perStore,
   readOptions,
+  type PartitionStore,
   type StoreCallOptions,
   type StoreReadOptions,
   type StoreTransaction,
@@ -41,9 +40,10 @@ import { MergeBarrier } from './merges/merge-barrier.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
 import type { Declared, OperationContext } from './operation-context.ts';
-import { observeLocalFirst, readLastKnown } from './queries/local-first.ts';
+import { readLastKnown } from './queries/last-known.ts';
 import { RingQuery } from './queries/ring-query.ts';
 import { RingTransaction } from './queries/ring-transaction.ts';
+import { RingWatch } from './queries/ring-watch.ts';
 import { Salvage, type RowGap } from './recovery/salvage.ts';
 import { RowCache, type CachePorts } from './row-cache.ts';
 import { observePart } from './runs/observed-runs.ts';
@@ -158,10 +158,8 @@ export class RingBackend implements Backend {
     return RingQuery.whole(queries, call);
   }
 
-  observe(query: QueryOptions, { size, localFirst }: ObserveTerms, sink: RowSink): RowFeed {
-    const observe = (to: RowSink): RowFeed => new RingQuery(this.context, query).observe(size, to);
-    if (!localFirst) return observe(sink);
-    return observeLocalFirst(this.lastKnown(query, { size }), sink, observe);
+  watch(onStale: () => void): Watch {
+    return watchRing(this.#layout.store, onStale);
   }
 
   lastKnown(query: QueryOptions, window: RowWindow): Promise<RowPage | null> {
@@ -363,4 +361,8 @@ export class RingBackend implements Backend {
 export function ringContextOf(collection: unknown): OperationContext | undefined {
   const context = contexts.get(collection as object);
   return context && ringOf(context).context;
+}
+
+export function watchRing(store: PartitionStore, onStale: () => void): Watch {
+  return new RingWatch(store, ringOf, onStale);
 }

@@ -113,14 +113,27 @@ function mayBeTorn(runs: readonly CachedRun[]): boolean {
     run.reported.filter(({ key, commit }) => commit && run.lacks(key)),
   );
   if (missing.length === 0) return false;
-  return runs.some(({ taken, reported }) => {
+  return runs.some(run => {
+    const { taken, reported } = run;
     if (!taken) return true;
     // A row that was read may come from any commit that has changed it lately.
     const read = reported.filter(({ key }) => taken.readKeys.has(key));
-    return missing.some(
-      change =>
-        taken.commits.has(change.commit as string) ||
-        read.some(other => other !== change && other.commit === change.commit),
+    return (
+      isOvertaken(run) ||
+      missing.some(
+        change =>
+          taken.commits.has(change.commit as string) ||
+          read.some(other => other !== change && other.commit === change.commit),
+      )
     );
   });
+}
+
+/** Whether the cache has read a row as a commit has left it, but lacks an earlier commit of the same run. */
+function isOvertaken(run: CachedRun): boolean {
+  const { reported, taken } = run;
+  const at = reported.findIndex(({ key }) => run.lacks(key));
+  return (
+    at >= 0 && reported.slice(at).some(({ key }) => taken?.readKeys.has(key) && !run.lacks(key))
+  );
 }

@@ -33,6 +33,12 @@ export class LiveSearch<Result extends { readonly isComplete: boolean }> {
     this.#lifetime.abort();
   }
 
+  /** Stops with a last result. */
+  end(result: Result): void {
+    this.stop();
+    this.#ports.tell(result);
+  }
+
   /** Something may have changed. */
   async refresh(): Promise<void> {
     const { signal } = this.#lifetime;

@@ -53,16 +53,19 @@ export function environmentOfCollection(collection: unknown): Environment {
 export interface Rows {
   read(query: QueryOptions, window: RowWindow, options: ReadOptions): Promise<RowPage>;
   count(query: QueryOptions, options: ReadOptions): Promise<number>;
-  observe(query: QueryOptions, terms: ObserveTerms, sink: RowSink): RowFeed;
   write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown>;
   /** All rows as the application reads them, for searches and SQL. */
   copy(): RowCopy;
+  /** The first rows of a query as the last visit has saved them; null unless they can stand in for an offline copy. */
+  savedPage?(query: QueryOptions, size: number, isOptimistic: boolean): Promise<RowPage | null>;
   close(): void;
 }
 
 /** The committed rows of one collection: in the ring for a peer, and behind a gateway for a client. */
 export interface Backend extends Rows {
   in(tx: StoreTransaction): TransactionRows;
+  /** Follows reads of any collections of the store. `first` is one of them. */
+  watch(onStale: () => void, first: Read): Watch | Promise<Watch>;
   /** Follows the rows as they are stored, with their versions and creation ids. */
   source(ports: SourcePorts): RowSource;
   /** Likewise for another collection of the same store, which this page need not declare. */
@@ -75,17 +78,13 @@ export interface Backend extends Rows {
 /** The rows of one collection in a transaction, or in an action's run on local rows. */
 export interface TransactionRows {
   get(id: RowId): Promise<StoredRow | undefined>;
+  /** The row as it is stored, with its creation ids. */
+  stored(id: RowId): Promise<StoredRow | undefined>;
   /** `limit` is the number of rows to read from the index. */
   find(query: QueryOptions, window: RowWindow, limit: number): Promise<RowPage>;
   count(query: QueryOptions): Promise<number>;
   /** Resolves to the row after the step, or for a deletion to whether there was a row. */
   apply(step: RowStep, mode?: WriteMode): Promise<unknown>;
-}
-
-export interface ObserveTerms {
-  readonly size: number;
-  readonly isOptimistic: boolean;
-  readonly localFirst?: boolean;
 }
 
 /** A call that writes one row. */
@@ -104,17 +103,27 @@ export interface RowStep {
   change(before: StoredRow | undefined): Promise<StoredRow | undefined>;
 }
 
-/** Receives the readings of an observed query. */
-export interface RowSink {
-  /** Called before a reading. The result is called with its rows. */
-  beginReading(): (page: RowPage) => void;
-  /** Shows rows that were derived from reported changes. They need not include this tab's last commits. */
-  show(page: RowPage): void;
-  onError(error: unknown): void;
+/** One read of a live function. Reads are compared by identity. */
+export interface Read {
+  readonly context: RowContext;
+  readonly query: QueryOptions;
+  readonly window: RowWindow;
+  /** Set for the only read of an observed query. It needs no cursor: any `end` says that there are more rows. */
+  readonly isObserved?: boolean;
 }
 
-export interface RowFeed {
-  /** Reads the rows again. */
-  refresh(): void;
+/** Its rows are shared, and must not be changed. */
+export type Outcome = { readonly page: RowPage } | { readonly error: unknown };
+
+/** The outcomes of reads, as of one moment. */
+export type Snapshot = ReadonlyMap<Read, Outcome>;
+
+/** Follows the committed rows of reads in one store. It calls its `onStale` when `take` may have something new. */
+export interface Watch {
+  /**
+   * Follows exactly these reads from now on, and returns a snapshot that is not older than the last one. With `isFresh`,
+   * and at first, it has all commits before this call. Calls must not overlap.
+   */
+  take(reads: readonly Read[], isFresh: boolean): Promise<Snapshot>;
   stop(): void;
 }

@@ -150,22 +150,27 @@ export async function comparable(
   return withFolded([{ fields }], await validator.current(stored));
 }
 
-/** The rows among these pages that meet the conditions, in ascending order. */
+/** The rows among these pages that meet the conditions, in ascending order: with `plan`, in that of its index. */
 export async function scan(
   context: RowContext,
   query: QuerySpec,
   pages:
     | AsyncIterable<readonly (readonly [string, Value])[]>
     | Iterable<readonly (readonly [string, Value])[]>,
+  plan: Plan | null = null,
 ): Promise<Found[]> {
-  const order = [...orderOf(query), context.key];
-  const found: Found[] = [];
+  const fields = [...orderOf(query), context.key];
+  const [found, taken] = [[] as Found[], new Set<string>()];
+  const order = plan && new RowOrder({ ...query, isReversed: false }, plan, context.key);
   for await (const entries of pages) {
-    for (const [, value] of entries) {
+    for (const [id, value] of entries) {
       const row = value as StoredRow;
       const current = await comparable(context, query, row);
       if (!meets(current, query)) continue;
-      found.push({ key: encodeKey(order.map(field => partOf(current, field))), row });
+      const key = order?.placeOf(current) ?? encodeKey(fields.map(field => partOf(current, field)));
+      // Two rows may have one value of a unique index.
+      found.push({ key: taken.has(key) ? key + id : key, row });
+      if (order) taken.add(key);
     }
   }
   return found.sort((a, b) => compareKeys(a.key, b.key));

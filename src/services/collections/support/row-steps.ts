@@ -18,6 +18,29 @@ export const stepFilters = new WeakMap<
   (context: RowContext, step: RowStep) => RowStep
 >();
 
+/** Replaces some calls of the rows that an action uses. */
+export type RowsFilter = (
+  context: RowContext,
+  rows: TransactionRows,
+) => Omit<TransactionRows, 'stored'>;
+
+const rowsFilters = new WeakMap<StoreTransaction, readonly RowsFilter[]>();
+
+/** Passes the calls of `work` through the filter, after those of earlier calls. Checks of constraints pass none. */
+export async function withFilter<T>(
+  tx: StoreTransaction,
+  filter: RowsFilter,
+  work: () => T,
+): Promise<Awaited<T>> {
+  const others = rowsFilters.get(tx) ?? [];
+  rowsFilters.set(tx, [filter, ...others]);
+  try {
+    return await work();
+  } finally {
+    rowsFilters.set(tx, others);
+  }
+}
+
 export function runsActions(tx: StoreTransaction): boolean {
   return stepFilters.has(tx);
 }
@@ -94,8 +117,15 @@ export class Draft {
 
 /** Uses the rows of a collection in a transaction or a draft. */
 export function useIn(context: RowContext, tx: StoreTransaction): Use<TransactionRows> {
+  const filtered = (all: TransactionRows): TransactionRows =>
+    (rowsFilters.get(tx) ?? []).reduce(
+      (rows, filter) => ({ ...filter(context, rows), stored: id => all.stored(id) }),
+      all,
+    );
   return async work =>
-    await (tx instanceof Draft ? work(tx.rowsOf(context)) : context.use(rows => work(rows.in(tx))));
+    await (tx instanceof Draft
+      ? work(filtered(tx.rowsOf(context)))
+      : context.use(rows => work(filtered(rows.in(tx)))));
 }
 
 /** A row as the function of a transaction or a draft gets it. */

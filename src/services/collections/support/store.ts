@@ -28,7 +28,10 @@ export interface StoreCallOptions {
 
 /** Options of a call that reads outside a transaction. */
 export interface StoreReadOptions extends StoreCallOptions {
-  /** `'local'` reads one replica, this tab's own if it has one, which may be outdated. Default `'linearizable'`. */
+  /**
+   * `'local'` reads one replica, this tab's own if it has one, which may be outdated. Default `'linearizable'`;
+   * but only if you pass that does an offline collection never answer from its copy.
+   */
   readonly consistency?: 'linearizable' | 'local';
 }
 

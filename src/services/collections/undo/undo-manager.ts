@@ -100,7 +100,8 @@ export class UndoManager extends Handle {
 
   /**
    * Records the changes of an action as one step: `undo.action(board.move(card))`. Resolves when the action is saved.
-   * Undo and redo of the step go through the outbox. An action that could not run on local rows is no step.
+   * Undo and redo of the step go through the outbox. If the action fails on the local rows, its changes are unknown,
+   * and it cannot be undone.
    */
   async action(call: ActionCall, options: WaitOptions = {}): Promise<void> {
     const run = firstRunOf(call);

@@ -23,6 +23,8 @@ const COMMITS_PER_BATCH = 16;
 const SLICE_MS = 100;
 /** The lane's share of a transaction's 256 keys. */
 const BATCH_ROWS_MAX = 64;
+/** On a busy key the first run conflicts at any size, and the second one has its turn. Later runs halve the batch. */
+const WHOLE_RUN_COUNT = 2;
 /** After a batch has exceeded a limit of transactions, this many do not grow. */
 const STEADY_COUNT = 16;
 /** Failed commits in a row after which the application is told. */
@@ -38,8 +40,6 @@ type Run = {
   isInHandler: boolean;
   /** The transaction has failed, so no further handler may start. */
   isOver: boolean;
-  /** It has sent a message with a key. */
-  hasOrdered: boolean;
   tookMs: number;
 };
 
@@ -102,9 +102,7 @@ export class TransactRunner {
     const runs: Run[] = [];
     const work = (tx: Transaction): Promise<Plan> => {
       const before = runs.at(-1);
-      // The run before has conflicted. A smaller batch would not conflict less on the sequence of the next queue.
-      const isExpected = runs.length === 1 && before?.hasOrdered;
-      if (before && !isExpected) this.#size = Math.ceil(before.count / 2);
+      if (before && runs.length >= WHOLE_RUN_COUNT) this.#size = Math.ceil(before.count / 2);
       const plan = lane.newPlan(BATCH_ROWS_MAX);
       for (const item of batch.slice(0, this.#size)) {
         if (plan.hasRoom) plan.add(item, { type: 'done' });
@@ -114,7 +112,6 @@ export class TransactRunner {
         index: null,
         isInHandler: false,
         isOver: false,
-        hasOrdered: false,
         tookMs: 0,
       };
       runs.push(run);
@@ -131,7 +128,7 @@ export class TransactRunner {
     }
     this.#failureCount = 0;
     const [first] = runs;
-    const isSmooth = runs.length <= (first?.hasOrdered ? 2 : 1);
+    const isSmooth = runs.length <= WHOLE_RUN_COUNT;
     if (first && isSmooth) this.#resize(first, (environment.now() - startMs) / runs.length);
   }
 
@@ -162,7 +159,6 @@ export class TransactRunner {
         if (run.isOver) return plan;
       }
       run.index = null;
-      run.hasOrdered = sends.hasOrdered;
       run.tookMs = ring.environment.now() - startMs;
       return plan;
     });

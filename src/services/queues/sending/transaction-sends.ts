@@ -63,7 +63,6 @@ export class TransactionSends {
   /** The `id/` rows written here. Two reads that overlap do not see each other's write. */
   readonly #ids = new Set<string>();
   readonly #searches = new Map<Gauge, FindWaiting>();
-  #hasOrdered = false;
   #isBuffering = false;
 
   static of(ring: Tabring, tx: Transaction): TransactionSends {
@@ -75,11 +74,6 @@ export class TransactionSends {
     this.#tx = tx;
     this.#origin = origin;
     byTransaction.set(tx, this);
-  }
-
-  /** Whether the transaction advances the sequence of a lane, and so conflicts with the lane's other senders. */
-  get hasOrdered(): boolean {
-    return this.#hasOrdered;
   }
 
   /** Runs `work`, and writes each segment once at its end instead of after every message. */
@@ -179,7 +173,6 @@ export class TransactionSends {
     const isGuess = needsTime(outgoing) && !sharedTime(this.#ring).isReady;
     const ordered = outgoing.message.key !== undefined || isGuess ? this.#ordered(gauge) : null;
     if (ordered) {
-      this.#hasOrdered = true;
       ordered.add(gauge, outgoing);
       if (!this.#isBuffering) ordered.count();
       return;

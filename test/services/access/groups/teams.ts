@@ -80,12 +80,12 @@ export const TEAMS: ServeChoices = {
         delete: 'admin',
       }),
       allow(app.remarks, { group, read: 'writer', insert: 'reader' }),
-      allow(app.stars, { insert: 'reader' }),
+      allow(app.stars, { group: false, insert: 'reader' }),
       allow(app.teams, { group: 'id', read: 'reader', insert: 'admin', delete: 'admin' }),
-      allow(app.remark, { group, call: 'writer', accepts: Note }),
+      allow(app.remark, { group, reads: 'all', call: 'writer', accepts: Note }),
       allow(app.tags, { read: 'reader', delete: 'reader' }),
-      allow(app.spoil, { group, call: 'writer', accepts: Note }),
-      allow(app.move, { group, call: 'admin', accepts: Note }),
+      allow(app.spoil, { group, reads: 'all', call: 'writer', accepts: Note }),
+      allow(app.move, { group, reads: 'all', call: 'admin', accepts: Note }),
     ];
   },
 };

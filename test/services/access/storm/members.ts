@@ -38,7 +38,7 @@ export type Board = ReturnType<typeof openBoard>;
 export function boardRules({ items, add }: Board): Rule[] {
   return [
     allow(items, { group: 'team', read: 'reader', insert: 'writer' }),
-    allow(add, { group: 'team', call: 'writer', accepts: Item }),
+    allow(add, { group: 'team', reads: 'groups', call: 'writer', accepts: Item }),
   ];
 }
 

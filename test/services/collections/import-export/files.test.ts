@@ -266,3 +266,44 @@ function utf16(text: string): Uint8Array {
 function latin1(text: string): Uint8Array {
   return Uint8Array.from(text, character => character.charCodeAt(0));
 }
+
+describe('a line of totals', () => {
+  async function warnedLines(text: string): Promise<number[]> {
+    const lines: number[] = [];
+    const rows = collection(new MemoryStore(), 'rows');
+    const count = await importFile(rows, text, { onWarning: ({ line }) => lines.push(line) });
+    expect(await rows.where({}).count()).to.equal(count);
+    return lines;
+  }
+
+  it('is named in a warning if all its numbers are the sums of their columns', async () => {
+    expect(await warnedLines('id,net,tax\na,0.1,1\nb,0.2,\n\nTotal,0.3,1\n')).to.deep.equal([5]);
+    expect(
+      await warnedLines('id;day;sum\na;1.2.2027;1.200,50 €\nb;3.2.2027;-0,50 €\nSumme;;1.200,00 €'),
+    ).to.deep.equal([4]);
+  });
+
+  it('is named also if it has a balance beside its sum', async () => {
+    const text = 'id,paid,balance\na,1,99\nb,2,97\nc,4,93\nTotal,7,93';
+    expect(await warnedLines(text)).to.deep.equal([5]);
+  });
+
+  it('ends the import if onWarning rejects', async () => {
+    const [rows, refusal] = [collection(new MemoryStore(), 'rows'), new Error('no')];
+    const onWarning = () => Promise.reject(refusal);
+    const end = importFile(rows, 'id,net\na,1\nb,2\nTotal,3', { onWarning });
+    expect(await end.catch((error: unknown) => error)).to.equal(refusal);
+    expect(await rows.where({}).count()).to.equal(0);
+  });
+
+  it('is not seen in other lines', async () => {
+    for (const text of [
+      'id,net,tax\na,1,1\nb,2,1\nc,3,1',
+      'id,name\n1,a\n2,b\n3,c',
+      'id,net\na,5\nb,5',
+      'id,net\na,0\nb,0\nc,0',
+    ]) {
+      expect(await warnedLines(text), text).to.deep.equal([]);
+    }
+  });
+});

@@ -44,6 +44,7 @@ class ShiftLead extends LitElement {
     () => this.ring,
     tx => this.read(tx, this.shift),
     () => [this.shift],
+    { keepValue: true },
   );
 
   override render() {
@@ -60,7 +61,7 @@ const VIEWS: Record<string, (ring: Tabring, read: Read) => View> = {
     function Lead() {
       const [id, setId] = useState(0);
       select = setId;
-      return useLiveInReact(ring, tx => read(tx, id), [id]).value;
+      return useLiveInReact(ring, tx => read(tx, id), [id], { keepValue: true }).value;
     }
     root.render(createElement(StrictMode, null, createElement(Lead)));
     return { text: () => page.textContent, select: id => select(id), remove: () => root.unmount() };
@@ -79,7 +80,9 @@ const VIEWS: Record<string, (ring: Tabring, read: Read) => View> = {
     const [page, id] = [document.createElement('main'), ref(0)];
     const app = createApp({
       setup() {
-        const { value: name } = useLive(ref(ring as never), tx => read(tx, id.value));
+        const { value: name } = useLive(ref(ring as never), tx => read(tx, id.value), [], {
+          keepValue: true,
+        });
         return () => h('p', name.value);
       },
     });
@@ -96,17 +99,24 @@ describe('the bindings of live', () => {
   afterEach(leaveAll);
 
   for (const [name, show] of Object.entries(VIEWS)) {
-    it(`follow another peer and a dependency in ${name}, until the component is removed`, async () => {
+    it(`follow another peer and a dependency, and keep the value meanwhile, in ${name}, until the component is removed`, async () => {
       const [ring, other] = await pair();
       const [db, theirs] = [open(ring), open(other)];
       await fill(theirs, 2);
       let runCount = 0;
-      const view = show(ring, (tx, id) => (runCount++, leadOf(db, tx, id)));
+      const whileLoading = new Set<unknown>();
+      const view: View = show(ring, async (tx, id) => {
+        runCount++;
+        const name = await leadOf(db, tx, id);
+        if (id === 1) whileLoading.add(view.text());
+        return name;
+      });
       await untilEqual(view.text, 'person 0');
       await theirs.shifts.update(0, { leadId: 2 });
       await untilEqual(view.text, 'person 2');
       view.select(1);
       await untilEqual(view.text, 'person 1');
+      expect([...whileLoading]).to.deep.equal(['person 2']);
       view.remove();
       const before = runCount;
       await db.people.update(1, { name: 'Ann' });

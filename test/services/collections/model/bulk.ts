@@ -42,7 +42,9 @@ async function direct(
   const permitted = tab.device
     ? [{ rows, code: 'unsupported' }]
     : [...releases.flatMap(one => deployment.variantsOf(one)).flatMap(outcomesOf), ...excused];
-  return judge.adopt(judge.check(call.type, tab, permitted, end), tab);
+  return judge.adopt(judge.check(call.type, tab, permitted, end), tab, {
+    isInParts: call.type === 'insertAll' || call.type === 'import',
+  });
 }
 
 /** Gives the refusal of a file the number of the row that it names, in place of its code. */

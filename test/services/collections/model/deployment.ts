@@ -1,6 +1,6 @@
-import { faultsOf, isItem, itemsOf, select, type Rows, type Terms } from './model.ts';
+import { faultsOf, isItem, itemsOf, type Rows, type Terms } from './model.ts';
 import { rulesOf } from './page.ts';
-import type { Bulk, Id, Operation, Query, Read, Release, Row, Schema, Write } from './program.ts';
+import type { Bulk, Id, Operation, Query, Read, Release, Schema, Write } from './program.ts';
 
 export type Call = Write | Operation | Read | Bulk | { readonly type: 'undo' };
 
@@ -76,25 +76,6 @@ export class Deployment {
     return { ...this.termsOf(release), ...(rule && { [rule]: undefined }) };
   }
 
-  /**
-   * The permitted results of a query. A row whose upgrade would take a unique value is not rewritten, so the index of a
-   * renamed field has it under null.
-   */
-  resultsOf(rows: Rows, query: Query): Row[][] {
-    const terms = this.termsOf(1);
-    const mayBeStuck =
-      this.isUniqueInDoubt && this.#schema.renamed === 'code' && query.by === 'code';
-    let variants = [rows];
-    for (const [id, entry] of mayBeStuck ? rows : []) {
-      const row = { ...entry.row, code: null };
-      const isStuck = (one: Rows) => faultsOf(one, entry.row, terms).includes('duplicate');
-      variants = variants.flatMap(one =>
-        isStuck(one) ? [one, new Map(one).set(id, { ...entry, row })] : [one],
-      );
-    }
-    return variants.map(one => select(one, query, terms).map(({ id }) => rows.get(id)!.row));
-  }
-
   /** The codes with which a call may be refused, although the rows permit it. */
   excuses(call: Call, release: Release, rows: Rows): string[] {
     if ('operations' in call) {
@@ -102,6 +83,14 @@ export class Deployment {
       return call.operations.flatMap(one => this.excuses(one, release, rows));
     }
     if (!this.hasBegun) return [];
+    if (call.type === 'claim') {
+      const operations = [
+        { type: 'bump', row: call.row } as const,
+        ...(call.won ?? []),
+        ...(call.lost ?? []),
+      ];
+      return this.excuses({ type: 'action', operations }, release, rows);
+    }
     const query = 'query' in call ? call.query : undefined;
     const needsIndex = query ? query.by !== 'id' : /delete|undo/.test(call.type);
     const isInDoubt = this.isUniqueInDoubt && query?.by === 'code';

@@ -1,9 +1,17 @@
 import { bulk, exportRows, restore, undo, type Export } from './bulk.ts';
 import { addFiles, readFile } from './files.ts';
 import { endOf, Judge, show, type End } from './judge.ts';
-import { merged, newRow, outcomesOf, type Rows } from './model.ts';
+import { compare, isItem, merged, newRow, outcomesOf, type Rows } from './model.ts';
 import { narrow } from './narrow.ts';
-import { isRead, QUERY_FIELDS, type Program, type Row, type Step, type StepOf } from './program.ts';
+import {
+  isRead,
+  QUERY_FIELDS,
+  type Operation,
+  type Program,
+  type Row,
+  type Step,
+  type StepOf,
+} from './program.ts';
 import { read } from './reads.ts';
 import { checkConflicts, checkReady } from './reports.ts';
 import { Difference, Tabs } from './tabs.ts';
@@ -28,6 +36,7 @@ export class Driver {
   readonly #users: readonly User[];
   #user: User;
   #export: Export | null = null;
+  #splitCount = 0;
 
   constructor(program: Program) {
     this.#program = program;
@@ -42,7 +51,7 @@ export class Driver {
 
   async begin(): Promise<void> {
     await this.tabs.open();
-    this.judge.history.push(this.judge.rows);
+    this.judge.history.add(this.judge.rows);
     for (const tab of this.tabs.all) this.judge.behind.add(tab);
     if (!this.#program.hasBallast) return;
     const rows = Array.from({ length: BALLAST_COUNT }, (_, at) => ({ id: `b${at}` }));
@@ -51,7 +60,7 @@ export class Driver {
     this.judge.rows = new Map(
       rows.map(row => [row.id, { row: newRow(row, terms), origins: [''] }]),
     );
-    this.judge.history.push(this.judge.rows);
+    this.judge.history.add(this.judge.rows);
   }
 
   /** Brings all tabs to rest, and compares the rows, all indexes, the reports and the views. */
@@ -69,6 +78,7 @@ export class Driver {
       }
     }
     await this.step({ type: 'rest' });
+    for (const one of this.#users.flatMap(({ lives }) => lives)) one.checkShown();
     if (this.tabs.differences[0]) throw this.tabs.differences[0];
     const { hasBegun, isUniqueInDoubt } = this.judge.deployment;
     const excuses = new Set([hasBegun && 'outdated', isUniqueInDoubt && 'duplicate']);
@@ -80,26 +90,39 @@ export class Driver {
     const user = await this.#turnTo(
       this.#users[(given.tab ?? -1) % this.#users.length] ?? this.#user,
     );
-    // These steps commit in several transactions, whose states the model does not know.
-    const isInParts = /insertAll|import|deleteAll|restore|merge|upgrade|ahead/.test(given.type);
-    const mayBePending = !isRead(given) && !/live|observe|wait|rest|file/.test(given.type);
-    // Edits may pass one that waits for its upload.
-    const mayPass = mayBePending && this.#program.schema.hasFiles && user.tab.device;
-    const blurred = isInParts || mayPass ? this.#users : mayBePending ? [user] : [];
-    for (const one of blurred.flatMap(({ lives }) => lives)) one.suspend();
+    const isForAll = /insertAll|import|deleteAll|restore|merge|upgrade|ahead/.test(given.type);
+    const isActive = !isRead(given) && !/live|observe|wait|rest|file/.test(given.type);
+    const concerned = isForAll ? this.#users : isActive ? [user] : [];
+    for (const one of concerned.flatMap(({ lives }) => lives)) one.isDue = true;
     for (const one of given.type === 'race' ? this.#users : [user]) await addFiles(one, given);
     if (given.type === 'ahead') return this.#ahead(user, given);
-    const step = user.withKnownFields(given);
+    const step = user.withKnownFields(this.#withKeys(user, given));
     if (step.type === 'export') this.#export = await exportRows(user, step);
     else if (isRead(step)) await read(user, step, step.style);
     else await this.#act(user, step);
+  }
+
+  /** Numbers each `split`. A user can name only the lists that the tab shows; without any, list 1 stands in. */
+  #withKeys(user: User, step: Step): Step {
+    const shown = [...user.rows().keys()].filter(
+      id => !isItem(id) && this.tabs.aliases.has(id as string),
+    );
+    const last = shown.sort(compare).reverse();
+    const resolve = (_: string, part: unknown): unknown => {
+      if (typeof part === 'string' && /^#\d$/.test(part)) {
+        return last[Number(part[1]) % last.length] ?? 1;
+      }
+      const isSplit = (part as Operation | null)?.type === 'split';
+      return isSplit ? { ...(part as Operation), serial: `#${100 + this.#splitCount++}` } : part;
+    };
+    return JSON.parse(JSON.stringify(step), resolve) as Step;
   }
 
   async #turnTo(user: User): Promise<User> {
     if (user !== this.#user) {
       await this.#user.settle();
       for (const other of this.#users.filter(one => one !== user)) {
-        await other.checkLives(other.lives.filter(({ isChecked }) => !isChecked));
+        await other.checkLives(other.lives.filter(({ isDue }) => isDue));
       }
     }
     this.#user = user;
@@ -184,6 +207,7 @@ export class Driver {
     const former = tab.levels?.[room];
     if (!tab.levels || former === level) return;
     await this.tabs.setLevel(tab, room, level);
+    this.judge.history.add(this.judge.rows);
     this.judge.behind.add(tab);
     this.judge.count(`member ${former ? (level ? 'changed' : 'removed') : 'added'}`);
   }
@@ -209,8 +233,7 @@ export class Driver {
     await this.#completeDeployment();
     const { judge, tabs } = this;
     if (judge.deployment.isUniqueInDoubt) return;
-    // Completing the deployment has resumed their checks, and a merge brings its rows one by one.
-    for (const one of this.#users.flatMap(({ lives }) => lives)) one.suspend();
+    for (const one of this.#users.flatMap(({ lives }) => lives)) one.isDue = true;
     const terms = judge.deployment.termsOf(this.#host.release);
     let rows: Rows = new Map();
     const hasStayed = await tabs.merge(async stranger => {
@@ -223,7 +246,7 @@ export class Driver {
     });
     const before = judge.rows;
     const result = hasStayed ? merged(before, rows, terms) : merged(rows, before, terms);
-    await judge.adopt([result], null);
+    await judge.adopt([result], null, { isInParts: true });
     await checkConflicts(judge, tabs, { losers: result.losers, before });
     await judge.audit();
     judge.count('merge');

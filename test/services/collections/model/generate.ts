@@ -42,8 +42,33 @@ function callsOf({ schema, items, patches, queries }: ReturnType<typeof valuesOf
     [3, typed('delete', { id: ids })],
     [1, typed('increment', { id: itemIds })],
   );
+  const counted = record({ id: itemIds, room: rooms, count: pick(7, 8) });
+  const entries = typed('put', { row: record({ id: constant('d'), room: rooms, note: notes }) });
+  const branch = maybe(70, several(weighted([3, entries], [2, rowWrites]), 1, 1));
+  const claims = weighted(
+    [
+      3,
+      typed('claim', { row: counted, tells: maybe(50, yes), won: branch, lost: maybe(50, branch) }),
+    ],
+    // Both branches do the same, so the action only makes sure that the row is there.
+    [
+      1,
+      fc
+        .tuple(counted, entries)
+        .map(([row, own]) => ({ type: 'claim', row, won: [own], lost: [own] })),
+    ],
+    [1, typed('bump', { row: counted })],
+  );
+  const splits = typed('split', {
+    query: weighted<object>(
+      [3, record({ by: constant('id'), reverse: maybe(50, yes) })],
+      [1, queries],
+    ),
+    isNamed: maybe(35, yes),
+  });
   const operations = weighted(
     [15, rowWrites],
+    [3, claims],
     [3, typed('increment', { id: itemIds })],
     [3, typed('tally', { id: itemIds, query: queries })],
     [1, typed('throw')],
@@ -79,13 +104,13 @@ function callsOf({ schema, items, patches, queries }: ReturnType<typeof valuesOf
   );
   const writes = weighted([3, rowWrites], [1, group()]);
   const others = weighted([4, writes], [1, gets], [2, wholeReads]);
-  return { rows, rowWrites, group, swaps, reads, writes, others };
+  return { rows, rowWrites, claims, splits, group, swaps, reads, writes, others };
 }
 
 /** For each kind, short sequences of steps of one tab. */
 function kindsOf(values: ReturnType<typeof valuesOf>) {
   const { schema, items, queries } = values;
-  const { rows, rowWrites, group, swaps, reads, writes, others } = callsOf(values);
+  const { rows, rowWrites, claims, splits, group, swaps, reads, writes, others } = callsOf(values);
   const one = (...steps: Arbitrary<object>[]) => fc.oneof(...steps).map(step => [step]);
   const row = (...parts: Arbitrary<object | undefined>[]) =>
     fc.tuple(...parts).map(steps => steps.flat().filter(step => step !== undefined));
@@ -200,6 +225,66 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
       }),
     ),
   };
+  const action = (operation: Arbitrary<object>) =>
+    group({ type: constant('action'), operations: several(operation, 1, 1) });
+  const plain = (id: Arbitrary<unknown>, shape: Shape = {}) =>
+    record({ id, room: constant('hall'), note: notes, ...shape });
+  const editsOf = (id: Arbitrary<unknown>, field: string, isItem: boolean) => {
+    const own = isItem ? plain(id) : record({ id, note: notes });
+    const edits = weighted(
+      [2, typed('update', { row: record({ id, note: notes }) })],
+      [2, typed('put', { row: own })],
+      [2, typed('delete', { id })],
+      [2, typed('put', { row: plain(constant('d'), { [field]: id }) })],
+    );
+    return weighted([3, edits], [1, action(edits)], [isItem ? 1 : 0, action(claims)]);
+  };
+  const rival = elsewhere(
+    fc.oneof(typed('put', { row: plain(itemIds) }), typed('delete', { id: itemIds })),
+  );
+  const retry = maybe(30, row(rival, typed('retry')));
+  const a = constant('a');
+  // An edit builds on a pending one, whose commit finds other rows than its author saw.
+  const dependents = weighted(
+    [
+      4,
+      row(
+        typed('delete', { id: a }),
+        disconnect,
+        weighted([4, action(claims)], [1, record({ type: pick('put', 'insert'), row: plain(a) })]),
+        several(editsOf(a, 'parent', true), 1, 2),
+        elsewhere(weighted([3, typed('put', { row: plain(a) })], [1, action(claims)])),
+        maybe(20, elsewhere(typed('delete', { id: a }))),
+        reconnect,
+        retry,
+      ).map(steps => focused(steps, 'a')),
+    ],
+    [
+      3,
+      row(
+        disconnect,
+        action(splits),
+        several(editsOf(pick('#0', '#1', '#2'), 'list', false), 1, 2),
+        several(rival, 0, 2),
+        reconnect,
+        retry,
+      ),
+    ],
+    [
+      schema.list?.cascades ? 3 : 0,
+      row(
+        constant([1, 2].map(id => ({ type: 'put', row: { id } }))),
+        typed('put', { row: plain(a, { list: constant(1) }) }),
+        disconnect,
+        constant([
+          { type: 'update', row: { id: 'a', list: 2 } },
+          { type: 'delete', id: 1 },
+        ]),
+        maybe(70, elsewhere(typed('delete', { id: constant(2) }))),
+        reconnect,
+      ),
+    ],
+  );
   const level = maybe(65, pick('reader', 'writer', 'writer'));
   const member = typed('member', { room: pick(...ROOMS), level });
   const memberships = fc.oneof(
@@ -255,6 +340,7 @@ function kindsOf(values: ReturnType<typeof valuesOf>) {
   return {
     start: several(typed('put', { row: items }), 2, 4),
     joins: one(join),
+    dependents,
     narrowPages: row(
       maybe(30, join),
       typed('narrow', { only: pick('lists', 'items'), write: both, stays: maybe(30, yes) }),
@@ -285,7 +371,7 @@ function stepsOf(
   { isIso, style }: Flavour,
   modes: readonly Mode[],
 ): Arbitrary<Step[]> {
-  const { start, joins, narrowPages, basic, calls, events, features } = kindsOf(
+  const { start, joins, dependents, narrowPages, basic, calls, events, features } = kindsOf(
     valuesOf(schema, isIso),
   );
   const tabs = weighted([1, constant(0)], [5, fc.integer({ min: 1, max: modes.length })]);
@@ -297,6 +383,7 @@ function stepsOf(
   // Early, because a program with a new release skips these steps.
   const offlineTab = 1 + modes.findIndex(mode => mode.startsWith('offline'));
   const narrowed = narrowPages.map(steps => steps.map(step => ({ ...step, tab: offlineTab })));
+  const depending = dependents.map(steps => steps.map(step => ({ tab: offlineTab, ...step })));
   const some = (kinds: Readonly<Record<string, Arbitrary<object[]>>>, maxLength: number) =>
     fc.subarray(Object.values(kinds), { minLength: 1, maxLength });
   return fc.tuple(some(calls, 3), maybe(65, some(events, 3))).chain(([own, rare = []]) => {
@@ -313,14 +400,15 @@ function stepsOf(
         start,
         maybe(35, inOneTab(joins)),
         maybe(offlineTab > 0 ? 20 : 0, narrowed),
+        maybe(offlineTab > 0 ? 70 : 0, depending),
         // The sequences of these features are long.
         features.length > 0
           ? several(inOneTab(sequences), 3, 6)
           : several(inOneTab(sequences), 4, 12),
       )
       .map(
-        ([first = [], second, third = [], fourth = [], rest]) =>
-          [...first, ...second, ...third, ...fourth, ...rest.flat()] as Step[],
+        ([first = [], second, third = [], fourth = [], fifth = [], rest]) =>
+          [...first, ...second, ...third, ...fourth, ...fifth, ...rest.flat()] as Step[],
       );
   });
 }
@@ -337,10 +425,21 @@ function withGroups({ unique: _unique, renamed, ...schema }: Schema): Schema {
   return { ...schema, hasGroups: true, ...(renamed && renamed !== 'room' && { renamed }) };
 }
 
+/** Few programs have groups, so each of them ends with a client that follows a commit in its own. */
+const LIVE_IN_GROUPS: readonly Step[] = [
+  { tab: 1, type: 'reconnect' },
+  { type: 'live', query: { by: 'id' } },
+  { tab: 0, type: 'put', row: { id: 'a', room: 'hall', count: 1 } },
+];
+
 export function generate(seed: number): Program {
   const [hasGroups, hasFiles] = [seed % 9 === 2, seed % 8 === 3];
   const programs = fc.tuple(schemas, flavours, modeLists).chain(([plain, flavour, given]) => {
-    const schema = { ...(hasGroups ? withGroups(plain) : plain), ...(hasFiles && { hasFiles }) };
+    const schema = {
+      ...(hasGroups ? withGroups(plain) : plain),
+      ...(hasFiles && { hasFiles }),
+      ...(seed % 27 === 2 && { readsAll: true }),
+    };
     const client = given[0]!.replace('peer', 'client') as Mode;
     const modes = hasGroups || hasFiles ? given.with(0, client) : given;
     return stepsOf(schema, flavour, modes).map(steps => ({ schema, modes, steps }));
@@ -353,5 +452,6 @@ export function generate(seed: number): Program {
     ...(hasReplicas && { hasReplicas }),
     ...(hasBallast && { hasBallast }),
     ...program!,
+    steps: [...program!.steps, ...(hasGroups ? LIVE_IN_GROUPS : [])],
   };
 }

@@ -1,6 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { Deployment } from './deployment.ts';
-import { select, type Outcome, type Rows } from './model.ts';
+import { History } from './history.ts';
+import { compare, isItem, select, type Outcome, type Rows } from './model.ts';
 import type { Program, Row } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
@@ -29,7 +30,7 @@ export function show(value: unknown): string {
 }
 
 /** A page of release 0 has no `color`. */
-export function isSameFor({ page }: Tab, expected: unknown, got: unknown): boolean {
+export function isSameFor({ page }: Pick<Tab, 'page'>, expected: unknown, got: unknown): boolean {
   const own = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(own);
     if (page.release === 1 || typeof value !== 'object' || value === null) return value;
@@ -40,7 +41,10 @@ export function isSameFor({ page }: Tab, expected: unknown, got: unknown): boole
 }
 
 export function allRowsOf(rows: Rows): Row[] {
-  const lists = [1, 2].flatMap(id => rows.get(id)?.row ?? []);
+  const lists = [...rows.keys()]
+    .filter(id => !isItem(id))
+    .sort(compare)
+    .map(id => rows.get(id)!.row);
   return [...lists, ...select(rows, { by: 'id' }, {})];
 }
 
@@ -52,13 +56,15 @@ export class Judge {
   /** The tabs that may not have heard of the last commit. */
   readonly behind = new Set<Tab>();
   rows: Rows = new Map();
-  /** The states that the rows have had, or may have had where the order of commits is open. */
-  readonly history: Rows[] = [];
+  readonly history: History;
+  readonly readsAll: boolean;
   readonly #tabs: Tabs;
   #nameCount = 0;
 
   constructor({ schema }: Program, tabs: Tabs) {
     this.deployment = new Deployment(schema);
+    this.readsAll = schema.readsAll ?? false;
+    this.history = new History(tabs.all);
     this.#tabs = tabs;
   }
 
@@ -96,7 +102,11 @@ export class Judge {
   }
 
   /** Continues with one of the outcomes. If their rows differ, those in the ring decide. */
-  async adopt(outcomes: readonly Outcome[], author: Tab | null): Promise<Outcome> {
+  async adopt(
+    outcomes: readonly Outcome[],
+    author: Tab | null,
+    { isInParts = false } = {},
+  ): Promise<Outcome> {
     const first = outcomes[0]!;
     const isClear = outcomes.every(
       ({ rows }) =>
@@ -106,8 +116,9 @@ export class Judge {
     if (outcome.rows !== this.rows) {
       for (const tab of this.#tabs.all) if (tab !== author) this.behind.add(tab);
     }
+    if (isInParts) this.history.addParts(this.rows, outcome.rows);
     this.rows = outcome.rows;
-    this.history.push(this.rows);
+    this.history.add(this.rows);
     this.deployment.note(this.rows);
     return outcome;
   }
@@ -117,7 +128,8 @@ export class Judge {
     const { all, host } = this.#tabs;
     const tab = all.find(one => one.page.release === 1 && !one.isCut && !one.levels) ?? host;
     const { lists, items } = tab.page;
-    const stored = [...(await lists.where({}).all()), ...(await items.where({}).all())];
+    const read = (table: typeof lists) => table.where({}).all({ consistency: 'linearizable' });
+    const stored = [...(await read(lists)), ...(await read(items))];
     const got = stored.map(row => tab.page.shown(row));
     const found = outcomes.find(({ rows }) => isSameFor(tab, allRowsOf(rows), got));
     if (found) return found;

@@ -19,6 +19,12 @@ export function visible(rows: Rows, levels: Levels): Rows {
   return new Map([...rows].filter(([id, { row }]) => !isItem(id) || levelIn(levels, row)));
 }
 
+/** The rooms that an action with `reads: 'groups'` sees; null for any other write. */
+export function roomsFor(write: Write, levels: Levels): string[] | null {
+  if (!levels || !('operations' in write) || !write.room) return null;
+  return Object.keys(levels).filter(room => levels[room]);
+}
+
 /** The permitted outcomes of a client's write. `attempt` gives those that it would have without groups. */
 export function underGroups(
   rows: Rows,

@@ -1,9 +1,11 @@
 /*
- * The model of an outbox: an edit is a write together with what its author saw.
+ * The model of an outbox: an edit is a write together with what its author saw. It states "Dependent edits" of
+ * docs/build/offline.md: an edit reaches the rows that its author saw, or is rejected, and it is rejected for no other reason.
  */
 
-import { differingFields, outcomesOf, parentsOf } from './model.ts';
-import type { Outcome, Rows, Terms } from './model.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { differingFields, isItem, outcomesOf, parentsOf, seenUnder } from './model.ts';
+import type { Change, Outcome, Rows, Terms } from './model.ts';
 import type { Id, Release, Write } from './program.ts';
 
 export interface Edit {
@@ -13,88 +15,187 @@ export interface Edit {
   readonly release: Release;
   /** The local rows before it. Empty without a local copy. */
   readonly saw: Rows;
-  /** The keys of the rows that it has written on `saw`, and of the rows to which it has added a reference. */
-  readonly written: readonly Id[];
-  readonly referred: readonly Id[];
-  /** Whether its local run was complete, and had no query and no cascade. Otherwise the outbox may or may not check what it saw. */
-  readonly isPlain: boolean;
+  /** Its run on these rows. */
+  readonly run: Outcome | null;
+  /** The keys of the rows of `saw` that it is meant for. */
+  readonly targets: readonly Id[];
+  /** The keys of the rows that it writes or bases a write on, and that only the local run of a pending action has created. */
+  readonly promised: readonly Id[];
+  /** The names of the pending edits that have created its rows, or moved a row out of its cascade. */
+  readonly needs: readonly string[];
   /** Whether the real local rows may have differed from `saw`. */
   readonly isVague?: boolean;
 }
+
+/** The rows that a tab shows, and what its pending edits have done to them. */
+export interface Local {
+  readonly rows: Rows;
+  readonly creators?: ReadonlyMap<Id, Edit>;
+  readonly moves?: readonly { readonly from: unknown; readonly by: string }[];
+}
+
+const REFUSED = 'depends-on-rejected';
 
 export function localTerms(terms: Terms): Terms {
   return { ...terms, isLocal: true };
 }
 
+/** The changes that a run has made itself, until its end or its failure. */
+function ownChanges({ changes = [], doneCount }: Outcome): Change[] {
+  return changes.slice(0, doneCount).filter(({ by }) => by !== 'cascade');
+}
+
+/** The first of them for each row. */
+function firstChanges(run: Outcome): Change[] {
+  return ownChanges(run).filter(({ id }, at, all) => all.findIndex(one => one.id === id) === at);
+}
+
+function createdBy(run: Outcome): Id[] {
+  return firstChanges(run).flatMap(({ id, before }) => (before ? [] : id));
+}
+
+function newParentsOf(run: Outcome, terms: Terms): Id[] {
+  return ownChanges(run).flatMap(({ before, after }) => {
+    const row = Object.entries(after?.row ?? {}).filter(([field, id]) => before?.row[field] !== id);
+    return parentsOf({ id: '', ...Object.fromEntries(row) }, terms);
+  });
+}
+
 export function editOf(
   given: Pick<Edit, 'name' | 'write' | 'release'>,
-  saw: Rows | null,
+  local: Local | null,
   terms: Terms,
 ): Edit {
-  if (!saw) return { ...given, saw: new Map(), written: [], referred: [], isPlain: true };
-  const { write, name } = given;
-  const [{ changes = [], code }] = outcomesOf(saw, write, localTerms(terms), name) as [Outcome];
-  const referred = changes.flatMap(({ before, after }) => {
-    const former = before ? parentsOf(before.row, terms) : [];
-    return after ? parentsOf(after.row, terms).filter(id => !former.includes(id)) : [];
-  });
-  const operations = 'operations' in write ? write.operations : [write];
-  const named = new Set(operations.map(one => ('row' in one ? one.row.id : 'id' in one && one.id)));
-  const reads =
-    operations.some(({ type }) => type === 'tally') || changes.some(({ id }) => !named.has(id));
-  const written = changes.map(({ id }) => id);
-  return { ...given, saw, written, referred, isPlain: code === undefined && !reads };
-}
-
-/** The edits whose rows this one needs. */
-export function needs({ saw, written, referred }: Edit): string[] {
-  return [...written, ...referred].flatMap(id => saw.get(id)?.origins[0] ?? []);
-}
-
-/** The permitted outcomes of an edit in its turn. `rejected` has the names of the outbox's rejected edits. */
-export function commit(
-  rows: Rows,
-  edit: Edit,
-  terms: Terms,
-  rejected: ReadonlySet<string>,
-): Outcome[] {
-  const { name, saw, written, isPlain } = edit;
-  const outcomes = outcomesOf(rows, edit.write, terms, name).map(outcome => {
-    // An edit that saw no row, but changes one, counts as an origin of that row.
-    const next = new Map(outcome.rows);
-    for (const id of outcome.code === undefined ? written : []) {
-      const entry = next.get(id);
-      if (entry && !saw.has(id)) next.set(id, { ...entry, origins: [...entry.origins, name] });
-    }
-    return { ...outcome, rows: next };
-  });
-  const isReplaced = (id: Id): boolean => {
-    const [seen, found] = [saw.get(id)?.origins[0], rows.get(id)?.origins];
-    return seen !== undefined && found !== undefined && !found.includes(seen);
-  };
-  const isOrphan = (id: Id): boolean => rejected.has(saw.get(id)?.origins[0] ?? '');
-  const refusal = { rows, code: 'depends-on-rejected' };
-  if (isPlain && (written.some(isReplaced) || needs(edit).some(one => rejected.has(one)))) {
-    return [refusal, ...outcomes.filter(({ code }) => code !== undefined)];
-  }
-  const touched = isPlain ? written : [...saw.keys()];
-  const parents = touched.flatMap(id => {
-    const entry = outcomes[0]?.rows.get(id) ?? saw.get(id);
-    return entry ? parentsOf(entry.row, terms) : [];
-  });
-  const mayDepend = [...touched, ...parents, ...edit.referred].some(
-    id => isReplaced(id) || isOrphan(id),
+  if (!local) return { ...given, saw: new Map(), run: null, targets: [], promised: [], needs: [] };
+  const { rows: saw, creators, moves = [] } = local;
+  const runOn = (rows: Rows) => outcomesOf(rows, given.write, localTerms(terms), given.name)[0]!;
+  const run = runOn(saw);
+  const written = firstChanges(run);
+  const bases = [...newParentsOf(run, terms), ...(written[0] ? run.got! : [])].filter(
+    id => saw.has(id) && creators?.has(id) && !written.some(one => one.id === id),
   );
-  // A rejected edit may have been meant to move a row out of this one's cascade.
-  const operations = 'operations' in edit.write ? edit.write.operations : [edit.write];
-  const cascades = Boolean(terms.list?.cascades ?? terms.parent?.cascades);
-  const mayLose =
-    cascades &&
-    !terms.isLocal &&
-    rejected.size > 0 &&
-    saw.size > 0 &&
-    operations.some(({ type }) => type === 'delete');
-  return mayDepend || mayLose || edit.isVague ? [refusal, ...outcomes] : outcomes;
+  // An action that reads a row, and creates it if it is missing, is meant for any row under that key.
+  const kept = [
+    ...written.flatMap(({ id, before, after }) => (before && after ? id : [])),
+    ...bases,
+  ];
+  // Whoever inserts a row without looking for it has said that no other row will do.
+  const isShared = (id: Id): boolean => {
+    const creator = creators?.get(id);
+    if (creator?.write.type !== 'action') return creator?.write.type !== 'insert';
+    const ways = isItem(id) ? [id, null] : [id];
+    return ways.some(way => run.sought!.has(way) && creator.run!.sought!.has(way));
+  };
+  const read = new Set(kept.filter(id => run.read?.has(id) && isShared(id)));
+  const without = ownChanges(runOn(new Map([...saw].filter(([id]) => !read.has(id)))));
+  const isBound = (id: Id) => !read.has(id) || !without.some(one => one.id === id && !one.before);
+  const targets = written.flatMap(({ id, before }) => (before && isBound(id) ? id : []));
+  const used = [...targets, ...bases.filter(isBound)];
+  const deleted = (run.changes ?? []).slice(0, run.doneCount).filter(({ after }) => !after);
+  return {
+    ...{ ...given, saw, run, targets },
+    promised: used.filter(id => creators?.get(id)?.write.type === 'action'),
+    needs: [
+      ...used.flatMap(id => creators?.get(id)?.name ?? []),
+      ...moves.flatMap(({ from, by }) => (deleted.some(({ id }) => id === from) ? by : [])),
+    ],
+  };
+}
+
+export interface Turn {
+  /** The names of the outbox's rejected edits. */
+  readonly rejected: ReadonlySet<string>;
+  /** Whether another release may have given the rows another form since the edit was made. */
+  readonly isUpgraded?: boolean;
+}
+
+/** The permitted outcomes of an edit in its turn. */
+export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcome[] {
+  const { saw, targets, promised } = edit;
+  const outcomes = outcomesOf(rows, edit.write, terms, edit.name);
+  const [run, refusal] = [outcomes[0]!, { rows, code: REFUSED }];
+  const isSeen = (id: Id, now = rows.get(id)): boolean =>
+    now?.origins.includes(saw.get(id)!.origins[0]!) ?? false;
+  const isWrong = ({ id, before }: Change): boolean =>
+    targets.includes(id) && (before ? !isSeen(id, before) : promised.includes(id));
+  const isLostParent = (id: Id): boolean =>
+    promised.includes(id) && !targets.includes(id) && !isSeen(id);
+  if (run.code !== undefined) {
+    // Nothing is written. If the edit has also lost a row, either reason may be given.
+    const seen = seenUnder(terms, rows);
+    const hasLost =
+      targets.some(id => isWrong({ id, ...(seen.has(id) && { before: seen.get(id)! }) })) ||
+      promised.some(isLostParent);
+    return hasLost || edit.isVague ? [refusal, ...outcomes] : outcomes;
+  }
+  const written = firstChanges(run);
+  const isMisread = (id: Id): boolean =>
+    run.read!.has(id) && run.rows.has(id) && !written.some(one => one.id === id) && !isSeen(id);
+  const mustFail =
+    written.some(isWrong) ||
+    (written.length > 0 && promised.some(isMisread)) ||
+    newParentsOf(run, terms).some(isLostParent);
+  if (mustFail && !edit.isVague) return [refusal];
+  const verdicts = turn.isUpgraded || edit.isVague ? [false, true] : [isAsSeen(edit, run)];
+  const ends = verdicts.map(isSame => withOrigins(edit, run, isSame));
+  return edit.isVague ? [refusal, ...ends] : ends;
+}
+
+/** The outcomes of an edit that needs a rejected one; null if it does not. */
+export function orphaned(rows: Rows, { needs, isVague }: Edit, { rejected }: Turn): Outcome | null {
+  const isOrphan = isVague ? rejected.size > 0 : needs.some(name => rejected.has(name));
+  return isOrphan ? { rows, code: REFUSED } : null;
+}
+
+/** The rows that the author saw the edit create, and that it has found in their place. */
+function foundBy({ run: seen }: Edit, run: Outcome): Id[] {
+  const isFound = (id: Id): boolean => {
+    const first = firstChanges(run).find(one => one.id === id);
+    return first ? first.before !== undefined : run.read!.has(id);
+  };
+  return seen && !seen.code ? createdBy(seen).filter(isFound) : [];
+}
+
+/** Whether a run has the result that its author saw, and has written the same apart from the rows that it has found. */
+function isAsSeen(edit: Edit, run: Outcome): boolean {
+  const found = foundBy(edit, run);
+  const effectsOf = (one: Outcome): string[] =>
+    ownChanges(one)
+      .filter(({ id }) => !found.includes(id))
+      .map(({ id, by, before, after }) => {
+        const fields =
+          by === 'update'
+            ? differingFields(before!.row, after!.row)
+            : Object.keys(after?.row ?? {});
+        return JSON.stringify([
+          id,
+          by === 'update',
+          fields.sort().map(field => [field, after!.row[field]]),
+        ]);
+      })
+      .sort();
+  const isItsOwn = (id: Id): boolean =>
+    isDeepStrictEqual(
+      ownChanges(edit.run!).flatMap(one => (one.id === id ? [one.after?.row] : [])),
+      [run.rows.get(id)?.row],
+    );
+  return (
+    found.length > 0 &&
+    // An action that finds another row than its own, and does nothing, may have lost a claim.
+    (ownChanges(run).length > 0 || found.every(isItsOwn)) &&
+    isDeepStrictEqual([run.result, effectsOf(run)], [edit.run!.result, effectsOf(edit.run!)])
+  );
+}
+
+/** A row that an edit has found in place of creating it counts as its own if it has replaced it, or has done the same. */
+function withOrigins(edit: Edit, run: Outcome, isSame: boolean): Outcome {
+  const rows = new Map(run.rows);
+  for (const id of foundBy(edit, run)) {
+    const [entry, first] = [rows.get(id), firstChanges(run).find(one => one.id === id)];
+    if (!entry || !(isSame || first?.by === 'blind put')) continue;
+    rows.set(id, { ...entry, origins: [...entry.origins, edit.name] });
+  }
+  return { ...run, rows };
 }
 
 /** A patch that is upgraded has only the fields that differ from the row that its author saw. */
@@ -109,13 +210,33 @@ export function upgraded(edit: Edit, terms: Terms): Edit {
 }
 
 /** The local rows with the pending edits on top. An edit that fails there shows nothing. */
-export function withPending(
-  copy: Rows,
-  pending: readonly Edit[],
-  terms: Terms,
-  rejected: ReadonlySet<string>,
-): Rows {
-  const run = (rows: Rows, edit: Edit): Rows =>
-    commit(rows, edit, localTerms(terms), rejected).at(-1)?.rows ?? rows;
-  return pending.reduce(run, copy);
+export function withPending(copy: Rows, pending: readonly Edit[], terms: Terms, turn: Turn): Local {
+  const [creators, moves] = [new Map<Id, Edit>(), [] as { from: unknown; by: string }[]];
+  const rejected = new Set(turn.rejected);
+  let rows = copy;
+  for (const edit of pending) {
+    const run = commit(rows, edit, localTerms(terms), turn).at(-1)!;
+    if (!edit.isVague && orphaned(rows, edit, { rejected })) rejected.add(edit.name);
+    if (run.code !== undefined || rejected.has(edit.name)) continue;
+    rows = run.rows;
+    for (const { id, before, after } of ownChanges(run)) {
+      if (!before) creators.set(id, { ...edit, run });
+      for (const field of before && after ? (['list', 'parent'] as const) : []) {
+        const from = before!.row[field];
+        if (terms[field]?.cascades && from !== after!.row[field]) {
+          moves.push({ from, by: edit.name });
+        }
+      }
+    }
+  }
+  return { rows, creators, moves };
+}
+
+/** "Pending writes" of docs/build/frameworks.md: without a copy, a write of one row shows before it is checked. */
+export function previewed(rows: Rows, write: Write, terms: Terms, shown: readonly Id[]): Rows[] {
+  if ('operations' in write) return [rows];
+  // A view that lacks the row with this key cannot know that an insert will be refused.
+  const isBlind = write.type === 'insert' && !shown.includes(write.row.id);
+  const forms: Write[] = isBlind ? [write, { ...write, type: 'put' }] : [write];
+  return forms.map(form => outcomesOf(rows, form, { ...terms, isPreview: true }, '')[0]!.rows);
 }

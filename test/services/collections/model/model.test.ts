@@ -13,13 +13,246 @@ const EXPECTED = [
   'disconnect, reconnect, reload, upgrade, merge, conflict, violation, cancel, retry, kept for a new page',
   'code duplicate, code overlap, code not-found, code referenced, code invalid-row, code invalid-argument',
   'code invalid-file, code changed, code refused, code unsupported, code outdated, code cancelled',
-  'code depends-on-rejected, narrow, narrow after a join, refused join',
+  'code depends-on-rejected, kept promise, broken promise, narrow, narrow after a join, refused join',
   'member added, member changed, member removed, code denied, denied later, view of groups, live value of groups',
   'file of a peer, file of a client, pending file, code over-quota',
 ].flatMap(line => line.split(', '));
 
 /** Programs that have shown a fault of the library or of the model. */
 const KEPT: Record<string, Program> = {
+  'a client with groups exports its rows in the order of their keys': {
+    seed: 1343,
+    schema: { indexes: ['from'], hasGroups: true },
+    modes: ['offline client'],
+    steps: [
+      { type: 'put', row: { id: 'd', room: 'hall' } },
+      { type: 'put', row: { id: 'c', room: 'hall', from: 12 } },
+      { tab: 1, type: 'export' },
+    ],
+  },
+  'an edit reaches the row that an action has replaced without reading it, whatever else has changed':
+    {
+      seed: 1,
+      schema: {},
+      modes: ['offline peer'],
+      steps: [
+        { tab: 1, type: 'put', row: { id: 'b' } },
+        { type: 'disconnect' },
+        {
+          type: 'action',
+          operations: [
+            { type: 'put', row: { id: 'a' } },
+            { type: 'increment', id: 'b' },
+          ],
+        },
+        { type: 'update', row: { id: 'a', note: 'roof' } },
+        { tab: 0, type: 'put', row: { id: 'a' } },
+        { type: 'increment', id: 'b' },
+      ],
+    },
+  'the loser of a claim adds no row under that of the winner': {
+    seed: 1,
+    schema: { parent: {} },
+    modes: ['offline client'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'action', operations: [{ type: 'claim', row: { id: 'a', count: 7 }, tells: true }] },
+      { type: 'put', row: { id: 'b', parent: 'a' } },
+      { tab: 0, type: 'put', row: { id: 'a' } },
+    ],
+  },
+  'the loser of a claim is shown no pending row under that of the winner': {
+    seed: 341,
+    schema: { parent: { cascades: true } },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'live', query: { by: 'id' } },
+      { type: 'disconnect' },
+      { type: 'action', operations: [{ type: 'claim', row: { id: 'a', room: 'hall' } }] },
+      { type: 'action', operations: [{ type: 'put', row: { id: 'd', parent: 'a' } }] },
+      { tab: 0, type: 'put', row: { id: 'a' } },
+    ],
+  },
+  'an old page shows its pending put while that waits for a new page': {
+    seed: 1580,
+    hasReplicas: true,
+    schema: { isZod: true, renamed: 'note' },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 'b', room: 'hall', note: 'roof' } },
+      { type: 'live', query: { by: 'id' } },
+      { type: 'disconnect' },
+      { type: 'put', row: { id: 'd', room: 'hall' } },
+      { type: 'put', row: { id: 'b', room: 'attic' } },
+      { tab: 0, type: 'upgrade' },
+      { type: 'ready' },
+      { tab: 1, type: 'reconnect' },
+    ],
+  },
+  'an old page shows its pending patch and action while they wait for a new page': {
+    seed: 1580,
+    hasReplicas: true,
+    schema: { isZod: true, renamed: 'note' },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 'b', room: 'hall', note: 'roof' } },
+      { type: 'put', row: { id: 'c', room: 'hall', note: 'roof' } },
+      { type: 'live', query: { by: 'id' } },
+      { type: 'disconnect' },
+      { type: 'put', row: { id: 'd', room: 'hall' } },
+      { type: 'update', row: { id: 'b', room: 'attic', note: 'cellar' } },
+      { type: 'action', operations: [{ type: 'put', row: { id: 'c', room: 'attic' } }] },
+      { tab: 0, type: 'update', row: { id: 'b', count: 3 } },
+      { type: 'upgrade' },
+      { type: 'ready' },
+      { tab: 1, type: 'reconnect' },
+    ],
+  },
+  'edits reach a row that two people have created alike': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'action', operations: [{ type: 'claim', row: { id: 'a', count: 1 } }] },
+      { type: 'update', row: { id: 'a', note: 'roof' } },
+      { tab: 0, type: 'put', row: { id: 'a', count: 1 } },
+    ],
+  },
+  'an action bases no write on the row that has taken the key of a rejected insert': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'insert', row: { id: 'a', count: 1 } },
+      {
+        type: 'action',
+        operations: [
+          { type: 'claim', row: { id: 'a', count: 1 }, won: [{ type: 'put', row: { id: 'b' } }] },
+        ],
+      },
+      { tab: 0, type: 'put', row: { id: 'a', count: 1, note: 'roof' } },
+    ],
+  },
+  'a counter does not take over the row that has made the insert of an action fail': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'action', operations: [{ type: 'insert', row: { id: 'a', count: 1 } }] },
+      { type: 'action', operations: [{ type: 'bump', row: { id: 'a', count: 1 } }] },
+      { tab: 0, type: 'put', row: { id: 'a', count: 5 } },
+    ],
+  },
+  "an action bases no write on another person's row in place of a promised one": {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      {
+        type: 'action',
+        operations: [
+          {
+            type: 'claim',
+            row: { id: 'c', count: 1 },
+            won: [{ type: 'insert', row: { id: 'a', count: 1 } }],
+          },
+        ],
+      },
+      {
+        type: 'action',
+        operations: [
+          { type: 'claim', row: { id: 'a', count: 1 }, won: [{ type: 'put', row: { id: 'b' } }] },
+        ],
+      },
+      { tab: 0, type: 'put', row: { id: 'c', count: 2 } },
+      { type: 'put', row: { id: 'a', count: 1 } },
+    ],
+  },
+  'the pending puts of old pages keep a new field beside a renamed one': {
+    seed: 1,
+    schema: { renamed: 'note', hasColor: true },
+    modes: ['offline peer', 'offline client'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'put', row: { id: 'a' } },
+      { tab: 2, type: 'disconnect' },
+      { type: 'put', row: { id: 'b' } },
+      { tab: 0, type: 'upgrade' },
+      { type: 'put', row: { id: 'a', note: 'roof', color: 'red' } },
+      { type: 'put', row: { id: 'b', note: 'roof', color: 'red' } },
+    ],
+  },
+  'a put does not create the row that the commit of an action has left out': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 'a' } },
+      { type: 'disconnect' },
+      { type: 'action', operations: [{ type: 'split', query: { by: 'id' }, isNamed: true }] },
+      { type: 'put', row: { id: '#0', note: 'roof' } },
+      { tab: 0, type: 'delete', id: 'a' },
+    ],
+  },
+  'a copy shows no row of a commit without the earlier commits of its run': {
+    seed: 337,
+    schema: { isZod: true, list: { isLate: true }, indexes: [], newIndex: 'price', hasColor: true },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 'a', room: 'hall', note: 'cellar' } },
+      {
+        tab: 1,
+        type: 'action',
+        operations: [
+          {
+            type: 'claim',
+            row: { id: 'd', room: 'hall', count: 8 },
+            lost: [
+              {
+                type: 'update',
+                row: {
+                  id: 'a',
+                  room: 'hall',
+                  list: 2,
+                  from: '2027-03-01T12:00:00.000Z',
+                  to: '2027-03-01T18:00:00+02:00',
+                },
+              },
+            ],
+          },
+        ],
+        deferred: true,
+      },
+      { tab: 1, type: 'live', query: { by: 'id' } },
+      {
+        tab: 1,
+        type: 'transaction',
+        deferred: true,
+        isUndoable: true,
+        operations: [
+          { type: 'put', row: { id: 'a', room: 'hall', list: 1, note: 'new roof' } },
+          {
+            type: 'put',
+            row: { id: 'a', code: 7, room: 'hall', list: 1, note: 'new roof', color: 'red' },
+          },
+        ],
+      },
+      {
+        tab: 0,
+        type: 'transaction',
+        operations: [
+          { type: 'delete', id: 'c' },
+          { type: 'increment', id: 'd' },
+        ],
+      },
+      { type: 'action', operations: [{ type: 'put', row: { id: 'b' } }] },
+      { type: 'update', row: { id: 'a', code: 'xy' } },
+    ],
+  },
   'a join shows no half of a commit that only one open copy has got': {
     seed: 1,
     schema: {},

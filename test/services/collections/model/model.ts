@@ -4,18 +4,28 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { A_DATE, INFINITY, UNDEFINED } from './program.ts';
+import { A_DATE, INFINITY, SPLIT_SIZE, UNDEFINED } from './program.ts';
 import type { Id, Name, Operation, Query, Read, Row, Rules, Schema, Write } from './program.ts';
 
 /** `origins` name the calls that have created the row. They tell it from another row with the same key. */
 export type Entry = { readonly row: Row; readonly origins: readonly string[] };
 export type Rows = ReadonlyMap<Id, Entry>;
-export type Change = { readonly id: Id; readonly before?: Entry; readonly after?: Entry };
+export type Change = {
+  readonly id: Id;
+  readonly before?: Entry;
+  readonly after?: Entry;
+  /** `blind put`: the call has not read the row. */
+  readonly by?: 'put' | 'blind put' | 'update' | 'delete' | 'cascade';
+};
 
 /** What a page knows of the rows, and the rules that are in force. */
 export interface Terms extends Rules, Pick<Schema, 'hasDefault' | 'hasTransform' | 'hasColor'> {
   /** On a local copy, deletions cascade but references are not checked. */
   readonly isLocal?: boolean;
+  /** The call is only drawn on a view, and no constraint is checked. */
+  readonly isPreview?: boolean;
+  /** The only rooms whose items the call sees. The rules see all. */
+  readonly rooms?: readonly string[];
 }
 
 /** One permitted end of a call. */
@@ -27,6 +37,14 @@ export interface Outcome {
   readonly code?: string;
   /** For a refusal, the changes that were made before it and are rolled back. */
   readonly changes?: readonly Change[];
+  /** How many of them the call has got through with. */
+  readonly doneCount?: number;
+  /** The keys of the rows that the call has read. */
+  readonly read?: ReadonlySet<Id>;
+  /** Those that it has asked for by their keys. */
+  readonly got?: readonly Id[];
+  /** How it has looked for rows: the keys that it has asked for before it wrote them, and null for a query of items. */
+  readonly sought?: ReadonlySet<Id | null>;
 }
 
 class Refused extends Error {
@@ -42,10 +60,17 @@ function refuseIf(codes: readonly string[]): void {
   if (codes.length > 0) throw new Refused(codes);
 }
 
-export const isItem = (id: Id): boolean => typeof id === 'string';
+export const isItem = (id: Id): boolean => typeof id === 'string' && !id.startsWith('#');
 export const nameOf = (id: Id): Name => (isItem(id) ? 'items' : 'lists');
 export const itemsOf = (rows: Rows): Row[] =>
   Array.from(rows.values(), ({ row }) => row).filter(({ id }) => isItem(id));
+
+export function seenUnder({ rooms }: Terms, rows: Rows): Rows {
+  if (!rooms) return rows;
+  return new Map(
+    [...rows].filter(([id, { row }]) => !isItem(id) || rooms.includes(row['room'] as string)),
+  );
+}
 
 function compact(row: Row): Row {
   return Object.fromEntries(Object.entries(row).filter(([, value]) => value !== undefined)) as Row;
@@ -67,6 +92,18 @@ function stored(given: Row, terms: Terms): Row {
     return [field, price && terms.hasTransform ? 100 * price : price];
   });
   return Object.fromEntries(fields) as Row;
+}
+
+/** A patch shows during its call, without the fields that the validator refuses, and before it is found unstorable. */
+function drawn({ code, extra, to, ...rest }: Row, terms: Terms): Row {
+  const isEndless = to === INFINITY && !terms.noOverlap;
+  const valid = compact({
+    ...rest,
+    code: typeof code === 'number' ? undefined : code,
+    extra: extra === A_DATE ? new Date(0) : extra,
+    to: isEndless ? Infinity : to,
+  });
+  return stored(valid, terms);
 }
 
 export function newRow(given: Row, terms: Terms): Row {
@@ -118,6 +155,10 @@ export class Draft {
   readonly changes: Change[] = [];
   /** For each operation: whether it has deleted a row, or the fields that it has computed. */
   readonly #result: unknown[] = [];
+  readonly #read = new Set<Id>();
+  readonly #got: Id[] = [];
+  readonly #sought = new Set<Id | null>();
+  #doneCount = 0;
   readonly #initial: Rows;
   readonly #terms: Terms;
   readonly #origin: string;
@@ -131,28 +172,94 @@ export class Draft {
 
   /** Runs `work` as a transaction. If several rules refuse it, each of their codes is a permitted outcome. */
   attempt(work: () => unknown): Outcome[] {
-    const { changes } = this;
+    const trace = { changes: this.changes, read: this.#read, got: this.#got, sought: this.#sought };
     try {
-      return [{ value: work(), rows: this.rows, changes, result: this.#result }];
+      return [{ value: work(), rows: this.rows, ...trace, result: this.#result }];
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
-      return error.codes.map(code => ({ rows: this.#initial, code, changes }));
+      return error.codes.map(code => ({
+        rows: this.#initial,
+        code,
+        ...trace,
+        doneCount: this.#doneCount,
+      }));
     }
   }
 
   write(write: Write): unknown {
     if (!('operations' in write)) return this.checked(() => this.#apply(write));
     const { operations, deferred } = write;
-    const apply = (one: Operation): unknown => this.#result.push(summaryOf(one, this.#apply(one)));
-    if (deferred) this.checked(() => operations.map(apply));
-    else for (const one of operations) this.checked(() => apply(one));
+    const step = (work: () => unknown): unknown => {
+      const value = deferred ? work() : this.checked(work);
+      this.#doneCount = this.changes.length;
+      return value;
+    };
+    if (deferred) this.checked(() => this.#run(operations, step));
+    else this.#run(operations, step);
     return undefined;
+  }
+
+  /** `step` makes one write. */
+  #run(operations: readonly Operation[], step: (work: () => unknown) => unknown): void {
+    const insert = (row: Row, origin?: string): unknown =>
+      step(() =>
+        this.put(newRow(row, this.#terms), { mustBeNew: true, ...(origin && { origin }) }),
+      );
+    for (const one of operations) {
+      if (one.type === 'claim') {
+        const held = this.#get(one.row.id);
+        if (!held) insert(one.row);
+        const hasWon = !held || held['count'] === one.row['count'];
+        if (one.tells) this.#result.push(hasWon);
+        this.#run((hasWon ? one.won : one.lost) ?? [], step);
+      } else if (one.type === 'bump') {
+        const { id } = one.row;
+        if (this.#get(id)) step(() => this.#apply({ type: 'increment', id }));
+        else insert(one.row);
+      } else if (one.type === 'split') {
+        const found = this.#select(one.query, SPLIT_SIZE);
+        for (const [at, { id }] of found.entries()) {
+          const note = `${id} of ${found.length}`;
+          // A list without a name is known to its user only by what it says.
+          insert(
+            { id: `${one.serial}.${one.isNamed ? id : at}`, note },
+            one.isNamed ? undefined : `${this.#origin}: ${note}`,
+          );
+        }
+      } else {
+        const summary = summaryOf(
+          one,
+          step(() => this.#apply(one)),
+        );
+        if (summary !== null) this.#result.push(summary);
+      }
+    }
+  }
+
+  /** The rows that the call sees. */
+  get #seen(): Rows {
+    return seenUnder(this.#terms, this.rows);
+  }
+
+  #get(id: Id): Row | undefined {
+    this.#got.push(id);
+    if (!this.changes.some(one => one.id === id)) this.#sought.add(id);
+    if (this.#seen.has(id)) this.#read.add(id);
+    return this.#seen.get(id)?.row;
+  }
+
+  #select(query: Query, size: number): Row[] {
+    this.#sought.add(null);
+    const found = select(this.#seen, query, this.#terms).slice(0, size);
+    for (const { id } of found) this.#read.add(id);
+    return found;
   }
 
   /** Checks the constraints once, after all changes of `work`. */
   checked<T>(work: () => T): T {
     const [before, count] = [new Map(this.rows), this.changes.length];
     const result = work();
+    if (this.#terms.isPreview) return result;
     const faults = this.changes.slice(count).flatMap(({ id }) => {
       const row = this.rows.get(id)?.row;
       if (row) return faultsOf(this.rows, row, this.#terms, before.get(id)?.row);
@@ -164,21 +271,27 @@ export class Draft {
     return result;
   }
 
-  put(row: Row, { mustBeNew = false } = {}): Row {
+  put(row: Row, { mustBeNew = false, origin = this.#origin } = {}): Row {
     const before = this.rows.get(row.id);
-    if (before && mustBeNew) refuseIf(['duplicate']);
+    if (before && (mustBeNew || !this.#seen.has(row.id))) refuseIf(['duplicate']);
     // A page keeps the fields that it does not declare.
     const kept = this.#terms.hasColor ? {} : { color: before?.row['color'] };
     const after = compact({ ...kept, ...row });
-    this.#set(row.id, { row: after, origins: before?.origins ?? [this.#origin] });
+    this.#set(
+      row.id,
+      { row: after, origins: before?.origins ?? [origin] },
+      this.#read.has(row.id) ? 'put' : 'blind put',
+    );
     return after;
   }
 
-  delete(id: Id): boolean {
-    if (!this.rows.has(id)) return false;
-    this.#set(id, undefined);
+  delete(id: Id, by: 'delete' | 'cascade' = 'delete'): boolean {
+    if (!(by === 'delete' ? this.#seen : this.rows).has(id)) return false;
+    this.#set(id, undefined, by);
     for (const field of referencesOf(this.#terms).filter(one => this.#terms[one]?.cascades)) {
-      for (const item of itemsOf(this.rows)) if (item[field] === id) this.delete(item.id);
+      for (const item of itemsOf(this.rows)) {
+        if (item[field] === id) this.delete(item.id, 'cascade');
+      }
     }
     return true;
   }
@@ -198,7 +311,7 @@ export class Draft {
     this.#set(id, { ...found, row: compact({ ...found.row, ...patch }) });
   }
 
-  #apply(operation: Operation): unknown {
+  #apply(operation: Exclude<Operation, { type: 'claim' | 'bump' | 'split' }>): unknown {
     switch (operation.type) {
       case 'insert':
       case 'put':
@@ -212,8 +325,8 @@ export class Draft {
         return this.#update({ id: operation.id, count: count + 1 });
       }
       case 'tally': {
-        const found = select(this.rows, operation.query, this.#terms).map(({ id }) => id);
-        return this.#update({ id: operation.id, extra: found.slice(0, 8).join() });
+        const found = this.#select(operation.query, 8).map(({ id }) => id);
+        return this.#update({ id: operation.id, extra: found.join() });
       }
       case 'delete':
         return this.delete(operation.id);
@@ -223,25 +336,26 @@ export class Draft {
   }
 
   #update(patch: Row): Row {
-    const before = this.rows.get(patch.id);
+    const before = this.#seen.get(patch.id);
     if (!before) {
       const invalid = this.attempt(() => stored(patch, this.#terms)).flatMap(one => one.code ?? []);
       throw new Refused(['not-found', ...invalid]);
     }
-    const row = compact({ ...before.row, ...stored(patch, this.#terms) });
+    const fields = (this.#terms.isPreview ? drawn : stored)(patch, this.#terms);
+    const row = compact({ ...before.row, ...fields });
     this.#set(patch.id, { ...before, row });
     return row;
   }
 
-  #set(id: Id, after: Entry | undefined): void {
+  #set(id: Id, after: Entry | undefined, by: Change['by'] = 'update'): void {
     const before = this.rows.get(id);
-    this.changes.push({ id, ...(before && { before }), ...(after && { after }) });
+    this.changes.push({ id, by, ...(before && { before }), ...(after && { after }) });
     if (after) this.rows.set(id, after);
     else this.rows.delete(id);
   }
 }
 
-/** The part of an operation's value that an action returns. */
+/** The part of an operation's value that an action returns; null for none. */
 export function summaryOf({ type }: Operation, value: unknown): unknown {
   if (type === 'delete') return value;
   return type === 'tally' || type === 'increment'

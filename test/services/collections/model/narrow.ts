@@ -18,7 +18,7 @@ export async function narrow(user: User, host: User, step: StepOf<'narrow'>): Pr
   await user.settle();
   const [before, hasJoined] = [user.rows(), user.lives.some(one => one.hasJoined)];
   await user.reload(0, { only });
-  for (const one of host.lives) one.suspend();
+  for (const one of host.lives) one.isDue = true;
   await write(host, step.write);
   await user.catchUp(only);
   user.disconnect();

@@ -12,12 +12,14 @@ import { compare, isItem, summaryOf } from './model.ts';
 import {
   A_DATE,
   INFINITY,
+  SPLIT_SIZE,
   UNDEFINED,
   type Bulk,
   type Group,
   type Id,
   type Mode,
   type Name,
+  type Operation,
   type Query,
   type Read,
   type Release,
@@ -49,7 +51,7 @@ export interface PageOptions {
   /** The other collection is opened when it is first used. */
   readonly only?: Name | undefined;
   onError(error: unknown): void;
-  /** A run of the action with this token has got this id. */
+  /** A run of an action has got this id. `token` names the call and the draw. */
   onId(token: string, id: string): void;
 }
 
@@ -72,6 +74,7 @@ export class Page {
   readonly undo: library.UndoManager | null;
   readonly #schema: Schema;
   readonly #aliases: PageOptions['aliases'];
+  readonly #onId: PageOptions['onId'];
   readonly #open: (name: Name) => Table;
   readonly #tables: Partial<Record<Name, Table>> = {};
   readonly #indexed: readonly string[];
@@ -83,6 +86,7 @@ export class Page {
     this.release = release;
     this.#schema = schema;
     this.#aliases = aliases;
+    this.#onId = onId;
     const isClient = mode.endsWith('client');
     const { unique, noOverlap, list } = rulesOf(schema, release);
     const declared = [
@@ -148,7 +152,10 @@ export class Page {
       allow(this.items, { ...all, ...group }),
       ...this.#actions.flatMap(({ run, inRoom }) => [
         allow(run, call),
-        allow(inRoom, { ...call, ...group }),
+        allow(inRoom, {
+          ...call,
+          ...(group && { ...group, reads: this.#schema.readsAll ? 'all' : 'groups' }),
+        }),
       ]),
     ];
   }
@@ -268,16 +275,21 @@ export class Page {
 
   /** The row as the model has it. Release 0 may get a row in either form, and release 1 must get its own. */
   shown(row: Fields): Row {
-    if (!isItem(row['id'] as Id)) return { ...row } as Row;
+    if (!isItem(row['id'] as Id)) {
+      return {
+        ...row,
+        id: typeof row['id'] === 'string' ? row['id'].split(' ')[0] : row['id'],
+      } as Row;
+    }
     const { renamed, hasColor } = this.#schema;
     const isNew = this.release === 1;
     const fields = Object.entries({ ...(isNew && hasColor && { color: 'missing' }), ...row })
       .filter(([field, value]) => field !== 'color' || (isNew && value !== 'grey'))
       .map(([field, value]) => {
         const alias = [...this.#aliases].find(([, real]) => isDeepStrictEqual(real, value));
-        if (alias) return [field, alias[0]];
-        if (field === `${renamed}2`) return [renamed, value];
-        return [field === renamed && isNew ? `former ${field}` : field, value];
+        const own = alias ? alias[0] : value;
+        if (field === `${renamed}2`) return [renamed, own];
+        return [field === renamed && isNew ? `former ${field}` : field, own];
       });
     return Object.fromEntries(fields) as Row;
   }
@@ -354,7 +366,7 @@ export class Page {
 
   #write(tableOf: (id: Id) => Writable, write: RowWrite, style?: Style): Promise<unknown> {
     if (!('row' in write)) {
-      const { id } = write;
+      const { id } = this.#real(write);
       if (write.type === 'delete') return tableOf(id).delete(id);
       return tableOf(id).update(id, row => ({ ...row, count: Number(row['count'] ?? 0) + 1 }));
     }
@@ -362,26 +374,48 @@ export class Page {
     const table = tableOf(row.id);
     if (type !== 'update') return styled(style, this.#input(row), own => table[type](own));
     const { id: _id, ...patch } = this.#input(row);
-    return styled(style, patch, own => table.update(row.id, own));
+    return styled(style, patch, own => table.update(this.#real(row.id), own));
   }
 
   async #run(tx: Transaction, { operations, deferred }: Group, style?: Style): Promise<unknown[]> {
     const result: unknown[] = [];
     const tableOf = (id: Id) => this.#table(id).in(tx, ...(deferred ? [{ deferred }] : []));
-    for (const operation of operations) {
-      if (operation.type === 'throw') throw new Refusal('the program says so');
-      if (operation.type === 'tally') {
-        const { query } = operation;
-        const rows =
-          query.by === 'id' && query.is && !query.among
-            ? [(await tableOf('').get(query.is)) ?? []].flat()
-            : (await this.#query(tableOf('') as never, query).page({ size: 8 })).rows;
-        const extra = rows.map(row => row['id']).join();
-        result.push(
-          summaryOf(operation, await tableOf(operation.id).update(operation.id, { extra })),
-        );
-      } else result.push(summaryOf(operation, await this.#write(tableOf, operation, style)));
-    }
+    const write = (one: RowWrite) => this.#write(tableOf, one, style);
+    const find = async (query: Query, size: number): Promise<readonly Fields[]> =>
+      query.by === 'id' && query.is && !query.among
+        ? [(await tableOf('').get(query.is)) ?? []].flat()
+        : (await this.#query(tableOf('') as never, query).page({ size })).rows;
+    const run = async (one: Operation): Promise<void> => {
+      if (one.type === 'throw') throw new Refusal('the program says so');
+      if (one.type === 'tally') {
+        const extra = (await find(one.query, 8)).map(row => row['id']).join();
+        result.push(summaryOf(one, await tableOf(one.id).update(one.id, { extra })));
+      } else if (one.type === 'split') {
+        const found = await find(one.query, SPLIT_SIZE);
+        for (const [at, row] of found.entries()) {
+          const [name, { id: draw }] = [row['id'] as string, tx as Partial<ActionTransaction>];
+          const key = `${one.serial}.${one.isNamed ? name : at}`;
+          const id = draw?.(one.isNamed ? name : undefined) ?? `of ${key}`;
+          this.#onId(key, id);
+          await write({
+            type: 'insert',
+            row: { id: `${key} ${id}`, note: `${name} of ${found.length}` },
+          });
+        }
+      } else if (one.type === 'claim' || one.type === 'bump') {
+        const { id, count } = one.row;
+        const held = await tableOf(id).get(id);
+        if (!held) await write({ type: 'insert', row: one.row });
+        if (one.type === 'bump') return void (held && (await write({ type: 'increment', id })));
+        const hasWon = !held || held['count'] === count;
+        if (one.tells) result.push(hasWon);
+        for (const next of (hasWon ? one.won : one.lost) ?? []) await run(next);
+      } else {
+        const summary = summaryOf(one, await write(one));
+        if (summary !== null) result.push(summary);
+      }
+    };
+    for (const one of operations) await run(one);
     return result;
   }
 

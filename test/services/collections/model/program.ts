@@ -1,7 +1,8 @@
 /*
  * A program is JSON. Wherever a property is optional, leaving it out gives a simpler program: shrinking relies on that.
  *
- * There are two collections. A row with a number as its key is in `lists`, and one with a string in `items`.
+ * There are two collections. A row with a number as its key is in `lists`, and one with a string in `items`. A `split`
+ * adds lists whose keys begin with `#`. In a program, `#0`, `#1` and `#2` stand for the last ones that the tab shows.
  */
 
 export type Name = 'lists' | 'items';
@@ -56,6 +57,8 @@ export interface Schema extends Rules {
   readonly hasTransform?: boolean;
   /** The rooms are groups. Each client begins as a writer of the hall. */
   readonly hasGroups?: boolean;
+  /** An action that is called for a room reads all rooms, and not only those of its caller. */
+  readonly readsAll?: boolean;
   /** The field `file` is an attachment. */
   readonly hasFiles?: boolean;
   readonly indexes?: readonly QueryField[];
@@ -93,7 +96,26 @@ export type RowWrite =
 export type Operation =
   | RowWrite
   | { readonly type: 'tally'; readonly id: Id; readonly query: Query }
-  | { readonly type: 'throw' };
+  | { readonly type: 'throw' }
+  /** Inserts the row if its key is free. The caller has `won` if the row under that key has its `count`, also a second time. */
+  | {
+      readonly type: 'claim';
+      readonly row: Row;
+      readonly tells?: boolean;
+      readonly won?: readonly Operation[];
+      readonly lost?: readonly Operation[];
+    }
+  /** A counter that is created if it is missing. */
+  | { readonly type: 'bump'; readonly row: Row }
+  /** Adds a list for each of the first items of a query, under a key from `tx.id`. The driver sets `serial`. */
+  | {
+      readonly type: 'split';
+      readonly query: Query;
+      readonly isNamed?: boolean;
+      readonly serial?: string;
+    };
+
+export const SPLIT_SIZE = 3;
 
 export interface Group {
   /** A client runs a transaction as an action. */

@@ -17,14 +17,7 @@ export function canRead({ tab, isKnown }: User, read: Read): boolean {
 export function readOutcomes({ judge, release }: User, read: Read, rows: Rows): Outcome[] {
   const value = resultOf(rows, read, judge.deployment.termsOf(1));
   const excuses = judge.deployment.excuses(read, release, rows);
-  const [, ...others] = 'query' in read ? judge.deployment.resultsOf(rows, read.query) : [];
-  const values = [
-    value,
-    ...others.map(found =>
-      read.type === 'count' ? found.length : read.type === 'first' ? found[0] : found,
-    ),
-  ];
-  return [...values.map(one => ({ rows, value: one })), ...excuses.map(code => ({ rows, code }))];
+  return [{ rows, value }, ...excuses.map(code => ({ rows, code }))];
 }
 
 /** Of an export, only the keys are compared here. An import of the file shows whether the rest is right. */

@@ -3,7 +3,7 @@
  */
 
 import { endOf, show, type Judge } from './judge.ts';
-import { faultsOf, itemsOf, overlap, type Rows } from './model.ts';
+import { faultsOf, isItem, itemsOf, overlap, type Rows } from './model.ts';
 import type { Id, Row, Rules } from './program.ts';
 import { Difference, type Tab, type Tabs } from './tabs.ts';
 
@@ -74,6 +74,6 @@ export async function checkConflicts(
   const stops = [lists, items].map(table => table.on('conflict', ({ id }) => void told.add(id)));
   await tabs.until('the listeners have all conflicts', () => listed.every(id => told.has(id)));
   for (const stop of stops) stop();
-  for (const id of listed) await (typeof id === 'string' ? items : lists).resolveConflict(id);
+  for (const id of listed) await (isItem(id) ? items : lists).resolveConflict(id);
   judge.count('conflict');
 }

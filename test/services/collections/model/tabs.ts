@@ -227,6 +227,7 @@ export class Tabs {
         : ![...this.#ids.values()].includes(id);
       if (!isRight) this.differences.push(new Difference('tx.id has given a wrong id', token));
       this.#ids.set(token, id);
+      if (token.startsWith('#')) this.aliases.set(token, `${token} ${id}`);
     };
     tab.page = new Page(store, {
       schema: this.#program.schema,

@@ -1,18 +1,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RejectedAction } from '../../../../src/services/collections/index.ts';
+import type { Attempt } from './history.ts';
 import { allRowsOf, endOf, isSameFor, show, type End, type Judge } from './judge.ts';
 import { LiveJoin } from './lives.ts';
-import { underGroups, underQuota, visible } from './model-access.ts';
+import { roomsFor, underGroups, underQuota, visible } from './model-access.ts';
 import {
   commit,
   editOf,
   localTerms,
-  needs,
+  orphaned,
   upgraded,
   withPending,
   type Edit,
+  type Local,
 } from './model-edits.ts';
-import { nameOf, outcomesOf, type Change, type Outcome, type Rows } from './model.ts';
+import { nameOf, outcomesOf, select, type Change, type Outcome, type Rows } from './model.ts';
 import type { Name, Query, Release, Row, Style, View, Write } from './program.ts';
 import { Difference, type Loading, type Tab, type Tabs } from './tabs.ts';
 
@@ -23,6 +25,7 @@ const NEWS_MS = 300;
 type Saved = {
   readonly id: string;
   readonly edit: Edit;
+  readonly attempt: Attempt;
   readonly isCancelled?: 'surely' | 'perhaps';
   /** Of a client without `offline`: how the call ends, or null if its page ends first. */
   readonly call?: Promise<End | null>;
@@ -49,6 +52,9 @@ export class User {
   committed: Promise<unknown> | undefined;
   readonly #host: User;
   readonly #views = new Map<View, readonly Row[] | Error | null>();
+  readonly #attempts: Attempt[] = [];
+  /** The number of a committed state that all its copies have reached. */
+  #copied = 0;
   #pending: Saved[] = [];
   #rejected: Saved[] = [];
   #endPage!: (end: null) => void;
@@ -71,12 +77,18 @@ export class User {
   }
 
   /** The rows that the tab shows at rest. */
-  rows({ optimistic = true, copy = this.copy } = {}): Rows {
-    if (!this.tab.isCut) return visible(this.judge.rows, this.tab.levels);
+  rows(options: { optimistic?: boolean; copy?: Rows } = {}): Rows {
+    return this.#local(options).rows;
+  }
+
+  #local({ optimistic = true, copy = this.copy } = {}): Local {
+    if (!this.tab.isCut) return { rows: visible(this.judge.rows, this.tab.levels) };
     const shown = this.#pending.filter(({ isCancelled }) => optimistic && !isCancelled);
     const gone = [...this.#rejected, ...this.#pending.filter(({ isCancelled }) => isCancelled)];
     const edits = shown.map(({ edit }) => edit);
-    return withPending(copy, edits, this.#terms, new Set(gone.map(({ edit }) => edit.name)));
+    return withPending(copy, edits, this.#terms, {
+      rejected: new Set(gone.map(({ edit }) => edit.name)),
+    });
   }
 
   /** Local rows know one owner of each unique value. Once two rows have shared one, they may miss a duplicate. */
@@ -109,8 +121,11 @@ export class User {
 
   editOf(write: Write): Edit {
     const name = this.judge.newName();
-    const saw = this.queues(write) ? this.rows() : null;
-    const edit = editOf({ name, write, release: this.release }, saw, this.#terms);
+    const local = this.queues(write) ? this.#local() : null;
+    const [saw, edit] = [
+      local?.rows,
+      editOf({ name, write, release: this.release }, local, this.#terms),
+    ];
     const blind = localTerms(this.judge.deployment.blindTermsOf(this.release));
     // An old page's action may be refused by upgraded local rows. It then shows nothing, and is still saved.
     const excuses =
@@ -121,7 +136,7 @@ export class User {
       (!this.isVague &&
         !excuses.includes('outdated') &&
         isDeepStrictEqual(this.localOutcomes(edit), outcomesOf(saw, write, blind, name)));
-    return this.isKnown && isClear ? edit : { ...edit, isPlain: false, isVague: true };
+    return this.isKnown && isClear ? edit : { ...edit, isVague: true };
   }
 
   /** What the local rows make of an edit. */
@@ -132,18 +147,37 @@ export class User {
   /** The permitted outcomes of an edit's commit. The page may have been replaced since it was made. */
   outcomes(rows: Rows, edit: Edit, rejected: ReadonlySet<string> = new Set()): Outcome[] {
     const { deployment } = this.judge;
+    const turn = { rejected, isUpgraded: deployment.hasBegun };
+    const orphan = orphaned(rows, edit, turn);
+    if (orphan && !edit.isVague) return [orphan];
     const forms = edit.release < this.committer ? [edit, upgraded(edit, this.#terms)] : [edit];
-    // The row write of an old page keeps the new field, unless it is upgraded. An action is the code of its committer.
+    // The row write of an old page keeps the new field. An action is the code of its committer.
     const isRowWrite = !('operations' in edit.write);
-    const keepsColor = isRowWrite && edit.release === 0 && !deployment.isBehind(0);
+    const keepsColor = isRowWrite && edit.release === 0;
+    const rooms = this.judge.readsAll ? null : roomsFor(edit.write, this.tab.levels);
     const variants = [...new Set([this.committer, edit.release])]
       .flatMap(release => deployment.variantsOf(release))
-      .map(terms => (keepsColor ? { ...terms, hasColor: false } : terms));
+      .map(terms => (keepsColor ? { ...terms, hasColor: false } : terms))
+      .map(terms => ({ ...terms, ...(rooms && { rooms }) }));
     const access = { levels: this.tab.levels, rules: deployment.termsOf(this.committer) };
     const outcomes = underGroups(rows, edit.write, access, own =>
-      variants.flatMap(terms => forms.flatMap(form => commit(own, form, terms, rejected))),
-    );
+      variants.flatMap(terms => forms.flatMap(form => commit(own, form, terms, turn))),
+    ).concat(orphan ?? []);
     return this.tab.device ? underQuota(rows, edit.write, outcomes) : outcomes;
+  }
+
+  /** From now on, live functions may show the edit. */
+  begin(edit: Edit): Attempt {
+    const attempt = { edit, atMs: this.tabs.sim.nowMs };
+    this.#attempts.push(attempt);
+    return attempt;
+  }
+
+  /** Notes how an attempt has ended on the rows `before`. */
+  decide(attempt: Attempt, before: Rows, { code, rows: after }: Outcome): void {
+    const { history } = this.judge;
+    history.decide(attempt, code !== undefined);
+    if (this.tab.device && !code) history.noteSent({ attempt, before, after });
   }
 
   /** Makes the call. */
@@ -186,6 +220,7 @@ export class User {
   async settle(): Promise<void> {
     if (this.tab.isCut) return;
     const { code, message } = await this.sent();
+    this.judge.history.endSending();
     if (code) throw new Difference(`a write was rejected later with ${code}`, message);
   }
 
@@ -197,6 +232,7 @@ export class User {
     let got: unknown;
     const isCurrent = async (): Promise<boolean> =>
       isSameFor(this.tab, expected, (got = await this.tab.page.copied(only && [only])));
+    if (!only) this.#copied = this.judge.history.last;
     if (await this.tabs.eventually(isCurrent)) return;
     const details = `${this.tab.mode}: ${show(got)}, expected ${show(expected)}`;
     throw new Difference('a local copy stays wrong', details);
@@ -219,23 +255,28 @@ export class User {
 
   openViews(): void {
     for (const view of this.#views.keys()) this.observe(view);
-    for (const one of this.lives) one.open();
+    for (const one of this.lives) this.#open(one);
+  }
+
+  #open(join: LiveJoin): void {
+    join.open(this.tab.isOffline ? this.#copied : this.judge.history.last);
   }
 
   async live(query: Query): Promise<void> {
-    this.lives.push(new LiveJoin(query, this.tab, this.judge));
+    const join = new LiveJoin(query, this, this.#attempts);
+    this.lives.push(join);
+    this.#open(join);
     await this.settle();
     await this.checkLives();
   }
 
-  /** From here on, each value is checked again. */
   async checkLives(lives = this.lives): Promise<void> {
     const { tab } = this;
     if (lives.length === 0 || (tab.isCut && !tab.isOffline) || !this.isKnown) return;
     await this.tabs.sim.sleep(NEWS_MS);
     const unjoined = tab.isCut ? this.unjoined : null;
     const rows = this.rows({ copy: unjoined ?? this.copy });
-    for (const one of lives) await one.checkAtRest(rows, this.tabs, { mayFail: unjoined !== null });
+    for (const one of lives) await one.checkAtRest(rows, { mayFail: unjoined !== null });
   }
 
   observe(view: View): void {
@@ -249,16 +290,16 @@ export class User {
     for (const view of (tab.isCut && !tab.isOffline) || !this.isKnown ? [] : this.#views.keys()) {
       const { query, size = 50, optimistic = false } = view;
       const rows = this.rows({ optimistic });
-      const expected = this.judge.deployment.resultsOf(rows, query).map(all => all.slice(0, size));
+      const expected = select(rows, query, this.judge.deployment.termsOf(1)).slice(0, size);
       const excuses = this.judge.deployment.excuses({ type: 'all', query }, this.release, rows);
       const isRight = (): boolean => {
         const state = this.#views.get(view) as Row[] | (Error & { code: string });
-        if (!(state instanceof Error)) return expected.some(one => isSameFor(tab, one, state));
+        if (!(state instanceof Error)) return isSameFor(tab, expected, state);
         return state.code !== 'index-building' && excuses.includes(state.code);
       };
       this.judge.count(tab.levels ? 'view of groups' : 'view');
       if (await this.tabs.eventually(isRight)) continue;
-      const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected[0])}`;
+      const details = `${tab.mode}: ${show(this.#views.get(view))}, expected ${show(expected)}`;
       throw new Difference('a view stays wrong', details);
     }
   }
@@ -282,6 +323,7 @@ export class User {
         for (const { id } of pending) if (!known.has(id)) resolve(id);
       });
     });
+    const attempt = this.begin(edit);
     const called = this.start(write, style);
     const { committed } = this;
     const saving = tab.isOffline ? called : Promise.race([called, listed.then(() => null)]);
@@ -292,8 +334,8 @@ export class User {
       const id = await this.tabs.inTime(listed, () => 'listing a write');
       const isWaiting = tab.mode === 'client' && !('operations' in write);
       const call = isWaiting && Promise.race([called, this.#pageEnd]);
-      this.#pending.push({ id, edit, committed, ...(call && { call }) });
-    }
+      this.#pending.push({ id, edit, attempt, committed, ...(call && { call }) });
+    } else this.judge.history.decide(attempt, true);
     if (!end?.code) this.record(write, local[0]!);
     stop();
     return !end?.code;
@@ -304,29 +346,42 @@ export class User {
     const open = this.#pending.filter(({ isCancelled }) => !isCancelled);
     const saved = open.at(-1 - (at % open.length));
     if (!saved) return;
+    const withdrawn = new Set([saved.edit.name]);
+    for (const { edit, attempt } of open) {
+      if (edit.needs.some(name => withdrawn.has(name))) withdrawn.add(edit.name);
+      attempt.hasFailed ||= withdrawn.has(edit.name);
+    }
     const isSure = ((await this.tab.outbox.cancel(saved.id)) as unknown) !== false;
     this.judge.count(isSure ? 'cancel' : 'late cancel');
     const isCancelled = isSure ? 'surely' : 'perhaps';
     this.#pending = this.#pending.map(one => (one === saved ? { ...one, isCancelled } : one));
   }
 
-  /** Queues a rejected edit again. The edits that need it must follow it, and others that the outbox ties to it may. */
+  /** Queues a rejected edit again. The edits that need it must follow it, and no others. */
   async retry(at: number): Promise<void> {
     const { outbox } = this.tab;
     const first = this.#rejected[at % this.#rejected.length];
     if (!first) return;
+    const attempts = new Map(this.#rejected.map(({ edit }) => [edit, this.begin(edit)]));
     await outbox.retry(first.id);
     const { pending, rejected } = outbox.state;
     const queued = this.#rejected.filter(({ id }) => !rejected.some(one => one.id === id));
     this.#rejected = this.#rejected.filter(one => !queued.includes(one));
+    for (const { edit } of this.#rejected) attempts.get(edit)!.isVoid = true;
     const isLeftOut = ({ edit, isCancelled }: Saved): boolean =>
-      !isCancelled && edit.isPlain && queued.some(one => needs(edit).includes(one.edit.name));
+      !isCancelled && !edit.isVague && queued.some(one => edit.needs.includes(one.edit.name));
     const ids = pending.slice(this.#pending.length).map(({ id }) => id);
-    if (queued[0] !== first || ids.length !== queued.length || this.#rejected.some(isLeftOut)) {
+    const isStray = ({ edit }: Saved): boolean =>
+      !edit.isVague && !queued.some(one => edit.needs.includes(one.edit.name));
+    const isRight =
+      queued[0] === first && !queued.slice(1).some(isStray) && !this.#rejected.some(isLeftOut);
+    if (!isRight || ids.length !== queued.length) {
       throw new Difference('retry has queued the wrong edits', show({ pending, rejected }));
     }
     this.judge.count('retry');
-    this.#pending.push(...queued.map(({ edit }, index) => ({ id: ids[index]!, edit })));
+    this.#pending.push(
+      ...queued.map(({ edit }, index) => ({ id: ids[index]!, edit, attempt: attempts.get(edit)! })),
+    );
     if (!this.tab.isCut) await this.send();
   }
 
@@ -357,16 +412,19 @@ export class User {
       const end = told?.code ? told : listed;
       const what = `${isCancelled ? 'cancelled' : 'sent'} ${edit.write.type}`;
       const found = this.judge.check(what, this.tab, permitted, end);
+      if (edit.promised.length > 0) this.judge.count(end.code ? 'broken promise' : 'kept promise');
       if (end.code === 'denied') this.judge.count('denied later');
+      this.decide(saved.attempt, states[0]!.rows, found[0]!);
       states = [...new Map(found.map(one => [JSON.stringify([...one.rows]), one])).values()];
       for (const { rows } of states) this.judge.deployment.note(rows);
-      this.judge.history.push(...states.map(({ rows }) => rows));
+      for (const { rows } of states) this.judge.history.add(rows);
       this.judge.expectResult(saved.committed, found);
       if (error && !told?.code) this.#rejected.push(saved);
     }
     if (rejections.length > 0) {
       throw new Difference('the outbox has an unexpected rejection', show(rejections));
     }
+    this.judge.history.endSending();
     await this.judge.adopt(states, null);
     await this.judge.audit();
   }

@@ -3,10 +3,11 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import type { Attempt } from './history.ts';
 import { allRowsOf, show, type End } from './judge.ts';
 import { visible } from './model-access.ts';
 import type { Edit } from './model-edits.ts';
-import type { Outcome, Rows } from './model.ts';
+import { isItem, type Outcome, type Rows } from './model.ts';
 import type { Page } from './page.ts';
 import {
   isRead,
@@ -24,6 +25,7 @@ const idOf = (write: RowWrite) => ('row' in write ? write.row.id : write.id);
 
 /** A write of a connected tab, from its call on. */
 class WriteCall {
+  readonly attempt: Attempt;
   readonly #user: User;
   readonly #edit: Edit;
   readonly #page: Page;
@@ -39,6 +41,7 @@ class WriteCall {
   constructor(user: User, write: Write, style?: Style) {
     this.#user = user;
     this.#edit = user.editOf(write);
+    this.attempt = user.begin(this.#edit);
     this.#page = user.tab.page;
     this.#before = user.judge.rows;
     this.#local = user.queues(write) ? user.localOutcomes(this.#edit) : null;
@@ -96,10 +99,11 @@ class WriteCall {
     const end = await this.end();
     const found = judge.check(write.type, tab, this.permitted(judge.rows), end);
     judge.expectResult(this.#committed, found);
+    user.decide(this.attempt, judge.rows, found[0]!);
     if (found.length > 1) await user.settle();
     const outcome = await judge.adopt(found, tab);
     // A page that has committed an item has stored its rules.
-    const hasItem = outcome.changes?.some(({ id }) => typeof id === 'string') === true;
+    const hasItem = outcome.changes?.some(({ id }) => isItem(id)) === true;
     if (!outcome.code && hasItem && user.committer === 1) judge.deployment.isStored = true;
     this.#record(outcome);
   }
@@ -164,19 +168,20 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
     return write(first, step.write, style);
   }
   await first.settle();
-  if (!isRead(other)) for (const one of second.lives) one.suspend();
+  if (!isRead(other)) for (const one of second.lives) one.isDue = true;
   if (second.tab.isOffline || (isRead(other) && !second.tab.device)) await second.catchUp();
   const begin = (user: User, call: Write | Read) => {
     if (isRead(call)) {
       const ended = tabs.sim.sleep(step.ms ?? 0).then(() => startRead(user, call));
       const permitted = (rows: Rows) =>
         readOutcomes(user, call, visible(rows, user.tab.levels)).map(one => ({ ...one, rows }));
-      return { user, ended, permitted };
+      return { user, ended, permitted, attempts: [] };
     }
     const plain = 'operations' in call ? { ...call, isUndoable: false } : call;
     const own = new WriteCall(user, fitted(user, user.withKnownFields(plain)), style);
     return {
       user,
+      attempts: [own.attempt],
       ended: own.end({ isRacing: true }),
       permitted: (rows: Rows) => own.permitted(rows),
     };
@@ -189,7 +194,12 @@ export async function race(first: User, second: User, step: StepOf<'race'>): Pro
     after(judge.rows, at).flatMap(({ rows }) => after(rows, 1 - at)),
   );
   if (found.length === 0) throw new Difference('no order explains a race', show(ends));
-  judge.history.push(...[0, 1].flatMap(at => after(judge.rows, at).map(({ rows }) => rows)));
+  for (const [at, { attempts }] of calls.entries()) {
+    for (const { rows } of after(judge.rows, at)) judge.history.add(rows, ...attempts);
+  }
+  for (const [at, { attempts }] of calls.entries()) {
+    for (const one of attempts) judge.history.decide(one, ends[at]!.code !== undefined);
+  }
   await judge.adopt(found, null);
   judge.count('race');
 }

@@ -6,7 +6,7 @@ import {
   outbox,
   UndoManager,
 } from '../../../../src/services/collections/index.ts';
-import type { Meta } from '../../../../src/services/collections/local/offline/records.ts';
+import type { Meta } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import { Household } from './household.ts';
 import type { SimulatedBrowser } from './simulated-browser.ts';
 

@@ -6,7 +6,7 @@ import { gunzipSync } from 'node:zlib';
 import * as v from 'valibot';
 import type { Tabring } from '../../../../src/index.ts';
 import * as today from '../../../../src/services/collections/index.ts';
-import type { SavedAction } from '../../../../src/services/collections/local/offline/records.ts';
+import type { SavedAction } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import { CREATION } from '../../../../src/services/collections/model/values/creation.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { Household } from './household.ts';

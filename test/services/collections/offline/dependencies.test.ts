@@ -157,10 +157,37 @@ describe('an offline edit', () => {
   it('is independent if it would create the row that it reads', () =>
     offline([], async ({ ann, bob, reconnect }) => {
       await bob.insert(THEIRS);
+      await ann.calls.tally(7).saved;
+      await ann.calls.tally(7).saved;
+      await ann.box.cancel(ann.box.state.pending[0]!.id);
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['cancelled'], 'Bob|']);
+    }));
+
+  it('is rejected with an action that has inserted its row without looking for it', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
       ann.calls.book(7);
       await ann.calls.tally(7).saved;
       await reconnect();
-      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['duplicate'], 'Bob|']);
+      expect([ann.codes(), await bob.get(7)]).to.deep.equal([['duplicate', DEPENDS], THEIRS]);
+    }));
+
+  it('is rejected with the insert of its row, although it would create that row', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert(THEIRS);
+      await ann.seats.insert({ id: 7, name: 'Ann' });
+      await ann.calls.tally(7).saved;
+      await reconnect();
+      expect([ann.codes(), await bob.get(7)]).to.deep.equal([['duplicate', DEPENDS], THEIRS]);
+    }));
+
+  it('is no longer shown when the insert of its row is cancelled', () =>
+    offline([], async ({ ann }) => {
+      await ann.seats.insert({ id: 7, name: 'Ann' });
+      await ann.seats.put({ id: 7, name: 'Ann', meal: 'beans' });
+      await ann.box.cancel(ann.box.state.pending[0]!.id);
+      expect(await ann.seats.localRows()).to.deep.equal([]);
     }));
 
   for (const kind of ['with another seat', 'or another seat', 'with a report', 'alone'] as const) {
@@ -268,6 +295,137 @@ describe('an offline edit', () => {
       expect(await ann.seats.update(7, { meal: 'b' })).to.include({ name: 'read' });
       await ann.box.flush();
       expect(ann.codes()).to.deep.equal([]);
+    }));
+});
+
+describe('an edit that builds on an action whose commit takes another course', () => {
+  type Row = { id: string; name?: string; cents?: number; list?: string; isPaid?: boolean };
+
+  function billsOf(ring: Tabring) {
+    const mates = collection<Row>(ring, 'mates', { offline: true });
+    const shares = collection<Row>(ring, 'shares', { offline: true, references: { list: mates } });
+    const calls = actions(ring, 'bills', {
+      async split(tx, isNamed: boolean) {
+        const all = await mates.in(tx).where({}).all();
+        for (const { id: name } of all) {
+          await shares
+            .in(tx)
+            .insert({ id: tx.id(isNamed ? name : undefined), name, cents: 12 / all.length });
+        }
+      },
+      /** One new row, whose number depends on the others. */
+      async queue(tx, name: string) {
+        const all = await mates.in(tx).where({}).all();
+        await shares.in(tx).insert({ id: tx.id(), name, cents: all.length });
+      },
+      /** The second row has a number that depends on the others, too. */
+      async addTo(tx, list: string) {
+        if (!(await mates.in(tx).get(list))) await mates.in(tx).insert({ id: list });
+        const cents = await mates.in(tx).where({}).count();
+        await shares.in(tx).insert({ id: tx.id(), list, cents });
+      },
+      /** A second click is harmless. */
+      async reserve(tx, name: string) {
+        const held = await mates.in(tx).get('car');
+        if (held && held.name !== name) return 'taken';
+        if (!held) await mates.in(tx).insert({ id: 'car', name });
+        await shares.in(tx).insert({ id: tx.id(), name });
+        return 'yours';
+      },
+    });
+    return { mates, shares, calls };
+  }
+
+  /** Ann edits offline, and Bob meanwhile. Returns the rejections, and the names of the paid shares. */
+  async function outcomeOf(
+    names: readonly string[],
+    edit: (app: ReturnType<typeof billsOf>) => Promise<unknown>,
+    meanwhile: (mates: ReturnType<typeof billsOf>['mates']) => Promise<unknown>,
+  ): Promise<unknown[]> {
+    return Household.withHost(async (household, host) => {
+      const bob = collection<Row>(host, 'mates');
+      await bob.insertAll(names.map(id => ({ id })));
+      const [, ring] = await household.open('ann', { role: 'guest' });
+      const ann = billsOf(ring);
+      await Promise.all([ann.mates.localRows(), ann.shares.localRows()]);
+      household.cut(ring);
+      await edit(ann);
+      await meanwhile(bob);
+      household.sim.heal();
+      await outbox(ring).flush();
+      const paid = (await ann.shares.where({}).all()).filter(({ isPaid }) => isPaid);
+      return [
+        ...outbox(ring).state.rejected.map(({ error }) => error.code),
+        ...paid.map(({ name }) => name),
+      ];
+    });
+  }
+
+  const paying =
+    (call: (calls: ReturnType<typeof billsOf>['calls']) => { saved: Promise<void> }) =>
+    async ({ calls, shares }: ReturnType<typeof billsOf>) => {
+      await call(calls).saved;
+      const share = (await shares.localRows()).find(({ name }) => name === 'Cy');
+      await shares.update(share!.id, { isPaid: true });
+    };
+  const [unnamed, named] = [
+    paying(calls => calls.split(false)),
+    paying(calls => calls.split(true)),
+  ];
+  const alMovesIn = (mates: ReturnType<typeof billsOf>['mates']) => mates.insert({ id: 'Al' });
+
+  it('reaches the row with a named id, and is rejected if ids without a name may have shifted', async () => {
+    const three = ['Bob', 'Cy', 'Dee'];
+    expect(await outcomeOf(three, named, alMovesIn)).to.deep.equal(['Cy']);
+    expect(await outcomeOf(three, unnamed, alMovesIn)).to.deep.equal([DEPENDS]);
+    expect(
+      await outcomeOf(three, unnamed, mates => mates.update('Bob', { cents: 1 })),
+    ).to.deep.equal(['Cy']);
+    const replaced = await outcomeOf(['Cy'], unnamed, mates =>
+      mates.delete('Cy').then(() => alMovesIn(mates)),
+    );
+    expect(replaced).to.deep.equal([DEPENDS]);
+  });
+
+  it('reaches the only new row, although its rank has changed', async () => {
+    expect(
+      await outcomeOf(
+        ['Bob'],
+        paying(calls => calls.queue('Cy')),
+        alMovesIn,
+      ),
+    ).to.deep.equal(['Cy']);
+  });
+
+  it('is independent if it would create the row that it refers to', async () => {
+    const twice = ({ calls }: ReturnType<typeof billsOf>) =>
+      Promise.all([calls.addTo('Al').saved, calls.addTo('Al').saved]);
+    expect(
+      await outcomeOf([], twice, mates => mates.insertAll([{ id: 'Al' }, { id: 'Bob' }])),
+    ).to.deep.equal([]);
+  });
+
+  it('neither deletes nor refers to the row of the winner of a claim', async () => {
+    const edit = async ({ calls, mates, shares }: ReturnType<typeof billsOf>) => {
+      await calls.reserve('Ann').saved;
+      await shares.insert({ id: 'fuel', list: 'car' });
+      await mates.delete('car');
+    };
+    expect(
+      await outcomeOf([], edit, mates => mates.insert({ id: 'car', name: 'Bob' })),
+    ).to.deep.equal([DEPENDS, DEPENDS]);
+  });
+});
+
+describe('tx.id', () => {
+  it('refuses a row as a name, and takes no name from map', () =>
+    Household.withHost(async (_, host) => {
+      const { ofRow, mapped } = actions(host, 'ids', {
+        ofRow: tx => tx.id({ id: 'a' } as never),
+        mapped: ({ id }) => new Set(['a', 'a', {} as never].map(id)).size,
+      });
+      expect(await codeOf(ofRow().committed)).to.equal('invalid-argument');
+      expect(await mapped().committed).to.equal(3);
     }));
 });
 

@@ -1,5 +1,5 @@
 import type { Query } from '../../../../src/services/collections/index.ts';
-import type { Meta } from '../../../../src/services/collections/local/offline/records.ts';
+import type { Meta } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import type { JoinOptions, Tabring } from '../../../../src/index.ts';
 import type { SimulationOptions } from '../../../../src/simulation/index.ts';
 import { World } from '../../../support/world.ts';

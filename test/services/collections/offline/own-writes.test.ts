@@ -3,7 +3,7 @@ import type { Tabring } from '../../../../src/index.ts';
 import { actions, collection, outbox } from '../../../../src/services/collections/index.ts';
 import { Draft } from '../../../../src/services/collections/support/row-steps.ts';
 import { codeOf } from '../tasks.ts';
-import { Household } from './household.ts';
+import { drawings, Household } from './household.ts';
 
 type Item = { id: number; stock?: number; box?: number };
 
@@ -49,6 +49,22 @@ describe('a read of an offline collection', () => {
       expect(await items.where({}).page()).to.deep.include({ rows: [{ id: 1 }], isLocal: true });
       expect(household.sim.nowMs - startMs).to.be.at.most(2_000);
       expect(await items.get(1, { optimistic: false })).to.equal(undefined);
+    }));
+
+  it('is observed without delay while a later call waits for the ring', () =>
+    Household.withHost(async household => {
+      const [, ring] = await household.open('ann');
+      const { items } = await open(ring);
+      const shop = actions(ring, 'shop', { add: (tx, id: number) => items.in(tx).insert({ id }) });
+      const shown = drawings(items.where({}));
+      await household.until(() => shown.length > 0);
+      household.cut(ring);
+      shop.add(1);
+      // The copy lacks this row, so the call asks the ring before it refuses.
+      const refusal = codeOf(items.update(404, { stock: 1 }));
+      const drawn = household.until(() => shown.at(-1)!.length === 1).then(() => 'drawn');
+      expect(await Promise.race([drawn, refusal])).to.equal('drawn');
+      expect(await refusal).to.equal('not-found');
     }));
 
   it('neither waits for the action that makes it, nor sees that action', () =>

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { Receipts } from '../../../../src/services/collections/local/offline/receipts.ts';
-import type { SavedAction } from '../../../../src/services/collections/local/offline/records.ts';
+import { Receipts } from '../../../../src/services/collections/local/offline/outbox/receipts.ts';
+import type { SavedAction } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import type { Value } from '../../../../src/index.ts';
 
 const INTENT = {

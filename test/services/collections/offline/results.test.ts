@@ -7,8 +7,8 @@ import {
   outbox,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
-import { withIds } from '../../../../src/services/collections/local/offline/action-ids.ts';
-import type { Meta } from '../../../../src/services/collections/local/offline/records.ts';
+import { withIds } from '../../../../src/services/collections/local/offline/outbox/action-ids.ts';
+import type { Meta } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import { errorOf } from '../../../support/errors.ts';
 import { Club, type ServeChoices } from '../../access/club.ts';
 import { drawings, Household } from './household.ts';
@@ -122,6 +122,15 @@ describe('the result of an action', () => {
 describe('tx.id', () => {
   const idOf = (more: object, device?: string): string =>
     withIds({} as never, { writer: 'ab'.repeat(8), number: 1, ...more } as never, device).id();
+
+  it('depends only on the call and the name, if it has one', () => {
+    const call = (number: number) =>
+      withIds({} as never, { writer: 'ab'.repeat(8), number } as never);
+    const [one, other] = [call(1), call(1)];
+    const ids = [one.id('a'), one.id(), one.id('b'), one.id(1), one.id('1'), call(2).id('a')];
+    expect([other.id('b'), other.id('a'), other.id()]).to.deep.equal([ids[2], ids[0], ids[1]]);
+    expect(new Set(ids.map(id => v.parse(v.pipe(v.string(), v.uuid()), id))).size).to.equal(6);
+  });
 
   it('stays the same in a retry, and differs between devices that name the same call', () => {
     expect(idOf({ number: 2, creation: `${'ab'.repeat(8)}-1` })).to.equal(idOf({}));

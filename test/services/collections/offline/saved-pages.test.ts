@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as v from 'valibot';
 import type { Tabring } from '../../../../src/index.ts';
 import { collection, outbox, RowsSource } from '../../../../src/services/collections/index.ts';
-import { devices } from '../../../../src/services/collections/local/offline/device.ts';
+import { devices } from '../../../../src/services/collections/local/offline/disk/device.ts';
 import { Household } from './household.ts';
 import type { SimulatedBrowser } from './simulated-browser.ts';
 

@@ -1,6 +1,9 @@
 import { OutboxError } from '../../../../src/services/collections/index.ts';
-import { devices, type Device } from '../../../../src/services/collections/local/offline/device.ts';
-import { MemoryRecords } from '../../../../src/services/collections/local/offline/memory-device.ts';
+import {
+  devices,
+  type Device,
+} from '../../../../src/services/collections/local/offline/disk/device.ts';
+import { MemoryRecords } from '../../../../src/services/collections/local/offline/disk/memory-device.ts';
 import type { JoinOptions, Tabring } from '../../../../src/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
 

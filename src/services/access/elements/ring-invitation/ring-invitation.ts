@@ -1,17 +1,20 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { controls, customElement, theme } from '../../../../elements/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { ACCESS_TEXTS } from '../../../../elements/texts/access.ts';
+import { Translator } from '../../../../elements/texts/translator.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import type { Client } from '../../client/index.ts';
 import { groupOfSecret, isPerson } from '../../protocol/levels.ts';
 import { ClientController } from '../client-controller.ts';
 import { invitationIn } from '../links.ts';
 import { styles } from '../styles.ts';
-import { describeFailure } from '../words.ts';
+import { describeFailure, type Key, type Words } from '../words.ts';
 
 interface View {
-  readonly text: string;
-  readonly button?: readonly [label: string, work: () => Promise<unknown>];
+  readonly sentences: readonly Key[];
+  readonly button?: readonly [label: Key, work: () => Promise<unknown>];
   /** Whether the invitation would give the user nothing. */
   readonly isSpare?: boolean;
 }
@@ -27,12 +30,13 @@ interface View {
  * @csspart notice - Why the button has failed.
  */
 @customElement('ring-invitation')
-export class RingInvitation extends LitElement {
+export class RingInvitation extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The client whose device joins. */
   @property({ attribute: false }) client: Client | undefined;
 
+  readonly #words = new Translator(this, ACCESS_TEXTS);
   readonly #calls = new ClientController(this);
 
   override connectedCallback(): void {
@@ -48,7 +52,8 @@ export class RingInvitation extends LitElement {
   protected override render(): TemplateResult | typeof nothing {
     const { client } = this;
     if (!client) return nothing;
-    const { text, button, isSpare } = this.#view(client, invitationIn(location.href));
+    const { sentences, button, isSpare } = this.#view(client, invitationIn(location.href));
+    const text = sentences.map(key => this.#words.text(key)).join(' ');
     const { failure, isBusy } = this.#calls;
     return html`<p part="status" role="status">${text}</p>
       ${
@@ -60,43 +65,40 @@ export class RingInvitation extends LitElement {
             aria-disabled=${isBusy}
             @click=${() => this.#calls.run(button[1])}
           >
-            ${button[0]}
+            ${this.#words.text(button[0])}
           </button>
           ${isPerson(client.user) ? html`<slot name="joined"></slot>` : nothing}
         </p>`
       }
-      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describe(failure)}</p>`}`;
+      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describe(failure, this.#words)}</p>`}`;
   }
 
   #view(client: Client, secret: string | null): View {
     const { user, status } = client;
-    if (status === 'closed') return { text: 'The connection is closed. Reload the page.' };
+    if (status === 'closed') return { sentences: ['invitation.closed'] };
     if (user.isRemoved) {
-      if (secret === null) return { text: 'Your access was removed. You need a new invitation.' };
+      if (secret === null) return { sentences: ['invitation.removed'] };
       return {
-        text: 'Your access was removed. To use this invitation, first delete what this device has kept, including changes that were not saved.',
-        button: ['Delete and start anew', () => this.#forget(client)],
+        sentences: ['invitation.forget'],
+        button: ['invitation.forgetButton', () => this.#forget(client)],
       };
     }
     const group = groupOfSecret(secret ?? '');
     const hasJoined = group === null ? user.level !== 'visitor' : Object.hasOwn(user.groups, group);
     if (hasJoined || (isPerson(user) && secret === null)) {
-      if (secret === null || this.#calls.isBusy) return { text: '' };
+      if (secret === null || this.#calls.isBusy) return { sentences: [] };
       return {
-        text: 'This device has joined already, and needs no invitation.',
+        sentences: ['invitation.spare'],
         isSpare: true,
-        button: ['Dismiss', async () => dropInvitation()],
+        button: ['invitation.dismiss', async () => dropInvitation()],
       };
     }
-    if (secret === null) return { text: 'To join, open an invitation link.' };
+    if (secret === null) return { sentences: ['invitation.none'] };
     const start =
-      isPerson(user) && group !== null ? 'You are invited to a group.' : 'You are invited.';
+      isPerson(user) && group !== null ? 'invitation.invitedToGroup' : 'invitation.invited';
     return {
-      text:
-        status === 'online'
-          ? `${start} Accept only if you trust the sender of this link.`
-          : `${start} Waiting for a connection…`,
-      button: ['Accept the invitation', () => client.accept(secret).then(dropInvitation)],
+      sentences: [start, status === 'online' ? 'invitation.trust' : 'invitation.waiting'],
+      button: ['invitation.accept', () => client.accept(secret).then(dropInvitation)],
     };
   }
 
@@ -111,10 +113,10 @@ export class RingInvitation extends LitElement {
   };
 }
 
-function describe(failure: unknown): string {
+function describe(failure: unknown, words: Words): string {
   return codeOf(failure) === 'denied'
-    ? 'This link leads to a group. You first need an invitation from an admin of this site.'
-    : describeFailure(failure);
+    ? words.text('invitation.denied')
+    : describeFailure(failure, words);
 }
 
 /** An invitation may have further uses, so it must not end up in a bookmark or a shared link. */

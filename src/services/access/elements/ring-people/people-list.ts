@@ -96,7 +96,7 @@ export class PeopleList {
   #readLater(): void {
     const pauseMs = Math.max(PAUSE_MS_MIN, (this.people?.length ?? 0) * PAUSE_MS_PER_PERSON);
     this.#cancelTimer = this.client.environment.after(pauseMs, () => {
-      if (document.hidden || !this.#host.checkVisibility()) this.#readLater();
+      if (this.#host.ownerDocument.hidden || !this.#host.checkVisibility()) this.#readLater();
       else void this.read();
     });
   }

@@ -1,16 +1,21 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import { controls, customElement, peerName, theme } from '../../../../elements/index.ts';
-import type { Client, Invitation, NewInvitation, Person } from '../../client/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { windowOf } from '../../../../elements/shared/window-of.ts';
+import { ACCESS_TEXTS } from '../../../../elements/texts/access.ts';
+import { Translator } from '../../../../elements/texts/translator.ts';
+import type { Client, Invitation, Level, NewInvitation, Person } from '../../client/index.ts';
 import { ClientController } from '../client-controller.ts';
 import { invitationLink } from '../links.ts';
 import { styles } from '../styles.ts';
-import { counted, dateOf, describeFailure } from '../words.ts';
+import { describeFailure, type Key } from '../words.ts';
 import {
   LEAVING,
   onSubmit,
-  removing,
+  REMOVING,
+  REMOVING_MEMBER,
   renderLevels,
   renderName,
   renderSetLevel,
@@ -22,6 +27,9 @@ import { PeopleList, standingOf } from './people-list.ts';
 const LISTED_COUNT_MAX = 10;
 
 type Rendered = TemplateResult | typeof nothing;
+
+/** The result of a change. It is translated at each render, because the language may change. */
+type Result = { readonly key: Key; readonly name?: string; readonly level?: Level };
 
 /** Names a person to the user. */
 export type DescribePerson = (person: Person) => string;
@@ -39,7 +47,7 @@ export type DescribePerson = (person: Person) => string;
  * @csspart notice - Why a call has failed.
  */
 @customElement('ring-people')
-export class RingPeople extends LitElement {
+export class RingPeople extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The client whose user manages the people. */
@@ -51,13 +59,14 @@ export class RingPeople extends LitElement {
   /** Names a person. Default: the name and the label, or else a name that is derived from the id. */
   @property({ attribute: false }) describe: DescribePerson | undefined;
 
+  readonly #words = new Translator(this, ACCESS_TEXTS);
   readonly #calls = new ClientController(this, () => this.#follow());
   #list: PeopleList | undefined;
   #created: NewInvitation | undefined;
   /** The id of the person or device whose removal waits for a confirmation. */
   #doubted: string | undefined;
   #search = '';
-  #result = '';
+  #result: Result | undefined;
 
   /** Reads the people and the invitations now. */
   async refresh(): Promise<void> {
@@ -75,7 +84,6 @@ export class RingPeople extends LitElement {
     if (!list) return nothing;
     const { client, people, invitations } = list;
     const failure = this.#calls.failure ?? list.failure;
-    const progress = people === null ? 'Loading…' : this.#calls.isBusy ? 'Saving…' : this.#result;
     const isLong = Math.max(people?.length ?? 0, invitations.length) > LISTED_COUNT_MAX;
     return html`<fieldset ?disabled=${client.status !== 'online'}>
         ${isLong || this.#search !== '' ? this.#renderSearch() : nothing}
@@ -97,10 +105,18 @@ export class RingPeople extends LitElement {
         ${list.isManager ? this.#renderInvite(list) : nothing}
       </fieldset>
       ${this.#renderLink(invitations)}
-      <p class="muted" part="status" role="status" tabindex="-1">
-        ${client.status === 'online' ? progress : 'People can be managed only while online.'}
-      </p>
-      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeFailure(failure)}</p>`}`;
+      <p class="muted" part="status" role="status" tabindex="-1">${this.#describeProgress(list)}</p>
+      ${failure === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeFailure(failure, this.#words)}</p>`}`;
+  }
+
+  #describeProgress({ client, people }: PeopleList): string {
+    const words = this.#words;
+    if (client.status !== 'online') return words.text('people.offline');
+    if (people === null) return words.text('people.loading');
+    if (this.#calls.isBusy) return words.text('people.saving');
+    if (!this.#result) return '';
+    const { key, name = '', level } = this.#result;
+    return words.text(key, { name, level: level ? words.text(`level.${level}`) : '' });
   }
 
   #renderSearch(): TemplateResult {
@@ -109,7 +125,8 @@ export class RingPeople extends LitElement {
       this.requestUpdate();
     };
     return html`<label
-      ><span>Search</span><input type="search" .value=${this.#search} @input=${onInput}
+      ><span>${this.#words.text('people.search')}</span
+      ><input type="search" .value=${this.#search} @input=${onInput}
     /></label>`;
   }
 
@@ -125,6 +142,8 @@ export class RingPeople extends LitElement {
       .filter(({ name }) => name.toLowerCase().includes(this.#search.trim().toLowerCase()))
       .sort((a, b) => rank(a.item) - rank(b.item) || a.name.localeCompare(b.name))
       .slice(0, LISTED_COUNT_MAX);
+    const key = part === 'people' ? 'people.showing' : 'invite.showing';
+    const showing = this.#words.text(key, { shown: found.length, count: all.length });
     return html`<ul part=${part}>
         ${repeat(
           found,
@@ -132,25 +151,25 @@ export class RingPeople extends LitElement {
           ({ item, name }) => renderItem(item, name),
         )}
       </ul>
-      ${found.length < all.length ? html`<p class="row muted">${`Showing ${found.length} of ${all.length} ${part}.`}</p>` : nothing}`;
+      ${found.length < all.length ? html`<p class="row muted">${showing}</p>` : nothing}`;
   }
 
   #renderMember(list: PeopleList, { id, level }: Person, name: string): TemplateResult {
     const isSelf = id === list.client.user.id;
-    const words = isSelf
-      ? LEAVING
-      : removing(name, 'They will need a new invitation.', 'Remove from the group');
+    const removal = isSelf ? LEAVING : REMOVING_MEMBER;
     const onLevel = this.#onLevel(list, id, name);
     return html`<li>
       <div class="row">
-        ${renderName(name, level, isSelf)}
-        ${isSelf || list.isManager ? this.#renderRemove(id, words, () => list.remove(id)) : nothing}
+        ${renderName(name, level, isSelf, this.#words)}
+        ${isSelf || list.isManager ? this.#renderRemove({ id, name }, removal, () => list.remove(id)) : nothing}
       </div>
       ${
         list.isManager && !isSelf
           ? html`<details>
-              <summary class="muted">Level</summary>
-              <form class="row" @submit=${onLevel}>${renderSetLevel(name, level)}</form>
+              <summary class="muted">${this.#words.text('people.level')}</summary>
+              <form class="row" @submit=${onLevel}>
+                ${renderSetLevel(name, level, this.#words)}
+              </form>
             </details>`
           : nothing
       }
@@ -159,7 +178,7 @@ export class RingPeople extends LitElement {
 
   #onLevel(list: PeopleList, id: string, name: string): (event: SubmitEvent) => void {
     return onSubmit(({ level }) =>
-      this.#change(`${name} is now ${level}.`, () => list.setLevel(id, level)),
+      this.#change({ key: 'people.levelSet', name, level }, () => list.setLevel(id, level)),
     );
   }
 
@@ -170,19 +189,19 @@ export class RingPeople extends LitElement {
     const onDevice = () => this.#invite(() => client.people.invite({ person: id }));
     return html`<li>
       <div class="row">
-        ${renderName(name, level, isSelf)}
-        ${isSelf ? nothing : this.#renderRemove(id, removing(name), () => list.remove(id))}
+        ${renderName(name, level, isSelf, this.#words)}
+        ${isSelf ? nothing : this.#renderRemove({ id, name }, REMOVING, () => list.remove(id))}
       </div>
       <details>
         <summary class="muted">
-          ${isSelf ? '' : 'Level and '}${counted(devices.length, 'device')}
+          ${this.#words.text(isSelf ? 'people.devices' : 'people.levelAndDevices', { count: devices.length })}
         </summary>
         <ul>
           ${devices.map(device => this.#renderDevice(client, device))}
         </ul>
         <form class="row" @submit=${this.#onLevel(list, id, name)}>
-          ${isSelf ? nothing : renderSetLevel(name, level)}
-          <button type="button" @click=${onDevice}>Add a device</button>
+          ${isSelf ? nothing : renderSetLevel(name, level, this.#words)}
+          <button type="button" @click=${onDevice}>${this.#words.text('people.addDevice')}</button>
         </form>
       </details>
     </li>`;
@@ -192,35 +211,41 @@ export class RingPeople extends LitElement {
     client: Client,
     { id, label, addedAtMs }: Person['devices'][number],
   ): TemplateResult {
-    const name = `Device ${id.slice(0, 4)}`;
+    const name = this.#words.text('people.device', { id: id.slice(0, 4) });
+    const added = this.#words.text('people.deviceAdded', { time: this.#words.time(addedAtMs) });
     return html`<li class="row">
       <span class="grow"
-        >${id === client.device ? 'This device' : name} <bdi class="muted">${label}</bdi
-        ><small class="muted">Added ${dateOf(addedAtMs)}</small></span
+        >${id === client.device ? this.#words.text('people.thisDevice') : name}
+        <bdi class="muted">${label}</bdi><small class="muted">${added}</small></span
       >
-      ${id === client.device ? nothing : this.#renderRemove(id, removing(name), () => client.people.removeDevice(id))}
+      ${id === client.device ? nothing : this.#renderRemove({ id, name }, REMOVING, () => client.people.removeDevice(id))}
     </li>`;
   }
 
   /** The first button stays in place as "Cancel", so that a double click removes nobody. */
-  #renderRemove(id: string, words: Removal, remove: () => Promise<void>): TemplateResult {
+  #renderRemove(
+    { id, name }: Pick<Person, 'id' | 'name'>,
+    removal: Removal,
+    remove: () => Promise<void>,
+  ): TemplateResult {
+    const text = (key: Key): string => this.#words.text(key, { name });
     const isDoubted = this.#doubted === id;
     const onToggle = (): void => {
       this.#doubted = isDoubted ? undefined : id;
       this.requestUpdate();
     };
     const question = html`<p class="row question">
-      <span class="grow">${words.warning}</span>
-      <button class="danger" @click=${() => this.#change(words.result, remove)}>
-        ${words.confirmation}
+      <span class="grow">${text(removal.warning)}</span>
+      <button class="danger" @click=${() => this.#change({ key: removal.result, name }, remove)}>
+        ${text(removal.confirmation)}
       </button>
     </p>`;
     return html`<button
-        aria-label=${isDoubted ? 'Cancel' : words.label}
+        aria-label=${text(isDoubted ? 'people.cancel' : removal.label)}
         aria-expanded=${isDoubted}
         @click=${onToggle}
       >
-        ${isDoubted ? 'Cancel' : words.verb}
+        ${text(isDoubted ? 'people.cancel' : removal.verb)}
       </button>
       ${isDoubted ? question : nothing}`;
   }
@@ -230,14 +255,18 @@ export class RingPeople extends LitElement {
     { id, uses, expiresAtMs }: Invitation,
     name: string,
   ): TemplateResult {
-    const onClick = () => this.#change('The invitation was withdrawn.', () => list.revoke(id));
-    const end = expiresAtMs === null ? 'no expiry' : `until ${dateOf(expiresAtMs)}`;
+    const onClick = () => this.#change({ key: 'invite.withdrawn' }, () => list.revoke(id));
+    const words = this.#words;
+    const invited = words.parts('invite.open', { name: html`<bdi>${name}</bdi>` });
+    const terms =
+      expiresAtMs === null
+        ? words.text('invite.uses', { count: uses })
+        : words.text('invite.usesUntil', { count: uses, time: words.time(expiresAtMs) });
     return html`<li class="row">
-      <span class="grow"
-        >Invited: <bdi>${name}</bdi
-        ><small class="muted">${counted(uses, 'use')}, ${end}</small></span
-      >
-      <button aria-label="Withdraw the invitation of ${name}" @click=${onClick}>Withdraw</button>
+      <span class="grow">${invited}<small class="muted">${terms}</small></span>
+      <button aria-label=${words.text('invite.withdrawLabel', { name })} @click=${onClick}>
+        ${words.text('invite.withdraw')}
+      </button>
     </li>`;
   }
 
@@ -248,11 +277,15 @@ export class RingPeople extends LitElement {
       @submit=${onSubmit((fields, form) => this.#invite(() => list.invite(fields), form))}
     >
       <label class="grow"
-        ><span>New person's name</span
-        ><input name="label" maxlength="200" autocomplete="off" placeholder="Optional"
+        ><span>${this.#words.text('invite.name')}</span
+        ><input
+          name="label"
+          maxlength="200"
+          autocomplete="off"
+          placeholder=${this.#words.text('invite.optional')}
       /></label>
-      ${renderLevels('Level of the new person', 'writer')}
-      <button>Invite</button>
+      ${renderLevels(this.#words.text('invite.level'), 'writer', this.#words)}
+      <button>${this.#words.text('invite.button')}</button>
     </form>`;
   }
 
@@ -262,36 +295,49 @@ export class RingPeople extends LitElement {
     const link = invitationLink(this.link ?? location.href, created.secret);
     const onCopy = async (): Promise<void> => {
       this.#selectLink();
-      this.#result = await navigator.clipboard.writeText(link).then(
-        () => 'Copied.',
-        () => 'This page cannot use the clipboard. Copy the selected link.',
+      // Only the window that has the focus may use the clipboard.
+      const { clipboard } = windowOf(this).navigator;
+      this.#result = await clipboard.writeText(link).then<Result, Result>(
+        () => ({ key: 'invite.copied' }),
+        () => ({ key: 'invite.notCopied' }),
       );
       this.requestUpdate();
     };
     return html`<p class="row" part="link">
       <label class="grow"
-        ><span>Link for ${this.#invitee(created)}</span><input readonly .value=${link}
+        ><span>${this.#words.text('invite.link', { name: this.#invitee(created) })}</span
+        ><input readonly .value=${link}
       /></label>
-      <button class="primary" @click=${onCopy}>Copy</button>
+      <button class="primary" @click=${onCopy}>${this.#words.text('invite.copy')}</button>
     </p>`;
   }
 
   #nameOf(person: Person): string {
     const [name, label] = [person.name.trim(), person.label.trim()];
     // People choose their names, so the label is never hidden.
-    const known = name && label && name !== label ? `${name} (${label})` : name || label;
-    return this.describe?.(person) ?? (known || peerName(person.id));
+    const known =
+      name && label && name !== label
+        ? this.#words.text('people.labelled', { name, label })
+        : name || label;
+    const unnamed = { name: peerName(person.id), id: person.id.slice(0, 4) };
+    return this.describe?.(person) ?? (known || this.#words.text('people.unnamed', unnamed));
   }
 
   #invitee({ level, person, label }: Invitation): string {
-    if (level !== null) return label.trim() ? `${label} (${level})` : `a new ${level}`;
+    const words = this.#words;
+    if (level !== null) {
+      const values = { label, level: words.text(`level.${level}`) };
+      return words.text(label.trim() ? 'invite.labelled' : 'invite.newPerson', values);
+    }
     const owner = this.#list?.people?.find(({ id }) => id === person);
-    return owner ? `a device of ${this.#nameOf(owner)}` : 'a device';
+    return owner
+      ? words.text('invite.deviceOf', { name: this.#nameOf(owner) })
+      : words.text('invite.device');
   }
 
   #invite(create: () => Promise<NewInvitation>, form?: HTMLFormElement): Promise<void> {
     const list = this.#list;
-    return this.#change('The link works once, and is shown only now.', async () => {
+    return this.#change({ key: 'invite.created' }, async () => {
       const created = await create();
       if (!list || list !== this.#list) return;
       // The link must appear even if the next reading fails.
@@ -305,16 +351,17 @@ export class RingPeople extends LitElement {
     });
   }
 
-  async #change(result: string, work: () => Promise<void>): Promise<void> {
+  async #change(result: Result, work: () => Promise<void>): Promise<void> {
     const focused = this.shadowRoot?.activeElement;
     await this.#calls.run(async () => {
-      this.#result = '';
+      this.#result = undefined;
       await work();
       await this.refresh();
       this.#result = result;
     });
     await this.updateComplete;
-    if (focused?.isConnected === false && document.activeElement === document.body) {
+    const { activeElement, body } = this.ownerDocument;
+    if (focused?.isConnected === false && activeElement === body) {
       this.renderRoot.querySelector<HTMLElement>('[part=status]')?.focus();
     }
   }
@@ -334,8 +381,8 @@ export class RingPeople extends LitElement {
     if (client !== this.#list?.client || standing !== this.#list?.standing) {
       this.#list?.stop();
       this.#list = client ? new PeopleList(this, client, group) : undefined;
-      this.#created = this.#doubted = undefined;
-      this.#result = this.#search = '';
+      this.#created = this.#doubted = this.#result = undefined;
+      this.#search = '';
     }
     void this.refresh();
   }

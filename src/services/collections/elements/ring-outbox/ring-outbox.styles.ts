@@ -3,7 +3,6 @@ import { css } from 'lit';
 export const styles = css`
   :host {
     display: block;
-    font-size: 0.9rem;
     line-height: 1.45;
     overflow-wrap: anywhere;
   }
@@ -18,7 +17,7 @@ export const styles = css`
   .line {
     display: flex;
     flex-wrap: wrap;
-    gap: 0.1rem 0.75rem;
+    gap: 0.1em 0.75em;
     align-items: baseline;
   }
 
@@ -29,9 +28,9 @@ export const styles = css`
   .status::before {
     display: inline-block;
     box-sizing: border-box;
-    inline-size: 0.65rem;
-    block-size: 0.65rem;
-    margin-inline-end: 0.5rem;
+    inline-size: 0.65em;
+    block-size: 0.65em;
+    margin-inline-end: 0.5em;
     border: 2px solid var(--_merge);
     border-radius: 50%;
     content: '';
@@ -54,29 +53,29 @@ export const styles = css`
 
   summary {
     inline-size: fit-content;
-    margin-block: 0.2rem;
-    padding-block: 0.15rem;
+    margin-block: 0.2em;
+    padding-block: 0.15em;
     cursor: pointer;
   }
 
   details li {
-    padding-inline-start: 1rem;
+    padding-inline-start: 1em;
   }
 
   .notice {
     display: flex;
     flex-wrap: wrap;
-    gap: 0.25rem 0.75rem;
+    gap: 0.25em 0.75em;
     align-items: center;
     justify-content: space-between;
-    max-inline-size: 44rem;
-    margin-block-start: 0.5rem;
-    padding-inline-start: 0.75rem;
+    max-inline-size: 44em;
+    margin-block-start: 0.5em;
+    padding-inline-start: 0.75em;
     border-inline-start: 3px solid var(--_suspect);
   }
 
   .notice > span {
-    flex: 1 1 14rem;
+    flex: 1 1 14em;
   }
 
   small {
@@ -86,12 +85,12 @@ export const styles = css`
   }
 
   button {
-    min-block-size: 1.75rem;
-    padding: 0.1rem 0.7rem;
-    font-size: 0.8rem;
+    min-block-size: 2.15em;
+    padding: 0.1em 0.7em;
+    font-size: 0.9em;
   }
 
   .notice > span button {
-    margin-block: 0.25rem;
+    margin-block: 0.25em;
   }
 `;

@@ -1,7 +1,10 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
+import { Translator } from '../../../../elements/texts/translator.ts';
 import type { Tabring } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import {
@@ -14,7 +17,9 @@ import {
 } from '../../index.ts';
 import { environmentOf } from '../../support/environment.ts';
 import { styles } from './ring-outbox.styles.ts';
-import { changes, describeProblem, describeRejection, explanation, headline } from './words.ts';
+import { describeProblem, describeRejection, explanation, headline } from './words.ts';
+
+type Key = keyof typeof OUTBOX_TEXTS;
 
 const LISTED_COUNT_MAX = 20;
 /** Another tab may know the action that this page cannot send, and then sends it within this time. */
@@ -36,7 +41,7 @@ export type DescribeAction = (action: PendingAction | RejectedAction) => string 
  * @csspart notice - A problem that needs the user: a full disk, an unknown action, or a network that has lost its data.
  */
 @customElement('ring-outbox')
-export class RingOutbox extends LitElement {
+export class RingOutbox extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
@@ -44,8 +49,10 @@ export class RingOutbox extends LitElement {
   /** A client of a gateway, in place of a ring. */
   @property({ attribute: false }) client: PartitionStore | undefined;
   /** Describes an action. Default: its name. */
-  @property({ attribute: false }) describe: DescribeAction = ({ name }) => name;
+  @property({ attribute: false }) describe: DescribeAction = ({ name }) =>
+    this.#words.text('outbox.action', { name });
 
+  readonly #words = new Translator(this, OUTBOX_TEXTS);
   readonly #rings = new RingController(this);
   #followed: PartitionStore | undefined;
   #outbox: Outbox | undefined;
@@ -83,75 +90,75 @@ export class RingOutbox extends LitElement {
     const look = state.rejected.length > 0 ? 'rejected' : state.status;
     return html`<p class="line">
         <span class="status ${look}" part="status" role="status" tabindex="-1"
-          >${headline(state)}</span
+          >${headline(state, this.#words)}</span
         >
-        <span class="muted">${explanation(state)}</span>
+        <span class="muted">${explanation(state, this.#words)}</span>
       </p>
       ${this.#renderPending(state)}
-      ${error === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeProblem(error)}</p>`}
+      ${error === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeProblem(error, this.#words)}</p>`}
       ${this.#renderDecision(own, state)}
       ${repeat(
         state.rejected.slice(0, LISTED_COUNT_MAX),
         ({ id }) => id,
         action => this.#renderRejected(own, action),
       )}
-      ${renderMore(state.rejected.length, 'not saved')}`;
+      ${this.#renderMore('outbox.moreRejected', state.rejected.length)}`;
   }
 
   #renderPending({ pending, status, isBlocked }: OutboxState): TemplateResult | typeof nothing {
     // Online, actions pass too quickly to be read.
     if (pending.length === 0 || (status === 'online' && !isBlocked)) return nothing;
     return html`<details part="pending">
-      <summary>Waiting changes</summary>
+      <summary>${this.#words.text('outbox.pending')}</summary>
       <ul>
         ${pending.slice(0, LISTED_COUNT_MAX).map(action => html`<li>${this.describe(action)}</li>`)}
       </ul>
-      ${renderMore(pending.length, 'waiting')}
+      ${this.#renderMore('outbox.morePending', pending.length)}
     </details>`;
   }
 
   #renderDecision(own: Outbox, state: OutboxState): TemplateResult | typeof nothing {
     const { status, isBlocked } = state;
+    const words = this.#words;
     const [first] = state.pending;
     if (status === 'other-network') {
       return html`<p class="notice" part="notice">
         <span>
-          This network was started again without the data that you see here.
-          <small
-            >Wait for a browser that has the data. Or continue: the rows shown here are then
-            replaced.</small
-          >
+          ${words.text('outbox.otherNetwork')}
+          <small>${words.text('outbox.otherNetworkAdvice')}</small>
         </span>
-        ${this.#renderButton('Continue in this network', () => own.continueHere())}
+        ${this.#renderButton('outbox.continue', () => own.continueHere())}
       </p>`;
     }
     if (!isBlocked || !first) return nothing;
     return html`<p class="notice" part="notice">
       <span>
         ${this.describe(first)}
-        <small
-          >This page cannot send this change. Reload it: a newer version may send it. If another
-          page has made the change, open that one.</small
-        >
+        <small>${words.text('outbox.blocked')}</small>
       </span>
-      ${this.#renderButton('Discard the change', () => own.cancel(first.id))}
+      ${this.#renderButton('outbox.discard', () => own.cancel(first.id))}
     </p>`;
   }
 
   #renderRejected(own: Outbox, action: RejectedAction): TemplateResult {
     const retry = UNRETRIED_CODES.has(action.error.code)
       ? nothing
-      : this.#renderButton('Try again', () => own.retry(action.id));
+      : this.#renderButton('outbox.retry', () => own.retry(action.id));
     return html`<p class="notice" part="rejected" role="alert">
       <span
-        ><strong>Not saved:</strong> ${this.describe(action)}
-        <small>${describeRejection(action)}</small></span
+        ><strong>${this.#words.text('outbox.rejected')}</strong> ${this.describe(action)}
+        <small>${describeRejection(action, this.#words)}</small></span
       >
-      ${retry} ${this.#renderButton('Dismiss', () => own.dismiss(action.id))}
+      ${retry} ${this.#renderButton('outbox.dismiss', () => own.dismiss(action.id))}
     </p>`;
   }
 
-  #renderButton(label: string, work: () => Promise<unknown>): TemplateResult {
+  #renderMore(key: Key, total: number): TemplateResult | typeof nothing {
+    const count = total - LISTED_COUNT_MAX;
+    return count > 0 ? html`<p class="muted">${this.#words.text(key, { count })}</p>` : nothing;
+  }
+
+  #renderButton(key: Key, work: () => Promise<unknown>): TemplateResult {
     const onClick = async (): Promise<void> => {
       // The button that has the focus is about to be removed.
       this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
@@ -161,6 +168,7 @@ export class RingOutbox extends LitElement {
       );
       this.requestUpdate();
     };
+    const label = this.#words.text(key);
     return html`<button type="button" @click=${onClick}>${label}</button>`;
   }
 
@@ -186,11 +194,6 @@ export class RingOutbox extends LitElement {
     this.#failure = null;
     this.#stop = this.#outbox?.listen(() => this.requestUpdate());
   }
-}
-
-function renderMore(count: number, what: string): TemplateResult | typeof nothing {
-  if (count <= LISTED_COUNT_MAX) return nothing;
-  return html`<p class="muted">And ${changes(count - LISTED_COUNT_MAX)} more, ${what}.</p>`;
 }
 
 declare global {

@@ -1,50 +1,59 @@
-import type { OutboxState, RejectedAction } from '../../index.ts';
+import type { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
+import type { Translator } from '../../../../elements/texts/translator.ts';
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
+import type { OutboxState, RejectedAction } from '../../index.ts';
 
-const TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
+type Words = Translator<keyof typeof OUTBOX_TEXTS>;
 
-export function changes(count: number): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? 'change' : 'changes'}`;
-}
+/** The messages of these codes name ids, which mean nothing to the user. */
+const CONSTRAINT_CODES = ['duplicate', 'not-found', 'overlap', 'referenced'] as const;
+
+const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
 /** The status in a few words. Online it names no count, so that a screen reader is not told of each keystroke. */
-export function headline({ status, pending, isBlocked, rejected }: OutboxState): string {
-  const waiting = pending.length > 0 ? ` · ${changes(pending.length)} waiting` : '';
-  if (status === 'connecting') return `Connecting…${waiting}`;
-  if (status !== 'online') return `Offline${waiting}`;
-  if (isBlocked) return `Online${waiting}`;
-  if (pending.length > 0) return 'Saving…';
-  return rejected.length > 0 ? `${changes(rejected.length)} not saved` : 'All changes saved';
+export function headline(
+  { status, pending, isBlocked, rejected }: OutboxState,
+  words: Words,
+): string {
+  if (status === 'online' && !isBlocked) {
+    if (pending.length > 0) return words.text('outbox.saving');
+    const count = rejected.length;
+    return count > 0 ? words.text('outbox.notSaved', { count }) : words.text('outbox.saved');
+  }
+  const text = words.text(`outbox.${status === 'other-network' ? 'offline' : status}`);
+  const count = pending.length;
+  return count > 0 ? words.text('outbox.waiting', { status: text, count }) : text;
 }
 
 /** What the status means for the user; empty while online. */
-export function explanation({ status, lastContactMs, isDurable, pending }: OutboxState): string {
+export function explanation(state: OutboxState, words: Words): string {
+  const { status, lastContactMs, isDurable, pending } = state;
   if (status === 'online' || status === 'connecting') return '';
-  const kept = isDurable
-    ? 'Changes are kept in this browser and sent later.'
-    : 'Changes are lost if this tab closes.';
-  const contact = lastContactMs === null ? '' : `Last contact: ${TIME.format(lastContactMs)}. `;
+  const kept = words.text(isDurable ? 'outbox.durable' : 'outbox.notDurable');
+  const contact =
+    lastContactMs === null
+      ? ''
+      : `${words.text('outbox.lastContact', { time: words.time(lastContactMs) })} `;
   return pending.length > 0 || isDurable ? contact + kept : contact;
 }
 
-const REASONS = new Map<unknown, string>([
-  ['duplicate', 'Such an entry exists already.'],
-  ['not-found', 'What it changes or refers to does not exist any more.'],
-  ['overlap', 'It overlaps another entry.'],
-  ['referenced', 'Other entries still refer to it.'],
-]);
-
-/** The messages of constraints and dependencies name ids, which mean nothing to the user. */
-export function describeRejection({ error }: RejectedAction): string {
-  if (error.name === 'CollectionError') return REASONS.get(error.code) ?? error.message;
-  if (error.code !== 'depends-on-rejected') return error.message;
-  return error.dependsOn
-    ? 'It depends on an earlier change that was not saved.'
-    : 'What it changes was deleted or replaced in the meantime.';
+/** An error of the application's own action is shown as it is. */
+export function describeRejection({ error }: RejectedAction, words: Words): string {
+  const { name, code = '', message } = error;
+  if (code === 'depends-on-rejected') {
+    return words.text(error.dependsOn ? 'rejected.dependent' : 'rejected.replaced');
+  }
+  if (!LIBRARY_ERRORS.test(name)) return message;
+  if (code === 'cancelled' || code === 'outcome-unknown') return words.text(`rejected.${code}`);
+  const constraint = CONSTRAINT_CODES.find(each => each === code && name === 'CollectionError');
+  return words.text(`rejected.${constraint ?? 'other'}`, { message, code });
 }
 
-export function describeProblem(error: unknown): string {
-  const isFull = codeOf(error) === 'store-full';
-  if (isFull) return 'The disk is full. Changes cannot be saved or sent until there is room.';
-  return `The outbox does not work: ${messageOf(error)}`;
+export function describeProblem(error: unknown, words: Words): string {
+  const code = codeOf(error);
+  if (code === 'store-full') return words.text('outbox.full');
+  return words.text('outbox.failed', {
+    message: messageOf(error),
+    code: typeof code === 'string' ? code : '',
+  });
 }

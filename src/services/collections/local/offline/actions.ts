@@ -5,9 +5,9 @@ import { checks, invalid } from '../../model/errors.ts';
 import { copyInput } from '../../model/input.ts';
 import type { RowChange } from '../../support/row-changes.ts';
 import { checkStore, type PartitionStore } from '../../support/store.ts';
-import type { ActionGroup } from './catalog.ts';
-import type { ActionFunction, ActionTransaction } from './contract.ts';
-import { isInDraft, isReopened } from './drafting.ts';
+import type { ActionGroup } from './outbox/catalog.ts';
+import type { ActionFunction, ActionTransaction } from './disk/contract.ts';
+import { isInDraft, isReopened } from './copy/drafting.ts';
 import { reportOffline, withEngine } from './on-demand.ts';
 
 /** The result of calling an action. */

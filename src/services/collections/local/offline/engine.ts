@@ -10,23 +10,23 @@ import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
 import { PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
-import { Catalog, storedChanges, undoIntent, type ActionGroup } from './catalog.ts';
-import type { OutboxState } from './contract.ts';
-import { withDependents } from './dependencies.ts';
-import { devices, type Device } from './device.ts';
-import { Disk } from './disk.ts';
-import { leftError } from './errors.ts';
-import { Intake, type Ticket } from './intake.ts';
-import { memoryDevice } from './memory-device.ts';
-import { Mirror } from './mirror.ts';
+import { Catalog, storedChanges, undoIntent, type ActionGroup } from './outbox/catalog.ts';
+import type { OutboxState } from './disk/contract.ts';
+import { withDependents } from './outbox/dependencies.ts';
+import { devices, type Device } from './disk/device.ts';
+import { Disk } from './disk/disk.ts';
+import { leftError } from './disk/errors.ts';
+import { Intake, type Ticket } from './outbox/intake.ts';
+import { memoryDevice } from './disk/memory-device.ts';
+import { Mirror } from './outbox/mirror.ts';
 import { OfflineCollection, TIMEOUT_MS } from './offline-collection.ts';
-import { OutboxStates } from './outbox-states.ts';
-import { PageDevice } from './page-device.ts';
-import { idOf, type Intent, type Meta, type SavedAction } from './records.ts';
+import { OutboxStates } from './outbox/outbox-states.ts';
+import { PageDevice } from './disk/page-device.ts';
+import { idOf, type Intent, type Meta, type SavedAction } from './disk/records.ts';
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
-import { Table } from './table.ts';
-import { Deletions } from './undone-deletions.ts';
+import { Table } from './copy/table.ts';
+import { Deletions } from './outbox/undone-deletions.ts';
 
 /** A `Tabring` or a client has these, too; another store may lack them. */
 type Ring = PartitionStore &
@@ -96,7 +96,7 @@ export class Engine {
     this.#disk = parts.disk;
     this.#deletions = parts.deletions;
     this.#mirror = mirror;
-    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror });
+    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror, onError });
     this.#intake = new Intake({
       owner: ring,
       device,
@@ -147,10 +147,10 @@ export class Engine {
     return { mirror: this.#mirror, synchronizer: this.#synchronizer };
   }
 
-  /** Calls `read` when the copies are read from disk, agree with each other, and have this tab's earlier calls. */
-  async view<T>(read: () => T): Promise<T> {
+  /** Calls `read` when the copies are read from disk and agree with each other. With `hasCalls`, they have this tab's earlier calls. */
+  async view<T>(read: () => T, hasCalls = true): Promise<T> {
     if ([...this.tables.values()].some(({ revision }) => revision < 0)) await this.#catchUp();
-    await this.#intake.admitted();
+    if (hasCalls) await this.#intake.admitted();
     return this.#mirror.view(read);
   }
 

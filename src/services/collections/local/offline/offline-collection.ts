@@ -5,15 +5,7 @@ import { CollectionError } from '../../model/errors.ts';
 import { rowKey } from '../../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import type {
-  ObserveTerms,
-  RowCall,
-  RowContext,
-  RowFeed,
-  Rows,
-  RowSink,
-  RowStep,
-} from '../../support/backend.ts';
+import type { RowCall, RowContext, Rows, RowStep } from '../../support/backend.ts';
 import { rowOrderOf } from '../../support/query-steps.ts';
 import type { OfflineReadOptions, QueryOptions, ReadOptions } from '../../support/query-types.ts';
 import type { RowCopy } from '../../support/row-copy.ts';
@@ -21,18 +13,26 @@ import { hasFunction } from '../../support/row-steps.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import { inTime, PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
 import { pendingOf } from '../pending-writes.ts';
-import { leftError } from './errors.ts';
-import { isTransient } from './failures.ts';
-import type { Intake } from './intake.ts';
-import { selectRows, TableCopy } from './local-rows.ts';
-import { rowIntent } from './row-intent.ts';
-import { TableFeed, type TableFeedPorts } from './table-feed.ts';
-import type { Table, TableListener } from './table.ts';
+import { leftError } from './disk/errors.ts';
+import { isTransient } from './disk/failures.ts';
+import type { Intake } from './outbox/intake.ts';
+import { copyOf, selectRows, TableCopy } from './copy/local-rows.ts';
+import { rowIntent } from './outbox/row-intent.ts';
+import type { Mirror } from './outbox/mirror.ts';
+import { routeOf, type Route } from './copy/read-routes.ts';
+import type { SavedPages } from './saved-pages.ts';
+import type { Synchronizer } from './synchronizer.ts';
+import type { Table, TableListener } from './copy/table.ts';
 
 /** The default timeout of calls that cannot do without the ring. */
 export const TIMEOUT_MS = 10_000;
 
-export interface OfflinePorts extends Omit<TableFeedPorts, 'direct'> {
+export interface OfflinePorts {
+  readonly mirror: Mirror;
+  readonly pages: SavedPages;
+  readonly synchronizer: Synchronizer;
+  /** Resolves when the table has been read from disk, or that has failed. */
+  readonly loaded: Promise<void>;
   readonly environment: Environment;
   readonly intake: Intake;
   hasLeft(): boolean;
@@ -74,17 +74,14 @@ export class OfflineCollection implements Rows {
     return this.#copy;
   }
 
-  async count(query: QueryOptions, options: ReadOptions): Promise<number> {
-    const direct = (): Promise<number> => this.#context.use(rows => rows.count(query, options));
-    if (this.#table.isTooLarge) {
-      await unlessAborted(this.#ready(), options.signal);
-      await this.#untilCommitted(rowOrderOf(this.#context, query), options);
-      return direct();
-    }
+  async count(query: QueryOptions, options: OfflineReadOptions): Promise<number> {
+    const count = (): Promise<number> => this.#context.use(rows => rows.count(query, options));
     try {
-      return (await this.read(query, { size: Infinity }, options)).rows.length;
+      return (
+        (await this.#answer(query, { size: Infinity }, options))?.rows.length ?? (await count())
+      );
     } catch (error) {
-      if (codeOf(error) === 'too-large') return direct(); // A gateway counts more rows than it sends.
+      if (codeOf(error) === 'too-large') return count(); // A gateway counts more rows than it sends.
       throw error;
     }
   }
@@ -94,67 +91,93 @@ export class OfflineCollection implements Rows {
     window: RowWindow,
     options: OfflineReadOptions,
   ): Promise<RowPage> {
-    const { optimistic, isInside = false, signal, timeoutMs } = options;
-    const { environment, mirror, synchronizer } = this.#ports;
+    const page = await this.#answer(query, window, options);
+    return page ?? this.#context.use(rows => rows.read(query, window, options));
+  }
+
+  savedPage(query: QueryOptions, size: number, isOptimistic: boolean): Promise<RowPage | null> {
+    return this.#ports.pages.follow({
+      order: rowOrderOf(this.#context, query),
+      size,
+      isOptimistic,
+    });
+  }
+
+  /** Null if only the network can answer. */
+  async #answer(
+    query: QueryOptions,
+    window: RowWindow,
+    options: OfflineReadOptions,
+  ): Promise<RowPage | null> {
+    const { optimistic = null, isInside = false, signal } = options;
+    const { environment, intake, mirror, synchronizer } = this.#ports;
     const [table, order] = [this.#table, rowOrderOf(this.#context, query, window.after)];
-    const read = (): Promise<RowPage> =>
-      this.#context.use(rows => rows.read(query, window, options));
     // An action that is being committed must not see the effects of its own run on local rows.
     const hasPending = optimistic ?? !isInside;
+    const isOptimistic = optimistic === true;
+    const isLinearizable = options.consistency === 'linearizable';
+    const isPaged = this.#context.isRemote && window.size < Infinity && order.onlyKey === null;
+    const isRefused = (): boolean => table.failure !== null && table.userChangeCount === 0;
+    let isBehind = false;
+    const route = (facts = {}): Route =>
+      routeOf({
+        isLinearizable,
+        isWithoutCopy: this.#ports.hasLeft() || table.isTooLarge,
+        ...{ isOptimistic, isPaged, isBehind, isOnline: this.#isOnline },
+        hasCopy: table.hasCopy || isRefused(),
+        ...facts,
+      });
     if (table.revision < 0 && window.after === undefined) {
-      const request = { order, size: window.size, isOptimistic: hasPending };
-      const saved = await unlessAborted(this.#ports.pages.follow(request), signal);
-      const isForRing = this.#ports.hasLeft() || (this.#isOnline && !optimistic);
-      // A saved page lacks the writes of this visit.
-      if (saved && !isForRing && !this.#ports.intake.isUsed) return saved;
+      const saved = await unlessAborted(this.savedPage(query, window.size, hasPending), signal);
+      // A saved page lacks the writes of this visit, and stands in only for a copy that the network would not correct.
+      const isOfCopy = route({ hasCopy: true, isPaged: false }).endsWith('copy');
+      if (saved && isOfCopy && !intake.isUsed) return saved;
     }
     await unlessAborted(this.#ready(), signal);
     const untilMs = environment.now() + PATIENCE_MS;
-    const isBehind =
-      !optimistic && !isInside && !(await this.#untilCommitted(order, options)) && hasPending;
-    if (this.#ports.hasLeft()) return read(); // It rejects, as for any collection.
-    // A gateway's cursors belong to the index of the read rule, so pages come from the copy, which it keeps current.
-    const isPaged = this.#context.isRemote && window.size < Infinity && order.onlyKey === null;
-    if ((optimistic || isPaged) && !isInside && table.userChangeCount > 0) {
-      await inTime(environment, synchronizer.nextRound(), { signal, timeoutMs });
+    if ((isLinearizable || !isOptimistic) && !isInside) {
+      isBehind = !(await this.#untilCommitted(order, options)) && hasPending;
     }
-    if (table.isTooLarge) return read();
-    if (table.failure !== null && table.userChangeCount === 0) throw table.failure;
-    if (optimistic) {
-      // Pending rows are shown also if the others cannot be read.
-      if (!table.hasCopy) {
-        await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
-      } else if (!isInside && environment.now() < table.directWriteMs + TIMEOUT_MS) {
-        await unlessAborted(this.#refresh(), signal); // Its observer may not have reported that write yet.
-      }
-    } else if (!table.hasCopy) {
-      if (!isPaged && !isBehind) return read();
-      if (order.onlyKey === null) {
-        const first = this.#firstCopy().catch((error: unknown) => {
-          if (!table.isTooLarge) throw error;
-        });
-        // A client's copy takes as long as its size needs. A link that is silent ends by itself.
-        const limitMs = timeoutMs ?? (this.#context.isRemote ? undefined : TIMEOUT_MS);
-        await inTime(environment, first, { signal, timeoutMs: limitMs });
-      }
-    } else if (!isPaged && !isBehind && this.#isOnline) {
-      const page = await this.#readInTime(read(), untilMs - environment.now(), signal);
+    if (route() === 'current copy' && !isInside && table.userChangeCount > 0) {
+      await inTime(environment, synchronizer.nextRound(), options);
+    }
+    const chosen = route();
+    if (chosen === 'network') return null;
+    if (isRefused()) throw table.failure;
+    if (chosen === 'either') {
+      const reading = this.#context.use(rows => rows.read(query, window, options));
+      const page = await this.#readInTime(reading, untilMs - environment.now(), signal);
       for (const row of page?.rows ?? []) {
         const key = rowKey(order.idOf(row));
         if (!isSameValue(row, table.row(key, false))) table.doubt(key);
       }
       if (page) return page;
-    }
-    if (table.isTooLarge) return read();
+    } else await this.#untilReadable(order, options);
+    if (table.isTooLarge) return null;
     const page = await mirror.view(() => selectRows(table, { order, window }, hasPending));
-    return { ...page, isLocal: !(optimistic || isPaged) || !this.#isOnline };
+    const isLocal = chosen !== 'current copy' || !this.#isOnline;
+    return { ...page, rows: page.rows.map(copyOf), isLocal };
   }
 
-  observe(query: QueryOptions, terms: ObserveTerms, sink: RowSink): RowFeed {
-    const request = { ...terms, order: rowOrderOf(this.#context, query) };
-    const direct = (): Promise<RowFeed> =>
-      this.#context.use(rows => rows.observe(query, terms, sink));
-    return new TableFeed(this.#table, request, sink, { ...this.#ports, direct });
+  /** Waits for what the copy must have before it answers. */
+  async #untilReadable({ onlyKey }: RowOrder, options: OfflineReadOptions): Promise<void> {
+    const { optimistic, isInside, signal, timeoutMs } = options;
+    const [{ environment, synchronizer }, table] = [this.#ports, this.#table];
+    if (table.hasCopy) {
+      // Its observer may not have reported a write of this tab yet.
+      const isDue = optimistic && !isInside && environment.now() < table.directWriteMs + TIMEOUT_MS;
+      if (isDue) await unlessAborted(this.#refresh(), signal);
+    } else if (optimistic) {
+      // Pending rows are shown also if the others cannot be read.
+      await within(environment, synchronizer.nextRound(), timeoutMs ?? TIMEOUT_MS, signal);
+    } else if (onlyKey === null) {
+      const first = this.#firstCopy().catch((error: unknown) => {
+        if (!table.isTooLarge) throw error;
+      });
+      // A client's copy takes as long as its size needs. A link that is silent ends by itself.
+      const limitMs = timeoutMs ?? (this.#context.isRemote ? undefined : TIMEOUT_MS);
+      await inTime(environment, first, { signal, timeoutMs: limitMs });
+    }
   }
 
   async write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {
@@ -204,7 +227,7 @@ export class OfflineCollection implements Rows {
     const { environment, intake, mirror, synchronizer } = this.#ports;
     const table = this.#table;
     if (mirror.actions.length + mirror.waiting.length + mirror.fresh.size === 0) return true;
-    const keys = onlyKey === null ? [...table.keys()] : [onlyKey];
+    const keys = onlyKey === null ? table.pendingKeys() : [onlyKey];
     if (!keys.some(key => table.isPending(key))) return true;
     const ended = new Deferred<void>();
     let last = Infinity;

@@ -1,11 +1,12 @@
 import type { Environment } from '../../../../index.ts';
+import { outboxFlushes } from '../../../../kit/outboxes.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
 import { isInTransaction } from '../../../../kit/transactions.ts';
 import { CollectionError } from '../../model/errors.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf, reportLasting } from '../../support/environment.ts';
 import type { PartitionStore } from '../../support/store.ts';
-import { isInDraft, isReopened } from './drafting.ts';
+import { isInDraft, isReopened } from './copy/drafting.ts';
 import type { Engine } from './engine.ts';
 import type { OfflineCollection } from './offline-collection.ts';
 
@@ -40,6 +41,7 @@ export function withEngine<T>(
         return created;
       });
     engines.set(store, engine);
+    outboxFlushes.set(store, signal => withEngine(store, one => one.flush(signal)));
     testHook()?.onOutbox(store, () => reportOutbox(store));
     engine.catch(() => engines.delete(store)); // The callers hear why, and the next call tries again.
   }

@@ -1,14 +1,15 @@
 import { Handle } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
-import type { WaitOptions } from '../../../../kit/waiting.ts';
+import { onAbort, type WaitOptions } from '../../../../kit/waiting.ts';
 import { trackWrite } from '../../../../kit/writes.ts';
 import { checks } from '../../model/errors.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../../support/environment.ts';
 import { checkStore, leftSignal, type PartitionStore } from '../../support/store.ts';
 import { limited } from '../../support/waiting.ts';
-import type { OutboxState } from './contract.ts';
+import { remoteOf } from '../remote.ts';
+import type { OutboxState } from './disk/contract.ts';
 import type { Engine } from './engine.ts';
-import { leftError } from './errors.ts';
+import { leftError } from './disk/errors.ts';
 import { loadedEngine, reporters, reportOffline, withEngine } from './on-demand.ts';
 
 const outboxes = new WeakMap<PartitionStore, Outbox>();
@@ -45,11 +46,17 @@ export class Outbox extends Handle {
   };
   readonly #listeners = new Listeners(this.#reporter);
   #unloaded = Outbox.LOADING;
+  /** The state after a client's `forget`. The stopped engine still has the deleted edits in memory. */
+  #forgotten: OutboxState | undefined;
 
   /** Use `outbox` to get this object. */
   constructor(store: PartitionStore) {
     super();
     this.#store = store;
+    onAbort(remoteOf(store)?.forgotten, () => {
+      this.#forgotten = { ...Outbox.LOADING, status: 'offline' };
+      this.#listeners.emit();
+    });
     withEngine(store, engine => {
       engine.listeners.add(() => this.#listeners.emit());
       this.#listeners.emit();
@@ -63,7 +70,7 @@ export class Outbox extends Handle {
 
   /** The current snapshot. Each change creates a new object. */
   get state(): OutboxState {
-    return loadedEngine(this.#store)?.state ?? this.#unloaded;
+    return this.#forgotten ?? loadedEngine(this.#store)?.state ?? this.#unloaded;
   }
 
   /** Calls back with `state`: at once, and when it changes. Returns an unsubscribe function. */

@@ -1,19 +1,24 @@
 import { rowKey, type StoredRow } from '../../model/index-entry.ts';
-import type { RowPage } from '../../model/queries/row-order.ts';
+import type { RowOrder, RowPage } from '../../model/queries/row-order.ts';
 import { visible } from '../../model/schema/row-validator.ts';
-import type { Catalog } from './catalog.ts';
-import type { ObserveRequest } from './contract.ts';
-import { stampOf, type Disk } from './disk.ts';
-import { isDiskError, isTransient } from './failures.ts';
-import { selectRows } from './local-rows.ts';
-import type { Mirror } from './mirror.ts';
-import type { SavedPage } from './records.ts';
-import type { Table } from './table.ts';
+import type { Catalog } from './outbox/catalog.ts';
+import { stampOf, type Disk } from './disk/disk.ts';
+import { isDiskError, isTransient } from './disk/failures.ts';
+import { selectRows } from './copy/local-rows.ts';
+import type { Mirror } from './outbox/mirror.ts';
+import type { SavedPage } from './disk/records.ts';
+import type { Table } from './copy/table.ts';
 
 /** A table up to this size is read about as fast as a page. Larger pages are not saved. */
 const FEW_ROWS_COUNT = 500;
 const PAGE_COUNT_MAX = 8;
 const SAVE_AFTER_MS = 500;
+
+interface PageRequest {
+  readonly order: RowOrder;
+  readonly size: number;
+  readonly isOptimistic: boolean;
+}
 
 interface Ports {
   readonly disk: Disk;
@@ -23,7 +28,7 @@ interface Ports {
 
 /** `keys` has one row more than the page, which tells whether there are more. It is null after a change. */
 interface Followed {
-  readonly request: ObserveRequest;
+  readonly request: PageRequest;
   keys: ReadonlySet<string> | null;
   /** The place of that further row, if there is one. */
   bound: string | null;
@@ -51,7 +56,7 @@ export class SavedPages {
   }
 
   /** Saves the page from now on. Resolves to the one on disk; to null if there is none, or the table is loaded. */
-  async follow(request: ObserveRequest): Promise<RowPage | null> {
+  async follow(request: PageRequest): Promise<RowPage | null> {
     const { order, size } = request;
     if (size > FEW_ROWS_COUNT) return null;
     const name = this.#nameOf(request);
@@ -72,11 +77,11 @@ export class SavedPages {
     this.#cancel?.();
   }
 
-  #nameOf({ order, size, isOptimistic }: ObserveRequest): string {
+  #nameOf({ order, size, isOptimistic }: PageRequest): string {
     return `${this.#table.context.validator.version} ${size} ${isOptimistic} ${order.name}`;
   }
 
-  #add(name: string, request: ObserveRequest): void {
+  #add(name: string, request: PageRequest): void {
     if (this.#followed.has(name)) return;
     // A new visit begins with the first queries of this one, and a reload with the latest.
     const middle = [...this.#followed.keys()][PAGE_COUNT_MAX / 2] ?? '';

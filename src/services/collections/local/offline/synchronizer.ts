@@ -3,17 +3,18 @@ import { sleep } from '../../../../kit/waiting.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { unlessAborted, within } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
-import type { Caller, OutboxStatus } from './contract.ts';
-import { Companion, type Copy } from './copy.ts';
-import type { Device } from './device.ts';
-import type { Settlement } from './disk.ts';
-import { OutboxError } from './errors.ts';
-import { isDiskError, isTransient } from './failures.ts';
-import { companionsOf } from './joins.ts';
-import { idOf, type Rejection, type SavedAction } from './records.ts';
-import { RingCopy } from './ring-copy.ts';
-import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './sender.ts';
-import type { Table } from './table.ts';
+import type { Caller, OutboxStatus } from './disk/contract.ts';
+import { Companion, type Copy } from './copy/copy.ts';
+import type { Device } from './disk/device.ts';
+import type { Settlement } from './disk/disk.ts';
+import { OutboxError } from './disk/errors.ts';
+import { isDiskError, isTransient } from './disk/failures.ts';
+import { companionsOf } from './disk/joins.ts';
+import { lostRowsOf } from './copy/lost-rows.ts';
+import { idOf, type Rejection, type SavedAction } from './disk/records.ts';
+import { RingCopy } from './copy/ring-copy.ts';
+import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './outbox/sender.ts';
+import type { Table } from './copy/table.ts';
 
 const RETRY_MS = 1_000;
 /** While a copy arrives, the outbox is looked at this often. */
@@ -21,6 +22,7 @@ const LOOK_MS = 250;
 
 export interface SynchronizerPorts extends SenderPorts {
   readonly device: Device;
+  readonly onError: (error: unknown) => void;
 }
 
 /**
@@ -30,7 +32,7 @@ export interface SynchronizerPorts extends SenderPorts {
  *    pending actions itself. It stores the rows only if they were read after all commits that the receipts list. So the
  *    stored rows include exactly the settled actions.
  * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
- * 3. A client sends its actions before it asks for rows, and while they arrive.
+ * 3. A client sends its actions before it asks for rows, and while they arrive, unless its copies are of another lineage.
  * 4. A round also reads the closed copies that live functions have joined to the open ones.
  * 5. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
  */
@@ -43,6 +45,8 @@ export class Synchronizer {
   running: Promise<void> | undefined;
   readonly sender: Sender;
   readonly #ports: SynchronizerPorts;
+  /** The lineage with which each copy was compared last, in case that a restore has founded it. */
+  readonly #compared = new WeakMap<Copy, string>();
   /** Resolved after the next round that begins. */
   #waiters: (() => void)[] = [];
   #isDue = false;
@@ -153,8 +157,9 @@ export class Synchronizer {
     const userChanges = [...catalog.tables.values()].map(
       table => [table, table.userChangeCount] as const,
     );
-    // A peer must first move its rows after a merge.
-    const opened = remoteOf(this.#ports.store) ? null : await this.#openTables(meta.lineage);
+    // A peer must first move its rows after a merge, and a client must compare its own after a restore.
+    const opensFirst = !user || catalog.copies.some(copy => isOfOther(copy, meta.lineage));
+    const opened = opensFirst ? await this.#openTables(round) : null;
     let problem: unknown = null;
     // A full disk stops the sending, but the rows can still be read and shown.
     const unlessDiskFails = (error: unknown): readonly SavedAction[] => {
@@ -174,7 +179,7 @@ export class Synchronizer {
         return [];
       });
     const sent = [...(await send(mirror.actions))];
-    const opening = opened ? Promise.resolve(opened) : this.#openTables(meta.lineage);
+    const opening = opened ? Promise.resolve(opened) : this.#openTables(round);
     opening.catch(() => {}); // It is awaited below, unless the round fails before.
     if (!opened) sent.push(...(await this.#sendDuring(opening, sent, send, round)));
     const tables = await opening;
@@ -261,14 +266,15 @@ export class Synchronizer {
   }
 
   /** The tables that can be read. After a merge, their rows are first moved to their place. */
-  async #openTables(lineage: string): Promise<readonly Copy[]> {
+  async #openTables(round: Round): Promise<readonly Copy[]> {
     await this.#followJoins();
     const loaded = this.#ports.catalog.copies.filter(copy =>
       copy instanceof Companion ? copy.hasCopy : copy.revision >= 0,
     );
     const open = async (table: Copy): Promise<void> => {
+      const isMoved = isOfOther(table, round.meta.lineage);
+      if (isMoved) await this.#reportLostRows(table, round);
       try {
-        const isMoved = table.lineage !== null && table.lineage !== lineage;
         await table.ring.open(isMoved);
         // Observers report what they have missed only some time after the ring answers again.
         if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
@@ -282,6 +288,16 @@ export class Synchronizer {
     };
     await Promise.all(loaded.map(open));
     return loaded.filter(({ failure }) => failure === null);
+  }
+
+  /** A peer hears of a restore by `lineagechange`, and its former store is set aside. A client has only this copy. */
+  async #reportLostRows(copy: Copy, { meta, signal }: Round): Promise<void> {
+    const { store, onError } = this.#ports;
+    if (this.#compared.get(copy) === meta.lineage) return;
+    const isRestored = await remoteOf(store)?.isRetired(copy.lineage as string, signal);
+    const report = isRestored ? await lostRowsOf(copy) : null;
+    this.#compared.set(copy, meta.lineage);
+    if (report) onError(report);
   }
 
   /** Only between two readings, because a reading fails if one of its copies is stopped. */
@@ -353,6 +369,10 @@ export class Synchronizer {
     this.error = error;
     void this.#ports.mirror.publish();
   }
+}
+
+function isOfOther(copy: Copy, lineage: string): boolean {
+  return copy.lineage !== null && copy.lineage !== lineage;
 }
 
 /** Whether a gateway refuses the copy of a table, so that the rows must not stay. */

@@ -97,6 +97,7 @@ function checkBranches(ranges: QuerySpec['ranges']): void {
   if (count <= BRANCH_COUNT_MAX) return;
   throw invalid(
     `the in conditions of a query may have at most 1,000 values or combinations, got ${count}`,
+    { name: 'query-combinations', max: BRANCH_COUNT_MAX },
   );
 }
 
@@ -209,8 +210,11 @@ export function noIndex(collection: string, spec: QuerySpec): CollectionError {
   const name = first + others.map(each => each.charAt(0).toUpperCase() + each.slice(1)).join('');
   const list = fields.map(field => `'${field}'`).join(', ');
   const isEnough = ranges.size < 2 && planQuery(spec, [{ fields, isUnique: false }], '') !== null;
-  const advice = isEnough
-    ? `declare indexes: { ${name}: [${list}] }, or pass { scan: true } to read all rows`
+  const hint = isEnough ? `declare indexes: { ${name}: [${list}] }` : undefined;
+  const advice = hint
+    ? `${hint}, or pass { scan: true } to read all rows`
     : 'an index supports one range, on the first field of the order; pass { scan: true } to read all rows';
-  return new CollectionError('no-index', `no index of ${collection} serves this query: ${advice}`);
+  return new CollectionError('no-index', `no index of ${collection} serves this query: ${advice}`, {
+    hint,
+  });
 }

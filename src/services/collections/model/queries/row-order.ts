@@ -27,8 +27,8 @@ export class RowOrder {
   readonly isReversed: boolean;
   /** The key of the only row that can match, if the query names one. */
   readonly onlyKey: string | null;
+  readonly plan: Plan | null;
   readonly #spec: QuerySpec;
-  readonly #plan: Plan | null;
   readonly #key: string;
   readonly #fields: readonly { readonly fields: readonly string[] }[];
   readonly #places = new WeakMap<StoredRow, string | null>();
@@ -38,7 +38,7 @@ export class RowOrder {
     this.isReversed = spec.isReversed;
     this.onlyKey = equal.has(key) ? encodeKey([equal.get(key) ?? null]) : null;
     this.#spec = spec;
-    this.#plan = plan;
+    this.plan = plan;
     this.#key = key;
     const indexed = plan?.index?.fields ?? [];
     this.#fields = [{ fields: [...equal.keys(), ...ranges.keys(), ...order, ...indexed] }];
@@ -52,7 +52,7 @@ export class RowOrder {
       field,
       range.in ? [range.in] : intervalOf(range),
     ]);
-    const index = this.#plan && (this.#plan.index?.fields ?? []);
+    const index = this.plan && (this.plan.index?.fields ?? []);
     return JSON.stringify([this.#key, values, spans, order, index, this.isReversed]);
   }
 
@@ -85,7 +85,7 @@ export class RowOrder {
       found = found.sort((a, b) => this.compare(a.place, b.place)).slice(0, size + 1);
       bound = found[size]?.place;
     };
-    for (const { place, row } of this.#plan?.index?.isUnique
+    for (const { place, row } of this.plan?.index?.isUnique
       ? this.#untied(rows)
       : this.#placed(rows)) {
       if (after !== undefined && this.compare(place, after) <= 0) continue;
@@ -126,10 +126,10 @@ export class RowOrder {
     const row = withFolded(this.#fields, given);
     try {
       if (!meets(row, this.#spec)) return null;
-      const merged = this.#plan?.merge?.order;
+      const merged = this.plan?.merge?.order;
       if (merged) return encodeKey(merged.map(field => partOf(row, field)));
-      if (this.#plan?.index) return indexKey(this.#plan.index, row, this.idOf(row));
-      if (this.#plan) return rowKey(this.idOf(row));
+      if (this.plan?.index) return indexKey(this.plan.index, row, this.idOf(row));
+      if (this.plan) return rowKey(this.idOf(row));
       return encodeKey([...orderOf(this.#spec), this.#key].map(field => partOf(row, field)));
     } catch (error) {
       if (error instanceof CollectionError) return null; // A pending row that cannot be indexed: its write is refused.

@@ -94,8 +94,8 @@ export async function planHold(
     throw new CollectionError('not-found', text);
   }
   if (checks && pin.size !== file.size) {
-    const text = `the size of an attachment must be that of its file: ${pin.size}, got ${file.size}`;
-    throw new CollectionError('invalid-row', text);
+    const hint = 'the size of an attachment must be that of its file';
+    throw new CollectionError('invalid-row', `${hint}: ${pin.size}, got ${file.size}`, { hint });
   }
   return () => {
     pin.write();

@@ -61,7 +61,7 @@ function undeclared(known: OperationContext, name: string): OperationContext {
       if (indexes.some(({ isReady }) => !isReady)) throw unready('building an index');
     },
     backlogOf: () => null,
-    catchUp: async () => {},
+    catchUp: async () => true,
     onWrite: () => {},
     history: () => known.history(),
     auditSoon: () => {},

@@ -1,3 +1,4 @@
+import { listConflict } from '../../../../kit/conflicts.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import type { Value } from '../../../../index.ts';
 import {
@@ -41,7 +42,13 @@ export async function repairCollection(
   const { layout } = context;
   const { indexes } = await layout.readSchema();
   const journaled = await mergedRuns(layout.store, layout.rows, mergedLineage);
-  await repairRuns(layout.store, layout.rows, journaled);
+  await repairRuns(layout.store, layout.rows, {
+    journaled,
+    onLoss(tx, key, rows) {
+      const id = decodeKey(key)[0] as RowId;
+      listConflict(tx, { kind: 'row', key, collection: context.name, id, fields: [] }, rows);
+    },
+  });
   for (const run of journaled) await replayJournal(layout.store, layout.rows, run);
   for (const index of indexes) await repairRuns(layout.store, layout.entries(index));
   for (const index of indexes) {

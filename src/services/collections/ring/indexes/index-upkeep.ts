@@ -1,6 +1,6 @@
 import { codeOf, isContended } from '../../../../kit/errors.ts';
 import { reportLasting } from '../../support/environment.ts';
-import { drainBacklog } from '../schema/backlog.ts';
+import { drainBacklog, isMisplaced } from '../schema/backlog.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { isFolded } from '../../model/folded.ts';
 import { buildIndexes } from './index-builder.ts';
@@ -56,7 +56,8 @@ export class IndexUpkeep {
     }
     const backlog = this.#backlog && findIndex(schema, this.#backlog);
     const refusal =
-      this.#refusal(schema) ?? (backlog && (await drainBacklog(this.#context, backlog, {}))[0]);
+      this.#refusal(schema) ??
+      (backlog && (await drainBacklog(this.#context, backlog, {}))[0]?.error);
     if (refusal) throw refusal;
   }
 
@@ -78,11 +79,15 @@ export class IndexUpkeep {
     return isAffected ? this.#backlog : null;
   }
 
-  /** Resolves when an index has all rows where their current form belongs. */
-  async catchUp(index: IndexDeclaration, options: StoreCallOptions, onRun?: OnRun): Promise<void> {
+  /** See `OperationContext`. */
+  async catchUp(
+    index: IndexDeclaration,
+    options: StoreCallOptions,
+    onRun?: OnRun,
+  ): Promise<boolean> {
     const declared = this.backlogOf(index);
     const backlog = declared && findIndex(await this.#context.layout.schema(1, options), declared);
-    if (!backlog) return;
+    if (!backlog) return true;
     if (!backlog.isReady) {
       // The index itself is complete, so the page has no reason to expect `index-building`: wait.
       const { timeoutMs = Infinity, signal } = options;
@@ -91,10 +96,13 @@ export class IndexUpkeep {
         throw new CollectionError('index-building', text);
       }
     }
-    for (const refusal of await drainBacklog(this.#context, backlog, options, onRun)) {
-      if (codeOf(refusal) !== 'duplicate') throw refusal;
-      this.#warn(refusal); // One old tab's row must not stop all queries.
+    let isRight = true;
+    for (const { error, row } of await drainBacklog(this.#context, backlog, options, onRun)) {
+      if (codeOf(error) !== 'duplicate') throw error;
+      this.#warn(error); // One old tab's row must not stop all queries.
+      isRight &&= !(await isMisplaced(this.#context, index, row));
     }
+    return isRight;
   }
 
   async #declare(isForced: boolean): Promise<SchemaRecord> {

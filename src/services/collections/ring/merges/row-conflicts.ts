@@ -11,10 +11,9 @@ import { asService } from '../../../../kit/transactions.ts';
 import { reportLasting } from '../../support/environment.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
-import { LiveRows } from '../queries/live-rows.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { behindAll, decodeKey, encodeKey } from '../../model/sort-key.ts';
-import { WHOLE } from '../runs/sorted-map.ts';
+import { followPartitions } from '../runs/follow-partitions.ts';
 import {
   entriesOf,
   untilLeft,
@@ -173,21 +172,17 @@ export class RowConflicts {
     let told = new Set<string>();
     let isListening = true;
     const tell = guarded(environment, listener);
-    const stop = new LiveRows(store, {
-      schema: name,
-      range: WHOLE,
-      read: async onRun => {
+    const stop = followPartitions(store, {
+      read: async () => {
         await this.#context.open();
-        for (const partition of [...this.#partitions, ...CONFLICTS]) onRun({ name: partition });
-        return this.#read({});
-      },
-      tell: found => {
+        const found = await this.#read({});
         const news = found.filter(({ key }) => !told.has(key));
         told = new Set(found.map(({ key }) => key));
         for (const { conflict } of news) if (isListening) tell(structuredClone(conflict));
+        return [name, ...this.#partitions, ...CONFLICTS];
       },
       onError: error => reportLasting(environment, error),
-    }).start();
+    });
     this.#listenerCount += 1;
     return untilLeft(store, () => {
       if (isListening) this.#listenerCount -= 1;

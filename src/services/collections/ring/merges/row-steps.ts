@@ -17,6 +17,7 @@ import {
   type Step,
 } from '../../../../kit/changes.ts';
 import { inboxesOf } from '../../../../kit/conflicts.ts';
+import { behindAll } from '../../model/sort-key.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { BACKGROUND, entriesOf, type PartitionStore } from '../../support/store.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
@@ -109,9 +110,14 @@ function deliveryVerdicts(store: PartitionStore): (hops: readonly string[]) => P
   const known = new Map<string, Promise<Verdict>>();
   const ask = async (delivery: string): Promise<Verdict> => {
     // In this order, because the note is written before the lineage counts as merged.
-    const isOver = await store.lineage?.hasMerged(senderOf(delivery));
-    if (await store.partition(DELIVERIES).get(delivery)) return 'complete';
-    return isOver ? 'obsolete' : 'open';
+    const [notes, sender] = [store.partition(DELIVERIES), senderOf(delivery)];
+    const isOver = await store.lineage?.hasMerged(sender);
+    if (await notes.get(delivery)) return 'complete';
+    if (!isOver) return 'open';
+    // A lineage that was continued for good counts as merged before it delivers. Only a note shows another route.
+    const routes = await entriesOf(notes, { from: `${sender} `, to: behindAll(`${sender} `) });
+    if (routes.some(([name]) => name === delivery)) return 'complete';
+    return routes.length > 0 ? 'obsolete' : 'open';
   };
   return async hops => {
     for (const delivery of hops.toReversed()) {

@@ -10,6 +10,8 @@ export interface Source {
   /** The schema that the transaction has read. */
   readonly schema: SchemaRecord;
   readonly index: IndexRecord | null;
+  /** Set if the index has a row in the wrong place. A query then reads all rows. */
+  readonly isMisleading?: boolean;
 }
 
 export function mapOf({ layout, schema, index }: Source): SortedMap {

@@ -1,8 +1,9 @@
 import { codeOf } from '../../../../kit/errors.ts';
+import type { StoredRow } from '../../model/index-entry.ts';
 import { findIndex, SCHEMA, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
-import { migrateRow } from '../schema/backlog.ts';
+import { isMisplaced, migrateRow } from '../schema/backlog.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { entriesIn, mapOf, type Source } from './index-reader.ts';
 import { unusable } from '../../support/query-steps.ts';
@@ -13,7 +14,7 @@ const BACKLOG = { ...WHOLE, limit: Infinity } as const;
 const LISTED_MAX = 32;
 
 /** The backlogs that each transaction has drained. A second drain would change what it has read. */
-const drains = new WeakMap<StoreTransaction, Map<IndexDeclaration, Promise<void>>>();
+const drains = new WeakMap<StoreTransaction, Map<IndexDeclaration, Promise<unknown>>>();
 
 /**
  * Prepares a transaction to read a range of an index, or of the rows if `wanted` is null. The transaction then commits
@@ -43,8 +44,7 @@ export async function openSource(
   const source = sourceIn(context, schema, wanted);
   if (!source) throw unusable(context.name, wanted, findIndex(schema, wanted));
   await drainOnce(context, tx, source);
-  await readBacklog(context, tx, source);
-  return source;
+  return { ...source, isMisleading: await readBacklog(context, tx, source) };
 }
 
 /** Null if the index cannot be read. */
@@ -70,26 +70,33 @@ async function drainOnce(
   const backlog = index && context.backlogOf(index);
   // A later attempt has the turn on what it reads, so a drain would have to wait for it.
   if (!backlog || tx.attempt?.conflictCount) return;
-  const own = drains.get(tx) ?? new Map<IndexDeclaration, Promise<void>>();
+  const own = drains.get(tx) ?? new Map<IndexDeclaration, Promise<unknown>>();
   const drain = own.get(backlog) ?? context.catchUp(index, {});
   drains.set(tx, own.set(backlog, drain));
   await drain;
 }
 
-/** Makes a row that an older page writes cause a conflict. Rows that were listed after the drain are rewritten here. */
+/**
+ * Makes a row that an older page writes cause a conflict. Rows that were listed after the drain are rewritten here.
+ * Returns whether one stays in the wrong place of the index.
+ */
 async function readBacklog(
   context: OperationContext,
   tx: StoreTransaction,
   source: Source,
-): Promise<void> {
+): Promise<boolean> {
   const [backlog, { index }] = [backlogOf(context, source), source];
-  if (!backlog || !index) return;
+  if (!backlog || !index) return false;
   if (!backlog.isReady) throw unusable(context.name, index, backlog);
   const listed = await entriesIn(tx, context.layout.entries(backlog), BACKLOG);
   if (listed.length > LISTED_MAX) await context.catchUp(index, {}); // The transaction then runs again.
+  let isMisleading = false;
   for (const [key] of listed) {
-    await migrateRow(context, tx, key).catch((error: unknown) => {
+    await migrateRow(context, tx, key).catch(async (error: unknown) => {
       if (codeOf(error) !== 'duplicate') throw error; // As in any query; the drain has reported it.
+      const { value } = await context.layout.rows.locate(tx, key);
+      isMisleading ||= await isMisplaced(context, index, value as StoredRow);
     });
   }
+  return isMisleading;
 }

@@ -12,7 +12,6 @@ import type { IndexDeclaration } from '../../model/schema-record.ts';
 import { fieldsOfQuery } from '../../model/schema/versions.ts';
 import { behind, compareKeys } from '../../model/sort-key.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
-import type { RowFeed, RowSink } from '../../support/backend.ts';
 import { unlessOutdated } from '../../support/latest-version.ts';
 import {
   comparable,
@@ -33,17 +32,10 @@ import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../..
 import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { observedEntries } from '../runs/observed-runs.ts';
-import {
-  WHOLE,
-  type MapEntry,
-  type MapRange,
-  type OnRun,
-  type SortedMap,
-} from '../runs/sorted-map.ts';
+import { type MapEntry, type MapRange, type OnRun, type SortedMap } from '../runs/sorted-map.ts';
 import { hearOfVersion } from '../schema/later-rows.ts';
 import { deleteInBatches } from '../writes/delete-all.ts';
 import { mapOf, rowsOf, type Source } from './index-reader.ts';
-import { LiveRows, type Derived } from './live-rows.ts';
 import { readWhole, type RowLimit, type WholeRange } from './whole-reads.ts';
 
 /** The spans of a list that are read at the same time, and the entries of each that such a read asks for. */
@@ -53,7 +45,8 @@ const [SPANS_AT_ONCE, SPAN_LIMIT] = [64, 100];
 type Watch = { readonly onRun?: OnRun; readonly onBacklog?: OnRun };
 
 /** A page that was computed from reported entries. */
-interface DerivedPage extends Derived<RowPage> {
+interface DerivedPage {
+  readonly page: RowPage;
   readonly runs: ReadonlySet<string>;
   /** Only a change in these parts of the runs can change it. */
   readonly spans: readonly Rest[];
@@ -66,9 +59,11 @@ export class RingQuery {
   readonly #context: OperationContext;
   readonly #options: QueryOptions;
   /** Null when the rows are filtered and sorted in memory. */
-  readonly #plan: Plan | null;
+  #plan: Plan | null;
   /** What is read. */
-  readonly #source: Plan;
+  #source: Plan;
+  /** The plan that was given up, because its index has a row in the wrong place. The rows keep its order. */
+  #former: Plan | null = null;
   /** The rows of the reported entries so far. Each change of a row replaces its entry, also if that has only its key. */
   readonly #reported = new WeakMap<IndexEntry, Found>();
 
@@ -121,8 +116,8 @@ export class RingQuery {
   }
 
   async #count(call: StoreReadOptions): Promise<number> {
+    const map = mapOf(await this.#open(call));
     if (this.#plan === null) return (await this.#scan(call)).length;
-    const map = mapOf(await this.#open(this.#plan, call));
     let count = 0;
     for await (const entries of pagesOf(map, this.#plan, call)) count += entries.length;
     return count;
@@ -136,24 +131,6 @@ export class RingQuery {
     return deleteInBatches(this.#context, { found: this.#stored(call), matches }, call);
   }
 
-  observe(size: number, sink: RowSink): RowFeed {
-    const { store, name } = this.#context.layout;
-    let tell: (page: RowPage) => void = () => {};
-    const live = new LiveRows<RowPage>(store, {
-      schema: name,
-      range: this.#plan ?? WHOLE,
-      read: async (onRun, onBacklog) => {
-        tell = sink.beginReading();
-        return this.#present(await this.#read(size, undefined, {}, { onRun, onBacklog }));
-      },
-      // The application may change its rows, and all queries share the reported ones.
-      derive: runs => this.derive(runs, { size }, structuredClone),
-      tell: (page, isRead) => (isRead ? tell(page) : sink.show(page)),
-      onError: error => sink.onError(error),
-    });
-    return { refresh: () => void live.refresh(), stop: live.start() };
-  }
-
   /** Names the runs that a page needs. A guess reads no rows, and names only the first run of each span. */
   async findRuns(
     { size, after }: RowWindow,
@@ -161,19 +138,15 @@ export class RingQuery {
     watch: Required<Watch>,
   ): Promise<void> {
     if (!isGuess) return void (await this.#read(size, after, {}, watch));
+    const map = mapOf(await this.#open({}, watch.onBacklog));
     const plan = this.#source;
-    const map = mapOf(await this.#open(plan, {}, watch.onBacklog));
     for (const run of await Promise.all(spansOf(plan).map(({ from }) => map.knownRunOf(from)))) {
       watch.onRun(run);
     }
   }
 
   /** Computes a page from the entries that the observations of its runs have reported; null if it has to be read. */
-  async derive(
-    names: Iterable<string>,
-    window: RowWindow,
-    copy = (page: FoundPage): FoundPage => page,
-  ): Promise<DerivedPage | null> {
+  async derive(names: Iterable<string>, window: RowWindow): Promise<DerivedPage | null> {
     const [plan, reverse] = [this.#plan, this.#options.isReversed];
     const [runs, spans] = [new Set<string>(), [] as Rest[]];
     let [isComplete, isReported] = [true, true];
@@ -208,7 +181,7 @@ export class RingQuery {
       this.#context,
       page.found.find(({ row }) => versionOf(row) > this.#context.validator.version)?.row,
     );
-    return { rows: await this.#present(copy(page)), runCount: runs.size, runs, spans, isReported };
+    return { page: await this.#present(page), runs, spans, isReported };
   }
 
   /** Undefined if the row has moved since its entry was reported. */
@@ -244,8 +217,8 @@ export class RingQuery {
   }
 
   async #rangeOf(options: StoreCallOptions): Promise<WholeRange> {
+    const source = await this.#open(options);
     const plan = this.#source;
-    const source = await this.#open(plan, options);
     const map = mapOf(source);
     const [range, spans] = [{ from: plan.from, to: plan.to }, spansOf(plan)];
     const isListed = !plan.merge && compareKeys(plan.from, plan.to) < 0;
@@ -283,7 +256,12 @@ export class RingQuery {
   /** The query's rows among those of its source. */
   async #inOrder(found: readonly Found[]): Promise<readonly Found[]> {
     if (this.#plan) return merged(this.#plan, found);
-    return scan(this.#context, this.#options, [found.map(({ key, row }) => [key, row] as const)]);
+    return scan(
+      this.#context,
+      this.#options,
+      [found.map(({ key, row }) => [key, row] as const)],
+      this.#former,
+    );
   }
 
   #presentAll(found: readonly Found[]): Promise<RowPage> {
@@ -305,8 +283,9 @@ export class RingQuery {
     return found.map(({ row }) => row).filter(row => last.get(row[key]) === row);
   }
 
-  async #open(plan: Plan, options: StoreReadOptions, onBacklog?: OnRun): Promise<Source> {
-    const { layout, open, name } = this.#context;
+  /** It may give up the plan, so callers read that afterwards. */
+  async #open(options: StoreReadOptions, onBacklog?: OnRun): Promise<Source> {
+    const [{ layout, open, name, catchUp }, plan] = [this.#context, this.#source];
     await open(options);
     const schema = await layout.schema(0, callOptions(options));
     if (plan.index === null) return { layout, schema, index: null };
@@ -317,8 +296,11 @@ export class RingQuery {
       : findIndex(await layout.readSchema(callOptions(options)), plan.index);
     if (!index?.isReady) throw unusable(name, plan.index, index);
     // Rewriting the backlog takes a majority, which a local read must not wait for.
-    if (options.consistency !== 'local') await this.#context.catchUp(index, options, onBacklog);
-    return { layout, schema, index };
+    if (options.consistency === 'local' || (await catchUp(index, options, onBacklog))) {
+      return { layout, schema, index };
+    }
+    [this.#former, this.#plan, this.#source] = [plan, null, scanPlan(this.#context, this.#options)];
+    return { layout, schema, index: null };
   }
 
   async #read(
@@ -327,10 +309,10 @@ export class RingQuery {
     options: StoreCallOptions,
     { onRun, onBacklog }: Watch = {},
   ): Promise<FoundPage> {
+    const map = mapOf(await this.#open(options, onBacklog));
     const plan = this.#plan;
     const { isReversed: reverse } = this.#options;
     if (plan === null) return scanPage(await this.#scan(options, onRun), { size, after }, reverse);
-    const map = mapOf(await this.#open(plan, options, onBacklog));
     return readPage(plan, { size, after, reverse }, async ({ limit, ...span }) => {
       let found: readonly Found[] = [];
       for (let rest: Rest | null = span; rest !== null && found.length < limit;) {
@@ -352,12 +334,12 @@ export class RingQuery {
   }
 
   async *#readAll(options: StoreCallOptions): AsyncGenerator<readonly Found[]> {
+    const map = mapOf(await this.#open(options));
     const plan = this.#plan;
     if (plan === null) {
       yield await this.#scan(options);
       return;
     }
-    const map = mapOf(await this.#open(plan, options));
     for await (const entries of pagesOf(map, plan, options)) {
       yield await this.#rowsOf(entries, options);
     }
@@ -365,9 +347,8 @@ export class RingQuery {
 
   /** All rows that meet the conditions, in their order, by reading the whole collection. */
   async #scan(options: StoreCallOptions, onRun?: OnRun): Promise<Found[]> {
-    const { layout, open } = this.#context;
-    await open(options);
-    return scan(this.#context, this.#options, pagesOf(layout.rows, this.#source, options, onRun));
+    const pages = pagesOf(this.#context.layout.rows, this.#source, options, onRun);
+    return scan(this.#context, this.#options, pages, this.#former);
   }
 }
 

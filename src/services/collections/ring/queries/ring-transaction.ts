@@ -1,5 +1,5 @@
-import { codeOf, messageOf } from '../../../../kit/errors.ts';
-import { CollectionError } from '../../model/errors.ts';
+import { messageOf } from '../../../../kit/errors.ts';
+import { CollectionError, limitOf } from '../../model/errors.ts';
 import { rowKey, versionOf, type RowId } from '../../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
@@ -34,12 +34,16 @@ export class RingTransaction implements TransactionRows {
   }
 
   async get(id: RowId): Promise<StoredRow | undefined> {
-    const { layout, validator, open, guard } = this.#context;
+    const row = await this.stored(id);
+    await hearOfVersion(this.#context, row);
+    return row && this.#context.validator.read(row);
+  }
+
+  async stored(id: RowId): Promise<StoredRow | undefined> {
+    const { layout, open, guard } = this.#context;
     await open();
     await guard(this.#tx, layout.rows.locate(this.#tx, rowKey(id)));
-    const { value } = await layout.rows.locate(this.#tx, rowKey(id));
-    await hearOfVersion(this.#context, value as StoredRow | undefined);
-    return value === undefined ? undefined : validator.read(value as StoredRow);
+    return (await layout.rows.locate(this.#tx, rowKey(id))).value as StoredRow | undefined;
   }
 
   async apply(step: RowStep, mode?: WriteMode): Promise<unknown> {
@@ -63,7 +67,9 @@ export class RingTransaction implements TransactionRows {
 
   async count(query: QueryOptions): Promise<number> {
     const plan = planOf(this.#context, query);
-    if (plan === null) return (await this.find(query, { size: Infinity }, Infinity)).rows.length;
+    const countRows = async (): Promise<number> =>
+      (await this.find(query, { size: Infinity }, Infinity)).rows.length;
+    if (plan === null) return await countRows();
     let opening: Promise<Source> | undefined;
     const counts = await this.#withinLimits(() =>
       Promise.all(
@@ -74,23 +80,26 @@ export class RingTransaction implements TransactionRows {
         }),
       ),
     );
+    if ((await opening)?.isMisleading) return await countRows();
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
   async #read(query: QueryOptions, window: RowWindow, limit: number): Promise<FoundPage> {
     const [context, tx] = [this.#context, this.#tx];
     const [plan, reverse] = [planOf(context, query), query.isReversed];
-    if (plan === null) {
+    const scanned = async (): Promise<FoundPage> => {
       const ranges = spansOf(scanPlan(context, query)).map(span => ({ ...span, limit: Infinity }));
       const map = ranges[0] && mapOf(await openSource(context, tx, null, ranges[0]));
       const pages = map ? await Promise.all(ranges.map(range => entriesIn(tx, map, range))) : [];
-      return scanPage(await scan(context, query, pages), window, reverse);
-    }
+      return scanPage(await scan(context, query, pages, plan), window, reverse);
+    };
+    if (plan === null) return await scanned();
     // The first span opens the index alone, because that may rewrite rows.
     let opening: Promise<Source> | undefined;
-    return readPage(plan, { ...window, reverse, limit }, async range =>
+    const page = await readPage(plan, { ...window, reverse, limit }, async range =>
       rowsIn(tx, await (opening ??= openSource(context, tx, plan.index, range)), range),
     );
+    return (await opening)?.isMisleading ? await scanned() : page;
   }
 
   /** The ring names its limit in keys and ranges, which says little to the author of a query. */
@@ -98,11 +107,11 @@ export class RingTransaction implements TransactionRows {
     try {
       return await read();
     } catch (cause) {
-      const isFull = /^a transaction \w+ \w+ at most [\d,]+ (keys|ranges)/.test(messageOf(cause));
-      if (!isFull || codeOf(cause) !== 'invalid-argument') throw cause;
+      const limit = limitOf(cause);
+      if (limit?.name !== 'transaction-keys' || cause instanceof CollectionError) throw cause;
       const subject = `this query of ${this.#context.name} reads too many rows for its transaction`;
       const text = `${subject}: narrow its conditions, or use first or page (${messageOf(cause)})`;
-      throw new CollectionError('invalid-argument', text, { cause });
+      throw new CollectionError('invalid-argument', text, { cause, limit });
     }
   }
 }

@@ -6,8 +6,8 @@ import { environmentOf } from '../../support/environment.ts';
 import type { Rest } from '../../support/query-steps.ts';
 import type { PartitionStore, StoreChange } from '../../support/store.ts';
 import { PATIENCE_MS, within } from '../../support/waiting.ts';
-import type { Outcome, Read, Snapshot, Watch } from '../../support/watch.ts';
-import { ringOf } from '../ring-backend.ts';
+import type { Outcome, Read, Snapshot, Watch } from '../../support/backend.ts';
+import type { OperationContext } from '../operation-context.ts';
 import { isPlain, observeRun, type ObservedRun } from '../runs/observed-runs.ts';
 import { isWithin } from '../runs/run-directory.ts';
 import { catchUp } from '../whole-commits.ts';
@@ -55,6 +55,7 @@ interface Followed extends ObservedRun {
  */
 export class RingWatch implements Watch {
   readonly #store: PartitionStore;
+  readonly #ringOf: OperationContext['ringOf'];
   readonly #onStale: () => void;
   readonly #readers = new Map<Read, Reader>();
   readonly #followed = new Map<string, Followed>();
@@ -64,8 +65,9 @@ export class RingWatch implements Watch {
   #isInStep = false;
   #isTaking = false;
 
-  constructor(store: PartitionStore, onStale: () => void) {
+  constructor(store: PartitionStore, ringOf: OperationContext['ringOf'], onStale: () => void) {
     this.#store = store;
+    this.#ringOf = ringOf;
     this.#onStale = onStale;
   }
 
@@ -158,7 +160,7 @@ export class RingWatch implements Watch {
     return asService(this.#store).transaction(async tx => {
       const outcomes = readers.map(async ({ read, outcome, state }): Promise<[Read, Outcome]> => {
         if (state === 'current' && outcome && 'error' in outcome) return [read, outcome];
-        const rows = ringOf(read.context).in(tx);
+        const rows = this.#ringOf(read.context).in(tx);
         return [read, { page: await rows.find(read.query, read.window, read.window.size + 1) }];
       });
       return new Map(await Promise.all(outcomes));
@@ -168,7 +170,7 @@ export class RingWatch implements Watch {
   /** Returns whether the outcome comes only from what was reported when this call began. */
   async #update(reader: Reader): Promise<boolean> {
     const { query: options, window } = reader.read;
-    const { context } = ringOf(reader.read.context);
+    const { context } = this.#ringOf(reader.read.context);
     try {
       const query = (reader.query ??= new RingQuery(context, options));
       const first = reader.state === 'changed' ? await this.#derive(reader, query) : null;
@@ -204,7 +206,7 @@ export class RingWatch implements Watch {
     const isUsed = ([name, hasRows]: [string, boolean]) => !hasRows || derived.runs.has(name);
     if (reader.state === 'current') this.#follow(reader, new Map([...reader.runs].filter(isUsed)));
     [reader.spans, reader.isReported] = [derived.spans, derived.isReported];
-    const outcome = { page: derived.rows };
+    const outcome = { page: derived.page };
     if (!isSameValue(outcome, reader.outcome)) reader.outcome = outcome;
     return derived;
   }

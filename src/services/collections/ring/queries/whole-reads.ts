@@ -1,6 +1,6 @@
-import { codeOf, messageOf } from '../../../../kit/errors.ts';
+import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
-import { CollectionError } from '../../model/errors.ts';
+import { CollectionError, limitOf } from '../../model/errors.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { Found } from '../../support/query-steps.ts';
@@ -13,6 +13,8 @@ const TIMEOUT_MS = 10_000;
 
 /** Readings of too many rows for a transaction, after which the call gives up. */
 const READINGS_MAX = 4;
+
+const KEY_LIMITS = new Set(['transaction-keys', 'transaction-key-bytes', 'older-transaction-keys']);
 
 /** Sees the rows of a reading as they arrive, and throws if they are too many. */
 export type RowLimit = (rows: readonly StoredRow[]) => void;
@@ -62,7 +64,7 @@ export async function readWhole(
 
 /** Whether a transaction has read more keys or ranges than its owners take. */
 function isTooLarge(error: unknown): boolean {
-  return codeOf(error) === 'invalid-argument' && /\b(keys|ranges)\b/.test(messageOf(error));
+  return KEY_LIMITS.has(limitOf(error)?.name ?? '');
 }
 
 /** Two equal readings in a row show the rows as they were between them. */

@@ -35,23 +35,21 @@ const observed = new WeakMap<PartitionStore, Map<string, SharedRun>>();
  * Calls the listener soon, and whenever something changes in this part of a run, or the run is split or dropped. All
  * queries of a tab share one observation of each run: a page may have a query in each of its components, and a peer
  * observes no more than 1,024 keys. Returns what stops it.
- *
- * `isPlain`: one whole commit has changed entries only, and `observedEntries` has their new values.
  */
 export function observePart(
   store: PartitionStore,
   { run, from, to }: ObservedPart,
-  onChange: (isPlain: boolean) => void,
+  onChange: () => void,
 ): () => void {
   const listener = (changes: readonly StoreChange[]): void => {
     // What is above all entries, as its bounds are, concerns the whole run.
     const isInside = ({ sortKey }: StoreChange): boolean =>
       compareKeys(sortKey, KEY_END) >= 0 || isWithin(sortKey, { low: from, high: to });
-    if (changes.some(isInside)) onChange(changes.every(isPlain));
+    if (changes.some(isInside)) onChange();
   };
   const isKnown = observed.get(store)?.has(run);
   const { stop } = observeRun(store, run, listener);
-  if (isKnown) onChange(false); // What a new observation begins with was told before.
+  if (isKnown) onChange(); // What a new observation begins with was told before.
   return stop;
 }
 

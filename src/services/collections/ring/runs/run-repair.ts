@@ -1,5 +1,9 @@
+import type { Value } from '../../../../index.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { directoryValue, readDirectoryEntry } from './run-directory.ts';
+import { hashOf } from '../../model/values/hash-value.ts';
+import { isSameValue } from '../../model/values/same-value.ts';
+import { asBase, baseKey, type Base } from './run-journal.ts';
 import { asBounds, BOUNDS, type JournaledRun } from './run-upkeep.ts';
 import { behind, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import type { SortedMap } from './sorted-map.ts';
@@ -11,6 +15,21 @@ import {
   type StoreTransaction,
 } from '../../support/store.ts';
 
+/** What the repair of a map of rows needs. Entries of indexes are restored from the rows instead. */
+export interface RowRepair {
+  readonly journaled: readonly JournaledRun[];
+  /** Lists a row that has lost against another version of it. */
+  onLoss(tx: StoreTransaction, key: string, rows: Record<'kept' | 'other', Value>): void;
+}
+
+/** A run with strays. `isCopy`: the continuing network has split it off, or the directory lacks it. */
+interface Source {
+  readonly name: string;
+  readonly isCopy: boolean;
+  readonly bases: readonly Base[];
+  readonly onLoss: RowRepair['onLoss'] | undefined;
+}
+
 /**
  * Makes each run of a map end where the next one begins, and moves entries that are outside the bounds of their run.
  * Both go wrong when one of two networks has split a run, and the other has written to it or split it elsewhere.
@@ -18,13 +37,18 @@ import {
 export async function repairRuns(
   store: PartitionStore,
   map: SortedMap,
-  journaled: readonly JournaledRun[] = [],
+  { journaled = [], onLoss }: Partial<RowRepair> = {},
 ): Promise<void> {
   const listed = await entriesOf(store.partition(map.name), {});
   const runs = listed.map(entry => readDirectoryEntry(...entry));
   for (const { low } of runs) {
     await asService(store).transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
   }
+  const bases = await Promise.all(
+    journaled.map(async ({ run, lineage }) =>
+      asBase(await store.partition(run).get(baseKey(lineage))),
+    ),
+  );
   const names = new Set(runs.map(({ name }) => name));
   const lineages = new Set(journaled.map(({ lineage }) => lineage));
   for (const name of new Set([...names, ...journaled.map(({ run }) => run)])) {
@@ -43,7 +67,7 @@ export async function repairRuns(
     for await (const strays of pagesOf(run, { from, to: KEY_END, ...BACKGROUND })) {
       for (const [key] of strays) {
         await asService(store).transaction(
-          tx => moveStray(tx, map, { name, isCopy }, key),
+          tx => moveStray(tx, map, { name, isCopy, bases, onLoss }, key),
           BACKGROUND,
         );
       }
@@ -65,17 +89,23 @@ async function repairBounds(tx: StoreTransaction, name: string, low: string): Pr
 }
 
 /**
- * A stray replaces the copy that the other network's split has made, because it may have been changed since. The
- * exception is a stray in a run that the continuing network has split off (`isCopy`): its changes are in the journal.
+ * A split has left a copy of the stray's row in the right run. Of the two, a changed one replaces an inherited one. If both
+ * may have been changed, the loser is listed.
  */
 async function moveStray(
   tx: StoreTransaction,
   map: SortedMap,
-  from: { readonly name: string; readonly isCopy: boolean },
+  { name, isCopy, bases, onLoss }: Source,
   key: string,
 ): Promise<void> {
-  const [stray, place] = await Promise.all([tx.partition(from.name).get(key), map.locate(tx, key)]);
-  if (stray === undefined || place.name === from.name) return;
-  tx.partition(from.name).delete(key);
-  if (place.value === undefined || !from.isCopy) place.run.put(key, stray);
+  const [stray, place] = await Promise.all([tx.partition(name).get(key), map.locate(tx, key)]);
+  if (stray === undefined || place.name === name) return;
+  tx.partition(name).delete(key);
+  const isInherited = (row: Value): boolean =>
+    bases.some(base => base.get(hashOf(key)) === hashOf(row));
+  if (place.value === undefined || isInherited(place.value)) return place.run.put(key, stray);
+  if (isInherited(stray) || isSameValue(stray, place.value)) return;
+  const [kept, other] = isCopy ? [place.value, stray] : [stray, place.value];
+  place.run.put(key, kept);
+  onLoss?.(tx, key, { kept, other });
 }

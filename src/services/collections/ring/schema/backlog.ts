@@ -1,8 +1,8 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { withFolded } from '../../model/folded.ts';
-import type { RowId, StoredRow } from '../../model/index-entry.ts';
-import type { IndexRecord } from '../layout.ts';
+import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
+import type { IndexDeclaration, IndexRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { writeRow, type RowChange } from '../writes/row-writer.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
@@ -40,18 +40,29 @@ export async function migrateRow(
   await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
 }
 
-/** Rewrites the rows of a backlog. Returns the errors of those that an index or `upgrade` refuses; they stay listed. */
+/** Whether an index has a listed row in another place than its current form belongs. Queries must not trust it then. */
+export async function isMisplaced(
+  { validator, key }: OperationContext,
+  index: IndexDeclaration,
+  stored: StoredRow,
+): Promise<boolean> {
+  const placeOf = (row: StoredRow) => indexKey(index, withFolded([index], row), row[key] as RowId);
+  return placeOf(stored) !== placeOf(await validator.current(stored));
+}
+
+type Refusal = { readonly error: unknown; readonly row: StoredRow };
+
+/** Rewrites the rows of a backlog. Returns those that an index or `upgrade` refuses; they stay listed. */
 export async function drainBacklog(
   context: OperationContext,
   backlog: IndexRecord,
   options: StoreCallOptions,
   onRun?: OnRun,
-): Promise<unknown[]> {
+): Promise<Refusal[]> {
   const { layout } = context;
   const map = layout.entries(backlog);
-  const refusals: unknown[] = [];
-  /** Returns the error of a row that is refused. */
-  const settle = async (tx: StoreTransaction, key: string): Promise<unknown[]> => {
+  const refusals: Refusal[] = [];
+  const settle = async (tx: StoreTransaction, key: string): Promise<Refusal[]> => {
     const { run, value } = await map.locate(tx, key);
     if (value === undefined) return []; // Another tab was faster.
     try {
@@ -59,7 +70,7 @@ export async function drainBacklog(
     } catch (error) {
       if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'invalid-row') throw error;
       await recordDuplicate(layout, tx, error);
-      return [error];
+      return [{ error, row: (await layout.rows.locate(tx, key)).value as StoredRow }];
     }
     await recordOrphan(context, tx, key);
     run.delete(key);

@@ -2,7 +2,7 @@ import { outbox } from '../../../../../src/services/collections/index.ts';
 import type {
   Meta,
   SavedAction,
-} from '../../../../../src/services/collections/local/offline/records.ts';
+} from '../../../../../src/services/collections/local/offline/disk/records.ts';
 import { Draft } from '../../../../../src/services/collections/support/row-steps.ts';
 import type { Tabring, Transaction } from '../../../../../src/index.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';

@@ -1,4 +1,4 @@
-import type { MemoryRecords } from '../../../../../src/services/collections/local/offline/memory-device.ts';
+import type { MemoryRecords } from '../../../../../src/services/collections/local/offline/disk/memory-device.ts';
 import type { Simulation } from '../../../../../src/simulation/index.ts';
 import { Storm, type StormReport } from '../../../../support/storm.ts';
 import { JOIN, SimulatedBrowser } from '../simulated-browser.ts';

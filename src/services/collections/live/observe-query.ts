@@ -1,0 +1,103 @@
+import { codeOf } from '../../../kit/errors.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { inMicrotask } from '../../../kit/microtask.ts';
+import { reportOnce } from '../../../kit/transactions.ts';
+import { onAbort } from '../../../kit/waiting.ts';
+import { copyOf } from '../local/offline/copy/local-rows.ts';
+import { remoteOf } from '../local/remote.ts';
+import type { RowId, StoredRow } from '../model/index-entry.ts';
+import { isSameValue } from '../model/values/same-value.ts';
+import type { Outcome, RowContext, Rows } from '../support/backend.ts';
+import { readSize, rowOrderOf } from '../support/query-steps.ts';
+import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
+import { perStore, untilLeft } from '../support/store.ts';
+import { LiveReads } from './live-reads.ts';
+
+const NONE: ReadonlySet<RowId> = new Set();
+
+/** A page may open one collection several times, and is warned once. */
+const warned = /* @__PURE__ */ perStore<object>();
+
+/** A collection and its rows. */
+export interface ObservedRows {
+  readonly context: RowContext;
+  readonly isOffline: boolean;
+  /** An offline collection also tells whether the caller is part of a transaction's function. */
+  readonly use: <T>(work: (rows: Rows, isInside?: boolean) => T | Promise<T>) => Promise<T>;
+}
+
+export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
+
+/** Implements `Query.observe` on the engine of live functions, with one read. */
+export function observeQuery(
+  { context, isOffline, use }: ObservedRows,
+  query: QueryOptions,
+  observer: QueryObserver,
+  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ObserveRowsOptions,
+): () => void {
+  const [{ environment, store }, { signal }] = [context, options];
+  const size = readSize(options.size);
+  rowOrderOf(context, query); // Throws if no index serves the query.
+  if (signal?.aborted) return () => {};
+  // Neither a writer nor another view must see an error of the observer.
+  const tell = guarded(environment, observer);
+  const fail = guarded(environment, options.onError ?? (error => environment.reportError(error)));
+  const reads = new LiveReads(store, {
+    localFirst,
+    isOptimistic: optimistic,
+    usesCopies: isOffline,
+  });
+  const read = reads.add({ context, query, window: { size }, isObserved: true });
+  let [known, knownError, told]: [Outcome?, unknown?, unknown?] = [];
+  const stopListening = reads.listeners.add(() => {
+    const outcome = reads.snapshot.get(read);
+    const error = outcome && 'error' in outcome ? outcome.error : (reads.failure ?? undefined);
+    const [isNews, isNewError] = [outcome !== known || !error, error && error !== knownError];
+    [known, knownError] = [outcome, error];
+    if (outcome && 'page' in outcome && isNews) {
+      const { rows, end, pending = NONE, isLocal = false } = outcome.page;
+      if (end !== null && options.size === undefined) {
+        const text = `an observed query of ${context.name} has more than the default of ${size} rows, and shows only these: pass a size`;
+        reportOnce(
+          warned(store, context.name, () => ({})),
+          '',
+          text,
+        );
+      }
+      const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
+      const isTold = isSameValue(news, told);
+      told = news;
+      // The application may change its rows, and all queries share these.
+      if (!isTold) tell(rows.map(copyOf), { hasMore: end !== null, pending, isLocal });
+    }
+    if (!isNewError) return;
+    // A view shows the error until it is told rows again, and an observer hears when the rows are allowed again.
+    if (optimistic || codeOf(error) === 'denied') told = undefined;
+    fail(error);
+  });
+  const stop = untilLeft(store, () => {
+    stopListening();
+    reads.stop();
+  });
+  // This also opens the copy again after `close`.
+  (isOffline ? use(rows => rows.savedPage?.(query, size, optimistic)) : undefined)?.then(
+    page => page && reads.suggest(read, page),
+    (error: unknown) => reads.listeners.size > 0 && fail(error),
+  );
+  // Later, because it may have fired, and the caller is not ready for a call yet.
+  const stopClearing = onAbort(remoteOf(store)?.forgotten, () => {
+    reads.stop();
+    inMicrotask(
+      () => reads.listeners.size > 0 && tell([], { hasMore: false, pending: NONE, isLocal: false }),
+    );
+  });
+  const end = (): void => {
+    stopClearing();
+    stop();
+  };
+  const cancel = onAbort(signal, end);
+  return () => {
+    cancel();
+    end();
+  };
+}

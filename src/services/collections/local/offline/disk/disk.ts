@@ -1,0 +1,399 @@
+import * as v from 'valibot';
+import { CollectionError } from '../../../model/errors.ts';
+import { isSameValue } from '../../../model/values/same-value.ts';
+import type { Caller } from './contract.ts';
+import type { Device, DiskTransaction } from './device.ts';
+import {
+  dropTable,
+  pagesKey,
+  readTable,
+  superseded,
+  tableNames,
+  tableOf,
+  writeTable,
+  type LatestPort,
+  type RowChanges,
+  type TableNews,
+} from './disk-tables.ts';
+import { OutboxError } from './errors.ts';
+import { putJoin, putReading, readJoins, type Joins, type Reading } from './joins.ts';
+import {
+  actionSchema,
+  idOf,
+  metaSchema,
+  pagesSchema,
+  parseRecord,
+  rejectionSchema,
+  resultSchema,
+  type Action,
+  type Meta,
+  type PagesRecord,
+  type Rejection,
+  type Retry,
+  type SavedAction,
+  type SavedPage,
+} from './records.ts';
+import type { Result } from './results.ts';
+import { hasLostRights } from './rights.ts';
+import {
+  NONE_WAITING,
+  putWaiting,
+  readWaiting,
+  takeWaiting,
+  waitingList,
+  type Waiting,
+} from './waiting.ts';
+
+const DISMISSED_COUNT_MAX = 256;
+/** A result waits for its tab, which may be frozen, while this many later actions are settled: a full outbox. */
+const RESULT_AGE_MAX = 10_000;
+
+const META = 'meta';
+const RIGHTS = 'rights';
+const padded = (position: number): string => String(position).padStart(16, '0');
+const actionKey = (position: number): string => `action/${padded(position)}`;
+const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
+const resultKey = (position: number): string => `result/${padded(position)}`;
+
+/** What a tab has read so far. */
+export interface Known {
+  readonly meta: Meta | null;
+  readonly rejected: readonly Rejection[];
+  readonly waiting: Waiting;
+  /** The revision of each open table; -1 if it has not been read. */
+  readonly revisions: ReadonlyMap<string, number>;
+}
+
+/** The difference between the disk at one moment and what a tab knows. */
+export interface News {
+  readonly meta: Meta;
+  readonly actions: readonly SavedAction[];
+  /** All rejections; the known array if they have not changed. */
+  readonly rejected: readonly Rejection[];
+  readonly waiting: Waiting;
+  /** Of the newly settled actions that another tab has sent. */
+  readonly results: readonly Result[];
+  readonly tables: ReadonlyMap<string, TableNews>;
+  readonly joins: Joins;
+}
+
+/** The result of one synchronisation with the ring. */
+export interface Settlement {
+  readonly lineage: string;
+  readonly contactMs: number;
+  /** The first actions of the outbox, which are committed or rejected. */
+  readonly actions: readonly SavedAction[];
+  readonly rejections: readonly Rejection[];
+  readonly results: readonly Result[];
+  /** The changed rows of each table, and the revision that they follow. */
+  readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
+  /** All copies that were read, with their revisions after this write. */
+  readonly reading: Reading;
+}
+
+/** The outbox and the local copies on disk. Each method is one transaction. */
+export class Disk {
+  readonly #device: Device;
+  readonly #latest: LatestPort;
+
+  constructor(device: Device, latest: LatestPort) {
+    this.#device = device;
+    this.#latest = latest;
+  }
+
+  /** Null if the database is empty. */
+  read(known: Known): Promise<News | null> {
+    return this.#device.transact('readonly', async tx => {
+      const record = await tx.get(META);
+      if (record === undefined) return null;
+      const meta = parseRecord(metaSchema, record);
+      // After the site's data was cleared, nothing that the tab knows is valid.
+      const before = known.meta?.browser === meta.browser ? known.meta : null;
+      const actions = await tx.list(actionKey((before?.last ?? 0) + 1), 'action0');
+      const rejected = await readRejected(tx, meta, { ...known, meta: before });
+      const hasSettled = before && before.settled < meta.settled;
+      const results = hasSettled ? await listResults(tx, before.settled + 1, meta.settled + 1) : [];
+      const tables = new Map<string, TableNews>();
+      for (const [name, revision] of known.revisions) {
+        const news = await readTable(tx, name, before ? revision : -1);
+        if (news) tables.set(name, news);
+        this.#latest(name, news?.latest);
+      }
+      return {
+        meta,
+        actions: actions.map(action => parseRecord(actionSchema, action)),
+        rejected,
+        waiting: await readWaiting(tx, before ? known.waiting : NONE_WAITING),
+        results,
+        tables,
+        joins: await readJoins(tx),
+      };
+    });
+  }
+
+  /** The saved pages of a table that are up to date. */
+  readPages(name: string): Promise<readonly SavedPage[]> {
+    return this.#device.transact('readonly', async tx => {
+      const [record, { latest }] = await Promise.all([pagesOf(tx, name), tableOf(tx, name)]);
+      this.#latest(name, latest);
+      return record?.pages ?? [];
+    });
+  }
+
+  /** Adds pages to those of other tabs, unless the rows or actions have changed since they were made. */
+  savePages(name: string, { stamp, pages }: PagesRecord, countMax: number): Promise<void> {
+    return this.#device.transact('readwrite', async tx => {
+      const before = await pagesOf(tx, name);
+      if (before?.stamp !== stamp) return;
+      const others = before.pages.filter(other => pages.every(page => page.name !== other.name));
+      tx.put(pagesKey(name), { stamp, pages: [...pages, ...others].slice(0, countMax) });
+    });
+  }
+
+  /** Does nothing if another tab was faster. */
+  create(browser: string): Promise<void> {
+    return this.#device.transact('readwrite', async tx => {
+      if ((await tx.get(META)) !== undefined) return;
+      const positions = { last: 0, settled: 0, tried: 0, doubted: 0, rejectedRevision: 0 };
+      const lists = { cancelled: [], dismissed: [] };
+      tx.put(META, {
+        browser,
+        ...positions,
+        ...lists,
+        lineage: null,
+        lastContactMs: null,
+      } satisfies Meta);
+    });
+  }
+
+  /** Returns the record that has the position of the last of those that do not wait. */
+  append(actions: readonly Action[]): Promise<Meta> {
+    return this.#change((tx, meta) => putNew(tx, meta, actions));
+  }
+
+  /** Moves waiting actions to the end of the outbox. Returns how many of them no other tab has moved. */
+  async release(actions: readonly SavedAction[], { isCancelled = false } = {}): Promise<number> {
+    let count = 0;
+    await this.#change(async (tx, meta) => {
+      const taken = await takeWaiting(tx, actions);
+      const cancelled = [...meta.cancelled, ...(isCancelled ? taken.map(idOf) : [])];
+      count = taken.length;
+      return { ...putActions(tx, meta, taken), cancelled };
+    });
+    return count;
+  }
+
+  /**
+   * Notes that a commit of these actions, or of their rejection, is about to be sent. Rejects with `aborted` if it would
+   * commit a cancelled action. Other tabs need not hear of it.
+   */
+  async markTried(
+    known: Meta,
+    actions: readonly SavedAction[],
+    isRejection: boolean,
+  ): Promise<void> {
+    await this.#change(
+      (_tx, meta) => {
+        checkUnchanged(meta, known);
+        if (!isRejection && actions.some(action => meta.cancelled.includes(idOf(action)))) {
+          throw new CollectionError('aborted', 'an action was cancelled before its commit');
+        }
+        return { tried: Math.max(meta.tried, actions.at(-1)?.position ?? 0) };
+      },
+      { isAnnounced: false },
+    );
+  }
+
+  /** Moves on to another lineage. Unless it has all data of the former one, commits that were sent there are in doubt. */
+  async adopt(
+    known: Meta,
+    lineage: string,
+    { isMerged }: { readonly isMerged: boolean },
+  ): Promise<void> {
+    await this.#change((_tx, meta) => {
+      checkUnchanged(meta, known);
+      return { lineage, doubted: isMerged ? meta.doubted : meta.tried };
+    });
+  }
+
+  /** Writes rows and removes the actions whose commits they include, so that no tab sees one without the other. */
+  async settle(known: Meta, settlement: Settlement): Promise<void> {
+    const { actions, rejections, results, tables, lineage, contactMs } = settlement;
+    await this.#change(async (tx, meta) => {
+      checkUnchanged(meta, known);
+      for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
+      await putReading(tx, settlement.reading);
+      for (const { position } of actions) tx.delete(actionKey(position));
+      for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
+      const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
+      for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : []) {
+        tx.delete(resultKey(old.position));
+      }
+      for (const result of results) tx.put(resultKey(result.position), result);
+      const ids = new Set(actions.map(idOf));
+      return {
+        settled: actions.at(-1)?.position ?? meta.settled,
+        cancelled: meta.cancelled.filter(id => !ids.has(id)),
+        rejectedRevision: meta.rejectedRevision + rejections.length,
+        lastContactMs: contactMs,
+      };
+    });
+  }
+
+  /** Notes that a live function reads these copies. */
+  async noteJoin(names: readonly string[], atMs: number): Promise<void> {
+    await this.#change(tx => putJoin(tx, [...names], atMs).then(() => ({})));
+  }
+
+  /** Deletes the copy of a table, and its saved pages. */
+  async drop(name: string): Promise<void> {
+    await this.#change(async tx => {
+      await dropTable(tx, name);
+      return {};
+    });
+  }
+
+  /** Notes the rights of a client's user. If it has lost any, this deletes the copies that are not `current`. */
+  async followRights(user: Caller, current: readonly string[]): Promise<void> {
+    const isLost = await this.#device.transact('readwrite', async tx => {
+      const stored = await tx.get(RIGHTS);
+      if (!isSameValue(stored, user)) tx.put(RIGHTS, user);
+      if (!hasLostRights(stored, user)) return false;
+      for (const name of await tableNames(tx)) {
+        if (!current.includes(name)) await dropTable(tx, name);
+      }
+      return true;
+    });
+    if (isLost) this.#device.announce();
+  }
+
+  /** Returns whether the action can no longer commit. */
+  async cancel(action: SavedAction): Promise<boolean> {
+    const { tried, settled } = await this.#change((_tx, meta) =>
+      action.position > meta.settled
+        ? { cancelled: [...new Set([...meta.cancelled, idOf(action)])] }
+        : {},
+    );
+    return action.position > Math.max(tried, settled);
+  }
+
+  async dismiss(action: SavedAction): Promise<void> {
+    await this.#change((tx, meta) => deleteRejected(tx, meta, [action]));
+  }
+
+  /** Replaces rejected actions by pending ones. `select` runs in the transaction, so two tabs never queue one twice. */
+  async requeue(select: (rejections: readonly Rejection[]) => readonly Retry[]): Promise<void> {
+    await this.#change(async (tx, meta) => {
+      const retries = select(await listRejected(tx, 0));
+      const rejected = retries.map(retry => retry.rejected);
+      const actions = retries.map(({ action }) => action);
+      return { ...deleteRejected(tx, meta, rejected), ...(await putNew(tx, meta, actions)) };
+    });
+  }
+
+  async #change(
+    work: (tx: DiskTransaction, meta: Meta) => Partial<Meta> | Promise<Partial<Meta>>,
+    { isAnnounced = true } = {},
+  ): Promise<Meta> {
+    const changed = await this.#device.transact('readwrite', async tx => {
+      const record = await tx.get(META);
+      if (record === undefined) {
+        throw new OutboxError('store-failed', 'the outbox was deleted while this tab was open');
+      }
+      const before = parseRecord(metaSchema, record);
+      const meta = { ...before, ...(await work(tx, before)) };
+      tx.put(META, meta);
+      return meta;
+    });
+    if (isAnnounced) this.#device.announce();
+    return changed;
+  }
+}
+
+/** Changes with a table's rows and with the pending actions, also if a tab of an earlier release writes them. */
+export function stampOf({ browser, last, settled, cancelled }: Meta, revision: number): string {
+  return JSON.stringify([browser, last, settled, cancelled, revision]);
+}
+
+/** The present stamp, and the pages that have it. Null if the database is empty, or if actions wait: no stamp names them. */
+async function pagesOf(tx: DiskTransaction, name: string): Promise<PagesRecord | null> {
+  const [meta, { revision }, record, waiting] = await Promise.all([
+    tx.get(META),
+    tableOf(tx, name),
+    tx.get(pagesKey(name)),
+    waitingList(tx),
+  ]);
+  if (meta === undefined || waiting.count > 0) return null;
+  const stamp = stampOf(parseRecord(metaSchema, meta), revision);
+  return v.is(pagesSchema, record) && record.stamp === stamp ? record : { stamp, pages: [] };
+}
+
+async function putNew(
+  tx: DiskTransaction,
+  meta: Meta,
+  actions: readonly Action[],
+): Promise<Partial<Meta>> {
+  await putWaiting(
+    tx,
+    actions.filter(({ files }) => files),
+  );
+  return putActions(
+    tx,
+    meta,
+    actions.filter(({ files }) => !files),
+  );
+}
+
+function putActions(
+  tx: DiskTransaction,
+  { last }: Meta,
+  actions: readonly Action[],
+): Partial<Meta> {
+  for (const [at, action] of actions.entries()) {
+    const position = last + at + 1;
+    tx.put(actionKey(position), { ...action, position });
+  }
+  return { last: last + actions.length };
+}
+
+function deleteRejected(
+  tx: DiskTransaction,
+  { dismissed, rejectedRevision }: Meta,
+  actions: readonly SavedAction[],
+): Partial<Meta> {
+  for (const { position } of actions) tx.delete(rejectedKey(position));
+  const countMax = Math.max(DISMISSED_COUNT_MAX, actions.length);
+  return {
+    dismissed: [...dismissed, ...actions.map(idOf)].slice(-countMax),
+    rejectedRevision: rejectedRevision + 1,
+  };
+}
+
+/** Refuses the write of a tab that has lost the lock without noticing. */
+function checkUnchanged(meta: Meta, known: Meta): void {
+  const fields = ['browser', 'lineage', 'settled', 'doubted'] as const;
+  if (fields.some(field => meta[field] !== known[field])) throw superseded();
+}
+
+/** Reads only the new rejections unless one was dismissed, so that a long series of them takes linear time. */
+async function readRejected(
+  tx: DiskTransaction,
+  { rejectedRevision }: Meta,
+  { meta: before, rejected }: Known,
+): Promise<readonly Rejection[]> {
+  if (!before) return listRejected(tx, 0);
+  const changeCount = rejectedRevision - before.rejectedRevision;
+  if (changeCount === 0) return rejected;
+  const added = await listRejected(tx, before.settled + 1);
+  return added.length === changeCount ? [...rejected, ...added] : listRejected(tx, 0);
+}
+
+async function listRejected(tx: DiskTransaction, from: number): Promise<Rejection[]> {
+  const records = await tx.list(rejectedKey(from), 'rejected0');
+  return records.map(record => parseRecord(rejectionSchema, record));
+}
+
+async function listResults(tx: DiskTransaction, from: number, to: number): Promise<Result[]> {
+  const records = await tx.list(resultKey(from), resultKey(to));
+  return records.map(record => parseRecord(resultSchema, record));
+}

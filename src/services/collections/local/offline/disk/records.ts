@@ -1,0 +1,174 @@
+import * as v from 'valibot';
+import type { Value } from '../../../../../index.ts';
+import type { StoredRow } from '../../../model/values/stored-row.ts';
+import { OutboxError } from './errors.ts';
+
+/* The records of the offline database. */
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+export const rowSchema = v.custom<StoredRow>(row => typeof row === 'object' && row !== null);
+
+const seenRowSchema = v.object({
+  collection: v.string(),
+  id: v.union([v.string(), v.number()]),
+  /** The row's first creation id; null if there was no row. */
+  creation: v.nullable(v.string()),
+  /** The action that has created the row, if that was still pending. */
+  by: v.exactOptional(v.string()),
+  /** Set if that is a named action, whose commit need not create the row. */
+  isPromised: v.exactOptional(v.boolean()),
+});
+
+/** Hashes of what a run of a named action has done. See `run-record.ts`. */
+const runSchema = v.object({
+  /** Its result, and what it has written to the rows that it has not created. */
+  outline: count,
+  /** For each row that it has created: its name, what was written, and what else tells it from a row with a shifted id. */
+  created: v.array(v.array(count)),
+});
+
+export const failureSchema = v.object({
+  name: v.string(),
+  message: v.string(),
+  code: v.nullable(v.string()),
+  dependsOn: v.exactOptional(v.string()),
+  limit: v.exactOptional(v.object({ name: v.string(), max: v.number() })),
+});
+
+export const actionSchema = v.object({
+  /** A random id of the page load that has called the action. A copy of the browser's profile never draws it again. */
+  writer: v.string(),
+  /** Counts the actions of that writer. */
+  number: count,
+  /** `row`: a built-in write of the collection `group`. `named`: an action of that group. `undo`: recorded changes. */
+  kind: v.picklist(['row', 'named', 'undo']),
+  group: v.string(),
+  name: v.string(),
+  version: count,
+  args: v.unknown(),
+  /** For a remote store, which validates a new row again: the validator's input, if `args` differs from it. */
+  input: v.exactOptional(v.unknown()),
+  /** For a `put`: the fields that its author's page declares. It keeps the others. */
+  declared: v.exactOptional(v.array(v.string())),
+  /** For a patch: the stored row that its author saw, and the stored values that it has put there. */
+  base: v.exactOptional(v.object({ row: rowSchema, values: v.record(v.string(), v.unknown()) })),
+  atMs: v.number(),
+  byteCount: count,
+  /** The rows that its first run has written, as they were before. Release 0.3.0 neither stores nor checks them. */
+  seen: v.exactOptional(v.array(seenRowSchema)),
+  /** Of a named action: its first run. Releases up to 0.5.0 neither store nor check it. */
+  run: v.exactOptional(runSchema),
+  /** Stored by 0.5.0: the names of the rows that it creates only if they are missing. Later edits accept any such row. */
+  ensures: v.exactOptional(v.array(v.string())),
+  /** The creation id of the rows that it creates, unless that is its own id. */
+  creation: v.exactOptional(v.string()),
+  /** For a named action that can be undone: the hash of the rows that its first run has deleted. */
+  deletes: v.exactOptional(v.number()),
+  /** For the first undo of an action: its id, and the undo of its first run if `args` differs from that. */
+  undoes: v.exactOptional(v.object({ id: v.string(), seen: v.exactOptional(v.unknown()) })),
+  /** Set if it first waits beside the outbox: the saved files that it names. See `waiting.ts`. */
+  files: v.exactOptional(v.array(v.string())),
+  /** With `files`: which edits it must not pass or be passed by, and the existing rows that it writes. */
+  order: v.exactOptional(
+    v.object({
+      marks: v.array(v.string()),
+      needs: v.array(v.string()),
+      rows: v.array(v.pick(seenRowSchema, ['collection', 'id'])),
+    }),
+  ),
+  /** Why one of its files cannot be uploaded. It is rejected with this, without running. */
+  refusal: v.exactOptional(failureSchema),
+  /** Counts the actions of all tabs, from 1. */
+  position: count,
+});
+
+export const rejectionSchema = v.object({ action: actionSchema, failure: failureSchema });
+
+const packedSchema: v.GenericSchema<unknown, Value> = v.custom<Value>(given => given !== undefined);
+
+export const resultSchema = v.object({ id: v.string(), position: count, value: packedSchema });
+
+export const metaSchema = v.object({
+  /** A random id, which names this outbox's receipts in the ring. */
+  browser: v.string(),
+  /** The position of the last action that was saved. */
+  last: count,
+  /** The actions up to this position are committed or rejected, and the local copies include the committed ones. */
+  settled: count,
+  /** A commit of the actions up to this position may have been sent. */
+  tried: count,
+  /** The actions up to this position may have been committed in a lineage whose data the current one lacks. */
+  doubted: count,
+  /** The lineage that the copies come from and that actions are sent to; null before the first contact. */
+  lineage: v.nullable(v.string()),
+  lastContactMs: v.nullable(v.number()),
+  /** The ids of pending actions that were withdrawn. */
+  cancelled: v.array(v.string()),
+  /** The ids of the latest dismissed or retried actions: for their dependents, and for a tab that has not heard of them. */
+  dismissed: v.array(v.string()),
+  /** Grows with every change of the rejected actions. */
+  rejectedRevision: count,
+});
+
+const latestSchema = v.object({
+  version: count,
+  fields: v.pipe(v.array(v.string()), v.readonly()),
+  optional: v.pipe(v.array(v.string()), v.readonly()),
+});
+
+export const tableSchema = v.object({
+  /** Grows with every write of the table's rows. The first write is a complete copy. */
+  revision: count,
+  lineage: v.string(),
+  /** The keys that the latest revisions have changed, oldest first. */
+  log: v.array(v.array(v.string())),
+  /** The latest version of the collection when the rows were read. */
+  latest: v.optional(latestSchema),
+});
+
+export const rowRecordSchema = v.tuple([v.string(), rowSchema]);
+
+export const pagesSchema = v.object({
+  /** Names the rows and pending actions from which the pages were made. */
+  stamp: v.string(),
+  pages: v.array(
+    v.object({ name: v.string(), rows: v.array(rowSchema), pending: v.array(v.string()) }),
+  ),
+});
+
+export type PagesRecord = v.InferOutput<typeof pagesSchema>;
+export type SavedPage = PagesRecord['pages'][number];
+export type SeenRow = v.InferOutput<typeof seenRowSchema>;
+export type RunHashes = v.InferOutput<typeof runSchema>;
+export type SavedAction = v.InferOutput<typeof actionSchema>;
+export type Action = Omit<SavedAction, 'position'>;
+/** What an action does, without its place in the outbox. */
+export type Intent = Pick<
+  Action,
+  'kind' | 'group' | 'name' | 'version' | 'args' | 'input' | 'base' | 'declared' | 'undoes'
+>;
+export type Failure = v.InferOutput<typeof failureSchema>;
+export type Rejection = v.InferOutput<typeof rejectionSchema>;
+export type Meta = v.InferOutput<typeof metaSchema>;
+
+/** A rejected action, and the copy of it that is queued. */
+export interface Retry {
+  readonly rejected: SavedAction;
+  readonly action: Action;
+}
+
+export function idOf({ writer, number }: Pick<Action, 'writer' | 'number'>): string {
+  return `${writer}-${number}`;
+}
+
+/** Throws `store-failed` for a record of another form. */
+export function parseRecord<Schema extends v.GenericSchema>(
+  schema: Schema,
+  record: unknown,
+): v.InferOutput<Schema> {
+  const result = v.safeParse(schema, record);
+  if (result.success) return result.output;
+  const text = `the offline data has a damaged record (${result.issues[0].message}): Tabring.forget removes it`;
+  throw new OutboxError('store-failed', text);
+}

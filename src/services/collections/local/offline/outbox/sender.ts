@@ -1,0 +1,228 @@
+import type { Environment, Value } from '../../../../../index.ts';
+import { reportOnce } from '../../../../../kit/transactions.ts';
+import { CollectionError, needsNewPage } from '../../../model/errors.ts';
+import { recordChanges } from '../../../support/row-changes.ts';
+import type { PartitionStore, StorePage } from '../../../support/store.ts';
+import { remoteOf, type Outgoing } from '../../remote.ts';
+import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
+import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
+import { guarded, orphanError } from './dependencies.ts';
+import type { Disk } from '../disk/disk.ts';
+import { OutboxError } from '../disk/errors.ts';
+import { failureOf } from '../disk/failures.ts';
+import type { Mirror } from './mirror.ts';
+import { outgoing } from './outgoing.ts';
+import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
+import { idOf, type Meta, type SavedAction } from '../disk/records.ts';
+import { packResult, RESULT_LIMIT, type Result } from '../disk/results.ts';
+import type { Deletions } from './undone-deletions.ts';
+
+const FIRST_COUNT = 8;
+
+const CANCELLED = failureOf(new OutboxError('cancelled', 'the action was cancelled'));
+
+/** One synchronisation: what the disk said at its start, and a signal that fires when this tab loses the lock. */
+export interface Round {
+  readonly meta: Meta & { readonly lineage: string };
+  readonly signal: AbortSignal;
+}
+
+export interface SenderPorts {
+  readonly store: PartitionStore;
+  readonly environment: Environment;
+  readonly disk: Disk;
+  readonly catalog: Catalog;
+  readonly mirror: Mirror;
+  readonly deletions: Deletions;
+}
+
+/** Commits the first actions of the outbox, or their rejection, together with the receipt. */
+export class Sender {
+  readonly #ports: SenderPorts;
+  /** The results that receipts have listed, by the ids of their actions. */
+  readonly #results = new Map<string, Result>();
+  #countMax = FIRST_COUNT;
+  /** The action that this page is too old to commit. It stays in the outbox for a new page. */
+  #held: { readonly id: string; readonly error: unknown } | null = null;
+
+  constructor(ports: SenderPorts) {
+    this.#ports = ports;
+  }
+
+  /** Why this page holds the first pending action back; null if it does not. */
+  get heldError(): unknown {
+    const { actions, meta } = this.#ports.mirror;
+    const [first] = actions;
+    const isHeld = first && meta && this.knows(first, meta) && !this.canSend(first, meta);
+    return isHeld ? this.#held?.error : null;
+  }
+
+  /** Lets the held action be tried again, because the page or the other side may be another one now. */
+  release(): void {
+    this.#held = null;
+  }
+
+  /** Whether this page can run the action, or have it run. A gateway has its own definitions. */
+  knows(action: SavedAction, { cancelled }: Meta): boolean {
+    const { store, catalog } = this.#ports;
+    return !!remoteOf(store) || cancelled.includes(idOf(action)) || catalog.workOf(action) !== null;
+  }
+
+  /** Whether this page can decide the action. */
+  canSend(action: SavedAction, meta: Meta): boolean {
+    const id = idOf(action);
+    return this.#held?.id === id ? meta.cancelled.includes(id) : this.knows(action, meta);
+  }
+
+  /** Returns the actions that this call has committed. Rejects only with transient errors. */
+  async send(pending: readonly SavedAction[], round: Round): Promise<readonly SavedAction[]> {
+    const { environment, mirror } = this.#ports;
+    const batch = this.#batchOf(pending, round.meta);
+    const [first] = batch.actions;
+    if (!first) return [];
+    const startMs = environment.now();
+    const count = await this.#decide(batch, round).catch((error: unknown) => {
+      // A gateway does not say whether time ran out, and a line that breaks may still carry one action.
+      this.#countMax = 1;
+      if (!needsNewPage(error)) throw error;
+      this.#held = { id: idOf(first), error };
+      void mirror.publish();
+      return 0;
+    });
+    this.#adapt(count === batch.actions.length && environment.now() - startMs < SLOW_MS);
+    // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
+    if (count === 0) mirror.suspectRowsOf(first);
+    return batch.actions.slice(0, count);
+  }
+
+  async receipts({ browser }: Meta, signal: AbortSignal): Promise<Receipts> {
+    const { store, mirror } = this.#ports;
+    const page = await (remoteOf(store)?.receipts(mirror.actions[0] ? browser : null, signal) ??
+      store.partition(receiptsName(browser)).range({ limit: 1_000, signal }));
+    return this.#read(page);
+  }
+
+  /** What these decided actions have returned. */
+  resultsOf(actions: readonly SavedAction[]): Result[] {
+    return actions.flatMap(action => this.#results.get(idOf(action)) ?? []);
+  }
+
+  #read(page: StorePage): Receipts {
+    const [receipts, settled] = [new Receipts(page), this.#ports.mirror.meta?.settled ?? 0];
+    for (const result of receipts.results) this.#results.set(result.id, result);
+    for (const [id, { position }] of this.#results) {
+      if (position <= settled) this.#results.delete(id);
+    }
+    return receipts;
+  }
+
+  /** Such an action still commits, because programs for earlier releases return anything. */
+  #pack({ group, name }: SavedAction, result: unknown): Value | undefined {
+    const packed = packResult(result);
+    const text = `committed resolves to undefined, because the result of ${group}.${name} ${RESULT_LIMIT}`;
+    if (packed === undefined) reportOnce(this, '', text);
+    return packed;
+  }
+
+  /** Only this browser knows which actions were cancelled, or have lost their row. */
+  #batchOf(pending: readonly SavedAction[], meta: Round['meta']): Batch<SavedAction> {
+    const { browser, lineage, doubted, settled, cancelled } = meta;
+    const actions: SavedAction[] = [];
+    for (const action of pending.slice(0, this.#countMax)) {
+      if (!this.canSend(action, meta)) break;
+      const orphaned = orphanError(action, this.#ports.mirror.isRejected);
+      const failure = cancelled.includes(idOf(action))
+        ? CANCELLED
+        : (action.refusal ?? (orphaned && failureOf(orphaned)));
+      if (failure && !actions[0]) {
+        return { browser, lineage, doubted, settled, actions: [action], failure };
+      }
+      if (failure) break;
+      actions.push(action);
+    }
+    return { browser, lineage, doubted, settled, actions, failure: null };
+  }
+
+  /** Returns how many actions this call has committed. */
+  async #decide(batch: Batch<SavedAction>, { meta, signal }: Round): Promise<number> {
+    const { store, mirror, disk, deletions } = this.#ports;
+    const remote = remoteOf(store);
+    const sent = remote ? await this.#toSend(batch) : batch;
+    const end = (actions: readonly SavedAction[]): Promise<void> =>
+      disk.markTried(meta, actions, sent.failure !== null);
+    if (remote) {
+      const count = await remote.send(sent, signal, end);
+      this.#read(await remote.receipts(meta.browser, signal)); // They came with the answer.
+      return count;
+    }
+    const { browser } = batch;
+    const works = new Map(batch.actions.map(action => [action, this.#workOf(action, browser)]));
+    const { results, receipts } = await commitBatch(batch, {
+      ...{ store, signal, end },
+      failureOf: error => {
+        if (needsNewPage(error)) throw error;
+        return failureOf(error);
+      },
+      receipts: { name: receiptsName(browser) },
+      begin: async () => {},
+      admits: () => {
+        checkLineage(store, batch.lineage);
+        return true;
+      },
+      run: async (tx, action, _, keep) => {
+        const changes = action.deletes === undefined ? [] : recordChanges(tx);
+        const result = await guarded(
+          action,
+          works.get(action) as ActionWork,
+          mirror.isRejected,
+        )(tx);
+        const packed =
+          action.kind === 'named' && result !== undefined ? this.#pack(action, result) : undefined;
+        if (packed !== undefined) keep(packed);
+        await deletions.keep(tx, action, changes, { browser, pending: mirror.actions });
+      },
+    });
+    this.#read({ entries: receipts, next: null });
+    return results.length;
+  }
+
+  #workOf(action: SavedAction, browser: string): ActionWork | null {
+    const { catalog, deletions } = this.#ports;
+    const [first] = (action.undoes && catalog.changesOf(action.args as StoredChange[])) ?? [];
+    return first ? deletions.undoWork(action, browser, first.context) : catalog.workOf(action);
+  }
+
+  /** The batch for a gateway. It ends before an action that cannot be upgraded, which is rejected when it is the first. */
+  async #toSend(batch: Batch<SavedAction>): Promise<Batch<Outgoing>> {
+    if (batch.failure) return batch;
+    const actions: Outgoing[] = [];
+    for (const action of batch.actions) {
+      const { kind, group, version } = action;
+      const context = kind === 'row' && this.#ports.catalog.contextOf(group, version);
+      try {
+        actions.push(context ? await outgoing(context, action) : action);
+      } catch (error) {
+        if (actions.length > 0) break;
+        return { ...batch, actions: [action], failure: failureOf(error) };
+      }
+    }
+    return { ...batch, actions };
+  }
+
+  #adapt(isFast: boolean): void {
+    this.#countMax = isFast
+      ? Math.min(this.#countMax * 2, WRITER_COUNT_MAX)
+      : Math.ceil(this.#countMax / 2);
+  }
+}
+
+export function lineageOf(store: PartitionStore): string {
+  return store.lineage?.id ?? 'only';
+}
+
+/** Called after a read, which has waited until the tab is on a ring. */
+export function checkLineage(store: PartitionStore, lineage: string): void {
+  if (lineageOf(store) !== lineage) {
+    throw new CollectionError('aborted', 'the tab has moved to another lineage');
+  }
+}

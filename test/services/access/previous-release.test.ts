@@ -1,0 +1,200 @@
+import { readFileSync } from 'node:fs';
+import { runInThisContext } from 'node:vm';
+import { gunzipSync } from 'node:zlib';
+import { expect } from 'chai';
+import * as v from 'valibot';
+import type { Tabring } from '../../../src/index.ts';
+import { openClient, type Client } from '../../../src/services/access/client/client.ts';
+import { givenIdentity } from '../../../src/services/access/client/identity.ts';
+import * as gateway from '../../../src/services/access/gateway/index.ts';
+import { keysFrom } from '../../../src/services/access/gateway/keys.ts';
+import { localChannels } from '../../../src/services/access/channels/local.ts';
+import { serveWith } from '../../../src/services/access/gateway/serve.ts';
+import * as collections from '../../../src/services/collections/index.ts';
+import { MemoryRecords } from '../../../src/services/collections/remote/client-side.ts';
+import * as simulation from '../../../src/simulation/index.ts';
+import { until } from '../../support/world.ts';
+import { codeOf } from '../../support/errors.ts';
+import { blobOf } from './attachments/archive.ts';
+import type { Post } from './club.ts';
+
+const today = { collections, gateway, simulation, serveWith, openClient };
+type Release = typeof today;
+
+const script = gunzipSync(
+  readFileSync(new URL('../../system/releases/56a692f7.js.gz', import.meta.url)),
+);
+const former = runInThisContext(`(() => {${script.toString()}; return released})()`) as Release;
+
+type Row = { id: string; home: string; note?: string; file?: collections.Attachment };
+const accepts = v.object({ home: v.string(), id: v.string() });
+
+/** An application of that release. */
+function open(
+  { collections: { actions, collection } }: Release,
+  store: collections.PartitionStore,
+  offline: boolean,
+) {
+  const [indexes, files] = [{ byHome: ['home'] } as const, ['file'] as const];
+  const days = collection<Row>(store, 'days', { indexes, files, offline });
+  const log = collection<Row>(store, 'log', { indexes });
+  const copied = collection<Row>(store, 'copied', { indexes, offline });
+  const calls = actions(store, 'days', {
+    async ensure(tx, day: v.InferOutput<typeof accepts>) {
+      if (!(await days.in(tx).get(day.id))) await days.in(tx).insert(day);
+      await copied.in(tx).insert({ id: tx.id(), home: day.home });
+    },
+    async claim(tx, day: v.InferOutput<typeof accepts>) {
+      if (await days.in(tx).get(day.id)) return 'taken';
+      return days
+        .in(tx)
+        .insert(day)
+        .then(() => 'yours');
+    },
+  });
+  return { days, log, copied, ...calls };
+}
+
+async function serveAs(release: Release, ring: Tabring) {
+  const [{ days, log, copied, ensure, claim }, { allow }] = [
+    open(release, ring, false),
+    release.gateway,
+  ];
+  const terms = {
+    group: 'home',
+    ...(release === today && ({ reads: 'groups' } as const)),
+    call: 'writer',
+    accepts,
+  } as const;
+  const rules = [
+    ...[days, log, copied].map(rows =>
+      allow(rows, { group: 'home', read: 'reader', insert: 'writer', update: 'writer' }),
+    ),
+    allow(ensure, terms),
+    allow(claim, terms),
+  ];
+  const [door, errors]: [Post['door'], unknown[]] = [{ enter: null, isDown: false }, []];
+  const own = await release.serveWith(
+    ring,
+    { rules, groups: { create: 'reader' }, onError: error => errors.push(error) },
+    { acceptor: () => enter => ((door.enter = enter), () => (door.enter = null)) },
+  );
+  return { days, log, door, errors, gateway: own };
+}
+
+describe('clients and gateways beside release 56a692f7', () => {
+  // The releases of: the gateway, the page that edits, and the page that sends.
+  for (const [title, server, author, sender] of [
+    ['its outbox, copy and saved files open whole', today, former, today],
+    ['its client works with this gateway', today, former, former],
+    ['this client works with its gateway', former, today, today],
+  ] as const) {
+    it(title, () => {
+      const sim = new server.simulation.Simulation({ seed: 1, slotCount: 2 });
+      return sim.drive(
+        async () => {
+          const ring = await sim.join({ network: 'club', role: 'member' });
+          let post = await serveAs(server, ring);
+          const { address } = await post.gateway.create();
+          const identity = {
+            ...givenIdentity(await sim.external(keysFrom(new Uint8Array(32).fill(7)))),
+            records: new MemoryRecords(),
+          };
+          const reported: unknown[] = [];
+          const load = async (release: Release) => {
+            const dial = async () => {
+              const { enter } = post.door;
+              if (!enter) {
+                throw new release.gateway.AccessError('unreachable', 'the gateway is closed');
+              }
+              const channels = localChannels();
+              enter(channels.gateway);
+              return channels.client;
+            };
+            const client: Client = await release.openClient(
+              { onError: error => reported.push(error) },
+              {
+                ...{
+                  network: 'club',
+                  version: 0,
+                  environment: ring.environment,
+                  address: () => address,
+                },
+                identity: async () => identity,
+                dialer: async () => ({ dial, close: () => {} }),
+              },
+            );
+            return {
+              client,
+              box: release.collections.outbox(client),
+              ...open(release, client, true),
+            };
+          };
+          const before = await load(author);
+          await before.client.accept(await post.gateway.invite({ level: 'reader' }));
+          const { id: home } = await before.client.groups.create({ label: 'Flat' });
+          const attach = async (id: string) =>
+            before.days.insert({
+              id,
+              home,
+              file: await before.client.files.add(blobOf(3_000, id.length)),
+            });
+          await attach('sent');
+          await before.box.flush();
+          await post.gateway.close();
+          await until(sim, () => before.client.status === 'offline');
+          await before.ensure({ id: 'monday', home }).saved;
+          await before.claim({ id: 'friday', home }).saved;
+          for (const id of ['monday', 'friday']) await before.days.update(id, { note: 'edited' });
+          await attach('waiting');
+          await before.client.close();
+
+          const after = await load(sender);
+          const notes = (rows: readonly Row[]) =>
+            rows.map(({ id, note = '' }) => `${id} ${note}`.trim()).sort();
+          expect(notes(await after.days.localRows())).to.deep.equal([
+            'friday edited',
+            'monday edited',
+            'sent',
+            'waiting',
+          ]);
+          await post.days.insertAll(['monday', 'friday'].map(id => ({ id, home })));
+          const errors = post.errors;
+          post = await serveAs(server, ring);
+          await after.box.flush();
+          // That gateway cannot compare the runs of an action, so it rejects the edit that is in doubt.
+          const monday = server === former ? 'monday' : 'monday edited';
+          expect(notes(await after.days.where({}).all())).to.deep.equal([
+            'friday',
+            monday,
+            'sent',
+            'waiting',
+          ]);
+          expect(new Set(after.box.state.rejected.map(({ error }) => error.code))).to.deep.equal(
+            new Set(['depends-on-rejected']),
+          );
+          for (const id of ['sent', 'waiting']) {
+            expect((await after.days.file(id, 'file')).size).to.equal(3_000);
+          }
+          expect(await after.client.groups.list()).to.deep.equal([
+            { id: home, label: 'Flat', level: 'admin' },
+          ]);
+
+          const shown: unknown[] = [];
+          after.log.where({}).observe(rows => (shown[0] = rows.length));
+          sender.collections
+            .live(after.client, tx => after.log.in(tx).where({}).count())
+            .subscribe(({ value }) => (shown[1] = value));
+          await until(sim, () => shown.join() === '0,0');
+          await post.log.insert({ id: 'a', home });
+          await until(sim, () => shown.join() === '1,1');
+          if (server === former) {
+            expect(await codeOf(after.client.groups.delete(home))).to.equal('unsupported');
+          }
+          expect([...errors, ...post.errors, ...reported]).to.deep.equal([]);
+        },
+        { withinMs: 3_600_000 },
+      );
+    });
+  }
+});
