@@ -17,13 +17,12 @@ export const ORDER: readonly string[] = [
   'src/testing',
 ];
 
-const COLLECTIONS = 'src/services/collections/';
-
-/** The same inside collections. `.` stands for the public classes, which are the files beside `index.ts`. */
-const COLLECTIONS_ORDER: readonly string[] =
-  'model support ring local search live . bindings sql import-export undo presence remote index.ts elements'.split(
-    ' ',
-  );
+/** The same inside these folders. `.` stands for the files that lie directly in them, except `index.ts`. */
+const INNER_ORDERS: Readonly<Record<string, string>> = {
+  'src/services/collections/':
+    'model support ring local search live . bindings sql import-export undo presence remote index.ts elements',
+  'src/services/collections/local/offline/': 'disk copy outbox .',
+};
 
 /** From here on, a folder uses only the kit and the public entries of other folders. */
 const FIRST_ON_PUBLIC_API = ORDER.indexOf('src/services/files');
@@ -33,6 +32,13 @@ const FIRST_ON_STORED_ITEMS = ORDER.indexOf('src/snapshots');
 
 const PUBLIC = new Set([
   ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
+  // What the elements of all layers share, and the English texts that only a layer's elements load.
+  'src/elements/shared/base-element.ts',
+  'src/elements/shared/follow-text.ts',
+  'src/elements/shared/window-of.ts',
+  'src/elements/texts/access.ts',
+  'src/elements/texts/outbox.ts',
+  'src/elements/texts/translator.ts',
   // The SQL engine without the rest of collections, for the queries of management.
   'src/services/collections/sql/index.ts',
   // The ports through which clients and gateways share the code of collections.
@@ -60,6 +66,12 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   bench: ['src', 'signaling', 'member', 'scripts'],
 };
 
+/** The simulator runs the server's side of a vault too, so that side is in `src`. The signaling server imports no more. */
+const VAULT_PROTOCOL = inFolder(
+  '',
+  'core/kernel/codec.ts runtime/vault/frames.ts runtime/vault/vault-server.ts',
+);
+
 /** A relative path after `from`, `import` or `import(`: values, types and dynamic imports alike. */
 const IMPORT = /\b(?:from|import)\s*\(?\s*'(\.\.?\/[^'?]+)/g;
 const COMMENT = /^\s*(?:\/\/.*|\/\*[^]*?\*\/)/gm;
@@ -75,14 +87,13 @@ function rankOf(file: string): number {
 /** Why the import is not allowed; null if it is. */
 function objection(file: string, target: string): string | null {
   const [[from = ''], [to = '']] = [file.split('/'), target.split('/')];
+  if (from === 'signaling' && VAULT_PROTOCOL.includes(target)) return null;
   if (from !== 'src') {
     const isAllowed = to === from || to === target || OUTSIDE[from]?.includes(to);
     return isAllowed ? null : `${from} must not import from ${to}`;
   }
   const [rank, targetRank] = [rankOf(file), rankOf(target)];
-  if (rank === targetRank) {
-    return file.startsWith(COLLECTIONS) ? objectionInCollections(file, target) : null;
-  }
+  if (rank === targetRank) return objectionInside(file, target);
   if (targetRank < 0 || targetRank > rank) return 'a folder imports only from those before it';
   if (file.startsWith(CHANNELS) && DRIVER.some(folder => target.startsWith(folder))) return null;
   const isPublic = PUBLIC.has(target) || target.startsWith('src/kit/');
@@ -90,15 +101,22 @@ function objection(file: string, target: string): string | null {
   return isInner || isPublic ? null : 'use a public entry, or the kit';
 }
 
-function objectionInCollections(...paths: [file: string, target: string]): string | null {
-  const [rank = -1, targetRank = -1] = paths.map(path => {
-    const [first = '', ...rest] = path.slice(COLLECTIONS.length).split('/');
-    return COLLECTIONS_ORDER.indexOf(rest.length > 0 || first === 'index.ts' ? first : '.');
-  });
-  if (rank < 0 || targetRank < 0) {
-    return 'add its folder to COLLECTIONS_ORDER in scripts/import-order.ts';
+/** Checks an import inside a folder with an order of its own. */
+function objectionInside(file: string, target: string): string | null {
+  for (const [folder, order] of Object.entries(INNER_ORDERS)) {
+    if (!file.startsWith(folder) || !target.startsWith(folder)) continue;
+    const [rank = -1, targetRank = -1] = [file, target].map(path => {
+      const [first = '', ...rest] = path.slice(folder.length).split('/');
+      return order.split(' ').indexOf(rest.length > 0 || first === 'index.ts' ? first : '.');
+    });
+    if (rank < 0 || targetRank < 0) {
+      return 'add its folder to INNER_ORDERS in scripts/import-order.ts';
+    }
+    if (targetRank > rank) {
+      return `a folder of ${folder} imports only from those before it: ${order}`;
+    }
   }
-  return targetRank <= rank ? null : 'a folder of collections imports only from those before it';
+  return null;
 }
 
 function cyclesIn(imports: ReadonlyMap<string, readonly string[]>): string[] {

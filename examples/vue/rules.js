@@ -23,8 +23,8 @@ export function servePlanner(ring) {
       }),
       allow(db.shifts, { group, read: 'reader', update: 'admin', delete: 'admin' }),
       allow(db.signups, { group, read: 'reader', delete: isOwnOrAdmin }),
-      allow(db.add, { group, call: 'admin', accepts: NewShift }),
-      allow(db.signUp, { group, call: 'writer', accepts: Choice, returns: true }),
+      allow(db.add, { group, reads: 'groups', call: 'admin', accepts: NewShift }),
+      allow(db.signUp, { group, reads: 'groups', call: 'writer', accepts: Choice, returns: true }),
     ],
   });
 }

@@ -9,6 +9,7 @@ import { inBuild } from './config.ts';
 import { buildDeclarations } from './declarations.ts';
 import { buildDemo } from './demo.ts';
 import { ENTRIES, NODE_ENTRIES } from './entries.ts';
+import { createManifest } from './manifest.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
 import { buildStaticFiles } from './static-files.ts';
 import { WHOLE_PARTS } from './whole-parts.ts';
@@ -18,6 +19,7 @@ const USAGE = `npm run build -- [--out FOLDER] [--any-size]
 Builds into dist/ (or FOLDER):
   index.js, collections.js, …            entry points for bundlers and import maps; dependencies stay imports
   types/                                 their type declarations
+  custom-elements.json                   the tags, attributes and events of the elements, for editors
   browser/                               the entry points with their dependencies, for a page without a build step
   tabring-elements.js                    library and elements in one file, for a page without a bundler
   tabring-streams.js                     the same with the elements for live video
@@ -185,6 +187,7 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   mkdirSync(out, { recursive: true });
   buildDeclarations(Object.values({ ...ENTRIES, ...NODE_ENTRIES }), join(out, 'types'));
   await buildForBundlers(out);
+  writeFileSync(join(out, 'custom-elements.json'), JSON.stringify(createManifest()));
   const elements = await bundleAsOne('tabring-elements', ENTRIES.elements, out);
   await bundleAsOne('tabring-streams', 'src/services/streams/elements/standalone.ts', out);
   await bundleAsOne('tabring-files', 'src/apps/sites/elements/standalone.ts', out);

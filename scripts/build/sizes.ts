@@ -19,11 +19,11 @@ export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling
  * networks 3, Lit 7. Who exceeds this should find out why before raising it.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 288_000,
-  joined: 209_000,
-  joinedOthers: 237_000,
-  joinedSignaling: 263_000,
-  elements: 324_000,
+  library: 296_000,
+  joined: 210_000,
+  joinedOthers: 238_000,
+  joinedSignaling: 264_000,
+  elements: 337_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

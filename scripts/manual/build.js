@@ -1,6 +1,14 @@
 // Builds the documentation site into dist/manual, or into the folder that the first argument names.
 import { execFileSync, execSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, posix, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -8,6 +16,14 @@ const HERE = dirname(fileURLToPath(import.meta.url));
 const ROOT = join(HERE, '../..');
 /** The Markdown that VitePress reads. */
 const PAGES = join(HERE, 'pages');
+
+/** The pages of a source folder, and the READMEs of its subfolders. A README gets the name of its folder. */
+function pagesBeside(folder) {
+  return readdirSync(join(ROOT, folder))
+    .map(name => (name.endsWith('.md') ? `${folder}/${name}` : `${folder}/${name}/README.md`))
+    .filter(file => existsSync(join(ROOT, file)))
+    .map(file => [file, `source/${file.replace('/README', '').replaceAll('/', '-')}`]);
+}
 
 /** The file of the repository for each page of the site. */
 const SOURCES = new Map([
@@ -21,6 +37,8 @@ const SOURCES = new Map([
   ['BENCHMARKS.md', 'benchmarks.md'],
   ['CONTRIBUTING.md', 'contributing.md'],
   ['signaling/README.md', 'signaling.md'],
+  ...pagesBeside('bench'),
+  ...pagesBeside('src/core'),
 ]);
 
 function install() {

@@ -29,11 +29,11 @@ export const styles = css`
   }
   textarea,
   table {
-    font: 0.85rem/1.5 var(--_mono);
+    font: 0.85em/1.5 var(--_mono);
   }
   .muted {
     color: var(--_muted);
-    font-size: 0.875rem;
+    font-size: 0.875em;
   }
   [role='alert'] {
     color: var(--_suspect);

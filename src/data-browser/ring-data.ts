@@ -1,7 +1,8 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, RingController, theme } from '../elements/index.ts';
+import { BaseElement } from '../elements/shared/base-element.ts';
 import type { Tabring } from '../index.ts';
 import { isRetryable, messageOf } from '../kit/errors.ts';
 import { openedNames } from '../services/collections/support/opened-collections.ts';
@@ -44,7 +45,7 @@ function submitted(event: SubmitEvent): string {
  * @csspart indexes - The key and the indexes of the collection.
  */
 @customElement('ring-data')
-export class RingData extends LitElement {
+export class RingData extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */

@@ -54,7 +54,7 @@ async function storedSchema(layout: Layout, name: string): Promise<SchemaRecord>
 
 /** A ring has no list of its keys, so this reads a snapshot of the whole network. */
 export function findCollections(ring: Tabring, signal: AbortSignal): Promise<string[]> {
-  return collectionsIn(() => backUp(ring, { signal }));
+  return collectionsIn(() => backUp(ring, { signal, files: false }));
 }
 
 /** Reads rows as they are stored, without opening the collection. */

@@ -15,7 +15,8 @@ type Listener<Type extends Event> = ((event: Type) => void) | undefined;
 
 /**
  * The elements in React's JSX. React 19 sets properties, and listens to `on` with the name of an event; React 18 sets
- * only attributes, which have names with a hyphen.
+ * only attributes. A server renders only text, numbers and `true`, and hydration sets nothing: write `may-found="false"`
+ * there, and set other values and listeners through a `ref`.
  */
 export interface ReactElements {
   /** Set `onMerge`, `onLineageConflict` and `onObstacle` through a `ref`: React treats such props as event listeners. */
@@ -34,6 +35,7 @@ export interface ReactElements {
     | 'onMajorityLoss'
     | 'continueAfterMs'
     | 'secret'
+    | 'vault'
     | 'mayFound'
     | 'version'
     | 'timeoutMs'

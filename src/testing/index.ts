@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { BrowserNetwork, type TestNetwork } from './network.ts';
-import { SignalingProcess } from './signaling-process.ts';
+import { SignalingProcess, TemporaryVaults } from './signaling-process.ts';
 
 export type { PersonOptions, TestNetwork } from './network.ts';
 export type { SettledOptions } from './obstacles.ts';
@@ -30,14 +30,16 @@ export async function testNetwork(options: TestNetworkOptions): Promise<TestNetw
     );
   }
   const root = dirname(createRequire(import.meta.url).resolve('tabring/package.json'));
+  const vaults = new TemporaryVaults();
   const server = await SignalingProcess.start({
     command: [join(root, 'dist/tabring-signaling.js')],
     host: '127.0.0.1',
     port: 0,
-    args: ['--grace-ms', '0'], // A new server has no former members to wait for.
+    args: ['--grace-ms', '0', ...vaults.args], // A new server has no former members to wait for.
     env: Object.fromEntries(
       Object.entries(process.env).filter(([name]) => !SERVER_VARIABLE.test(name)),
     ),
   });
-  return new BrowserNetwork({ browser, signaling: server.url, onClose: () => server.stop() });
+  const onClose = (): Promise<void> => server.stop().then(() => vaults.remove());
+  return new BrowserNetwork({ browser, signaling: server.url, onClose });
 }

@@ -38,6 +38,8 @@ const CALM_LOOK_COUNT = 3;
 export class BrowserNetwork implements TestNetwork {
   readonly #parts: NetworkParts;
   readonly #people: Promise<BrowserPerson>[] = [];
+  /** The warnings about calls that name no server, and whether each has been printed. */
+  readonly #warnings = new Map<string, boolean>();
   #closing: Promise<void> | null = null;
 
   constructor(parts: NetworkParts) {
@@ -50,8 +52,9 @@ export class BrowserNetwork implements TestNetwork {
     const { browser, signaling } = this.#parts;
     const person = browser
       .newContext(contextOptions)
-      .then(context => BrowserPerson.create(name, context, signaling));
+      .then(context => BrowserPerson.create(name, context, signaling, this.#onNoServer));
     this.#people.push(person);
+    this.#warn();
     return person;
   }
 
@@ -74,6 +77,22 @@ export class BrowserNetwork implements TestNetwork {
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  readonly #onNoServer = (call: string, url: string): void => {
+    // The query and the fragment may contain secrets.
+    const text = `${url.replace(/[?#].*/, '')} calls ${call} without the option "signaling". The test supplies a server, but outside of it this page cannot reach other browsers.`;
+    if (!this.#warnings.has(text)) this.#warnings.set(text, false);
+    this.#warn();
+  };
+
+  /** The tabs of one person need no server. */
+  #warn(): void {
+    if (this.#people.length < 2) return;
+    for (const [text, isPrinted] of this.#warnings) {
+      if (!isPrinted) process.emitWarning(text, 'TabringWarning');
+      this.#warnings.set(text, true);
+    }
   }
 
   async #close(): Promise<void> {

@@ -34,6 +34,9 @@ const ANSWER_MS = 2_000;
 /** Playwright's errors for a document that has gone during a call. */
 const IS_GONE = /context was destroyed|detached|has been closed|crashed/i;
 
+/** Begins the console message of a page whose `join` or `connect` names no server. */
+const NO_SERVER = 'tabring/testing: no server in ';
+
 export class BrowserPerson implements Person {
   readonly name: string;
   readonly context: BrowserContext;
@@ -48,14 +51,20 @@ export class BrowserPerson implements Person {
     context.on('page', page => page.once('crash', () => this.#crashed.add(page)));
   }
 
-  /** Takes over a new context. */
+  /** Takes over a new context. `onNoServer` is called when a page names no server in its `join` or `connect`. */
   static async create(
     name: string,
     context: BrowserContext,
     signaling: string,
+    onNoServer: (call: string, url: string) => void,
   ): Promise<BrowserPerson> {
     const person = new BrowserPerson(name, context, await Relay.start(signaling));
-    await context.addInitScript(callOf(installHook, person.#relay.url));
+    context.on('console', message => {
+      const text = message.text();
+      if (!text.startsWith(NO_SERVER)) return;
+      onNoServer(text.slice(NO_SERVER.length), message.page()?.url() ?? 'a page');
+    });
+    await context.addInitScript(callOf(installHook, person.#relay.url, NO_SERVER));
     await person.#change({});
     return person;
   }

@@ -1,4 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 /** From the start of Node to listening; it compiles TypeScript on a machine that may be busy. */
@@ -31,6 +35,22 @@ export interface SignalingProcessOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** Takes the lines the server prints; those of a server that failed to start are in the error. */
   readonly onLine?: (line: string) => void;
+}
+
+/** A temporary folder for the vaults of a test's server, which creates it. */
+export class TemporaryVaults {
+  readonly path: string = join(tmpdir(), `tabring-vaults-${randomUUID()}`);
+  /** The server's flags. A suite may create a vault in every test, so their number and rate are at the maximum. */
+  readonly args: readonly string[] = [
+    `--vaults=${this.path}`,
+    '--vault-count=1000000',
+    '--vault-rate=1000000',
+  ];
+
+  /** Call it after the server has stopped. */
+  remove(): Promise<void> {
+    return rm(this.path, { recursive: true, force: true });
+  }
 }
 
 /** The signaling server as a process of its own, which can be stopped like the real thing. */

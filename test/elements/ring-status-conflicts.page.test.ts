@@ -49,7 +49,7 @@ describe('the conflicts in <ring-status>', () => {
       conflict('a', { kept: '<b>bold</b>', other: undefined }),
       conflict('b', { kept: 'x'.repeat(5_000), other: null }),
     ]);
-    const shortened = `${'x'.repeat(239)}… (5000 characters)`;
+    const shortened = `${'x'.repeat(239)}… (5,000 characters)`;
     expect(values()).to.deep.equal(['<b>bold</b>', 'Deleted', shortened, 'null']);
     expect(page.box.scrollWidth).to.equal(360);
   });
@@ -57,7 +57,7 @@ describe('the conflicts in <ring-status>', () => {
   it('shows where two long values differ', async () => {
     const start = 'x'.repeat(1_000);
     await open([conflict('a', { kept: `${start}red`, other: `${start}blue` })]);
-    expect(values()[0]).to.match(/^…x+red \(1003 characters\)$/);
+    expect(values()[0]).to.match(/^…x+red \(1,003 characters\)$/);
     expect(values()[1]).to.match(/^…x+blue /);
   });
 

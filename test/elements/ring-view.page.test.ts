@@ -346,14 +346,50 @@ describe('<ring-view> drawing a snapshot', () => {
       getComputedStyle(one(view, `[data-peer="${peer}"] .halo + .dot`)).getPropertyValue(
         '--_colour',
       );
+    const inSrgb = (colour: string): string => {
+      probe.style.color = `color(from ${colour} srgb r g b)`;
+      return getComputedStyle(probe).color;
+    };
     const others = snapshot.members.slice(1).map(({ ref: { peer } }) => peer);
     for (const peer of others) {
-      probe.style.color = peerColour(peer);
       const dot = one(view, `[data-peer="${peer}"] .dot`);
-      await until(() => getComputedStyle(dot).fill === getComputedStyle(probe).color, 'its colour');
+      await until(
+        () => inSrgb(getComputedStyle(dot).fill) === inSrgb(peerColour(peer)),
+        'its colour',
+      );
     }
     view.style.setProperty('--tabring-peer', 'navy');
     expect(new Set(others.map(colourOf))).to.deep.equal(new Set(['navy']));
+  });
+
+  it('counts open tabs, and not the peers that they have adopted', async () => {
+    const snapshot = randomRing(4, { selfIndex: 0 });
+    const [own, other, ours, theirs] = snapshot.members;
+    // An earlier release does not pass the mark on, but a tab knows what it runs itself.
+    const hosted = [{ id: ours!.ref.peer, position: null, status: 'serving' }] as const;
+    const members = [own!, other!, ours!, { ...theirs!, isAdopted: true as const }];
+    const view = await draw({ ...snapshot, members, hosted });
+    expect(textOf(one(view, '.count'))).to.equal('2 peers');
+    expect(all(view, '[aria-label*="from a closed tab"]')).to.have.length(2);
+    members[1] = { ...other!, isAdopted: true };
+    await update(view, { snapshot: { ...snapshot, members, hosted } });
+    expect(textOf(one(view, '.centre'))).to.include('Only this tab so far');
+  });
+
+  it('names the vault and its runner, and does not count it as a tab', async () => {
+    const [own, peer, other] = [ref('a', 5), ref('vault-1', 9), ref('b', 12)];
+    const vault = { status: 'running', peer: peer.peer, runner: other.peer, cause: null } as const;
+    const view = await draw({ ...ringOf([own, peer, other]), vault });
+    const labels = () => options(view).map(option => option.ariaLabel);
+    expect(textOf(one(view, '.count'))).to.equal('2 peers');
+    expect(labels()[1]).to.include(`Vault, stored on the server, run by ${peerName('b')}`);
+    expect(one(view, '[aria-label*="runs the vault"]').dataset['peer']).to.equal('b');
+    expect(labels().join()).not.to.include('closed tab');
+    await update(view, {
+      snapshot: { ...ringOf([own, peer]), vault: { ...vault, runner: own.peer } },
+    });
+    expect(labels()[1]).to.include('run by this tab');
+    expect(textOf(one(view, '.centre'))).to.include('Only this tab so far');
   });
 
   it('treats identities as text', async () => {
@@ -365,10 +401,14 @@ describe('<ring-view> drawing a snapshot', () => {
   for (const scheme of ['light', 'dark']) {
     it(`has text of a contrast of 4.5 and more in the ${scheme} scheme`, async () => {
       const view = new RingView();
-      view.style.colorScheme = scheme;
+      // As on a page with this scheme. The elements take their colours from the text.
+      Object.assign(page.box.style, { colorScheme: scheme, color: 'CanvasText' });
       await page.show(view);
       const probe = view.renderRoot.appendChild(document.createElement('span'));
-      const channels = (colour: string): number[] => colour.match(/[\d.]+/g)!.map(Number);
+      const channels = (colour: string): number[] =>
+        colour
+          .match(/[\d.]+/g)!
+          .map(text => Number(text) * (colour.startsWith('color(') ? 255 : 1));
       const seen = (className: string, colour: string): number => {
         probe.className = className;
         probe.style.color = colour;

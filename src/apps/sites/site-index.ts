@@ -71,12 +71,14 @@ export async function addFolder(
   // Visitors do not need the table of types.
   const { default: mime } = await files.ring.environment.external(import('mime/lite'));
   const index = new Map<string, { id: FileId; type: string }>();
+  // A large folder takes longer than `add` waits before it warns of a file without a named pin.
+  const adding = { ...options, pin: 'sites/new' };
   let size = 0;
   const add = async ([path, file]: [string, SiteFile]): Promise<void> => {
     const added =
       'id' in file
         ? { id: file.id, size: await files.size(file.id, options) }
-        : await files.add(file.data, options);
+        : await files.add(file.data, adding);
     const type = mime.getType(path) ?? 'application/octet-stream';
     const charset = type.startsWith('text/') ? '; charset=utf-8' : '';
     index.set(path, { id: added.id, type: type + charset });
@@ -91,7 +93,7 @@ export async function addFolder(
     await Promise.all(batch.map(add));
   }
   if (index.size === 0) throw invalid('the folder must have at least one file');
-  const { id: indexId } = await files.add(JSON.stringify([...index]), options);
+  const { id: indexId } = await files.add(JSON.stringify([...index]), adding);
   return { index, indexId, size };
 }
 

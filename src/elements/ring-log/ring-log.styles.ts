@@ -24,7 +24,7 @@ export const styles = css`
   button {
     min-block-size: 1.75rem;
     padding: 0.1rem 0.7rem;
-    font-size: 0.8rem;
+    font-size: 0.8em;
   }
 
   .filter {
@@ -52,7 +52,7 @@ export const styles = css`
     border: 1px solid var(--_line);
     border-radius: 0.6rem;
     background: var(--_tint);
-    font: 0.8rem/1.6 var(--_mono);
+    font: 0.8em/1.6 var(--_mono);
     list-style: none;
   }
 

@@ -1,8 +1,9 @@
-import { html, LitElement, type PropertyValues, type TemplateResult } from 'lit';
+import { html, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { TraceData, TraceEntry } from '../../api/events.ts';
 import type { Tabring } from '../../api/tabring.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { Frame } from '../shared/frame.ts';
 import { RingController } from '../shared/ring-controller.ts';
@@ -73,7 +74,7 @@ const FOLLOW_PX = 24;
  * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-log')
-export class RingLog extends LitElement {
+export class RingLog extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** Maximum number of lines; older ones are dropped. */

@@ -48,7 +48,7 @@ export const styles = css`
 
   .centre strong {
     display: block;
-    font-size: clamp(1.4rem, 7cqi, 2.6rem);
+    font-size: clamp(1.4em, 7cqi, 2.6em);
     font-weight: 650;
     line-height: 1;
     letter-spacing: -0.03em;
@@ -58,7 +58,7 @@ export const styles = css`
   .centre span {
     display: block;
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
     font-variant-numeric: tabular-nums;
   }
 
@@ -79,7 +79,7 @@ export const styles = css`
   .hint {
     margin: 0;
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
     text-wrap: pretty;
   }
 

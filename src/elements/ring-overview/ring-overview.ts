@@ -1,8 +1,9 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { PeerSelectEvent } from '../ring-view/peer-select-event.ts';
 import { SizeController } from '../ring-view/size-controller.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { Frame } from '../shared/frame.ts';
 import { factStyles } from '../shared/facts.ts';
@@ -10,6 +11,7 @@ import { peerNear } from '../shared/nearest.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
 import { isStillnessPreferred } from '../shared/stillness.ts';
 import { theme } from '../shared/theme.ts';
+import { windowOf } from '../shared/window-of.ts';
 import { indexAfterKey } from './crowd-keyboard.ts';
 import { CrowdMotion, type Drawn } from './crowd-motion.ts';
 import { CrowdLayout, type Layout } from './layout.ts';
@@ -57,7 +59,7 @@ const TELL_MS = 1_500;
  * @cssprop --tabring-focus - The focus indicator, and peers of the second part.
  */
 @customElement('ring-overview')
-export class RingOverviewElement extends LitElement {
+export class RingOverviewElement extends BaseElement {
   static override styles = [theme, factStyles, stageStyles, styles];
 
   /** The source of the drawing; its snapshots must be overviews. */
@@ -226,7 +228,7 @@ export class RingOverviewElement extends LitElement {
     const context = canvas?.getContext('2d') ?? null;
     if (!canvas || !context || !layout) return null;
     const { sizePx } = layout.stage;
-    const scale = devicePixelRatio;
+    const scale = windowOf(this).devicePixelRatio;
     const size = Math.round(sizePx * scale);
     if (canvas.width !== size) {
       canvas.width = canvas.height = size;
@@ -268,7 +270,7 @@ export class RingOverviewElement extends LitElement {
 
   readonly #onClick = (event: MouseEvent): void => {
     // Assistive technology clicks on the option itself, without coordinates.
-    const isOption = event.target instanceof Element && event.target.closest('[role=option]');
+    const isOption = (event.target as Element).closest('[role=option]');
     const peer = isOption ? this.#reached : this.#peerNear(event);
     this.#reached = peer ?? this.#reached;
     this.#pin(peer === this.#pinned ? null : peer);

@@ -3,6 +3,7 @@ import { repeat } from 'lit/directives/repeat.js';
 import type { Conflict } from '../../api/conflicts/conflict.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { formatValue } from '../shared/format-value.ts';
+import type { Words } from './words.ts';
 
 /** Further conflicts are only counted. */
 const SHOWN_COUNT_MAX = 20;
@@ -10,6 +11,7 @@ const SHOWN_COUNT_MAX = 20;
 export type Choice = 'kept' | 'other';
 
 export type ConflictsView = {
+  readonly words: Words;
   readonly conflicts: readonly Conflict[];
   /** The ids of the conflicts whose choice is being stored. */
   readonly resolving: ReadonlySet<string>;
@@ -18,6 +20,7 @@ export type ConflictsView = {
 
 /** Counts the conflicts, and offers both values of each behind a disclosure. */
 export function renderConflicts(view: ConflictsView): TemplateResult | typeof nothing {
+  const { words } = view;
   const count = view.conflicts.length;
   if (count === 0) return nothing;
   const moreCount = count - SHOWN_COUNT_MAX;
@@ -29,13 +32,14 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
   );
   return html`<div class="waiting conflicts" part="conflicts">
     <p role="status">
-      <strong>${count === 1 ? '1 item was' : `${count} items were`} changed in two places.</strong>
-      Choose which version stays. Your choice applies to everyone.
+      <strong>${words.text('conflicts.title', { count })}</strong>
+      ${words.text('conflicts.advice')}
     </p>
     <details>
-      <summary>Compare the versions</summary>
+      <summary>${words.text('conflicts.compare')}</summary>
       <ul>
-        ${entries} ${moreCount > 0 ? html`<li>and ${moreCount} more</li>` : nothing}
+        ${entries}
+        ${moreCount > 0 ? html`<li>${words.text('status.more', { count: moreCount })}</li>` : nothing}
       </ul>
     </details>
   </div>`;
@@ -43,11 +47,13 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
 
 function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult {
   const { id, key, collection, partition } = conflict;
+  const { words } = view;
   const place = collection ?? partition;
+  const name = renderText(key, words);
   const renderSide = (use: Choice, title: string, action: string): TemplateResult =>
     html`<div class="version">
       <small>${title}</small>
-      <div id="${use}-${id}" part="conflict-value">${renderValue(conflict, use)}</div>
+      <div id="${use}-${id}" part="conflict-value">${renderValue(conflict, use, words)}</div>
       <button
         type="button"
         part=${use === 'kept' ? 'keep' : 'use-other'}
@@ -60,12 +66,11 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
     </div>`;
   return html`<li part="conflict">
     <p id="name-${id}">
-      <bdi>${formatValue(key)}</bdi>
-      ${place === undefined ? nothing : html`in <bdi>${formatValue(place)}</bdi>`}
+      ${place === undefined ? name : words.parts('conflicts.name', { key: name, place: renderText(place, words) })}
     </p>
     <div class="versions">
-      ${renderSide('kept', 'Current version', 'Keep')}
-      ${renderSide('other', 'Other version', 'Use the other')}
+      ${renderSide('kept', words.text('conflicts.current'), words.text('conflicts.keep'))}
+      ${renderSide('other', words.text('conflicts.other'), words.text('conflicts.useOther'))}
     </div>
   </li>`;
 }
@@ -75,11 +80,11 @@ function isFirstClick({ detail }: MouseEvent): boolean {
   return detail <= 1;
 }
 
-function renderValue(conflict: Conflict, use: Choice): TemplateResult {
+function renderValue(conflict: Conflict, use: Choice, words: Words): TemplateResult {
   const { kind, fields } = conflict;
   const [value, rival] = [conflict[use], conflict[use === 'kept' ? 'other' : 'kept']];
-  if (value === undefined) return html`<p><em>Deleted</em></p>`;
-  if (kind !== 'row') return html`<p>${renderDifference(value, rival)}</p>`;
+  if (value === undefined) return html`<p><em>${words.text('conflicts.deleted')}</em></p>`;
+  if (kind !== 'row') return html`<p>${renderDifference(value, words, rival)}</p>`;
   const [row, rivalRow] = [fieldsOf(value), fieldsOf(rival)];
   const isDifferent = (field: string): boolean =>
     JSON.stringify(row.get(field)) !== JSON.stringify(rivalRow.get(field));
@@ -87,24 +92,41 @@ function renderValue(conflict: Conflict, use: Choice): TemplateResult {
   const names = fields.length > 0 || !rival ? fields : [...row.keys()].filter(isDifferent);
   const differing = names.map(field => {
     const found = row.get(field);
-    const text =
-      found === undefined ? html`<em>Not set</em>` : renderDifference(found, rivalRow.get(field));
+    const shown =
+      found === undefined
+        ? html`<em>${words.text('conflicts.notSet')}</em>`
+        : renderDifference(found, words, rivalRow.get(field));
     return html`<p>
-      <strong><bdi>${formatValue(field)}</bdi>: ${text}</strong>
+      <strong
+        >${words.parts('conflicts.field', { field: renderText(field, words), value: shown })}</strong
+      >
     </p>`;
   });
   // A row may have many fields. Those that need no decision share one line, which is shortened as a whole.
   const rest = [...row]
     .filter(([field]) => !names.includes(field))
-    .map(([field, found]) => `${field}: ${formatValue(found)}`);
+    .map(([field, found]) => words.text('conflicts.field', { field, value: textOf(found, words) }));
   return html`${differing}
-    <p><bdi>${formatValue(rest.join(', '))}</bdi></p>`;
+    <p>${renderText(words.list(rest), words)}</p>`;
 }
 
 function fieldsOf(row: Value | undefined): Map<string, Value> {
   return new Map(Object.entries(Object(row) as Record<string, Value>));
 }
 
-function renderDifference(value: Value, rival: Value | undefined): TemplateResult {
-  return value === '' ? html`<em>Empty</em>` : html`<bdi>${formatValue(value, rival)}</bdi>`;
+function renderDifference(value: Value, words: Words, rival: Value | undefined): TemplateResult {
+  return value === ''
+    ? html`<em>${words.text('conflicts.empty')}</em>`
+    : renderText(value, words, rival);
+}
+
+function renderText(value: Value, words: Words, rival?: Value): TemplateResult {
+  return html`<bdi>${textOf(value, words, rival)}</bdi>`;
+}
+
+function textOf(value: Value, words: Words, rival?: Value): string {
+  return formatValue(value, rival, {
+    shortened: (text, count) => words.text('conflicts.shortened', { text, count }),
+    bytes: (bytes, count) => words.text('conflicts.bytes', { bytes, count }),
+  });
 }

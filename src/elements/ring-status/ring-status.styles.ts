@@ -3,8 +3,8 @@ import { css } from 'lit';
 export const styles = css`
   :host {
     display: block;
-    font-size: 0.9rem;
     line-height: 1.45;
+    overflow-wrap: anywhere;
   }
 
   p {
@@ -13,15 +13,15 @@ export const styles = css`
 
   .status {
     display: flex;
-    gap: 0.5rem;
+    gap: 0.5em;
     align-items: center;
     font-weight: 600;
   }
 
   .mark {
     flex: none;
-    inline-size: 0.65rem;
-    block-size: 0.65rem;
+    inline-size: 0.65em;
+    block-size: 0.65em;
     border: 2px solid var(--_muted);
     border-radius: 50%;
   }
@@ -51,39 +51,38 @@ export const styles = css`
   }
 
   .caveat {
-    margin-block-start: 0.3rem;
+    margin-block-start: 0.3em;
     color: var(--_muted);
     text-wrap: pretty;
   }
 
   .problem {
     display: flex;
-    gap: 0.75rem;
+    flex-wrap: wrap;
+    gap: 0.25em 0.75em;
     align-items: flex-start;
-    margin-block-start: 0.5rem;
-    padding-inline-start: 0.75rem;
+    margin-block-start: 0.5em;
+    padding-inline-start: 0.75em;
     border-inline-start: 3px solid var(--_suspect);
     text-wrap: pretty;
   }
 
   .problem > div {
-    flex: 1;
+    flex: 1 1 12em;
     min-inline-size: 0;
-    overflow-wrap: anywhere;
   }
 
   .waiting {
-    max-inline-size: 40rem;
-    margin-block-start: 0.5rem;
-    padding-inline-start: 0.75rem;
+    max-inline-size: 40em;
+    margin-block-start: 0.5em;
+    padding-inline-start: 0.75em;
     border-inline-start: 3px solid var(--_suspect);
-    overflow-wrap: anywhere;
     text-wrap: pretty;
   }
 
   .waiting ul {
-    margin: 0.3rem 0 0;
-    padding-inline-start: 1.1rem;
+    margin: 0.3em 0 0;
+    padding-inline-start: 1.1em;
   }
 
   .conflicts ul {
@@ -92,34 +91,34 @@ export const styles = css`
   }
 
   .conflicts li + li {
-    margin-block-start: 0.75rem;
+    margin-block-start: 0.75em;
   }
 
   .versions {
     display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(min(12rem, 100%), 1fr));
-    gap: 0.4rem;
-    margin-block-start: 0.2rem;
+    grid-template-columns: repeat(auto-fit, minmax(min(12em, 100%), 1fr));
+    gap: 0.4em;
+    margin-block-start: 0.2em;
   }
 
   .version {
     display: grid;
     grid-template-rows: auto 1fr auto;
     justify-items: start;
-    padding: 0.4rem 0.6rem;
+    padding: 0.4em 0.6em;
     border: 1px solid var(--_muted);
-    border-radius: 0.4rem;
+    border-radius: 0.4em;
   }
 
   summary {
     inline-size: fit-content;
-    padding-block: 0.15rem;
+    padding-block: 0.15em;
     color: var(--_muted);
     cursor: pointer;
   }
 
   .for-good {
-    margin-block-start: 0.5rem;
+    margin-block-start: 0.5em;
   }
 
   .since {
@@ -128,7 +127,7 @@ export const styles = css`
   }
 
   .waiting button {
-    margin-block-start: 0.5rem;
+    margin-block-start: 0.5em;
   }
 
   [aria-disabled='true'] {
@@ -142,9 +141,9 @@ export const styles = css`
   }
 
   button {
-    min-block-size: 1.75rem;
-    padding: 0.1rem 0.7rem;
-    font-size: 0.8rem;
+    min-block-size: 2.15em;
+    padding: 0.1em 0.7em;
+    font-size: 0.9em;
   }
 
   @keyframes turn {

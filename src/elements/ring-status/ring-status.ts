@@ -1,35 +1,24 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { Conflict } from '../../api/conflicts/conflict.ts';
 import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
-import { describeMemoryOnly } from '../../api/lifecycle/memory-only.ts';
-import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
+import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
-import { TabringError, type TabringErrorCode } from '../../core/kernel/errors.ts';
-import type { JoinState } from '../shared/context.ts';
+import type { TabringError, TabringErrorCode } from '../../core/kernel/errors.ts';
+import type { VaultSnapshot } from '../../runtime/vault/vault-contract.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
-import { describeError } from '../shared/error-text.ts';
+import { isTabringError } from '../shared/error-text.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
+import { ERROR_TEXTS } from '../texts/errors.ts';
+import { STATUS_TEXTS } from '../texts/status.ts';
+import { Translator } from '../texts/translator.ts';
 import { renderConflicts, type Choice, type ConflictsView } from './render-conflicts.ts';
 import { renderContinuation, renderMissing, type ContinueView } from './render-missing.ts';
+import { missesVault, renderVault } from './render-vault.ts';
 import { styles } from './ring-status.styles.ts';
-
-const WORDS: Readonly<Record<RingStatus | JoinState, string>> = {
-  idle: 'Not connected',
-  failed: 'Could not connect',
-  joining: 'Connecting…',
-  joined: 'Connected',
-  alone: 'Nobody else is here',
-  isolated: 'Disconnected from the others',
-  paused: 'Paused',
-  left: 'Disconnected',
-};
-
-const WAITING = 'Waiting for the device that keeps the data…';
-
-/** The only problem with the code `no-majority` reports that the tab has continued. */
-const CONTINUED = { title: 'Continuing without the others', advice: '' };
+import type { Words } from './words.ts';
 
 /** The errors of an attempt to reach the ring. */
 const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
@@ -47,6 +36,7 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart status - The status as text.
  * @csspart problem - One problem, which the user can dismiss.
  * @csspart waiting - The message that keys wait for peers that are away.
+ * @csspart vault - The message that the vault is starting, out of reach, full or unusable.
  * @csspart risk - The risk of continuing without them.
  * @csspart continue - The button that calls `continueWithout`.
  * @csspart continuation - The message that some features are paused in a continuation.
@@ -63,9 +53,10 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @cssprop --tabring-suspect - The indicator of a failed or isolated peer, and problems.
  */
 @customElement('ring-status')
-export class RingStatusElement extends LitElement {
+export class RingStatusElement extends BaseElement {
   static override styles = [theme, controls, styles];
 
+  readonly #words: Words = new Translator(this, { ...STATUS_TEXTS, ...ERROR_TEXTS });
   readonly #source = new RingController(this, {
     listeners: {
       statuschange: () => this.#onStatusChange(),
@@ -79,16 +70,18 @@ export class RingStatusElement extends LitElement {
       this.#joinFailures.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
       this.#missing = ring?.missing ?? null;
+      this.#readVault(ring);
       this.#observeConflicts(ring);
     },
   });
   #platform: RingSnapshot['platform'] | undefined;
   #missing: MissingTabs | null = null;
+  #vault: VaultSnapshot | undefined;
   #conflicts: readonly Conflict[] = [];
   #stopObserving: (() => void) | undefined;
   readonly #resolving = new Set<string>();
   /** What had the focus before the current update. */
-  #focused: Element | null = null;
+  #focused: HTMLElement | null = null;
   #continuing: ContinueView['continuing'] = null;
   /** Whether the ring has reported that it waits for the always-on peer, since its status last changed. */
   #isWaiting = false;
@@ -109,19 +102,23 @@ export class RingStatusElement extends LitElement {
   protected override render(): TemplateResult {
     const status = this.ring?.status ?? this.#source.joinState ?? 'idle';
     const isWaiting = this.ring ? this.#isWaiting : this.#source.isWaitingForAlwaysOn;
+    // A tab that has lost its vault cannot tell whether there are others.
+    const isCutOff =
+      status === 'isolated' || (status === 'alone' && this.#vault?.status === 'away');
+    const shown = isCutOff && this.#vault ? 'idle' : status;
+    const text = this.#words.text(`status.${isWaiting ? 'waiting' : shown}`);
+    const isInVault = this.#vault !== undefined && !this.#isContinuation;
     return html`<p
         class="status ${status} ${this.#missing ? 'blocked' : ''}"
         part="status"
         role="status"
         tabindex="-1"
       >
-        <span class="mark" aria-hidden="true"></span>${isWaiting ? WAITING : WORDS[status]}
+        <span class="mark" aria-hidden="true"></span>${text}
       </p>
-      ${this.#renderMissing()}
-      ${this.#isContinuation ? renderContinuation(this.#continueView, this.ring?.role !== 'guest') : nothing}
-      ${renderConflicts(this.#conflictsView)}
+      ${this.#renderWaiting()} ${renderConflicts(this.#conflictsView)}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
-      ${this.#platform ? renderCaveats(this.#platform) : nothing}`;
+      ${this.#platform ? renderCaveats(this.#platform, isInVault, this.#words) : nothing}`;
   }
 
   get #isContinuation(): boolean {
@@ -129,11 +126,21 @@ export class RingStatusElement extends LitElement {
   }
 
   get #continueView(): ContinueView {
-    return { continuing: this.#continuing, onContinue: forGood => void this.#continue(forGood) };
+    const isOfVault = this.#missing
+      ? missesVault(this.#missing, this.#vault)
+      : this.#vault !== undefined;
+    return {
+      words: this.#words,
+      texts: isOfVault ? 'vault' : 'continue',
+      isFinal: this.#vault?.status === 'unusable',
+      continuing: this.#continuing,
+      onContinue: forGood => void this.#continue(forGood),
+    };
   }
 
   get #conflictsView(): ConflictsView {
     return {
+      words: this.#words,
       conflicts: this.#conflicts,
       resolving: this.#resolving,
       onResolve: (id, use) => void this.#resolve(id, use),
@@ -159,21 +166,26 @@ export class RingStatusElement extends LitElement {
     try {
       await this.ring?.resolveConflict(id, use);
     } catch (error) {
-      if (error instanceof TabringError) this.#report(error);
+      if (isTabringError(error)) this.#report(error);
       else reportError(error);
     }
     this.#resolving.delete(id);
     this.requestUpdate();
   }
 
-  #renderMissing(): TemplateResult | typeof nothing {
-    if (!this.#missing) return nothing;
-    return renderMissing({
-      missing: this.#missing,
+  #renderWaiting(): TemplateResult {
+    const [missing, vault] = [this.#missing, this.#vault];
+    const [ofVault, ofTabs] = missesVault(missing, vault) ? [missing, null] : [null, missing];
+    const view = {
       isOfflineEnabled: this.ring?.isOfflineEnabled ?? false,
       isContinuation: this.#isContinuation,
       ...this.#continueView,
-    });
+    };
+    // A new vault cannot start while keys wait for browsers, so the user must be able to end that wait.
+    const canEnd = this.ring?.role !== 'guest' && (vault?.status !== 'starting' || ofTabs !== null);
+    return html`${renderVault(vault, { ...view, missing: ofVault })}
+    ${ofTabs ? renderMissing({ ...view, missing: ofTabs }) : nothing}
+    ${view.isContinuation ? renderContinuation(view, canEnd) : nothing}`;
   }
 
   async #continue(forGood: boolean): Promise<void> {
@@ -183,7 +195,7 @@ export class RingStatusElement extends LitElement {
     try {
       await this.ring?.continueWithout({ forGood });
     } catch (error) {
-      if (error instanceof TabringError) this.#report(error);
+      if (isTabringError(error)) this.#report(error);
       else reportError(error);
     }
     this.#continuing = null;
@@ -191,14 +203,14 @@ export class RingStatusElement extends LitElement {
   }
 
   protected override willUpdate(): void {
-    this.#focused = this.shadowRoot?.activeElement ?? null;
+    this.#focused = (this.shadowRoot?.activeElement ?? null) as HTMLElement | null;
   }
 
   /** Keeps the focus in the element if its button has just been removed or moved. */
   protected override updated(): void {
     const focused = this.#focused;
     this.#focused = null;
-    if (!(focused instanceof HTMLElement) || focused === this.shadowRoot?.activeElement) return;
+    if (!focused || focused === this.shadowRoot?.activeElement) return;
     if (focused.isConnected) return focused.focus();
     // The next conflict's button does not get the focus, because a repeated key press would decide it unseen.
     const list = focused.closest('[part=conflict]')
@@ -207,23 +219,28 @@ export class RingStatusElement extends LitElement {
     (list ?? this.renderRoot.querySelector<HTMLElement>('.status'))?.focus();
   }
 
-  #renderProblem(error: TabringError): TemplateResult {
-    const { title, advice } = error.code === 'no-majority' ? CONTINUED : describeError(error);
+  #renderProblem({ code, message }: TabringError): TemplateResult {
+    const words = this.#words;
+    // The only problem with this code reports that the tab has continued.
+    const hasContinued = code === 'no-majority';
+    const title = words.text(hasContinued ? 'problem.continued' : `error.${code}`);
+    const details = html`${words.text(`advice.${code}`)}
+      <small>${words.text('problem.details', { message, code })}</small>`;
     return html`<div class="problem" part="problem" role="alert">
       <div>
-        <strong>${title}.</strong> ${advice}
-        ${error.code === 'no-majority' ? nothing : html`<small>${error.message}</small>`}
+        <strong id="problem-${code}">${words.text('problem.title', { title })}</strong>
+        ${hasContinued ? nothing : details}
       </div>
       <button
         type="button"
-        aria-label=${`Dismiss: ${title}`}
+        aria-describedby="problem-${code}"
         @click=${() => {
-          this.#dismiss(error.code);
+          this.#dismiss(code);
           // The button that had the focus is removed.
           this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
         }}
       >
-        OK
+        ${words.text('problem.dismiss')}
       </button>
     </div>`;
   }
@@ -231,6 +248,7 @@ export class RingStatusElement extends LitElement {
   #onStatusChange(): void {
     const status = this.ring?.status;
     this.#isWaiting = false;
+    this.#readVault(this.ring);
     if (status === 'left') this.#observeConflicts(undefined);
     if (status === 'joined' || status === 'alone') {
       for (const code of this.#joinFailures) this.#dismiss(code);
@@ -249,14 +267,34 @@ export class RingStatusElement extends LitElement {
     const missing = this.ring?.missing ?? null;
     if (missing || this.#missing) this.requestUpdate();
     this.#missing = missing;
+    this.#readVault(this.ring);
     if (this.#problems.has('store-full') && !this.ring?.snapshot().store.isFull) {
       this.#dismiss('store-full');
+    }
+  }
+
+  /** Removes the problems that the message about the vault replaces, so that none outlasts its cause. */
+  #readVault(ring: Tabring | undefined): void {
+    const snapshot = ring?.status === 'left' ? undefined : ring?.snapshot();
+    const vault = snapshot?.vault;
+    if (vault || this.#vault) this.requestUpdate();
+    this.#vault = vault;
+    if (!vault) return;
+    for (const { code, message } of this.#problems.values()) {
+      const isReplaced =
+        message === vault.cause ||
+        code === 'vault-unusable' ||
+        (code === 'signaling-unreachable' && vault.status === 'away') ||
+        (code === 'store-full' && vault.status === 'full' && !snapshot.store.isFull) ||
+        (code === 'no-majority' && this.#isContinuation);
+      if (isReplaced) this.#problems.delete(code);
     }
   }
 
   #report(error: TabringError): void {
     if (error.code === 'always-on-away') this.#isWaiting = true;
     else this.#problems.set(error.code, error);
+    this.#readVault(this.ring);
     if (this.ring?.status === 'isolated' && JOIN_CODES.has(error.code)) {
       this.#joinFailures.add(error.code);
     }
@@ -269,11 +307,17 @@ export class RingStatusElement extends LitElement {
   }
 }
 
-function renderCaveats(platform: RingSnapshot['platform']): TemplateResult {
+function renderCaveats(
+  { storage, hasWebLocks }: RingSnapshot['platform'],
+  isInVault: boolean,
+  words: Words,
+): TemplateResult {
   const caveats = [
-    describeMemoryOnly(platform),
-    platform.hasWebLocks ? null : 'Without Web Locks, closed tabs take longer to detect.',
-  ].filter(text => text !== null);
+    ...(storage === 'memory' && !isInVault
+      ? [words.text(hasWebLocks ? 'status.memoryOnly' : 'status.insecure')]
+      : []),
+    ...(hasWebLocks ? [] : [words.text('status.noLocks')]),
+  ];
   return html`${caveats.map(text => html`<p class="caveat" part="caveat">${text}</p>`)}`;
 }
 

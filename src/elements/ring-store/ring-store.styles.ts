@@ -14,14 +14,12 @@ export const styles = css`
   label {
     display: grid;
     gap: 0.25rem;
-    color: var(--_muted);
-    font-size: 0.85rem;
+    font-size: 0.85em;
   }
 
   input,
   textarea {
-    color: var(--_ink);
-    font-size: 1rem;
+    font-size: calc(1em / 0.85);
   }
 
   textarea {
@@ -57,7 +55,7 @@ export const styles = css`
 
   .result {
     min-block-size: 1.45em;
-    font-size: 0.9rem;
+    font-size: 0.9em;
     overflow-wrap: anywhere;
   }
 
@@ -93,7 +91,7 @@ export const styles = css`
   .empty {
     margin: 0.6rem 0 0;
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
   }
 
   li {
@@ -161,7 +159,7 @@ export const styles = css`
     inline-size: 2.25rem;
     padding: 0;
     color: var(--_muted);
-    font-size: 1.1rem;
+    font-size: 1.1em;
   }
 
   .forget:hover {

@@ -1,9 +1,10 @@
-import { html, LitElement, type TemplateResult } from 'lit';
+import { html, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { Tabring } from '../../api/tabring.ts';
 import type { TabringError } from '../../core/kernel/errors.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { describeError, toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
@@ -52,7 +53,7 @@ const KEYS_MAX = 12;
  * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-store')
-export class RingStore extends LitElement {
+export class RingStore extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The keys of the list, most recently used first. */
@@ -161,7 +162,7 @@ export class RingStore extends LitElement {
 
   readonly #onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const value = event.submitter instanceof HTMLButtonElement ? event.submitter.value : 'put';
+    const value = event.submitter?.getAttribute('value');
     const action: Action = value === 'get' || value === 'delete' ? value : 'put';
     void this.#run(action);
   };
@@ -169,9 +170,10 @@ export class RingStore extends LitElement {
   /** Enter in the value field stores the value, too; Shift+Enter begins a new line. */
   readonly #onKeyDown = (event: KeyboardEvent): void => {
     if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
-    if (!(event.target instanceof HTMLTextAreaElement)) return;
+    const field = (event.target as Element).closest('textarea');
+    if (!field) return;
     event.preventDefault();
-    event.target.form?.requestSubmit();
+    field.form?.requestSubmit();
   };
 
   async #run(action: Action): Promise<void> {

@@ -1,4 +1,4 @@
-import type { ReactiveController, ReactiveControllerHost } from 'lit';
+import type { ReactiveController, ReactiveElement } from 'lit';
 import { Frame } from '../shared/frame.ts';
 import { isMotionWelcome } from '../shared/stillness.ts';
 
@@ -15,14 +15,14 @@ const EARLY_MS = 5;
  */
 export class PlaybackController implements ReactiveController {
   phaseMs = 900;
-  readonly #host: ReactiveControllerHost;
+  readonly #host: ReactiveElement;
   readonly #frame: Frame;
   #first = 0;
   #last = 0;
   #startedMs = -Infinity;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(host: ReactiveControllerHost) {
+  constructor(host: ReactiveElement) {
     this.#host = host;
     this.#frame = new Frame(host);
     host.addController(this);
@@ -34,12 +34,12 @@ export class PlaybackController implements ReactiveController {
   }
 
   hostUpdated(): void {
-    if (this.isPlaying && isMotionWelcome()) this.#frame.request();
+    if (this.isPlaying && isMotionWelcome(this.#host)) this.#frame.request();
   }
 
   /** Plays from the beginning of one phase to the end of another. */
   play(first: number, last: number): void {
-    this.#first = isMotionWelcome() ? first : last;
+    this.#first = isMotionWelcome(this.#host) ? first : last;
     this.#last = last;
     this.#startedMs = performance.now();
     clearTimeout(this.#timer);
@@ -72,7 +72,7 @@ export class PlaybackController implements ReactiveController {
 
   /** Progress of the current phase, 0 to 1. */
   get progress(): number {
-    if (!this.isPlaying || !isMotionWelcome()) return 1;
+    if (!this.isPlaying || !isMotionWelcome(this.#host)) return 1;
     return Math.min(1, (this.#elapsed % 1) / MOTION_SHARE);
   }
 

@@ -133,14 +133,14 @@ export const styles = css`
   }
 
   .empty strong {
-    font-size: 1.15rem;
+    font-size: 1.15em;
     font-weight: 650;
   }
 
   .empty span,
   .missing {
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
   }
 
   .missing {
@@ -162,7 +162,7 @@ export const styles = css`
   .outcome {
     margin: 0;
     color: var(--_peer);
-    font-size: 1.25rem;
+    font-size: 1.25em;
     font-weight: 650;
     letter-spacing: -0.01em;
   }
@@ -173,7 +173,7 @@ export const styles = css`
 
   .outcome span {
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.72em;
     font-weight: 400;
     font-variant-numeric: tabular-nums;
     letter-spacing: 0;
@@ -183,7 +183,7 @@ export const styles = css`
     display: flex;
     gap: 0.35rem;
     align-items: center;
-    font-size: 0.85rem;
+    font-size: 0.85em;
   }
 
   .choice button {
@@ -235,7 +235,7 @@ export const styles = css`
 
   .phase .at {
     color: var(--_muted);
-    font-size: 0.8rem;
+    font-size: 0.8em;
     font-weight: 400;
     font-variant-numeric: tabular-nums;
   }
@@ -243,7 +243,7 @@ export const styles = css`
   .phase .text {
     grid-column: 1 / -1;
     color: var(--_muted);
-    font-size: 0.85rem;
+    font-size: 0.85em;
     font-weight: 400;
   }
 
@@ -253,7 +253,7 @@ export const styles = css`
     gap: 0.25rem 1rem;
     margin: 0;
     padding: 0;
-    font-size: 0.85rem;
+    font-size: 0.85em;
     list-style: none;
   }
 

@@ -1,10 +1,11 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { Tabring } from '../../api/tabring.ts';
 import { keyReplicas } from '../ring-view/key-replicas.styles.ts';
 import { colourOf } from '../ring-view/model.ts';
 import { SizeController } from '../ring-view/size-controller.ts';
 import { stageFor, type Stage } from '../ring-view/stage.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { inMs } from '../shared/facts.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
@@ -56,7 +57,7 @@ const LABEL_LENGTH = 7;
  * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-transaction')
-export class RingTransaction extends LitElement {
+export class RingTransaction extends BaseElement {
   static override styles = [theme, controls, stageStyles, keyReplicas, styles];
 
   /** How long each phase is shown, in milliseconds. */

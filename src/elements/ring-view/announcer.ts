@@ -43,7 +43,9 @@ export class Announcer implements ReactiveController {
     const isSurveyed = model.snapshot.members.length > 0;
     if (isSurveyed && !this.#isSurveyed) this.#told = undefined;
     this.#isSurveyed = isSurveyed;
-    this.#now = namesOf(model.peers.filter(peer => peer.isMember || !isSurveyed));
+    this.#now = namesOf(
+      model.peers.filter(peer => (peer.isMember || !isSurveyed) && !peer.isAdopted),
+    );
     this.#note(model);
     if (this.#timer !== undefined) return;
     if (isEqual(this.#now, this.#told) && this.#notes.length === 0) return;

@@ -5,6 +5,7 @@ import type {
   RingSnapshot,
 } from '../../api/monitoring/snapshot.ts';
 import { isSamePeer, type PeerId, type PeerRef } from '../../core/kernel/machine.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import { peerNames } from '../shared/names.ts';
 
 /** One replica of the shown key, with its index, which determines its colour. */
@@ -33,6 +34,12 @@ export interface PeerModel {
   readonly isFinger: boolean;
   /** Whether the last survey found it; a peer that did not answer is drawn hollow. */
   readonly isMember: boolean;
+  /** Whether a tab runs it beside its own peer: it is from a closed tab, or the vault. */
+  readonly isAdopted: boolean;
+  /** Whether its tab runs the vault. */
+  readonly isRunner: boolean;
+  /** Of the vault: the name of the peer whose tab runs it, or "this tab". Otherwise, or if unknown, null. */
+  readonly runBy: string | null;
   readonly isSuspected: boolean;
   /** Whether a suspicion of it has just ended. */
   readonly isCleared: boolean;
@@ -70,7 +77,7 @@ export interface RingModel {
   readonly self: PeerModel | undefined;
   readonly replicas: readonly KeyReplica[];
   readonly snapshot: RingSnapshot;
-  /** Number of peers of the last survey, or of all known peers before the first one. */
+  /** Number of open tabs: the peers of the last survey, or all known peers before the first one, without adopted ones. */
   readonly count: number;
 }
 
@@ -92,13 +99,15 @@ export function ringModel(
   const peers = [...refs.values()]
     .toSorted((a, b) => a.position - b.position || (a.peer < b.peer ? -1 : 1))
     .map(ref => peerModel(ref, { snapshot, members, replicas: numbered, names, cleared }));
-  const memberCount = peers.filter(peer => peer.isMember).length;
+  const present = peers.filter(peer =>
+    snapshot.members.length > 0 ? peer.isMember : !peer.isPassive,
+  );
   return {
     peers,
     self: peers.find(peer => peer.isSelf),
     replicas: numbered,
     snapshot,
-    count: snapshot.members.length > 0 ? memberCount : peers.filter(peer => !peer.isPassive).length,
+    count: present.filter(peer => !peer.isAdopted).length,
   };
 }
 
@@ -133,7 +142,7 @@ export function knownRefs(
 
 /** The data that a peer has reported of itself. */
 type Told = Pick<PeerModel, 'pred' | 'succ' | 'items'> &
-  Pick<RingMember, 'version' | 'release' | 'cells' | 'hasStandby'>;
+  Pick<RingMember, 'version' | 'release' | 'cells' | 'hasStandby' | 'isAdopted'>;
 
 /** The members' own reports, without peers that have restarted since; this peer's data is its own. */
 function membersOf(
@@ -173,6 +182,7 @@ function peerModel(ref: PeerRef, surroundings: Surroundings): PeerModel {
   const isPred = snapshot.pred?.peer === peer;
   const depth = depthOf(peer, surroundings);
   const isSuspected = snapshot.suspected.includes(peer) || (isPred && snapshot.isPredSuspected);
+  const runner = snapshot.vault?.peer === peer ? snapshot.vault.runner : null;
   return {
     ref,
     name: names.get(peer) ?? '',
@@ -181,6 +191,11 @@ function peerModel(ref: PeerRef, surroundings: Surroundings): PeerModel {
     isPred: isPred && !isSelf,
     isFinger: snapshot.fingers.some(finger => finger.ref.peer === peer) && !isSelf,
     isMember: own !== undefined,
+    isAdopted:
+      isVaultPeer(peer) ||
+      (!isSelf && (own?.isAdopted ?? snapshot.hosted.some(({ id }) => id === peer))),
+    isRunner: snapshot.vault?.runner === peer,
+    runBy: runner && (runner === snapshot.self?.peer ? 'this tab' : (names.get(runner) ?? null)),
     isSuspected,
     isCleared: !isSuspected && cleared.has(peer),
     isBranch: depth > 0,

@@ -1,4 +1,4 @@
-import type { ReactiveController, ReactiveControllerHost } from 'lit';
+import type { ReactiveController, ReactiveElement } from 'lit';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import { Frame } from '../shared/frame.ts';
 import { isMotionWelcome } from '../shared/stillness.ts';
@@ -30,11 +30,13 @@ export interface Ghost extends Place {
  * moment. Skips the motion if the user prefers that, and on hidden pages.
  */
 export class MotionController implements ReactiveController {
+  readonly #host: ReactiveElement;
   readonly #frame: Frame;
   #tween: Tween = { from: new Map(), to: new Map(), startedAt: -DURATION_MS };
   #ghosts: readonly Ghost[] = [];
 
-  constructor(host: ReactiveControllerHost) {
+  constructor(host: ReactiveElement) {
+    this.#host = host;
     this.#frame = new Frame(host);
     host.addController(this);
   }
@@ -61,12 +63,12 @@ export class MotionController implements ReactiveController {
     const { to } = this.#tween;
     if (!isSame(targets, to)) {
       const now = this.#places();
-      this.#ghosts = isMotionWelcome() && targets.size > 0 ? departed(now, targets) : [];
+      this.#ghosts = isMotionWelcome(this.#host) && targets.size > 0 ? departed(now, targets) : [];
       this.#tween = {
         // A new peer appears at its target at once.
         from: new Map([...targets].map(([peer, place]) => [peer, now.get(peer) ?? place])),
         to: targets,
-        startedAt: isMotionWelcome() && now.size > 0 ? performance.now() : -DURATION_MS,
+        startedAt: isMotionWelcome(this.#host) && now.size > 0 ? performance.now() : -DURATION_MS,
       };
     }
     return this.#places();

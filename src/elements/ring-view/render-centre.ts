@@ -58,7 +58,7 @@ function renderWords(
       ${merging ? html`<span class="merge">merging with another ring</span>` : nothing}
     </p>`;
   }
-  if (status === 'alone') {
+  if (status === 'alone' || (isOnRing && model?.peers.some(peer => peer.isAdopted))) {
     return html`<div class="words">
       <slot name="invite"
         ><strong>Only this tab so far</strong><span>Open this page in a second tab</span></slot

@@ -2,6 +2,8 @@ import { nothing, svg, type SVGTemplateResult } from 'lit';
 import { classMap } from 'lit/directives/class-map.js';
 import { repeat } from 'lit/directives/repeat.js';
 import type { PeerId } from '../../core/kernel/machine.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import { followText } from '../shared/follow-text.ts';
 import { peerColour } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { arcPath, show, TURN } from './circle.ts';
@@ -87,7 +89,7 @@ function renderPeer(
 
 /** Set as a property, because a strict content security policy blocks the `style` attribute. */
 export function ownColour(peer: PeerId): string {
-  return `--_own: ${peerColour(peer)}`;
+  return `--_own: ${followText(peerColour(peer))}`;
 }
 
 /** Renders a square on the inner side of the dot: filled for an owner, and hollow for a standby copy. */
@@ -148,6 +150,11 @@ export function describePeer(peer: PeerModel): string {
 /** What a peer keeps, and its relations to this one. */
 export function rolesOf(peer: PeerModel): string[] {
   return [
+    ...(peer.isAdopted
+      ? [isVaultPeer(peer.ref.peer) ? 'stored on the server' : 'from a closed tab']
+      : []),
+    ...(peer.runBy ? [`run by ${peer.runBy}`] : []),
+    ...(peer.isRunner ? ['runs the vault'] : []),
     ...(peer.keeps ? [KEPT_TEXTS[peer.keeps]] : []),
     ...(peer.isSucc ? ['your successor'] : []),
     ...(peer.isPred ? ['your predecessor'] : []),

@@ -25,7 +25,7 @@ export const styles = css`
 
   .count strong {
     display: block;
-    font-size: clamp(2rem, calc(var(--_radius) * 0.3), 4rem);
+    font-size: clamp(2em, calc(var(--_radius) * 0.3), 4em);
     font-weight: 650;
     line-height: 1;
     letter-spacing: -0.03em;
@@ -40,7 +40,7 @@ export const styles = css`
   .count .merge {
     display: block;
     color: var(--_merge);
-    font-size: 0.85rem;
+    font-size: 0.85em;
     font-weight: 600;
     text-wrap: balance;
   }
@@ -52,14 +52,14 @@ export const styles = css`
   }
 
   .words strong {
-    font-size: clamp(1.05rem, calc(var(--_radius) * 0.11), 1.6rem);
+    font-size: clamp(1.05em, calc(var(--_radius) * 0.11), 1.6em);
     font-weight: 650;
     letter-spacing: -0.01em;
     line-height: 1.25;
   }
 
   .words span {
-    font-size: 0.92rem;
+    font-size: 0.92em;
     margin-block-start: 0.3rem;
   }
 
@@ -81,7 +81,7 @@ export const styles = css`
     inline-size: fit-content;
     padding-block: 0.2rem;
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
     cursor: pointer;
   }
 
@@ -90,10 +90,11 @@ export const styles = css`
     padding: 0.15em 0.6em;
     border-radius: 1em;
     background: var(--_colour);
-    color: var(--_on-colour);
-    font:
-      650 0.8rem/1.5 system-ui,
-      sans-serif;
+    /* The background is derived from the property color, which must therefore stay that of the page. */
+    -webkit-text-fill-color: var(--_on-colour);
+    font-size: 0.7em;
+    font-weight: 650;
+    line-height: 1.5;
     vertical-align: 0.15em;
   }
 
@@ -109,13 +110,13 @@ export const styles = css`
     border: 1px solid var(--_colour);
     border-radius: 1em;
     color: var(--_colour);
-    font-size: 0.8rem;
+    font-size: 0.8em;
     font-weight: 600;
   }
 
   .id {
     color: var(--_muted);
-    font: 0.78rem/1.5 var(--_mono);
+    font: 0.89em/1.5 var(--_mono);
     overflow-wrap: anywhere;
   }
 

@@ -1,11 +1,13 @@
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { ReplicaSnapshot, RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { RingSource } from '../ring-overview/ring-source.ts';
+import { BaseElement } from '../shared/base-element.ts';
 import { customElement } from '../shared/custom-element.ts';
 import { factStyles } from '../shared/facts.ts';
+import { followText } from '../shared/follow-text.ts';
 import { peerColour } from '../shared/names.ts';
 import { peerNear } from '../shared/nearest.ts';
 import { stageStyles } from '../shared/stage.styles.ts';
@@ -42,7 +44,7 @@ const NAME_LENGTH = 5;
  * links with their transport, its fingers and range, and the replicas of one key. In compact placement it marks the owners of
  * the replicas, and the peers with a standby copy. Branches are drawn off the circle with the pointer to their
  * successor, and suspected peers are marked. Lost peers that are remembered for a merge are on a circle of their own
- * inside, from which a merge brings them back.
+ * inside, from which a merge brings them back. The number in the centre counts open tabs, and no adopted peers.
  *
  * @summary A live picture of the ring.
  * @slot invite - Shown in the middle while this peer is alone, instead of the built-in text.
@@ -79,7 +81,7 @@ const NAME_LENGTH = 5;
  * @cssprop --tabring-focus - The focus indicator.
  */
 @customElement('ring-view')
-export class RingView extends LitElement {
+export class RingView extends BaseElement {
   static override styles = [theme, factStyles, stageStyles, drawing, keyReplicas, styles];
 
   /** The key whose replicas are marked; empty for none. */
@@ -177,7 +179,7 @@ export class RingView extends LitElement {
     if (this.#given.isOverview) return this.#renderOverview();
     const peer = model?.peers.find(({ ref }) => ref.peer === this.#active) ?? model?.self;
     // The listeners are not on the SVG element: in Chromium the Tab key stops at an SVG that listens to focus.
-    const colour = model?.self ? `--_own-self: ${peerColour(model.self.ref.peer)}` : '';
+    const colour = model?.self ? `--_own-self: ${followText(peerColour(model.self.ref.peer))}` : '';
     return html`<div class="layout" .style=${colour}>
       <div
         class="stage"
@@ -288,14 +290,14 @@ export class RingView extends LitElement {
 
   readonly #onClick = (event: MouseEvent): void => {
     // Assistive technology clicks on the option itself, without coordinates.
-    const option = event.target instanceof Element && event.target.closest('[data-peer]');
+    const option = (event.target as Element).closest('[data-peer]');
     const peer = option ? (option.getAttribute('data-peer') as PeerId) : this.#peerNear(event);
     this.#pin(peer === this.#pinned ? undefined : peer);
     if (peer !== undefined) this.#focusPeer(peer);
   };
 
   readonly #onKeyDown = (event: KeyboardEvent): void => {
-    if (!(event.target instanceof SVGElement)) return; // A link in the centre handles its own keys.
+    if (!(event.target as Element).matches('[data-peer]')) return; // A link in the centre handles its own keys.
     if (event.altKey || event.ctrlKey || event.metaKey) return; // A shortcut of the browser.
     const next = peerAfterKey(event.key, this.#model?.peers ?? [], this.#focused);
     if (next !== undefined) {
@@ -309,7 +311,7 @@ export class RingView extends LitElement {
   };
 
   readonly #onFocusIn = (event: FocusEvent): void => {
-    const id = event.target instanceof SVGElement ? event.target.dataset['peer'] : undefined;
+    const id = (event.target as Element).getAttribute('data-peer');
     const peer = this.#model?.peers.find(({ ref }) => ref.peer === id);
     if (peer === undefined) return;
     this.#focused = peer.ref.peer;

@@ -1,5 +1,6 @@
 import type { ReactiveController, ReactiveElement } from 'lit';
 import { Frame } from '../shared/frame.ts';
+import { windowOf } from '../shared/window-of.ts';
 
 /** Used until the browser has laid the host out. */
 const WIDTH_PX_DEFAULT = 480;
@@ -38,6 +39,7 @@ export class SizeController implements ReactiveController {
 
   #observe(): void {
     // Test environments such as jsdom have no layout: the drawing keeps its size there.
+    const { ResizeObserver } = windowOf(this.#host);
     if (!this.#host.isConnected || typeof ResizeObserver !== 'function') return;
     // Nothing is rendered yet when the host is first connected.
     const part = this.#host.shadowRoot?.querySelector('.stage');

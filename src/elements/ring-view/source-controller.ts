@@ -1,11 +1,11 @@
-import type { ReactiveController, ReactiveControllerHost } from 'lit';
+import type { ReactiveController, ReactiveElement } from 'lit';
 import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
 import { isOverview, type RingSource } from '../ring-overview/ring-source.ts';
 import { Frame } from '../shared/frame.ts';
 
 /** Keeps the snapshot of a source other than a `Tabring` up to date: takes at most one per animation frame. */
 export class SourceController implements ReactiveController {
-  readonly #host: ReactiveControllerHost;
+  readonly #host: ReactiveElement;
   readonly #frame: Frame;
   #isConnected = false;
   #source: RingSource | undefined;
@@ -13,7 +13,7 @@ export class SourceController implements ReactiveController {
   #snapshot: RingSnapshot | undefined;
   #isOverview = false;
 
-  constructor(host: ReactiveControllerHost) {
+  constructor(host: ReactiveElement) {
     this.#host = host;
     this.#frame = new Frame(host, () => this.#take());
     host.addController(this);

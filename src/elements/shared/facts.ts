@@ -46,7 +46,7 @@ export function inMs(ms: number): string {
 export const factStyles = css`
   .title {
     margin: 0;
-    font-size: 1.15rem;
+    font-size: 1.15em;
     font-weight: 650;
   }
 
@@ -54,12 +54,12 @@ export const factStyles = css`
     min-block-size: 1.45em;
     margin: 0.1rem 0 0;
     color: var(--_muted);
-    font-size: 0.9rem;
+    font-size: 0.9em;
   }
 
   dl {
     margin: 0;
-    font-size: 0.875rem;
+    font-size: 0.875em;
   }
 
   dl > div {

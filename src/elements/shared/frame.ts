@@ -1,14 +1,17 @@
-import type { ReactiveController, ReactiveControllerHost } from 'lit';
+import type { ReactiveController, ReactiveElement } from 'lit';
+import { windowOf } from './window-of.ts';
 
 /**
  * Runs `work` once in the next animation frame, however often it is requested. A hidden page gets no frames, so the
  * work waits until the page is visible. It is cancelled when the host leaves the page.
  */
 export class Frame implements ReactiveController {
+  readonly #host: ReactiveElement;
   readonly #work: () => void;
   #cancel: (() => void) | undefined;
 
-  constructor(host: ReactiveControllerHost, work = (): void => host.requestUpdate()) {
+  constructor(host: ReactiveElement, work = (): void => host.requestUpdate()) {
+    this.#host = host;
     this.#work = work;
     host.addController(this);
   }
@@ -18,7 +21,7 @@ export class Frame implements ReactiveController {
   }
 
   request(): void {
-    this.#cancel ??= inNextFrame(() => {
+    this.#cancel ??= inNextFrame(windowOf(this.#host), () => {
       this.#cancel = undefined;
       this.#work();
     });
@@ -31,10 +34,10 @@ export class Frame implements ReactiveController {
 }
 
 /** Returns a function that cancels it. */
-function inNextFrame(work: () => void): () => void {
-  if (typeof requestAnimationFrame === 'function') {
-    const handle = requestAnimationFrame(work);
-    return () => cancelAnimationFrame(handle);
+function inNextFrame(view: typeof globalThis, work: () => void): () => void {
+  if (typeof view.requestAnimationFrame === 'function') {
+    const handle = view.requestAnimationFrame(work);
+    return () => view.cancelAnimationFrame(handle);
   }
   // Test environments such as jsdom may have no frames.
   const timer = setTimeout(work);

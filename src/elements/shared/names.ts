@@ -1,4 +1,5 @@
 import { COLOUR_COUNT, colourIndexOf, nameHashOf } from '../../core/kernel/peer-colour.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 
 /** The first word of a name, with its colour on a light and on a dark surface. Each has a text contrast of 4.5. */
 const COLOURS = [
@@ -32,9 +33,10 @@ function colourEntry(id: string): (typeof COLOURS)[number] {
 
 /**
  * A readable name for a peer, such as "Teal Otter". It is derived from the id, so it is the same in every tab. There
- * are 768 names: two peers can have the same one.
+ * are 768 names: two peers can have the same one. The peer of a vault is called "Vault".
  */
 export function peerName(id: string): string {
+  if (isVaultPeer(id)) return 'Vault';
   const animal = ANIMALS[Math.floor(nameHashOf(id) / COLOUR_COUNT) % ANIMALS.length];
   return `${colourEntry(id)[0]} ${animal}`;
 }

@@ -16,6 +16,8 @@ export interface PollOptions {
 export class PollController implements ReactiveController {
   readonly #host: ReactiveElement;
   readonly #options: PollOptions;
+  /** The document that is listened to. After a move, the host already has another one when it is disconnected. */
+  #page: Document | undefined;
   #abort: AbortController | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isWorking = false;
@@ -28,12 +30,13 @@ export class PollController implements ReactiveController {
   }
 
   hostConnected(): void {
-    document.addEventListener('visibilitychange', this.#onVisibility);
+    this.#page = this.#host.ownerDocument;
+    this.#page.addEventListener('visibilitychange', this.#onVisibility);
     this.poke();
   }
 
   hostDisconnected(): void {
-    document.removeEventListener('visibilitychange', this.#onVisibility);
+    this.#page?.removeEventListener('visibilitychange', this.#onVisibility);
     this.restart();
   }
 
@@ -53,12 +56,12 @@ export class PollController implements ReactiveController {
   }
 
   readonly #onVisibility = (): void => {
-    if (!document.hidden) this.poke();
+    if (!this.#host.ownerDocument.hidden) this.poke();
   };
 
   #schedule(delayMs: number): void {
     clearTimeout(this.#timer);
-    if (!this.#host.isConnected || document.hidden) return; // An event follows when either changes.
+    if (!this.#host.isConnected || this.#host.ownerDocument.hidden) return; // An event follows when either changes.
     this.#timer = setTimeout(() => void this.#round(), delayMs);
   }
 
@@ -83,6 +86,6 @@ export class PollController implements ReactiveController {
 
   #isSeen(): boolean {
     // Browsers of 2023 have no `checkVisibility`; there a hidden element continues to poll.
-    return !document.hidden && (this.#host.checkVisibility?.() ?? true);
+    return !this.#host.ownerDocument.hidden && (this.#host.checkVisibility?.() ?? true);
   }
 }

@@ -5,7 +5,7 @@ export function isStillnessPreferred(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
-/** Whether the page is visible, and its user does not prefer stillness. */
-export function isMotionWelcome(): boolean {
-  return !document.hidden && !isStillnessPreferred();
+/** Whether the host's page is visible, and its user does not prefer stillness. */
+export function isMotionWelcome(host: Element): boolean {
+  return !host.ownerDocument.hidden && !isStillnessPreferred();
 }

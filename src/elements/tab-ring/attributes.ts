@@ -1,4 +1,4 @@
-import type { PropertyDeclaration } from 'lit';
+import type { ComplexAttributeConverter } from 'lit';
 import { TabringError } from '../../core/kernel/errors.ts';
 
 /** How the text of an attribute is read. */
@@ -34,11 +34,11 @@ export const JSON_ARRAY: Format = {
   },
 };
 
-/** Declares an attribute. Invalid text stays text in the property, so that `readValue` can report it at the join. */
-export function attribute(name: string, format: Format): PropertyDeclaration {
+/** Reads an attribute. Invalid text stays text in the property, so that `readValue` can report it at the join. */
+export function converterOf(format: Format): ComplexAttributeConverter {
   const fromAttribute = (text: string | null): unknown =>
     text === null ? undefined : (format.parse(text) ?? text);
-  return { attribute: name, converter: { fromAttribute } };
+  return { fromAttribute };
 }
 
 /** The value of a property; React 19 assigns the text of a prop to it unparsed. Throws for invalid text. */

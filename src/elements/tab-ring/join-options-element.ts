@@ -1,12 +1,13 @@
-import { LitElement, type PropertyValues } from 'lit';
+import type { PropertyValues } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PlacementOption, Role } from '../../core/ring/traits.ts';
-import { attribute, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
+import { BaseElement } from '../shared/base-element.ts';
+import { converterOf, JSON_ARRAY, NUMBER, readValue, TEXT, TRUE_OR_FALSE } from './attributes.ts';
 
 /** The options of `Tabring.join` as attributes and properties: the base class of `<tab-ring>`. */
-export abstract class JoinOptionsElement extends LitElement {
+export abstract class JoinOptionsElement extends BaseElement {
   /** Name of the network: tabs with the same name form one ring. Required. */
   @property() network = '';
 
@@ -14,14 +15,15 @@ export abstract class JoinOptionsElement extends LitElement {
   @property() signaling?: string;
 
   /** STUN and TURN servers. The attribute is a JSON array; the property may also be a function. */
-  @property(attribute('ice-servers', JSON_ARRAY))
+  @property({ attribute: 'ice-servers', converter: converterOf(JSON_ARRAY) })
   iceServers?: NonNullable<JoinOptions['iceServers']>;
 
   /** When tabs of one browser are linked without WebRTC: `always`, `fallback` or `never`. */
   @property({ attribute: 'local-links' }) localLinks?: NonNullable<JoinOptions['localLinks']>;
 
   /** Number of replicas of each key, if this tab founds the network. */
-  @property(attribute('replication-degree', NUMBER)) replicationDegree?: number;
+  @property({ attribute: 'replication-degree', converter: converterOf(NUMBER) })
+  replicationDegree?: number;
 
   /**
    * Whether this tab keeps replicas: `auto`, `member`, `host`, `guest` or `always-on`. A change takes effect without joining
@@ -49,22 +51,26 @@ export abstract class JoinOptionsElement extends LitElement {
   @property({ attribute: 'on-majority-loss' }) onMajorityLoss?: 'wait' | 'continue';
 
   /** How long `continue` first waits for the other tabs, in milliseconds. */
-  @property(attribute('continue-after-ms', NUMBER)) continueAfterMs?: number;
+  @property({ attribute: 'continue-after-ms', converter: converterOf(NUMBER) })
+  continueAfterMs?: number;
 
   /**
    * Closes the network to tabs without this secret. Everyone who can load the markup can read the attribute, so set
    * the property if the markup is public. The property is never copied to the attribute.
    */
-  @property(attribute('secret', TEXT)) secret?: string | Uint8Array;
+  @property({ attribute: 'secret', converter: converterOf(TEXT) }) secret?: string | Uint8Array;
+
+  /** Creates a vault on the signaling server, so that any one tab can work alone. Needs `secret`. */
+  @property({ attribute: 'vault', converter: converterOf(TRUE_OR_FALSE) }) vault?: boolean;
 
   /** If false, the tab joins only an existing network. The attribute is `true` or `false`. */
-  @property(attribute('may-found', TRUE_OR_FALSE)) mayFound?: boolean;
+  @property({ attribute: 'may-found', converter: converterOf(TRUE_OR_FALSE) }) mayFound?: boolean;
 
   /** The application's version. An `outdated` event fires when most peers run a later one. */
   @property() version?: string;
 
   /** Timeout for joining, in milliseconds. A change applies to the next join. */
-  @property(attribute('timeout-ms', NUMBER)) timeoutMs?: number;
+  @property({ attribute: 'timeout-ms', converter: converterOf(NUMBER) }) timeoutMs?: number;
 
   /** Called with the reason while a join has to wait. The element shows the reason as well. */
   @property({ attribute: false }) onObstacle?: (error: TabringError) => void;
@@ -73,7 +79,8 @@ export abstract class JoinOptionsElement extends LitElement {
   @property({ attribute: false }) config?: NonNullable<JoinOptions['config']>;
 
   /** If false, the page does not ask before it unloads with unsaved writes. The attribute is `true` or `false`. */
-  @property(attribute('confirm-close', TRUE_OR_FALSE)) confirmClose?: boolean;
+  @property({ attribute: 'confirm-close', converter: converterOf(TRUE_OR_FALSE) })
+  confirmClose?: boolean;
 
   /** Whether these changes need a new join although the options are equal. A subclass can override it. */
   protected hasNewOptions(_changed: PropertyValues): boolean {
@@ -103,6 +110,7 @@ export abstract class JoinOptionsElement extends LitElement {
       onMajorityLoss: this.onMajorityLoss || undefined,
       continueAfterMs: readValue(this.continueAfterMs, 'continue-after-ms', NUMBER),
       secret: this.secret,
+      vault: readValue(this.vault, 'vault', TRUE_OR_FALSE),
       mayFound: readValue(this.mayFound, 'may-found', TRUE_OR_FALSE),
       version: this.version || undefined,
       timeoutMs: readValue(this.timeoutMs, 'timeout-ms', NUMBER),

@@ -1,5 +1,5 @@
 import { ContextProvider } from '@lit/context';
-import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, unsafeCSS, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { JoinOptions } from '../../api/options.ts';
 import { Tabring } from '../../api/tabring.ts';
@@ -8,9 +8,12 @@ import { ROLES } from '../../core/ring/traits.ts';
 import { enter, identityOf, keyOf, memberships, type Membership } from '../../kit/memberships.ts';
 import { joinStateContext, ringContext } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
-import { describeError, toTabringError } from '../shared/error-text.ts';
-import { controls, theme } from '../shared/theme.ts';
-import { attribute, readValue, TRUE_OR_FALSE } from './attributes.ts';
+import { toTabringError } from '../shared/error-text.ts';
+import { controls, themeOn } from '../shared/theme.ts';
+import { ERROR_TEXTS } from '../texts/errors.ts';
+import { STATUS_TEXTS } from '../texts/status.ts';
+import { Translator } from '../texts/translator.ts';
+import { converterOf, readValue, TRUE_OR_FALSE } from './attributes.ts';
 import { JoinOptionsElement } from './join-options-element.ts';
 import { Ready } from './ready.ts';
 import { RingErrorEvent } from './ring-error-event.ts';
@@ -44,20 +47,22 @@ const joinRing = (options: JoinOptions): Promise<Tabring> => Tabring.join(option
  */
 @customElement('tab-ring')
 export class TabRing extends JoinOptionsElement {
-  static override styles = [theme, controls, styles];
+  // The children inherit from the host, so only the message has the theme.
+  static override styles = [themeOn(unsafeCSS('.error')), controls, styles];
 
   /** The function that joins a ring. Tests, and pages that already have a ring, can replace it. */
   @property({ attribute: false })
   joinRing: (options: JoinOptions) => Promise<Tabring> = joinRing;
 
   /** While it is true, the element does not join, and `ready` waits. Use it for options that arrive late, such as `secret`. */
-  @property(attribute('defer', TRUE_OR_FALSE)) defer?: boolean;
+  @property({ attribute: 'defer', converter: converterOf(TRUE_OR_FALSE) }) defer?: boolean;
 
   readonly #provider = new ContextProvider(this, { context: ringContext });
   readonly #joinState = new ContextProvider(this, {
     context: joinStateContext,
     initialValue: 'idle',
   });
+  readonly #words = new Translator(this, { ...STATUS_TEXTS, ...ERROR_TEXTS });
   readonly #ready = new Ready();
   #standing: Standing = { mode: 'idle' };
   #membership: Membership | null = null;
@@ -65,6 +70,8 @@ export class TabRing extends JoinOptionsElement {
   #key: string | null = null;
   /** Whether the button had the focus when it started the current attempt. */
   #hadFocus = false;
+  #hasFrameEnded = false;
+  #stopWatchingFrame = (): void => {};
 
   /** The peer, once it has joined; undefined before, and after it has left or failed. */
   get ring(): Tabring | undefined {
@@ -90,12 +97,17 @@ export class TabRing extends JoinOptionsElement {
 
   override connectedCallback(): void {
     super.connectedCallback();
+    this.#hasFrameEnded = false;
+    const view = this.ownerDocument === document ? null : this.ownerDocument.defaultView;
+    view?.addEventListener('pagehide', this.#onFrameEnd);
+    this.#stopWatchingFrame = () => view?.removeEventListener('pagehide', this.#onFrameEnd);
     // After a real removal the element returns idle; `willUpdate` then joins again.
     if (this.hasUpdated && this.#standing.mode === 'idle') this.requestUpdate();
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
+    this.#stopWatchingFrame();
     // A move within the page removes the element and inserts it again before microtasks run.
     queueMicrotask(() => {
       if (!this.isConnected) this.#onRemoved();
@@ -103,7 +115,7 @@ export class TabRing extends JoinOptionsElement {
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
-    if (!this.isConnected) return;
+    if (!this.isConnected || this.#hasFrameEnded) return;
     const hasNewRole = changed.has('ringRole');
     const hasNewTimeout = changed.has('timeoutMs') && this.#standing.mode === 'failed';
     if (hasNewTimeout || (hasNewRole && !this.ring) || this.hasNewOptions(changed)) {
@@ -117,15 +129,28 @@ export class TabRing extends JoinOptionsElement {
     return html`${this.#renderProblem()}<slot></slot>`;
   }
 
+  /** A frame or popup that ends removes no element. The ring belongs to this script's page, so it would stay open. */
+  readonly #onFrameEnd = ({ persisted }: PageTransitionEvent): void => {
+    this.#hasFrameEnded = !persisted;
+    if (!persisted) this.#onRemoved();
+  };
+
   #renderProblem(): TemplateResult | typeof nothing {
     const standing = this.#standing;
     const isFailed = standing.mode === 'failed';
     const error = isFailed ? standing.error : standing.mode === 'joining' && standing.obstacle;
     if (!error) return nothing;
-    const { title, advice } = describeError(error);
+    const { code, message } = error;
+    const words = this.#words;
+    const retry = html`<button part="retry" type="button" @click=${this.#onRetryClick}>
+      ${words.text('status.retry')}
+    </button>`;
     return html`<div class="error" part="error" role="alert">
-      <div><strong>${title}</strong><span>${advice}</span><small>${error.message}</small></div>
-      ${isFailed ? html`<button part="retry" type="button" @click=${this.#onRetryClick}>Try again</button>` : nothing}
+      <div>
+        <strong>${words.text(`error.${code}`)}</strong><span>${words.text(`advice.${code}`)}</span
+        ><small>${words.text('problem.details', { message, code })}</small>
+      </div>
+      ${isFailed ? retry : nothing}
     </div>`;
   }
 

@@ -8,9 +8,11 @@ export interface InstalledHook extends TestHook {
 
 /**
  * Points `join` and `connect` of this document to the test's signaling server, and keeps track of their results.
+ * A call that names no server of its own logs `noServerMark` with its name.
  * It is sent to the page as text, so it must use nothing of this module.
  */
-export function installHook(signaling: string): void {
+export function installHook(signaling: string, noServerMark: string): void {
+  const { debug } = globalThis.console; // The page may replace it.
   const calls = new Map<object, () => Report>();
   const outboxes = new WeakMap<object, () => OutboxReport>();
   const outboxOf = (owner: object): OutboxReport | null => outboxes.get(owner)?.() ?? null;
@@ -22,6 +24,7 @@ export function installHook(signaling: string): void {
     report: (result: Result) => Report,
   ): Promise<Result> {
     if (typeof options !== 'object' || options === null) return open(options); // It refuses them.
+    if (!options.signaling && !(call === 'connect' && options.url)) debug(noServerMark + call);
     // This may be the retry of a call that has failed.
     for (const [key, read] of calls) if (read().type === 'failed') calls.delete(key);
     const key = {};

@@ -20,9 +20,11 @@ export function applyLine(next: Line): void {
   const after = setTimeout.bind(globalThis); // The test may install fake timers later.
   const connections = new Set<RTCPeerConnection>();
   const queues = new WeakMap<RTCPeerConnection, Set<() => void>>();
-  const sizes = new WeakMap<() => void, number>();
+  const sends = new WeakMap<() => void, { channel: RTCDataChannel; bytes: number }>();
   /** What a line is taken to have in flight. The rest would still be in the browser, and end with the connection. */
   const flightBytesMax = 64 * 1024;
+  /** What the real connection sends at once. More waits in the browser for acknowledgements. */
+  const burstBytesMax = 4 * 1024;
 
   /** Delays a step of a connection. Each timer also runs the older steps, so the order never changes. */
   function pass(queue: Set<() => void>, step: () => void): void {
@@ -36,17 +38,36 @@ export function applyLine(next: Line): void {
     for (const step of queue ?? []) if (queue?.delete(step)) step();
   }
 
-  function isCongested(queue: Set<() => void>): boolean {
-    return [...queue].reduce((sum, step) => sum + (sizes.get(step) ?? 0), 0) > flightBytesMax;
+  /** The bytes that wait to be sent on the connection, or on one of its channels. */
+  function waitingBytes(queue: Set<() => void>, only?: RTCDataChannel): number {
+    return [...queue]
+      .flatMap(step => sends.get(step) ?? [])
+      .reduce((sum, { channel, bytes }) => (only && channel !== only ? sum : sum + bytes), 0);
   }
 
-  /** The connection is about to end. A congested one loses what waits, and with it the goodbye. */
+  function isCongested(queue: Set<() => void>): boolean {
+    return waitingBytes(queue) > flightBytesMax;
+  }
+
+  /**
+   * The connection is about to end: sends for the channels that have little waiting. An upload would fill the real
+   * connection, and a goodbye behind it would end with the page. A congested line loses the goodbye, too.
+   */
+  function flushSmall(queue: Set<() => void> | undefined): void {
+    if (!queue || isCongested(queue)) return;
+    for (const step of queue) {
+      const channel = sends.get(step)?.channel;
+      if (channel && waitingBytes(queue, channel) <= burstBytesMax && queue.delete(step)) step();
+    }
+  }
+
   function flushLast(queue: Set<() => void> | undefined): void {
+    flushSmall(queue);
     if (queue && !isCongested(queue)) flush(queue);
   }
 
   function wrap(channel: RTCDataChannel, queue: Set<() => void>): RTCDataChannel {
-    const isDirect = (): boolean => (isUnloading || line.delayMs === 0) && queue.size === 0;
+    const isDirect = (): boolean => line.delayMs === 0 && queue.size === 0;
     const [send, close] = [channel.send.bind(channel), channel.close.bind(channel)];
     channel.send = (data: unknown): void => {
       if (isDirect() || channel.readyState !== 'open') return send(data as string);
@@ -55,12 +76,13 @@ export function applyLine(next: Line): void {
         : structuredClone(data);
       const step = (): void => void (channel.readyState === 'open' && send(copy as string));
       const { byteLength, size, length } = copy as Record<string, number | undefined>;
-      sizes.set(step, byteLength ?? size ?? length ?? 0);
+      sends.set(step, { channel, bytes: byteLength ?? size ?? length ?? 0 });
       pass(queue, step);
+      if (isUnloading) flushSmall(queue);
     };
     channel.close = (): void => {
       if (isCongested(queue)) return pass(queue, close);
-      flush(queue);
+      flushLast(queue);
       close();
     };
     channel.addEventListener('message', event => {
@@ -97,7 +119,7 @@ export function applyLine(next: Line): void {
   // Timers do not outlive the page, but the data that is in flight does.
   addEventListener('pagehide', () => {
     isUnloading = true;
-    for (const connection of connections) flushLast(queues.get(connection));
+    for (const connection of connections) flushSmall(queues.get(connection));
   });
   addEventListener('pageshow', () => (isUnloading = false));
   Object.defineProperty(navigator, 'onLine', {

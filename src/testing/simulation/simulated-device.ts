@@ -10,7 +10,7 @@ import type { Identity } from '../../services/access/client/identity.ts';
 import { AccessError } from '../../services/access/errors.ts';
 import type { User } from '../../services/access/protocol/levels.ts';
 import { CURVE } from '../../services/access/protocol/proof.ts';
-import { MemoryRecords } from '../../services/collections/local/offline/memory-device.ts';
+import { MemoryRecords } from '../../services/collections/local/offline/disk/memory-device.ts';
 import type { Simulation } from '../../simulation/index.ts';
 import { SimulatedChannel } from './simulated-channel.ts';
 

@@ -1,6 +1,7 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, query, state } from 'lit/decorators.js';
 import { controls, customElement, theme } from '../../../elements/index.ts';
+import { BaseElement } from '../../../elements/shared/base-element.ts';
 import type { Drive } from '../drive.ts';
 import { DriveError } from '../errors.ts';
 import { joinPath, problemOf } from '../names.ts';
@@ -27,7 +28,7 @@ export interface DialogContext {
 
 /** The modal dialog of `<ring-drive>`: an entry with its commands, or without an entry the form for a new folder. */
 @customElement('ring-drive-dialog')
-export class EntryDialog extends LitElement {
+export class EntryDialog extends BaseElement {
   static override styles = [theme, controls, sharedStyles, dialogStyles];
 
   @property({ attribute: false }) context!: DialogContext;

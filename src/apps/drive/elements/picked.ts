@@ -19,8 +19,10 @@ export async function readDropped(transfer: DataTransfer): Promise<PickedItem[]>
   });
   const items: PickedItem[] = [];
   for (const each of dropped) {
-    if (each instanceof File) items.push(itemOfFile(each));
-    else if (each) await collect(each, each.name, items);
+    if (!each) continue;
+    // In a frame, a file is no instance of this window's `File`.
+    if ('isDirectory' in each) await collect(each, each.name, items);
+    else items.push(itemOfFile(each));
   }
   return items;
 }

@@ -1,7 +1,8 @@
-import { css, html, LitElement, type PropertyValues, type TemplateResult } from 'lit';
+import { css, html, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { customElement, theme } from '../../../elements/index.ts';
+import { BaseElement } from '../../../elements/shared/base-element.ts';
 import type { Files } from '../../../services/files/index.ts';
 import type { FileEntry } from '../types.ts';
 import { describeError, formatSize } from './words.ts';
@@ -17,7 +18,7 @@ type Content =
 
 /** Shows a picture, plays a film or a sound, or shows the start of a text. A part of `<ring-drive>`. */
 @customElement('ring-drive-preview')
-export class DrivePreview extends LitElement {
+export class DrivePreview extends BaseElement {
   static override styles = [
     theme,
     css`

@@ -1,7 +1,8 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { controls, customElement, theme } from '../../../elements/index.ts';
+import { BaseElement } from '../../../elements/shared/base-element.ts';
 import type { Drive } from '../drive.ts';
 import type { Entry, TrashEntry } from '../types.ts';
 import { Activity, type Notice } from './activity.ts';
@@ -32,7 +33,7 @@ const PICTURE = /\.(avif|gif|jpe?g|png|webp)$/i;
  * @csspart activity - Progress and results of commands.
  */
 @customElement('ring-drive')
-export class RingDrive extends LitElement {
+export class RingDrive extends BaseElement {
   static override styles = [theme, controls, sharedStyles, listStyles];
 
   /** The result of `drive(files, name)`. */
@@ -251,7 +252,7 @@ export class RingDrive extends LitElement {
       run: work => void this.#activity.run(work),
       onClose: () => {
         if (this.dialog?.context === context) this.dialog = undefined;
-        if (document.activeElement === document.body) this.#focusPath();
+        if (this.ownerDocument.activeElement === this.ownerDocument.body) this.#focusPath();
       },
     };
     this.dialog = { entry, context };

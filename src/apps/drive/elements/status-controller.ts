@@ -42,7 +42,7 @@ export class StatusController implements ReactiveController {
   /** With `onlyNew`, it asks only about files that have no status yet. */
   poll({ onlyNew = false } = {}): void {
     const files = this.#files();
-    if (!files || document.hidden) return;
+    if (!files || this.#host.ownerDocument.hidden) return;
     const isFull = !onlyNew && ++this.#pollCount % KEPT_POLLS === 0;
     const listed = new Set<FileId>();
     for (const row of this.#host.renderRoot.querySelectorAll<HTMLElement>('[data-file]')) {

@@ -1,5 +1,7 @@
+import { BaseElement } from '../../../elements/shared/base-element.ts';
+import { windowOf } from '../../../elements/shared/window-of.ts';
 import { messageOf } from '../../../kit/errors.ts';
-import { html, LitElement, nothing, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property, state } from 'lit/decorators.js';
 import { controls, customElement, theme } from '../../../elements/index.ts';
 import type { Files } from '../../../services/files/index.ts';
@@ -19,7 +21,7 @@ type Phase = BootReport | { readonly type: 'loading' | 'unpublished' };
  * @csspart notice - The bar that offers a new version.
  */
 @customElement('ring-site')
-export class RingSite extends LitElement {
+export class RingSite extends BaseElement {
   static override styles = [theme, controls, styles];
 
   /** The result of `openFiles`. */
@@ -100,7 +102,7 @@ export class RingSite extends LitElement {
     const visit = await sites.visit(name, { signal });
     const onReport = (report: BootReport): void => void (this.phase = report);
     const frame = address
-      ? hostedFrame(visit, { ...address, path, signal, onReport })
+      ? hostedFrame(visit, { ...address, path, signal, parent: windowOf(this), onReport })
       : await singlePageFrame(visit, path, signal);
     if (signal.aborted) return;
     frame.title = name;

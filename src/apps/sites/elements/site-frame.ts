@@ -13,12 +13,14 @@ interface HostedOptions extends Welcome {
   readonly origin: string;
   /** Ends the site's access to its files. */
   readonly signal: AbortSignal;
+  /** The window that will contain the frame, and gets its messages. */
+  readonly parent: typeof globalThis;
   readonly onReport: (report: BootReport) => void;
 }
 
 /** A frame that shows the visit on the site's own origin. Its port reads the visit's files and nothing else. */
 export function hostedFrame(visit: Visit, options: HostedOptions): HTMLIFrameElement {
-  const { origin, key, path, signal, onReport } = options;
+  const { origin, key, path, signal, parent, onReport } = options;
   const frame = document.createElement('iframe');
   let port: MessagePort | undefined;
   const onRequest = ({ data, ports: [line] }: MessageEvent<unknown>): void => {
@@ -40,7 +42,7 @@ export function hostedFrame(visit: Visit, options: HostedOptions): HTMLIFrameEle
     if (port || signal.aborted) return;
     onReport({ type: 'failed', message: `${origin}/${BOOT_PAGE} did not load` });
   };
-  addEventListener('message', onReady, { signal });
+  parent.addEventListener('message', onReady, { signal });
   signal.addEventListener('abort', () => port?.close());
   frame.addEventListener('load', () => setTimeout(checkReady, READY_MS), { once: true });
   frame.setAttribute('sandbox', SANDBOX);

@@ -2,17 +2,19 @@ import { css, html, type ReactiveController, type TemplateResult } from 'lit';
 
 /** Calls `tick` periodically while its host is in a visible page. */
 export class Ticker implements ReactiveController {
+  readonly #host: Element;
   readonly #everyMs: number;
   readonly #tick: () => void;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  constructor(everyMs: number, tick: () => void) {
+  constructor(host: Element, everyMs: number, tick: () => void) {
+    this.#host = host;
     this.#everyMs = everyMs;
     this.#tick = tick;
   }
 
   hostConnected(): void {
-    this.#timer = setInterval(() => document.hidden || this.#tick(), this.#everyMs);
+    this.#timer = setInterval(() => this.#host.ownerDocument.hidden || this.#tick(), this.#everyMs);
   }
 
   hostDisconnected(): void {

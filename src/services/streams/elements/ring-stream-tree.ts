@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { customElement, peerColour, peerName, theme } from '../../../elements/index.ts';
+import { followText } from '../../../elements/shared/follow-text.ts';
 import type { Tabring } from '../../../index.ts';
 import { readTree, type TreeNode } from '../index.ts';
 import { errorStyles } from './player.styles.ts';
@@ -91,7 +92,7 @@ export class RingStreamTree extends StreamElement {
     const children = node.children.map(child => this.#renderNode(child, false));
     return html`<li>
       <div class="node ${isSelf ? 'self' : ''}" part="node">
-        <b .style=${`color: ${peerColour(node.peer)}`}>${peerName(node.peer)}</b>
+        <b .style=${`color: ${followText(peerColour(node.peer))}`}>${peerName(node.peer)}</b>
         <small>${details.filter(Boolean).join(' · ')}</small>
         ${node.level === 'full' ? nothing : level}
       </div>

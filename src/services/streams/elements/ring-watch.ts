@@ -94,7 +94,7 @@ export class RingWatch extends StreamElement {
         </button>
         <button
           type="button"
-          ?hidden=${!document.fullscreenEnabled}
+          ?hidden=${!this.ownerDocument.fullscreenEnabled}
           ?disabled=${!player}
           @click=${this.#enterFullScreen}
         >

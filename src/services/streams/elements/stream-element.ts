@@ -1,12 +1,13 @@
-import { LitElement, type PropertyValues } from 'lit';
+import type { PropertyValues } from 'lit';
 import { property } from 'lit/decorators.js';
 import { RingController } from '../../../elements/index.ts';
+import { BaseElement } from '../../../elements/shared/base-element.ts';
 import type { Tabring } from '../../../index.ts';
 
 const TICK_MS = 1_000;
 
 /** The base of the stream elements: a ring, the name of a broadcast, and a tick for their figures. */
-export abstract class StreamElement extends LitElement {
+export abstract class StreamElement extends BaseElement {
   /** The name of the broadcast. */
   @property() name = 'live';
 
@@ -25,7 +26,7 @@ export abstract class StreamElement extends LitElement {
 
   override connectedCallback(): void {
     super.connectedCallback();
-    this.#timer = setInterval(() => document.hidden || this.tick(), TICK_MS);
+    this.#timer = setInterval(() => this.ownerDocument.hidden || this.tick(), TICK_MS);
     this.requestUpdate();
   }
 

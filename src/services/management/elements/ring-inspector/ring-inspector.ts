@@ -1,4 +1,4 @@
-import { css, html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { css, html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import {
   controls,
@@ -8,6 +8,8 @@ import {
   RingController,
   theme,
 } from '../../../../elements/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { windowOf } from '../../../../elements/shared/window-of.ts';
 import type { LinkSnapshot, Tabring } from '../../../../index.ts';
 import { formatDuration, renderTable, sharedStyles, Ticker } from '../shared.ts';
 import { findProblems, read, reportOf, type Incident, type Reading } from './findings.ts';
@@ -63,7 +65,7 @@ const styles = css`
  * @csspart copy - The button that copies the report.
  */
 @customElement('ring-inspector')
-export class RingInspector extends LitElement {
+export class RingInspector extends BaseElement {
   static override styles = [theme, controls, sharedStyles, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
@@ -92,7 +94,7 @@ export class RingInspector extends LitElement {
 
   constructor() {
     super();
-    this.addController(new Ticker(REDRAW_MS, () => this.requestUpdate()));
+    this.addController(new Ticker(this, REDRAW_MS, () => this.requestUpdate()));
   }
 
   /** The report that the button copies, as JSON; empty without a ring. It contains no stored keys or values. */
@@ -135,7 +137,7 @@ export class RingInspector extends LitElement {
   async #copy(): Promise<void> {
     const text = this.report();
     try {
-      await navigator.clipboard.writeText(text);
+      await windowOf(this).navigator.clipboard.writeText(text);
       this.#copied = { said: 'Copied.', text: null };
     } catch {
       // A page on plain http has no clipboard, and a user may deny it.

@@ -149,14 +149,11 @@ export const styles = css`
     display: grid;
     gap: 0.15rem;
     min-inline-size: 0;
-    color: var(--_muted);
     font-size: 0.8rem;
   }
 
-  input,
-  select,
-  textarea {
-    color: var(--_ink);
+  select {
+    color: inherit;
   }
 
   .policy input,

@@ -1,4 +1,4 @@
-import { html, LitElement, nothing, type PropertyValues, type TemplateResult } from 'lit';
+import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
 import {
@@ -8,6 +8,7 @@ import {
   RingController,
   theme,
 } from '../../../../elements/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
 import { sharedTime } from '../../../../kit/time/index.ts';
 import type { Tabring } from '../../../../index.ts';
 import { messageOf } from '../../errors.ts';
@@ -34,7 +35,7 @@ const REDRAW_MS = 500;
  * @csspart coverage - The line that says how many tabs have answered a query.
  */
 @customElement('ring-loops')
-export class RingLoops extends LitElement {
+export class RingLoops extends BaseElement {
   static override styles = [theme, controls, sharedStyles, styles];
 
   /** The ring, for an element outside of a `<tab-ring>`. */
@@ -48,21 +49,24 @@ export class RingLoops extends LitElement {
   readonly #errors = new Map<string, string>();
   #manager: Manager | undefined;
   #stopWatching: (() => void) | undefined;
+  /** The document that is listened to. After a move, the element already has another one when it is disconnected. */
+  #page: Document | undefined;
 
   constructor() {
     super();
     // Charts move with time, and `manage` may be called at any moment.
-    this.addController(new Ticker(REDRAW_MS, () => this.requestUpdate()));
+    this.addController(new Ticker(this, REDRAW_MS, () => this.requestUpdate()));
   }
 
   override connectedCallback(): void {
     super.connectedCallback();
-    document.addEventListener('visibilitychange', this.#onVisibility);
+    this.#page = this.ownerDocument;
+    this.#page.addEventListener('visibilitychange', this.#onVisibility);
   }
 
   override disconnectedCallback(): void {
     super.disconnectedCallback();
-    document.removeEventListener('visibilitychange', this.#onVisibility);
+    this.#page?.removeEventListener('visibilitychange', this.#onVisibility);
     this.#follow(undefined);
   }
 
@@ -114,7 +118,7 @@ export class RingLoops extends LitElement {
 
   #follow(manager: Manager | undefined): void {
     // Watching makes all tabs report every two seconds, which a hidden page has no use for.
-    const isWatching = manager !== undefined && !document.hidden;
+    const isWatching = manager !== undefined && !this.ownerDocument.hidden;
     if (manager !== this.#manager || !isWatching) {
       this.#stopWatching?.();
       this.#stopWatching = undefined;

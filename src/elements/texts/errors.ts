@@ -1,0 +1,70 @@
+import type { TabringErrorCode } from '../../core/kernel/errors.ts';
+
+/** The English explanation of each error code. A title has no full stop. */
+export const ERROR_TEXTS = {
+  'error.aborted': 'Cancelled',
+  'advice.aborted': 'The operation was cancelled before it finished.',
+  'error.timeout': 'Timed out',
+  'advice.timeout': 'The other tabs did not answer in time. Try again.',
+  'error.invalid-argument': 'Invalid input',
+  'advice.invalid-argument': 'A value or a setting is not valid.',
+  'error.unsupported': 'Not supported by this browser',
+  'advice.unsupported': 'WebRTC is missing or turned off, so other browsers cannot be reached.',
+  'error.no-majority': 'Too few replicas are online',
+  'advice.no-majority':
+    'A majority of the tabs that store this key must answer. Nothing was changed.',
+  'error.conflict': 'Conflict with other writes',
+  'advice.conflict':
+    'Other tabs changed the same data at the same time. Nothing was written. Try again.',
+  'error.outcome-unknown': 'Not confirmed',
+  'advice.outcome-unknown':
+    'The change was sent, but may or may not take effect. Read the key to find out.',
+  'error.unreachable': 'Other tabs cannot be reached',
+  'advice.unreachable': 'None of the known tabs answers. Check the network connection.',
+  'error.other-release': 'Other tabs run another version',
+  'advice.other-release': 'Close or reload them. This tab then continues automatically.',
+  'error.nobody-there': 'Network not found',
+  'advice.nobody-there': 'No other tab is online. Check the name of the network and its secret.',
+  'error.always-on-away': 'Waiting for the always-on peer',
+  'advice.always-on-away':
+    'This device has no data yet. It joins as soon as that peer or another member is online.',
+  'error.background-failed': 'Background work failed',
+  'advice.background-failed': 'The browser’s console has the details.',
+  'error.handler-failed': 'The request failed',
+  'advice.handler-failed': 'The other tab received the request and answered with an error.',
+  'error.no-handler': 'The request is not supported',
+  'advice.no-handler': 'The other tab has no handler for this request.',
+  'error.busy': 'Too many requests',
+  'advice.busy': 'A limit was reached. Try again in a moment.',
+  'error.signaling-unreachable': 'The signaling server does not answer',
+  'advice.signaling-unreachable':
+    'Tabs that are connected keep working. Others cannot connect until it is back.',
+  'error.signaling-invalid': 'Not a signaling server',
+  'advice.signaling-invalid': 'The server sent an unexpected response. Check the signaling URL.',
+  'error.store-full': 'Storage is full',
+  'advice.store-full': 'There is no space left for more data. Delete what is no longer needed.',
+  'error.store-failed': 'Storage is not available',
+  'advice.store-failed':
+    'The browser does not let this page store data. This is common in private windows.',
+  'error.store-lost': 'This tab’s data was cleared',
+  'advice.store-lost':
+    'The user or the browser deleted the site’s data. The tab continues as a new peer.',
+  'error.store-retired': 'Some changes may be missing',
+  'advice.store-retired':
+    'Your work was combined with that of others, and that may have dropped a change. This browser keeps a copy of what it had.',
+  'error.incomplete-backup': 'The backup lacks some files',
+  'advice.incomplete-backup':
+    'Keep your earlier backups. Try again when the people who have the files are online.',
+  'error.rolled-back': 'The server has lost recent changes',
+  'advice.rolled-back':
+    'It was put back to an earlier state. Tell its operator, and keep the data of this site.',
+  'error.vault-refused': 'The server does not store the data',
+  'advice.vault-refused': 'Tell the operator of this site.',
+  'error.vault-unusable': 'The data on the server cannot be used',
+  'advice.vault-unusable':
+    'It is damaged, outdated or gone. Tell the operator of this site, and do not clear this browser’s data.',
+  'error.superseded': 'Another tab took over',
+  'advice.superseded': 'Another tab of this browser now runs this tab’s peer.',
+  'error.left': 'Not on the ring',
+  'advice.left': 'This tab has left the ring.',
+} as const satisfies Record<`${'error' | 'advice'}.${TabringErrorCode}`, string>;

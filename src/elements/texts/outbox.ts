@@ -1,0 +1,51 @@
+/** The English texts of `<ring-outbox>`. */
+export const OUTBOX_TEXTS = {
+  'outbox.connecting': 'Connecting…',
+  'outbox.offline': 'Offline',
+  'outbox.online': 'Online',
+  'outbox.waiting': {
+    one: '{status} · {count} change waiting',
+    other: '{status} · {count} changes waiting',
+  },
+  'outbox.saving': 'Saving…',
+  'outbox.saved': 'All changes saved',
+  'outbox.notSaved': { one: '{count} change not saved', other: '{count} changes not saved' },
+  'outbox.lastContact': 'Last contact: {time}.',
+  'outbox.durable': 'Changes are kept in this browser and sent later.',
+  'outbox.notDurable': 'Changes are lost if this tab closes.',
+  'outbox.pending': 'Waiting changes',
+  /** An action without `describe`. Its name is your own, or that of a call such as `tasks.update`. */
+  'outbox.action': '{name}',
+  'outbox.morePending': {
+    one: 'And {count} change more, waiting.',
+    other: 'And {count} changes more, waiting.',
+  },
+  'outbox.moreRejected': {
+    one: 'And {count} change more, not saved.',
+    other: 'And {count} changes more, not saved.',
+  },
+  'outbox.otherNetwork': 'This network was started again without the data that you see here.',
+  'outbox.otherNetworkAdvice':
+    'Wait for a browser that has the data. Or continue: the rows shown here are then replaced.',
+  'outbox.continue': 'Continue in this network',
+  'outbox.blocked':
+    'This page cannot send this change. Reload it: a newer version may send it. If another page has made the change, open that one.',
+  'outbox.discard': 'Discard the change',
+  'outbox.rejected': 'Not saved:',
+  'outbox.retry': 'Try again',
+  'outbox.dismiss': 'Dismiss',
+  'outbox.full': 'The disk is full. Changes cannot be saved or sent until there is room.',
+  /** `message` is English. There is also `{code}`. */
+  'outbox.failed': 'The outbox does not work: {message}',
+
+  'rejected.duplicate': 'Such an entry exists already.',
+  'rejected.not-found': 'What it changes or refers to does not exist any more.',
+  'rejected.overlap': 'It overlaps another entry.',
+  'rejected.referenced': 'Other entries still refer to it.',
+  'rejected.dependent': 'It depends on an earlier change that was not saved.',
+  'rejected.replaced': 'What it changes was deleted or replaced in the meantime.',
+  'rejected.cancelled': 'It was cancelled.',
+  'rejected.outcome-unknown': 'It may have been saved after all. Check the data.',
+  /** Another error of the library. `message` is English, except for what your validators and rules say. There is also `{code}`. */
+  'rejected.other': '{message}',
+} as const;

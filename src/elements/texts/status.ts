@@ -1,0 +1,100 @@
+/** The English texts of `<ring-status>`, and of the message of `<tab-ring>`. */
+export const STATUS_TEXTS = {
+  'status.idle': 'Not connected',
+  'status.failed': 'Could not connect',
+  'status.joining': 'Connecting…',
+  'status.joined': 'Connected',
+  'status.alone': 'Nobody else is here',
+  'status.isolated': 'Disconnected from the others',
+  'status.paused': 'Paused',
+  'status.left': 'Disconnected',
+  'status.waiting': 'Waiting for the device that keeps the data…',
+  'status.retry': 'Try again',
+  'status.more': 'and {count} more',
+  'status.memoryOnly':
+    'This tab keeps data in memory only: data that no other tab holds is lost when it closes.',
+  'status.insecure':
+    'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
+  'status.noLocks': 'Without Web Locks, closed tabs take longer to detect.',
+
+  'problem.title': '{title}.',
+  /** `message` is English, and meant for developers. Use `{code}` or an empty text instead. */
+  'problem.details': '{message}',
+  'problem.continued': 'Continuing without the others',
+  'problem.dismiss': 'OK',
+
+  'missing.title': {
+    one: 'Waiting for another browser.',
+    other: 'Waiting for {count} other browsers.',
+  },
+  'missing.majority': 'Until they return, some data cannot be read or changed.',
+  'missing.merge':
+    'Their data was being combined with yours. Until they return, some data cannot be used.',
+  'missing.no-copy': 'Only they have some of the data. It cannot be read until they return.',
+  'missing.offline':
+    'Meanwhile, this page has only the data that is already stored in this browser.',
+  'missing.damagedTitle': 'Some stored data is damaged.',
+  'missing.damaged': 'It cannot be read or changed, because too few intact copies are left.',
+  'missing.who': 'Who is missing',
+  /** `name` is English, such as "Teal Otter". `{id}` has the first characters of the peer's id. */
+  'missing.unnamed': 'Unnamed browser ({name})',
+  'missing.since': 'missing since {time}',
+  'missing.unknownTime': 'an unknown time',
+  'missing.brief':
+    'Seen for less than a minute. That is often a private window, which never returns.',
+
+  'copy.outdated': 'The data here may be outdated.',
+  'copy.none': 'None of the data is here.',
+  'copy.lacking': 'About {percent}% of the data is not here.',
+  'copy.unknownAge': 'It is not known how old the data here is.',
+  'copy.age': 'The data here is from {time}. Later changes may be missing.',
+
+  'continue.risk':
+    'If you continue without them, the changes of both sides are combined when you meet again. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait.',
+  'continue.button': 'Continue without them',
+  'continue.busy': 'Continuing…',
+  'continue.pausedTitle': 'Some features are paused.',
+  'continue.paused':
+    'Until the missing browsers return, shared objects are read-only and queued jobs wait. The changes of both sides are then combined.',
+  'continue.forGoodTitle': 'If they will never return',
+  'continue.forGoodRisk':
+    'If you continue for good, everything works again at once, but without the data that only they have. If they return after all, their changes are still combined with yours. Where both sides changed the same thing, your side’s value stays, and theirs is listed. This cannot be undone.',
+  'continue.forGoodButton': 'Continue for good',
+
+  'vault.startingTitle': 'Loading the data from the server',
+  'vault.starting': 'This page continues automatically.',
+  'vault.waitingTitle': 'Waiting for the data on the server',
+  'vault.waiting': 'It comes through another tab, which cannot be reached yet.',
+  'vault.awayTitle': 'The server is not available',
+  'vault.away': 'Reading and saving may have to wait. This page reconnects automatically.',
+  'vault.fullTitle': 'The storage on the server is full',
+  'vault.full':
+    'Nothing can be added. Delete some data, or ask the operator of this site for more space.',
+  'vault.choices': 'If you cannot wait',
+  'vault.risk':
+    'If you continue without the server, your changes are combined with those of others when it is back. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait.',
+  'vault.button': 'Continue without the server',
+  'vault.paused':
+    'Until the missing data is back, shared objects are read-only and queued jobs wait. Your changes are then combined with it.',
+  'vault.forGoodTitle': 'If the missing data will never be back',
+  'vault.forGoodRisk':
+    'If you continue for good, everything works again at once, but only with the data that is here. This cannot be undone.',
+
+  'conflicts.title': {
+    one: '{count} item was changed in two places.',
+    other: '{count} items were changed in two places.',
+  },
+  'conflicts.advice': 'Choose which version stays. Your choice applies to everyone.',
+  'conflicts.compare': 'Compare the versions',
+  'conflicts.name': '{key} in {place}',
+  'conflicts.current': 'Current version',
+  'conflicts.other': 'Other version',
+  'conflicts.keep': 'Keep',
+  'conflicts.useOther': 'Use the other',
+  'conflicts.field': '{field}: {value}',
+  'conflicts.deleted': 'Deleted',
+  'conflicts.notSet': 'Not set',
+  'conflicts.empty': 'Empty',
+  'conflicts.shortened': '{text} ({count} characters)',
+  'conflicts.bytes': '{count} bytes: {bytes}',
+} as const;

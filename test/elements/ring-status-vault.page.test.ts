@@ -1,0 +1,129 @@
+import { expect } from 'chai';
+import { TabringError } from '../../src/core/kernel/errors.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
+import { RingStatusElement } from '../../src/elements/index.ts';
+import type { VaultSnapshot } from '../../src/index.ts';
+import { FakeRing } from './fake-ring.ts';
+import { all, one, Playground, textOf, update } from './helpers.ts';
+
+const VAULT = { id: 'vault-1' as PeerId, label: 'Vault', sinceMs: 0, presentMs: 0 };
+const ANN = { ...VAULT, id: 'ann' as PeerId, label: 'Ann' };
+
+describe('the vault in <ring-status>', () => {
+  const page = new Playground(360);
+  let ring: FakeRing;
+  let element: RingStatusElement;
+
+  beforeEach(async () => {
+    ring = new FakeRing();
+    element = await page.show(new RingStatusElement(), { ring: ring.asTabring });
+  });
+
+  async function become(status: VaultSnapshot['status'], ...peers: (typeof VAULT)[]) {
+    const cause = status === 'away' || status === 'unusable' ? 'the cause' : null;
+    ring.missing = peers.length > 0 ? { reason: 'majority', peers, canContinue: true } : null;
+    const peer = status === 'running' || status === 'full' ? VAULT.id : null;
+    ring.change({ ...ring.state, vault: { status, peer, runner: null, cause } });
+    await update(element);
+  }
+
+  const text = (): string => [...element.shadowRoot!.children].map(textOf).join(' ');
+  const titles = (): string[] => all(element, 'strong').map(textOf);
+  const buttons = (): string[] =>
+    all(element, 'button')
+      .filter(button => button.checkVisibility())
+      .map(textOf);
+
+  it('is not mentioned while no key waits for it', async () => {
+    for (const status of ['starting', 'running'] as const) {
+      await become(status);
+      expect(text()).to.equal('Connected');
+    }
+  });
+
+  for (const [status, title, offered] of [
+    ['starting', 'Loading the data from the server.', []],
+    ['running', 'Waiting for the data on the server.', []],
+    ['away', 'The server is not available.', ['Continue without the server']],
+    ['unusable', 'The data on the server cannot be used.', ['Continue for good']],
+  ] as const) {
+    it(`is no missing browser while it is ${status}`, async () => {
+      await become(status, VAULT, ANN);
+      expect(titles()).to.deep.equal([title]);
+      expect(buttons()).to.deep.equal(offered);
+      expect(all(element, 'details').length > 0).to.equal(status !== 'starting');
+      expect(text()).not.to.match(/other browser|private window|Vault|\bthe[my]\b/);
+    });
+  }
+
+  for (const [status, code] of [
+    ['away', 'signaling-unreachable'],
+    ['away', 'vault-refused'],
+    ['away', 'store-failed'],
+    ['unusable', 'vault-unusable'],
+    ['full', 'store-full'],
+  ] as const) {
+    it(`has one message for ${code}, until it runs again`, async () => {
+      await become(status);
+      ring.problem(new TabringError(code, 'the cause'));
+      await update(element);
+      expect(titles()).to.deep.equal([textOf(one(element, '[part=vault] strong'))]);
+      await become('running');
+      expect(text()).to.equal('Connected');
+    });
+  }
+
+  it('hides no problem of this browser', async () => {
+    await become('away');
+    ring.problem(new TabringError('store-failed', 'another cause'));
+    await become('running');
+    expect(titles()).to.deep.equal(['Storage is not available.']);
+  });
+
+  it('lets the user continue without the browsers that keep it from being created', async () => {
+    await become('starting', ANN);
+    expect(titles()).to.deep.equal(['Waiting for another browser.']);
+    expect(buttons()).to.deep.equal(['Continue without them']);
+  });
+
+  it('blames no browser while the server is away', async () => {
+    await become('away', ANN);
+    expect(titles()).to.deep.equal(['The server is not available.']);
+  });
+
+  it('makes no claim about others while the server is away', async () => {
+    for (const status of ['isolated', 'alone'] as const) {
+      ring.state = { ...ring.state, status };
+      await become('away', VAULT);
+      expect(textOf(one(element, '.status'))).to.equal('Not connected');
+    }
+  });
+
+  it('does not urge a page that works offline to continue', async () => {
+    ring.isOfflineEnabled = true;
+    await become('away', VAULT);
+    expect(buttons()).to.deep.equal([]);
+    one(element, '[part~=vault] > details > summary').click();
+    expect(buttons()).to.deep.equal(['Continue without the server']);
+  });
+
+  it('offers to end a continuation once, and not while it starts', async () => {
+    ring.lineage.isContinuation = true;
+    await become('unusable', VAULT);
+    expect(buttons()).to.deep.equal(['Continue for good']);
+    await become('starting');
+    expect(all(element, 'button')).to.have.length(0);
+    expect(text()).not.to.include('browsers');
+  });
+
+  it('continues for good, and keeps the focus afterwards', async () => {
+    const asked: unknown[] = [];
+    ring.asTabring.continueWithout = async options => void asked.push(options);
+    await become('unusable', VAULT);
+    one(element, 'button').focus();
+    one(element, 'button').click();
+    await become('running');
+    expect(asked).to.deep.equal([{ forGood: true }]);
+    expect(element.shadowRoot!.activeElement).to.equal(one(element, '.status'));
+  });
+});
