@@ -40,7 +40,9 @@ and --count the number of seeds (1). The layers and their options:
     --log           print each arrival, departure, restart and failed call
   merges            people work on different days and continue; no confirmed change may vanish
     --older         the control: all tabs run the core of release 0.5.0, so seeds fail
+    --restores      backups replace the network on some days, and browsers of all earlier lineages return
     --log           print each arrival, departure, write and change of lineage
+  vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
   management        a shop with all built-in loops on
     --placement P   auto (default) or spread
     --short         end 25 s after the last fault, without the check that the loops come to rest
@@ -60,6 +62,7 @@ const FLAGS = {
   verbose: flag,
   explore: flag,
   older: flag,
+  restores: flag,
   'no-shrink': flag,
 };
 const OPTIONS = {
@@ -180,14 +183,18 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     },
   },
   merges: {
-    options: ['older', 'log'],
-    async run(seed, { older, log }) {
+    options: ['older', 'log', 'restores'],
+    async run(seed, { older, log, restores = false }) {
       const { olderCores } = await import('./support/older-core.ts');
       return (await import('./system/merges/storm.ts')).runStorm(seed, {
+        hasRestores: restores,
         ...(older && { coreOf: olderCores('56a692f7', () => true) }),
         ...(log && { log: console.log }),
       });
     },
+  },
+  vault: {
+    run: async seed => (await import('./runtime/vault/storm.ts')).runStorm(seed),
   },
   management: {
     options: ['short', 'verbose', 'placement'],

@@ -60,6 +60,11 @@ describe('the import order', () => {
     expectRule('src/services/access/client', 'src/runtime/clock.ts', false);
   });
 
+  it("lets the signaling server use the vault's protocol, but not its runner", () => {
+    expectRule('signaling', 'src/runtime/vault/frames.ts', true);
+    expectRule('signaling', 'src/runtime/vault/runner.ts', false);
+  });
+
   it('refuses every import against the layers, and no other', () => {
     for (const from of [...SOURCES, ...Object.keys(OUTSIDE)]) {
       const inner = OUTER.includes(from) ? ['src/kit'] : SOURCES.slice(0, SOURCES.indexOf(from));
@@ -81,22 +86,25 @@ describe('the import order', () => {
     }
   });
 
-  it('orders the folders of collections', () => {
-    const root = 'src/services/collections';
-    const order =
-      'model support ring local search . bindings sql import-export undo presence remote elements';
-    const folders = order.split(' ').map(name => posix.join(root, name));
-    const faultsOf = (from: string, to: string): string[] =>
-      checkImports(
-        new Map([[`${from}/a.ts`, `import './${posix.relative(from, `${to}/b.ts`)}';`]]),
-      );
-    for (const [rank, from] of folders.entries()) {
-      for (const [other, to] of folders.entries()) {
-        assert.equal(faultsOf(from, to).length, other <= rank ? 0 : 1, `${from} imports ${to}`);
+  for (const [root, order] of Object.entries({
+    'src/services/collections':
+      'model support ring local search live . bindings sql import-export undo presence remote elements',
+    'src/services/collections/local/offline': 'disk copy outbox .',
+  })) {
+    it(`orders the folders of ${root}`, () => {
+      const folders = order.split(' ').map(name => posix.join(root, name));
+      const faultsOf = (from: string, to: string): string[] =>
+        checkImports(
+          new Map([[`${from}/a.ts`, `import './${posix.relative(from, `${to}/b.ts`)}';`]]),
+        );
+      for (const [rank, from] of folders.entries()) {
+        for (const [other, to] of folders.entries()) {
+          assert.equal(faultsOf(from, to).length, other <= rank ? 0 : 1, `${from} imports ${to}`);
+        }
       }
-    }
-    assert.match(faultsOf(`${root}/future`, `${root}/model`).join(), /add its folder/);
-  });
+      assert.match(faultsOf(`${root}/future`, folders[0]!).join(), /add its folder/);
+    });
+  }
 
   it("keeps the backend of a peer out of a client's code", () => {
     const sources = readSources();

@@ -7,23 +7,23 @@ import { BLOCKS } from '../project/documentation/pages.ts';
 import { JOIN, until, untilWhole } from '../support/world.ts';
 
 /*
- * Goal: the examples of the page on recovery do what it says. In a healthy ring their handlers are never called, so
+ * Goal: the examples of the pages on recovery do what they say. In a healthy ring their handlers are never called, so
  * this test runs them in simulated networks that split and merge.
  */
 
-const PAGE = 'docs/operate/recovery.md';
+const PAGES = ['docs/operate/recovery.md', 'docs/operate/merges.md'];
 const WAIT = { withinMs: 120_000, everyMs: 1_000 };
 const AsyncFunction = (async () => {}).constructor as FunctionConstructor;
 
 /** Runs the example that contains `part`, with these names in scope, and resolves to its `ring`. */
 function run(part: string, names: Record<string, unknown>): Promise<Tabring> {
-  const { code } = BLOCKS.find(block => block.page === PAGE && block.code.includes(part))!;
+  const { code } = BLOCKS.find(block => PAGES.includes(block.page) && block.code.includes(part))!;
   const scope = { console: { log() {}, warn() {} }, ...names };
   const example = new AsyncFunction(...Object.keys(scope), `${code}\nreturn ring;`);
   return example(...Object.values(scope)) as Promise<Tabring>;
 }
 
-describe(`the examples of ${PAGE}`, () => {
+describe(`the examples of ${PAGES.join(' and ')}`, () => {
   it('continue without the missing tabs', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {

@@ -13,7 +13,7 @@ import { measureMerge } from '../../../bench/merge-time.ts';
 import type { Figures } from '../../../bench/rows.ts';
 import { measurePaths } from '../../../bench/commit-paths.ts';
 import { measureCost } from '../../../bench/commits.ts';
-import { withTables } from '../../../bench/results.ts';
+import { withFigures, withTables } from '../../../bench/results.ts';
 import { table } from '../../../bench/table.ts';
 import { makeSchedule } from '../../../bench/schedule.ts';
 import { runTwoPhase } from '../../../bench/two-phase.ts';
@@ -108,15 +108,16 @@ describe('npm run bench', () => {
       return `${summary}\n\n## Tabs\n\n<!-- tabs -->\n\n${tables}\n\n<!-- /tabs -->\n`;
     };
     const measured = table(['', 'result', 'target'], [['put', '1,200 ms (most: 2 s)', '1 s']]);
+    const page = withTables(pageOf('9 ms', 'old'), 'tabs', measured);
     assert.equal(
-      withTables(pageOf('9 ms', 'old'), 'tabs', measured),
+      withFigures(page, { page, name: 'tabs' }),
       pageOf('1,200 ms', table(['', 'result'], [['put', '1,200 ms (most: 2 s)']])),
     );
   });
 
-  it('has written the tables of BENCHMARKS.md', () => {
+  it('has written the tables of bench/simulated.md', () => {
     const figures = JSON.parse(read('bench/figures.json')) as Figures;
-    const text = read('BENCHMARKS.md');
+    const text = read('bench/simulated.md');
     const between = (name: string) =>
       text.split(`<!-- ${name} -->`)[1]?.split(`<!-- /${name} -->`)[0]?.trim();
     assert.equal(between('overlay'), overlayTables(figures.overlay));
@@ -128,7 +129,7 @@ describe('npm run bench', () => {
 });
 
 describe('what commits cost', () => {
-  // Goal: the figures that BENCHMARKS.md claims for the protocol itself, which no machine changes.
+  // Goal: the figures that bench/simulated.md claims for the protocol itself, which no machine changes.
   it('is two delays for any number of keys of one group, in as many messages', () => {
     const [one, five] = [1, 5].map(items => measureCost({ nodes: 8, seed: 1 }, items, true));
     assert.deepEqual([one?.delays, five?.delays], [2, 2]);

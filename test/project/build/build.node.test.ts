@@ -9,7 +9,7 @@ import { ROOT } from '../../support/runner/files.ts';
 import { Page } from '../../system/signaling/clients.ts';
 import { withBrowser } from '../../system/tabs/harness.ts';
 import { read } from '../documentation/pages.ts';
-import { COLLECTIONS, REACT, RELEASED, TYPED } from './consumers.ts';
+import { COLLECTIONS, REACT, RELEASED, TYPED, VUE } from './consumers.ts';
 import { overBudget, type EntryName, type Size } from '../../../scripts/build/sizes.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -26,6 +26,8 @@ const READY_FILES = [
   'site-worker.js',
 ].map(name => `dist/tabring-${name}`);
 
+const MANIFEST = (JSON.parse(read('package.json')) as { customElements: string }).customElements;
+
 function run(args: readonly string[], cwd: string, env: NodeJS.ProcessEnv = {}) {
   const options = { cwd, env: { ...process.env, ...env }, timeout: BUILD_MS } as const;
   return spawnSync(process.execPath, [...args], { ...options, encoding: 'utf8' });
@@ -39,13 +41,14 @@ describe('the build', () => {
   const folder = temporaryFolder();
   before(buildPackage);
 
-  /** An application that has installed the package, and the types of one version of React or none. */
+  /** An application that has installed the package, and the types of one version of React, or else Vue. */
   function makeConsumer(name: string, react: string | null): string {
     const consumer = join(folder, name);
     const modules = join(consumer, 'node_modules');
     mkdirSync(join(modules, '@types'), { recursive: true });
+    const absent = new Set(['@types', 'react', ...(react === null ? [] : ['vue'])]);
     const installed = readdirSync(join(ROOT, 'node_modules'));
-    for (const each of installed.filter(each => !['@types', 'react'].includes(each))) {
+    for (const each of installed.filter(each => !absent.has(each))) {
       symlinkSync(join(ROOT, 'node_modules', each), join(modules, each));
     }
     const types = ['trusted-types', ...(react === null ? [] : [react])];
@@ -61,6 +64,7 @@ describe('the build', () => {
     writeFileSync(join(consumer, 'typed.ts'), TYPED);
     writeFileSync(join(consumer, 'collections.ts'), COLLECTIONS);
     writeFileSync(join(consumer, 'react.tsx'), REACT);
+    writeFileSync(join(consumer, 'vue.ts'), VUE);
     return consumer;
   }
 
@@ -115,6 +119,10 @@ describe('the build', () => {
 
   it('needs no new entry in the import map of a page that loads collections', () => {
     expect(packagesOf('collections.js')).to.deep.equal(['valibot']);
+    const backend = readdirSync(join(DIST, 'chunks')).find(name =>
+      name.startsWith('ring-backend-'),
+    );
+    expect(packagesOf(`chunks/${backend}`)).to.deep.equal(['valibot']);
   });
 
   it('loads the library for cron expressions only on demand', () => {
@@ -175,18 +183,19 @@ describe('the build', () => {
           .map(name => `dist/browser/${name}`),
         'dist/chunks.licenses.md',
         ...READY_FILES,
+        MANIFEST,
         ...['dist/tabring-elements.licenses.md', 'dist/tabring-streams.licenses.md'],
         ...['README.md', 'LICENSE', 'CHANGELOG.md', 'docs/build/values.md', 'signaling/README.md'],
       ]);
     });
 
-    it('is below 5.2 MB, and has no declaration file above 100 kB', () => {
-      expect(packedBytes).to.be.below(5_200_000);
+    it('is below 5.4 MB, and has no declaration file above 100 kB', () => {
+      expect(packedBytes).to.be.below(5_400_000);
       expect(Math.max(...typeBytes)).to.be.within(1, 100_000);
     });
 
     it('has nothing else: no sources, tests, demo, source maps or unused declarations', () => {
-      const used = new Set([...reachable(), ...READY_FILES]);
+      const used = new Set([...reachable(), ...READY_FILES, MANIFEST]);
       // npm runs `prepare` when an application installs the unpacked folder.
       const allowed =
         /\.(md|png)$|^dist\/browser\/|^(LICENSE|package\.json|scripts\/build\/prepare\.mjs)$/;
@@ -199,14 +208,14 @@ describe('the build', () => {
     ['nodenext', 'react-18'],
     ['bundler', null],
   ] as const) {
-    it(`has types for a consumer with ${resolution} and ${react ?? 'without React'}`, () => {
+    it(`has types for a consumer with ${resolution} and ${react ?? 'Vue, without React'}`, () => {
       const consumer = makeConsumer(`${resolution}-${react}`, react);
       const module = resolution === 'bundler' ? 'esnext' : resolution;
       const files = [
         'released.ts',
         'typed.ts',
         'collections.ts',
-        ...(react === null ? [] : ['react.tsx']),
+        react === null ? 'vue.ts' : 'react.tsx',
       ];
       const { status, stdout } = run(
         [

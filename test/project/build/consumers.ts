@@ -227,3 +227,34 @@ export function Board({ ring }: { ring?: Tabring }) {
   );
 }
 `;
+
+/** Vue's tools check a tag of a template against the `$props` of its entry in `GlobalComponents`. */
+export const VUE = `
+import type { GlobalComponents } from 'vue';
+import type { Tabring } from 'tabring';
+import { englishTexts, setTexts, type Texts } from 'tabring/elements';
+${'client/elements collections/elements collections/elements/ring-data drive/elements elements/simulation management/elements sites/elements streams/elements'.replaceAll(/\S+/g, "import 'tabring/$&';")}
+
+/** Fails with the names of the elements that have no type. */
+export const untyped: never[] = [] as Exclude<keyof HTMLElementTagNameMap & \`\${string}-\${string}\`, keyof GlobalComponents>[];
+
+type Props<Tag extends keyof GlobalComponents> = GlobalComponents[Tag] extends new () => { $props: infer P } ? P : never;
+
+export const joining: Props<'tab-ring'> = {
+  class: 'board',
+  network: 'board',
+  ringRole: 'guest',
+  replicationDegree: '3',
+  mayFound: 'false',
+  onRingready: event => event.ring.put('hello', 'world'),
+};
+export const outbox = (ring: Tabring): Props<'ring-outbox'> => ({ ring, describe: ({ name }) => name });
+// @ts-expect-error: properties are checked
+export const role: Props<'tab-ring'> = { ringRole: 'gust' };
+// @ts-expect-error: and so are events
+export const view: Props<'ring-view'> = { onPeerselect: event => event.ring };
+
+export const whole: Texts = { ...englishTexts, 'missing.title': { few: '{count}', other: '{count}' } };
+// @ts-expect-error: the keys of texts are checked
+setTexts('de', { 'status.joind': 'Verbunden' });
+`;

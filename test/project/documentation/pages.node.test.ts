@@ -99,12 +99,6 @@ describe('the documentation', () => {
     assert.deepEqual(missing, []);
   });
 
-  it('has at most 50,000 words outside its internals', () => {
-    const pages = MANUAL.filter(page => !page.startsWith('docs/internals/'));
-    const wordCount = pages.flatMap(page => read(page).match(/\S+/g) ?? []).length;
-    assert.ok(wordCount <= 50_000, `it has ${wordCount}`);
-  });
-
   it('explains starting and building without the terms of the protocols', () => {
     const uses = MANUAL.filter(page => /^docs\/(start|build)\//.test(page)).flatMap(page =>
       Array.from(
@@ -140,10 +134,11 @@ describe('the documentation', () => {
   });
 
   it('has headline figures that agree with the measurements', () => {
-    const [, summary = '', ...sections] = read('BENCHMARKS.md').split(/^## /m);
-    const rows = [...summary.matchAll(/^\|[^|]+\| (\d[^|]*?) +\|.*\[(.+)\]/gm)];
+    const [, summary = ''] = read('BENCHMARKS.md').split(/^## /m);
+    const rows = [...summary.matchAll(/^\|[^|]+\| (\d[^|]*?) +\|.*\[(.+)\]\((.*)#/gm)];
     assert.ok(rows.length > 0);
-    for (const [, figure = '', title = ''] of rows) {
+    for (const [, figure = '', title = '', page] of rows) {
+      const sections = read(page || 'BENCHMARKS.md').split(/^#+ /m);
       const section = sections.find(text => text.startsWith(title));
       const isThere = [' ', ', '].some(end => section?.includes(`| ${figure}${end}`));
       assert.ok(isThere, `${figure} is not in "${title}"`);

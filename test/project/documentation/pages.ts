@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { RESULT_PAGES } from '../../../bench/results.ts';
 import { ROOT } from '../../support/runner/files.ts';
 
 export const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -12,10 +13,13 @@ export const MANUAL = filesIn('docs', { recursive: true }).filter(path => path.e
 
 export const PAGES = [
   'README.md',
-  'BENCHMARKS.md',
+  ...RESULT_PAGES,
   'CHANGELOG.md',
   'CONTRIBUTING.md',
   'signaling/README.md',
+  'test/services/collections/model/README.md',
+  'test/system/monkey/README.md',
+  ...filesIn('src/core', { recursive: true }).filter(path => path.endsWith('.md')),
   ...MANUAL,
 ];
 

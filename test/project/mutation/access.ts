@@ -27,7 +27,7 @@ export const accessArea: Area = {
         why: "A client reads another person's row by its key.",
       },
     },
-    'src/services/collections/local/offline/batch.ts': {
+    'src/services/collections/local/offline/outbox/batch.ts': {
       'gateway-no-counter': {
         source: `receipts.verdictOf(action, doubted) !== 'open'`,
         replacement: `false`,
@@ -44,7 +44,7 @@ export const accessArea: Area = {
         why: 'A batch of slow actions runs until its timeout, and commits nothing.',
       },
     },
-    'src/services/collections/local/offline/sender.ts': {
+    'src/services/collections/local/offline/outbox/sender.ts': {
       'lost-batch-stays-large': {
         source: `this.#countMax = 1;`,
         replacement: ``,

@@ -20,7 +20,7 @@ import { mergeArea } from './merge.ts';
 import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
-import { offlineArea } from './offline.ts';
+import { dependenciesArea, offlineArea } from './offline.ts';
 import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
@@ -33,6 +33,7 @@ import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { turnsArea } from './turns.ts';
+import { vaultArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -55,6 +56,7 @@ export const AREAS: readonly Area[] = [
   turnsArea,
   observersArea,
   alwaysOnArea,
+  vaultArea,
   storeArea,
   transactionsArea,
   commitOrdersArea,
@@ -65,6 +67,7 @@ export const AREAS: readonly Area[] = [
   queuesArea,
   constraintsArea,
   offlineArea,
+  dependenciesArea,
   accessArea,
   attachmentGuardsArea,
   attachmentTransferArea,

@@ -15,7 +15,7 @@ export const constraintsArea: Area = {
     'test/services/collections/rules/merged-rules.sim.test.ts',
   ],
   mutants: mutantsOf({
-    'src/services/collections/local/offline/undone-deletions.ts': {
+    'src/services/collections/local/offline/outbox/undone-deletions.ts': {
       'undo-restores-seen-rows': {
         source: `if (hash === 0 || hash === action.deletes) return;`,
         replacement: `return;`,

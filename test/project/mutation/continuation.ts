@@ -13,6 +13,13 @@ const mutants = mutantsOf({
       why: 'The former network gives way, and what was changed since counts as a conflict.',
     },
   },
+  'src/core/replication/lineage/ancestry.ts': {
+    'retires-only-known-lineages': {
+      source: `return hasRetired(own, loser) || own.restoredAtMs > other.restoredAtMs;`,
+      replacement: `return hasRetired(own, loser);`,
+      why: 'A browser of an earlier restore returns, and undoes the latest one.',
+    },
+  },
   'src/core/peer/continuation.ts': {
     'forgets-what-it-took-over': {
       source: `...(hasBases(terms) ? firstRecords(heritage) : []),`,

@@ -53,7 +53,7 @@ export const copiesArea: Area = {
         why: 'A resumed copy keeps the rows that were deleted or hidden meanwhile.',
       },
     },
-    'src/services/collections/local/offline/mirror.ts': {
+    'src/services/collections/local/offline/outbox/mirror.ts': {
       'denied-copy-on-disk': {
         source: `if (table.lineage === null) return;`,
         replacement: `return;`,

@@ -90,9 +90,9 @@ export const groupsArea: Area = {
         why: 'A group has members, but nobody who can remove one.',
       },
     },
-    'src/services/collections/local/offline/rights.ts': {
+    'src/services/collections/local/offline/disk/rights.ts': {
       'unopened-copy-stays': {
-        source: `isBelow(user.groups[group], before)`,
+        source: `isLower(user.groups[group], former)`,
         replacement: `false`,
         why: "A group's rows stay on the disk of a former member.",
       },

@@ -26,7 +26,7 @@ export const liveArea: Area = {
         why: 'Views redraw every row after each change.',
       },
       'live-keeps-denied-value': {
-        source: `codeOf(error) === 'denied' ? undefined : former.value`,
+        source: `isLost ? undefined : former.value`,
         replacement: `former.value`,
         why: "A removed person's page goes on showing the rows.",
       },
@@ -36,7 +36,7 @@ export const liveArea: Area = {
         why: 'The function does not run again when a row changes.',
       },
     },
-    'src/services/collections/local/offline/joins.ts': {
+    'src/services/collections/local/offline/disk/joins.ts': {
       'live-joins-other-moments': {
         source: `revisions.get(name) === revision`,
         replacement: `revisions.has(name)`,
@@ -50,14 +50,14 @@ export const liveArea: Area = {
     },
     'src/services/collections/live/draw-pending.ts': {
       'live-without-pending': {
-        source: `if (own === page) return page;`,
+        source: `if (own === page || isObserved) return own;`,
         replacement: `return page;`,
         why: 'An edit shows only when it is committed.',
       },
     },
-    'src/services/collections/local/offline/table-feed.ts': {
+    'src/services/collections/live/table-watch.ts': {
       'observer-misses-version': {
-        source: `version === this.#version &&`,
+        source: `latestVersion(table.context.store, table.name)?.version,`,
         replacement: ``,
         why: 'An old page shows no rows for a renamed field, and no error.',
       },
@@ -76,9 +76,9 @@ export const liveArea: Area = {
         why: 'A live function goes on reading an index that is no longer maintained.',
       },
     },
-    'src/services/access/gateway/reads-source.ts': {
+    'src/services/access/gateway/reads.ts': {
       'live-shows-hidden-row': {
-        source: `scoped.visible(unlessOutdated(context, query, outcome.page.rows))`,
+        source: `this.visible(unlessOutdated(this.#context, this.#options, outcome.page.rows))`,
         replacement: `outcome.page.rows`,
         why: 'A client gets any row whose key it knows.',
       },
@@ -127,14 +127,14 @@ export const resultsArea: Area = {
         why: 'An existing action sends hidden rows to its caller.',
       },
     },
-    'src/services/collections/local/offline/disk.ts': {
+    'src/services/collections/local/offline/disk/disk.ts': {
       'result-stays-in-sender': {
         source: `for (const result of results) tx.put(resultKey(result.position), result);`,
         replacement: ``,
         why: 'A tab gets no result if another tab has sent its action.',
       },
     },
-    'src/services/collections/local/offline/action-ids.ts': {
+    'src/services/collections/local/offline/outbox/action-ids.ts': {
       'ids-change-in-retry': {
         source: `action.creation ?? idOf(action)`,
         replacement: `idOf(action)`,

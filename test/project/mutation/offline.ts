@@ -22,17 +22,17 @@ export const offlineArea: Area = {
         why: 'A change that an observation has missed never reaches the copy.',
       },
     },
-    'src/services/collections/local/offline/disk.ts': {
+    'src/services/collections/local/offline/disk/disk.ts': {
       'cancelled-action-commits': {
         source: `if (!isRejection && actions.some(`,
         replacement: `if (false && actions.some(`,
         why: 'An action that was cancelled during its transaction commits.',
       },
     },
-    'src/services/collections/local/offline/overlay.ts': {
+    'src/services/collections/local/offline/outbox/overlay.ts': {
       'child-of-stranger': {
-        source: `this.#pendingParentsOf(change));`,
-        replacement: `[]);`,
+        source: `!this.#creators.has(name) || written.has(name)`,
+        replacement: `true`,
         why: 'A row refers to the row that has taken the key of its rejected parent.',
       },
     },
@@ -43,33 +43,14 @@ export const offlineArea: Area = {
         why: 'A read misses a write that this tab has awaited.',
       },
     },
-    'src/services/collections/local/offline/table.ts': {
+    'src/services/collections/local/offline/copy/table.ts': {
       'edit-follows-outbox-read': {
         source: `if (!isUnseen) this.doubt(key);`,
         replacement: `this.doubt(key);`,
         why: "An edit goes to another person's row, which only the outbox has met.",
       },
     },
-    'src/services/collections/local/offline/creation-trials.ts': {
-      'lost-claim-adopts-row': {
-        source: `return 'claims';`,
-        replacement: `return null;`,
-        why: "After an action has ended on a waiting list, later edits change the winner's row.",
-      },
-      'silent-claim-ensures-row': {
-        source: `others.length > 0 && `,
-        replacement: ``,
-        why: "After an action has found its row taken and done nothing, later edits change another person's row.",
-      },
-    },
-    'src/services/collections/local/offline/dependencies.ts': {
-      'edit-of-another-row': {
-        source: `if (before && known && isAnotherRow(before, known, own))`,
-        replacement: `if (before && known && false)`,
-        why: 'An edit applies to a row that has taken the key of the row that its author saw.',
-      },
-    },
-    'src/services/collections/local/offline/batch.ts': {
+    'src/services/collections/local/offline/outbox/batch.ts': {
       'outbox-no-counter': {
         source: `receipts.verdictOf(action, doubted) !== 'open'`,
         replacement: `false`,
@@ -86,6 +67,86 @@ export const offlineArea: Area = {
         source: `await this.#ports.device.exclusively(`,
         replacement: `await ((work: () => Promise<void>) => work())(`,
         why: 'Two tabs of one browser send the same actions at the same time.',
+      },
+    },
+  }),
+};
+
+/** Each rule of dependent edits. The model must catch its removal by itself. */
+export const dependenciesArea: Area = {
+  name: 'dependencies',
+  tests: ['test/services/collections/model/model.test.ts'],
+  mutants: mutantsOf({
+    'src/services/collections/local/offline/outbox/dependencies.ts': {
+      'new-row-without-id': {
+        source: `step.row ? withCreations(after, [own]) : after`,
+        replacement: `after`,
+        why: 'An edit of a pending row is rejected, because the commit has given the row another id.',
+      },
+      'edit-after-rejection': {
+        source: `by !== undefined && isRejected(by)`,
+        replacement: `false`,
+        why: 'An edit applies although the one that has created or moved its row was rejected.',
+      },
+      'edit-of-another-row': {
+        source: `if (before && known && isAnotherRow(before, known, own))`,
+        replacement: `if (false)`,
+        why: 'An edit applies to a row that has taken the key of the row that its author saw.',
+      },
+      'put-disowns-row': {
+        source: `known?.creation === null ?`,
+        replacement: `false ?`,
+        why: 'An edit is rejected, because an earlier put has replaced a row instead of creating it.',
+      },
+      'found-row-never-adopted': {
+        source: `isSameRun || use === 'replaced'`,
+        replacement: `use === 'replaced'`,
+        why: 'An edit of a counter is rejected, because another person has created the counter first.',
+      },
+      'replaced-row-not-adopted': {
+        source: `isSameRun || use`,
+        replacement: `isSameRun || false && use`,
+        why: 'An edit is rejected, because an action has replaced a row instead of creating it.',
+      },
+      'lost-claim-adopts-row': {
+        source: `record.outline(seen) === outline`,
+        replacement: `true`,
+        why: "After an action has lost a claim, later edits change the winner's row.",
+      },
+      'silent-claim-adopts-row': {
+        source: `record.hasWritten ||`,
+        replacement: `true ||`,
+        why: "After an action has found its row taken and done nothing, later edits change another person's row.",
+      },
+      'shifted-id-keeps-row': {
+        source: `record.hasUnnamedKey(row) && mayBeShifted(row)`,
+        replacement: `false`,
+        why: 'An edit reaches the row that has got its id after the ids have shifted.',
+      },
+      'promised-row-created-later': {
+        source: `known?.isPromised && !met.has(known)`,
+        replacement: `false`,
+        why: 'A put creates the row that the commit of an action has left out.',
+      },
+      'child-of-promised-row': {
+        source: `await checkParents(context, before, after);`,
+        replacement: ``,
+        why: 'A row refers to the row of the person who has won a claim.',
+      },
+      'read-of-promised-row': {
+        source: `record.hasWritten ? seen : []`,
+        replacement: `[]`,
+        why: 'An action bases its writes on the row of the person who has won a claim.',
+      },
+      'retry-without-dependents': {
+        source: `|| action.seen?.some(({ by }) => ids.has(by))`,
+        replacement: ``,
+        why: 'A retry leaves the dependents of its action rejected.',
+      },
+      'retry-changes-ids': {
+        source: `rejected.creation ?? idOf(rejected)`,
+        replacement: `undefined`,
+        why: 'A retried action creates other rows than its dependents name.',
       },
     },
   }),

@@ -24,14 +24,14 @@ export const versionsArea: Area = {
         why: 'An old page’s query of a renamed field silently misses the upgraded rows.',
       },
     },
-    [`${COLLECTIONS}/local/offline/sender.ts`]: {
+    [`${COLLECTIONS}/local/offline/outbox/sender.ts`]: {
       'old-page-rejects-its-edits': {
         source: `if (needsNewPage(error)) throw error;`,
         replacement: ``,
         why: 'An old page rejects the pending edits that a new page could commit.',
       },
     },
-    [`${COLLECTIONS}/local/offline/older-edits.ts`]: {
+    [`${COLLECTIONS}/local/offline/outbox/older-edits.ts`]: {
       'patch-without-its-row': {
         source: `return isSmall ? { base: { row, values } } : {};`,
         replacement: `return {};`,

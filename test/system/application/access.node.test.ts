@@ -150,7 +150,7 @@ describe('a gateway in tabring-member', () => {
   });
 
   it('serves again after a restore, once the people are reviewed', IN_TIME, async () => {
-    await operator.run('backup --network club --out club.tabring').ends(0, /WITHOUT files/);
+    await operator.run('backup --network club --out club.tabring').ends(0, /0 files/);
     await member.stop();
     const restore = 'restore club.tabring --network club --data restored --replace --yes';
     await operator.run(restore).ends(0, /reviewed the people/);

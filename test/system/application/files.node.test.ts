@@ -19,6 +19,7 @@ import { createProject } from './install-package.ts';
 const POLICY = [
   ...["default-src 'none'", "script-src 'self' 'unsafe-inline'", "worker-src 'self' blob: data:"],
   ...["media-src 'self'", "img-src 'self'", "connect-src 'self'"],
+  ...["require-trusted-types-for 'script'", 'trusted-types tabring lit-html'],
 ].join('; ');
 
 /** In a page: resolves to the number of files in the folders of OPFS. */

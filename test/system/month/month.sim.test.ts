@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { sample, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import { SECOND_NETWORK } from './attendance.ts';
 import { runMeetings } from './meetings.ts';
 import { runMonth } from './storm.ts';
@@ -37,7 +37,7 @@ describe("a team's month", () => {
 
 /* More seeds: `npm run sim -- month --no-peer --count 200`. */
 describe('a month of meetings without an always-on peer', () => {
-  // Seed 15 has tabs of an earlier release, and changes the placement.
+  // Seed 15 has tabs of an earlier release, and changes the placement. Its days are costly, so only `--long` runs all of them.
   for (const [seed, placement] of sample([
     [1, 'auto'],
     [15, 'auto'],
@@ -45,7 +45,8 @@ describe('a month of meetings without an always-on peer', () => {
     [3, 'auto'],
   ] as const)) {
     it(`loses no confirmed write, and goes on when the team is back (${placement}, seed ${seed})`, async () => {
-      const { violations, counts } = await runMeetings(seed, { placement });
+      const length = seed === 15 && !isLong && { lastDay: 9 };
+      const { violations, counts } = await runMeetings(seed, { placement, ...length });
       expect(violations).to.deep.equal([]);
       const changes = seed === 15 ? ['olderRuns', 'placementChanges'] : [];
       for (const name of [

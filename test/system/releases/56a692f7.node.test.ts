@@ -167,7 +167,12 @@ describe('what release 56a692f7 has stored', () => {
         await alone.evaluate(() => board.read()),
         contents({ ann: 'old', kept: 'old', ...OF_BOB }, BULK_COUNT),
       );
+      await alone.evaluate(() => {
+        board.ring.on('problem', ({ error }) => Object.assign(window, { [error.code]: true }));
+      });
       await assertReunited([await start(TODAY, home), alone]);
+      // Without bases, the merge cannot tell that it has delivered every deletion.
+      await alone.waitFor(() => 'store-retired' in window, { what: 'the store is retired' });
     }));
 
   it('a half-finished merge opens whole, and reunites', () =>

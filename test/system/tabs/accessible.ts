@@ -9,7 +9,6 @@ const PHONE = { width: 360, height: 740 };
 
 /** Runs axe-core with all its default rules: light on a laptop, dark on a phone, where nothing may scroll sideways. */
 export async function assertAccessible(page: Page, state: string): Promise<void> {
-  if (!(await page.evaluate(() => 'axe' in window))) await page.addScriptTag({ path: AXE });
   for (const [colorScheme, size] of [
     ['dark', PHONE],
     ['light', LAPTOP],
@@ -23,13 +22,18 @@ export async function assertAccessible(page: Page, state: string): Promise<void>
         !document.querySelector('.VPNav') || document.documentElement.matches('.dark') === isDark,
       colorScheme === 'dark',
     );
-    const violations = await page.evaluate(async () => {
-      const { axe } = window as unknown as { axe: typeof Axe };
-      const found = await axe.run({ resultTypes: ['violations'] });
-      return found.violations.flatMap(({ id, nodes }) =>
-        nodes.map(({ target, failureSummary }) => `${id} at ${String(target)}: ${failureSummary}`),
-      );
-    });
-    assert.deepEqual(violations, [], `${state}, ${colorScheme}`);
+    assert.deepEqual(await violationsOf(page), [], `${state}, ${colorScheme}`);
   }
+}
+
+/** What axe-core finds in the page as it is, with all its default rules. */
+export async function violationsOf(page: Page): Promise<string[]> {
+  if (!(await page.evaluate(() => 'axe' in window))) await page.addScriptTag({ path: AXE });
+  return page.evaluate(async () => {
+    const { axe } = window as unknown as { axe: typeof Axe };
+    const found = await axe.run({ resultTypes: ['violations'] });
+    return found.violations.flatMap(({ id, nodes }) =>
+      nodes.map(({ target, failureSummary }) => `${id} at ${String(target)}: ${failureSummary}`),
+    );
+  });
 }

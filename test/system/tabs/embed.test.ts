@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import type * as Elements from '../../../src/elements/index.ts';
 import { buildPackage, DIST } from '../../support/runner/package.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
-import { withBrowser, withLab, type Tab } from './harness.ts';
+import { NO_GRACE, withBrowser, withLab, type Tab } from './harness.ts';
 import { untilShown } from './rings.ts';
 
 /** The page of docs/reference/elements.md: nothing but the one file and two elements. */
@@ -29,6 +29,11 @@ const FRAME = `<iframe sandbox="allow-scripts" srcdoc='<tab-ring network="frame"
 const STATUS = `<script type="module" src="/tabring-elements.js"></script>
 <tab-ring network="status"><ring-status></ring-status></tab-ring>`;
 
+const SHARED = `<!doctype html><title>shared</title>
+<tab-ring network="shared"><ring-view></ring-view></tab-ring>
+<script>document.querySelector('tab-ring').setAttribute('signaling', location.search.slice(1))</script>
+<script type="module" src="/tabring-elements.js"></script>`;
+
 type Copies = { readonly [name in 'first' | 'second']: typeof Elements };
 
 const FILE = join(DIST, 'tabring-elements.js');
@@ -48,6 +53,27 @@ function shown(tab: Tab): Promise<{ words: string; peers: string[]; count: numbe
 
 describe('the built elements', () => {
   before(buildPackage);
+
+  it('count the open tabs of two browsers, one of which runs the peer of a closed tab', () =>
+    withBrowser(
+      { folder: DIST, pages: { '/page.html': SHARED }, ...NO_GRACE },
+      async (browser, lab) => {
+        const path = `/page.html?${lab.signaling.url}`;
+        const holder = await browser.openTab(path);
+        await untilShown(holder, 1);
+        const tabs = [
+          await browser.openTab(path),
+          await browser.openTab(path, await browser.newContext()),
+        ];
+        for (const tab of tabs) await untilShown(tab, 3);
+        await holder.page.close();
+        for (const tab of tabs) {
+          await tab.page.getByRole('option', { name: 'from a closed tab' }).waitFor();
+          await untilShown(tab, 3);
+          assert.equal((await shown(tab)).words, '2 peers');
+        }
+      },
+    ));
 
   it('make a ring out of one script and two elements, on a static host', () =>
     withBrowser({ folder: DIST, pages: { '/page.html': PAGE } }, async browser => {

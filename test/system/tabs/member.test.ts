@@ -385,6 +385,11 @@ describe('tabring-member', () => {
     { args: '--network a --page ftp://127.0.0.1/', reason: 'must be an https URL', code: 2 },
     { args: '--network a --backup-keep 3', reason: 'needs --backups FOLDER', code: 2 },
     { args: '--network a --backups b --backup-every 1s', reason: 'must be from 10s', code: 2 },
+    {
+      args: 'backup --network a --out a --files --no-files',
+      reason: 'exclude each other',
+      code: 2,
+    },
     { args: 'backup --network a', reason: '--out is required', code: 2 },
     { args: 'backup --network a --out none/a', reason: 'Cannot write the snapshot', code: 6 },
     { args: 'restore f --network a --retire 1/a', reason: 'needs --replace', code: 2 },

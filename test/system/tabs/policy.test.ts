@@ -68,10 +68,20 @@ describe('under a strict content security policy', () => {
     assert.deepEqual(await violationsUnder(documentedPolicy()), []);
   });
 
-  long(it)('only the workers are refused without worker-src, and with trusted types', async () => {
+  it('the workers run under Trusted Types, with the documented policies', async () => {
+    const page = readFileSync(join(ROOT, 'docs/operate/security.md'), 'utf8');
+    const names = /`(trusted-types [^`]+)`/.exec(page)![1];
+    const typed = `${documentedPolicy()}; require-trusted-types-for 'script'; ${names}`;
+    assert.deepEqual(await violationsUnder(typed), []);
+  });
+
+  long(it)('only the workers are refused without worker-src, or without their policy', async () => {
     const policy = documentedPolicy().replace('worker-src blob: data:', "worker-src 'none'");
     assert.deepEqual(await violationsUnder(policy), ['worker-src']);
     const typed = `${documentedPolicy()}; require-trusted-types-for 'script'; trusted-types lit-html`;
-    assert.deepEqual(await violationsUnder(typed), ['require-trusted-types-for']);
+    assert.deepEqual((await violationsUnder(typed)).sort(), [
+      'require-trusted-types-for',
+      'trusted-types',
+    ]);
   });
 });

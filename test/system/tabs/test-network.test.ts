@@ -82,6 +82,20 @@ async function openTwo(net: TestNetwork) {
 }
 
 describe('a test network', () => {
+  it('warns once when two people test a page that names no signaling server', t =>
+    withNetwork(async net => {
+      const warn = t.mock.method(process, 'emitWarning', () => {});
+      const ann = await net.person();
+      await ann.open(`${PAGE}?unshared`);
+      await net.settled();
+      assert.equal(warn.mock.callCount(), 0);
+      await (await net.person()).open(`${PAGE}?unshared`);
+      await net.settled();
+      assert.equal(warn.mock.callCount(), 1);
+      const [text] = warn.mock.calls[0]!.arguments;
+      assert.match(String(text), /people\.html calls join without the option "signaling"/);
+    })());
+
   it(
     'lets no write cross while a peer is offline',
     withNetwork(async net => {
@@ -163,6 +177,33 @@ describe('a test network', () => {
           return sent.includes('last');
         }, frameCount);
       assert.deepEqual([await isSentBehind(2), await isSentBehind(8)], [true, false]);
+    }),
+  );
+
+  it(
+    'sends the goodbye of a delayed page before the upload that is on its way',
+    withNetwork(async net => {
+      const ann = await net.person();
+      const page = await ann.open(PAGE);
+      await ann.delay(100);
+      const order = await page.evaluate(() => {
+        const sent: string[] = [];
+        RTCDataChannel.prototype.send = function (this: RTCDataChannel) {
+          sent.push(this.label);
+        };
+        const connection = new RTCPeerConnection();
+        const [upload, goodbye] = ['upload', 'goodbye'].map(label =>
+          Object.defineProperty(connection.createDataChannel(label), 'readyState', {
+            value: 'open',
+          }),
+        );
+        for (let i = 0; i < 2; i++) upload!.send(new Uint8Array(16_000));
+        dispatchEvent(new PageTransitionEvent('pagehide'));
+        goodbye!.send('goodbye');
+        connection.close();
+        return sent;
+      });
+      assert.deepEqual(order, ['goodbye', 'upload', 'upload']);
     }),
   );
 

@@ -7,7 +7,7 @@ import type {} from './pages/wiki-crowd.ts';
 
 /**
  * Goal: a wiki that many people write in keeps every confirmed edit and its whole history while tabs are killed and
- * opened, and finds the newest text. Prints the figures of BENCHMARKS.md.
+ * opened, and finds the newest text. Prints its figures.
  */
 const PAGE_COUNT = 1_000;
 const TAB_COUNT = 8;

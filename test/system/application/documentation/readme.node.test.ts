@@ -22,8 +22,9 @@ it("passes the README's test on the README's page", async t => {
   t.after(() => server.close());
   const command = [join(folder, 'node_modules/@playwright/test/cli.js'), 'test'];
   const options = { cwd: folder, env: { ...process.env, PAGE_URL: server.url } };
-  const { stdout } = await promisify(execFile)(process.execPath, command, options).catch(
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, command, options).catch(
     (error: Error & { stdout: string }) => assert.fail(`${error.message}\n${error.stdout}`),
   );
   assert.match(stdout, /1 passed/);
+  assert.doesNotMatch(stdout + stderr, /TabringWarning/);
 });

@@ -5,9 +5,12 @@ import { collection, outbox } from '../../../../src/services/collections/index.t
 
 /*
  * An application that knows nothing of tests: it names the servers of its production, which do not exist. With
- * `?address=` it is a client, otherwise a peer.
+ * `?address=` it is a client, otherwise a peer. With `?unshared` it names no server.
  */
-const PRODUCTION = { network: 'notes', signaling: 'https://signaling.invalid/' };
+const PRODUCTION = {
+  network: 'notes',
+  ...(location.search !== '?unshared' && { signaling: 'https://signaling.invalid/' }),
+};
 
 const address = new URLSearchParams(location.search).get('address');
 
