@@ -1,7 +1,7 @@
 import { integer, named, runCommand } from '../scripts/arguments.ts';
 import { readOptions, USAGE, type BenchOptions } from './options.ts';
 import * as others from './others/options.ts';
-import { hasPlace, writeTable } from './results.ts';
+import { pageOf, writeTable } from './results.ts';
 import { SimulatedRings } from './simulated-rings.ts';
 
 /** Resolves to the tables. */
@@ -54,6 +54,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     damages: async () =>
       (await import('./member/damages.ts')).measure(options.seed, countOf('SEEDS') ?? 100),
     soak: async () => (await import('./member/soak.ts')).measure(countOf('MINUTES') ?? undefined),
+    vault: async () => (await import('./vault.ts')).measure(),
+    'vault-server': async () => (await import('./vault-server.ts')).measure(),
     standby: async () => (await import('./standby.ts')).measure(),
     continuing: async () => (await import('./continuing.ts')).measure(),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
@@ -72,8 +74,8 @@ async function runOwn(args: readonly string[]): Promise<void> {
     console.log(tables);
     // Simulated rings write each row as soon as it is measured.
     if (!options.isWritten || name in rings.measured) continue;
-    if (hasPlace(name)) writeTable(name, tables);
-    else console.error(`Not written: BENCHMARKS.md has no <!-- ${name} -->.`);
+    if (pageOf(name)) writeTable(name, tables);
+    else console.error(`Not written: no page of results has <!-- ${name} -->.`);
   }
   if (options.isJson) console.log(JSON.stringify(rings.measured));
 }

@@ -90,6 +90,8 @@ Only by name
   member [KEYS]       memory of the built tabring-member: empty, filled, and during a backup (default 100,000)
   soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
   damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
+  vault               a change of a vault's runner, a lone person's put, and the download on returning
+  vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
   standby             what standby copies add to a put among twelve simulated browsers
   continuing          what a group stores after a simulated year of continuing, and what a reunion sends
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
@@ -100,7 +102,7 @@ Only by name
 
 Options
   --only LIST         several names, with commas
-  --write             put the tables into BENCHMARKS.md, without their targets
+  --write             put the tables into their page of results, without their targets
   --json              print the figures of simulated rings as the last line
   --help              this text
 

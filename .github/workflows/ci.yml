@@ -8,14 +8,64 @@ on:
 permissions:
   contents: read
 
+# Together, these jobs run the steps of .ci/run. Network namespaces need a privileged container.
 jobs:
-  run:
+  check:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
-    # As root on Debian, .ci/run installs the programs that its tests need. Network namespaces need the privileges.
+    timeout-minutes: 15
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: npm ci || npm install
+      - run: npm run lint
+      - run: npm run types
+
+  # Without a build, as in the README.
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22]
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      - run: .ci/netns npm test
+
+  examples:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
     container:
       image: node:20-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      - run: .ci/run
+      - uses: ./.github/actions/setup
+      - run: npm run build
+      - run: npm run examples
+
+  system:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/4, 2/4, 3/4, 4/4]
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+        with:
+          packages: firefox-esr coturn nginx openssl age
+      - run: npm run build
+      - name: Run the system tests among this shard's files
+        shell: bash
+        run: |
+          find test -name '*.test.ts' | sort | split -n r/${{ matrix.shard }} |
+            xargs .ci/netns npm test -- --system

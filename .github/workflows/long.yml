@@ -8,23 +8,34 @@ on:
 permissions:
   contents: read
 
+# Network namespaces need a privileged container.
 jobs:
-  run:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [core, page, node]
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+        with:
+          packages: firefox-esr pulseaudio webkit2gtk-driver xvfb vde2 coturn nginx openssl age
+      # The tests of the documentation site are skipped without a build.
+      - run: npm run build
+      - run: .ci/netns npm test -- --long --only ${{ matrix.runner }}
+
+  mutants:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
       image: node:20-bookworm
       options: --privileged --init
-    strategy:
-      fail-fast: false
-      matrix:
-        command:
-          - npm test -- --long --only core
-          - npm test -- --long --only page
-          - npm test -- --long --only node
-          - npm run mutants
     steps:
       - uses: actions/checkout@v4
-      - run: npm ci
-      - run: node --import tsx scripts/chromium.ts
-      - run: .ci/netns ${{ matrix.command }}
+      - uses: ./.github/actions/setup
+      - run: .ci/netns npm run mutants

@@ -23,7 +23,7 @@ export type Library = {
 
 /** Libraries that are measured by turns and in the same way, and share a table. */
 export type Comparison = {
-  /** The table's markers in BENCHMARKS.md. */
+  /** The table's markers in bench/others/README.md. */
   readonly marker: string;
   /** The folder of their pages, below this one. */
   readonly pages: string;

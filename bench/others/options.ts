@@ -17,7 +17,7 @@ takes some minutes, and the machine should have nothing else to do.
   --offline     measures offline collections instead, next to ${othersOf(OFFLINE)}
   --rounds N    how often everything is measured, 1 to ${ROUND_COUNT_MAX} (default ${ROUNDS})
   --only LIST   some of these libraries and tabring, with commas
-  --write       puts the table into BENCHMARKS.md, if nothing is missing in it
+  --write       puts the table into bench/others/README.md, if nothing is missing in it
   --help        this text
 
 The exit code is 1 when something could not be measured, 2 when an option is wrong.`;

@@ -71,5 +71,5 @@ export async function measureRounds(options: OthersOptions): Promise<void> {
   for (const failure of failures) console.error(`\nNot measured: ${failure}`);
   if (failures.length > 0) process.exitCode = 1;
   if (isWritten && failures.length === 0) writeTable(comparison.marker, table);
-  else if (isWritten) console.error('\nBENCHMARKS.md is left as it was.');
+  else if (isWritten) console.error('\nbench/others/README.md is left as it was.');
 }
