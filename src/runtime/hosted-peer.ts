@@ -47,8 +47,7 @@ export class HostedPeer {
     });
     this.driver = new PeerDriver({
       ...options,
-      negotiate: (peer, negotiation) =>
-        page.has(peer) ? page.negotiate(negotiation) : this.#local.negotiate(peer, negotiation),
+      negotiate: (peer, negotiation) => page.negotiate(peer, negotiation, this.#local),
       life: this.#life,
       onEvent: event => this.#onEvent(event),
       onStoreFull: error => {

@@ -3,21 +3,35 @@ import type { Id } from '../../src/core/kernel/identifier.ts';
 import type { PeerConfig } from '../../src/core/peer/contract.ts';
 import { pageClock } from '../../src/runtime/clock.ts';
 import { HostedPeer } from '../../src/runtime/hosted-peer.ts';
+import type { LinkNegotiation } from '../../src/runtime/link/link.ts';
 import { PagePeers } from '../../src/runtime/page-peers.ts';
-import { MemoryStore } from '../../src/runtime/store/memory-store.ts';
+import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { until } from '../support/promises.ts';
 
 const NEVER = new AbortController().signal;
 
-describe('HostedPeer.leave', () => {
+/** A page that ends before it can answer an offer. */
+class EndingPage extends PagePeers {
+  hasOffer = false;
+
+  override negotiate(): LinkNegotiation {
+    return { link: new Promise(() => {}), signal: () => (this.hasOffer = true), cancel() {} };
+  }
+}
+
+describe('HostedPeer', () => {
   const runs: HostedPeer[] = [];
 
   afterEach(() => {
     for (const run of runs.splice(0)) run.stop();
   });
 
-  async function open(page: PagePeers, config: PeerConfig = {}): Promise<HostedPeer> {
-    const store = new MemoryStore();
+  async function open(
+    page: PagePeers,
+    config: PeerConfig = {},
+    disk = new MemoryDisk(),
+  ): Promise<HostedPeer> {
+    const store = new MemoryStore(disk);
     const run = new HostedPeer({
       network: 'test',
       clock: pageClock(),
@@ -37,8 +51,10 @@ describe('HostedPeer.leave', () => {
   }
 
   /** A founder, and another with half of the cells, which it has. */
-  async function openTwo(config: PeerConfig = {}): Promise<[HostedPeer, HostedPeer]> {
-    const page = new PagePeers();
+  async function openTwo(
+    config: PeerConfig = {},
+    page = new PagePeers(),
+  ): Promise<[HostedPeer, HostedPeer]> {
     const founder = await open(page);
     const terms = { degree: 3, slotCount: 16, founder: founder.id, foundedAtMs: 1 };
     founder.found(terms, 0 as Id);
@@ -49,7 +65,7 @@ describe('HostedPeer.leave', () => {
     return [founder, other];
   }
 
-  it('says that others have everything when they do', async () => {
+  it('says after leaving that others have everything when they do', async () => {
     const [, other] = await openTwo();
     expect(await other.leave(NEVER)).to.equal(true);
   });
@@ -68,5 +84,23 @@ describe('HostedPeer.leave', () => {
     await until(() => founder.driver.peer.ring.state.isAlone, 0);
     const isLastComplete = await founder.leave(NEVER);
     expect([await left, isLastComplete]).to.deep.equal([true, false]);
+  });
+
+  it('gets its place from a peer whose offer was made before it moved into that page', async () => {
+    const [page, ending, disk] = [new PagePeers('auto'), new EndingPage('never'), new MemoryDisk()];
+    const [contact, owner] = await openTwo({}, page);
+    const position = (owner.position - 1) as Id;
+    const askForPlace = async (home: PagePeers): Promise<HostedPeer> => {
+      const run = await open(home, {}, disk);
+      await page.introduce(contact, run);
+      run.driver.step({ type: 'command', command: { type: 'join', position } });
+      return run;
+    };
+    const former = await askForPlace(ending);
+    await until(() => ending.hasOffer, 10);
+    former.stop();
+    const adopted = await askForPlace(page);
+    await until(() => adopted.driver.peer.ring.state.standing !== 'joining', 10);
+    expect([adopted.hasPlace, adopted.position]).to.deep.equal([true, position]);
   });
 });
