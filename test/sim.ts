@@ -12,6 +12,7 @@ and --count the number of seeds (1). The layers and their options:
 
   transactions      the workloads append, bank, set and range in turn, on 5 to 7 peers
     --older         every second peer runs the core of release 0.3.0
+    --previous      every second peer runs the core of release 0.5.0
     --placement P   auto or spread; some seeds then have peers of release 0.4.0, or change the placement
   collections       rows, splits and a new index
     --older         every second tab runs the core of release 0.3.0
@@ -62,6 +63,7 @@ const FLAGS = {
   verbose: flag,
   explore: flag,
   older: flag,
+  previous: flag,
   restores: flag,
   'no-shrink': flag,
 };
@@ -83,8 +85,10 @@ type Layer = {
   run(seed: number, values: Values): Promise<Omit<StormReport, 'traceHash'> & Partial<StormReport>>;
 };
 
-async function coresOf({ older }: Values): Promise<Pick<SimulationOptions, 'coreOf'>> {
-  return older ? { coreOf: (await import('./support/older-core.ts')).withOlderCores } : {};
+async function coresOf({ older, previous }: Values): Promise<Pick<SimulationOptions, 'coreOf'>> {
+  if (!older && !previous) return {};
+  const { olderCores } = await import('./support/older-core.ts');
+  return { coreOf: olderCores(previous ? '56a692f7' : '849a641') };
 }
 
 function placementOf({ placement }: Values): Placed {
@@ -94,7 +98,7 @@ function placementOf({ placement }: Values): Placed {
 
 const LAYERS: Readonly<Record<string, Layer>> = {
   transactions: {
-    options: ['older', 'placement'],
+    options: ['older', 'previous', 'placement'],
     run: async (seed, values) =>
       (await import('./core/transaction/storm.ts')).runStorm(seed, {
         ...placementOf(values),

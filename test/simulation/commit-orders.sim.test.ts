@@ -27,6 +27,11 @@ const TRIED: readonly [name: string, options: Partial<CommitOrdersOptions>][] = 
   ['another transaction writes the same', { scenario: 'rivals' }],
   ['one of two units has a rival', { scenario: 'units', degree: 4, scheduleCountMax: 100 }],
   ['an owner that ignores units leads', { scenario: 'units-older' }],
+  ['one of two puts has a rival', { scenario: 'puts', lateCount: 1, crashCount: 1 }],
+  [
+    'one of two puts has a rival at four owners',
+    { scenario: 'puts', degree: 4, scheduleCountMax: 100 },
+  ],
   ['somebody else becomes an owner', { scenario: 'change' }],
   [
     'both happen, with four owners',

@@ -241,10 +241,20 @@ describe('Participant', () => {
     ]);
   });
 
-  it('fetches a committed value that it had voted against, and says so when it has it', () => {
+  it('stores a committed value that it had voted against, without a fetch', () => {
     const own = world();
     const plan = planFor({ base: 3 });
     expect(ask(own, idOf(1), plan)).to.deep.equal(NO);
+    expect(own.ask('X', decide(idOf(1), plan, 5), 'transaction.decideOk').done).to.have.length(1);
+    const item = { key: KEY, version: versionOf(5, 'M'), value: valueOf(idOf(1)) };
+    expect(own.storedItem('X', KEY)).to.deep.equal(item);
+  });
+
+  it('fetches such a value after a restart, and says so when it has it', () => {
+    const own = world();
+    const plan = planFor({ base: 3 });
+    expect(ask(own, idOf(1), plan)).to.deep.equal(NO);
+    own.restart('X');
     const decision = decide(idOf(1), plan, 5);
     expect(own.ask('X', decision, 'transaction.decideOk').done).to.deep.equal([]);
     const item = { key: KEY, version: versionOf(5, 'M'), value: valueOf(idOf(1)) };

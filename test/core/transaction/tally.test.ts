@@ -78,6 +78,15 @@ describe('VoteTally', () => {
     });
   });
 
+  it('is certain of a separate write once all cells have agreed, whatever the others get', () => {
+    const items = [{ key: 'k' }, { key: 'l' }];
+    const two: Plan = { ...planOf([VIEW], items), isSeparate: true };
+    const { decided } = tallyOf(two, [0, 0, 0, 0], [0, 0, 0, 0]);
+    const open = tallyOf(two, [0, 0, 0, 0], [0, 0, 0]);
+    expect([open.certain(0), open.certain(1)]).to.deep.equal([decided!.items[0]!.version, null]);
+    expect(tallyOf(planOf([VIEW], items), [0, 0, 0, 0]).certain(0)).to.equal(null);
+  });
+
   it('names whoever the new version is said to be of', () => {
     const tagged = planOf([VIEW], [{ key: 'k', base: 1, writer: '!tag' as PeerId }]);
     const { decided } = tallyOf(tagged, [1, 1, 1, 1]);

@@ -7,6 +7,11 @@ const units = mutantsOf({
       replacement: `return outcome;`,
       why: 'A leader of release 0.2.0 aborts a unit whose caller was told that it is committed.',
     },
+    'majority-confirms-a-put': {
+      source: `return yesCount === degree ? versionOf(`,
+      replacement: `return 2 * yesCount > degree ? versionOf(`,
+      why: 'A leader that hears the refusing owner aborts a put whose caller was told that it is written.',
+    },
   },
   'src/core/replication/locks/units.ts': {
     'unit-commits-in-part': {

@@ -104,7 +104,8 @@ Explore commit
 Explore commit orders
   SCENARIO          one (a write), groups (two keys in two groups), rivals (two transactions write the
                     same key), change (an owner changes meanwhile), rivals-change (both),
-                    units (two share a plan, one has a rival), units-older (an owner ignores units)
+                    units (two share a plan, one has a rival), units-older (an owner ignores units),
+                    puts (two puts share a plan, one has a rival)
   --degree N        replicas, each on another peer: 2 to 5 (default 3)
   --late N          timeouts of a manager, 0 to 3 (default 0)
   --leads N         owners that end the transaction in its manager's place, 0 to 3 (default 1)

@@ -1,3 +1,4 @@
+import { pushTo } from '../../../core/kernel/machine.ts';
 import { textOf, type Outcome, type TransactionId } from '../../../core/replication/locks/plan.ts';
 import type { Version } from '../../../core/replication/content/version.ts';
 import type { CommitResult } from '../../../core/transaction/transaction-contract.ts';
@@ -12,7 +13,9 @@ export class CommitEnds {
   /** By key, the transaction that has written it. All have read the same version, so only one may. */
   readonly #writers = new Map<string, string>();
   /** By transaction: its end, and the first peer that reported it. */
-  readonly #ends = new Map<string, { readonly end: string; readonly by: string }>();
+  readonly #ends = new Map<string, { readonly end: string; readonly by: string } & Outcome>();
+  /** By transaction: the separate writes whose callers had their answer before its end. */
+  readonly #certain = new Map<string, [item: number, version: Version][]>();
   /** By transaction, ballot, epoch and value: the cells that have accepted it. */
   readonly #accepted = new Map<string, Set<number>>();
   violation: string | null = null;
@@ -33,6 +36,20 @@ export class CommitEnds {
       version: (isCommitted && result.versions[i]) || null,
     }));
     this.#noteOutcome(id, { isCommitted, items }, 'its caller');
+  }
+
+  onCertain(id: TransactionId, item: number, version: Version): void {
+    pushTo(this.#certain, textOf(id), [item, version]);
+    this.#checkCertain(textOf(id));
+  }
+
+  #checkCertain(of: string): void {
+    const known = this.#ends.get(of);
+    if (!known) return;
+    for (const [item, version] of this.#certain.get(of) ?? []) {
+      if (JSON.stringify(known.items[item]?.version) === JSON.stringify(version)) continue;
+      this.violation ??= `write ${item} of ${of} is committed to its caller, but the plan is ${known.end} to ${known.by}`;
+    }
   }
 
   onMail({ from, payload, asked }: Mail): void {
@@ -61,7 +78,8 @@ export class CommitEnds {
       this.violation ??= `${of} is ${end} to ${by} and ${known.end} to ${known.by}`;
     }
     if (known) return;
-    this.#ends.set(of, { end, by });
+    this.#ends.set(of, { end, by, isCommitted, items });
+    this.#checkCertain(of);
     for (const { key } of items.filter(({ version }) => version)) {
       const rival = this.#writers.get(key);
       if (rival) {

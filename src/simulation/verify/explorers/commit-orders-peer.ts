@@ -157,12 +157,16 @@ export class CommitPeer {
   }
 
   commit(
-    work: Pick<CommitCall, 'items' | 'units'>,
+    work: Pick<CommitCall, 'items' | 'units' | 'isSeparate' | 'onCertain'>,
     deadlineMs: number,
     onResult: (result: CommitResult) => void,
   ): void {
     this.#step(1, () => {
-      const call = { ...work, attempt: 0, deadlineMs: this.nowMs + deadlineMs };
+      const onCertain: CommitCall['onCertain'] = (item, version) => {
+        this.#sent = sumHashes(this.#sent, textHash(`certain ${item}`));
+        work.onCertain?.(item, version);
+      };
+      const call = { ...work, onCertain, attempt: 0, deadlineMs: this.nowMs + deadlineMs };
       this.transactions.manager.commit(call, this.#out, result => {
         this.#sent = sumHashes(this.#sent, textHash(result.type));
         onResult(result);

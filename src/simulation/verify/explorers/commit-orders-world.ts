@@ -1,5 +1,6 @@
 import type { Id } from '../../../core/kernel/identifier.ts';
 import type { PeerId } from '../../../core/kernel/machine.ts';
+import type { Version } from '../../../core/replication/content/version.ts';
 import { Placement } from '../../../core/replication/views/placement.ts';
 import type { SlotRecord } from '../../../core/replication/views/slot-records.ts';
 import type { View } from '../../../core/replication/views/view.ts';
@@ -13,7 +14,8 @@ import { newRecord } from './view-explorer-parts.ts';
 /**
  * The explored scenarios: one write; writes of two keys in two groups; two transactions that write the same key;
  * one write or two such transactions while another peer becomes an owner; and two units of one plan, one of which has
- * a rival. In `units-older` the first owner ignores units, as release 0.2.0 does.
+ * a rival. In `units-older` the first owner ignores units, as release 0.2.0 does. In `puts` the two are separate writes,
+ * whose callers do not wait for each other.
  */
 export const COMMIT_SCENARIOS = [
   'one',
@@ -23,6 +25,7 @@ export const COMMIT_SCENARIOS = [
   'rivals-change',
   'units',
   'units-older',
+  'puts',
 ] as const;
 
 export type CommitScenario = (typeof COMMIT_SCENARIOS)[number];
@@ -88,15 +91,15 @@ export class CommitWorld implements World {
     this.#options = options;
     this.#left = { late: lateCount, lead: leadCount, crash: crashCount, lost: lostCount };
     const slotCount = scenario === 'groups' ? 2 : 1;
-    const hasUnits = scenario.startsWith('units');
-    const hasRivals = hasUnits || scenario.startsWith('rivals');
+    const isShared = isSharedPlan(scenario);
+    const hasRivals = isShared || scenario.startsWith('rivals');
     const terms: RingTerms = { degree, slotCount, foundedAtMs: 0, founder: FOUNDER };
     this.#placement = new Placement(terms);
     this.#ends = new CommitEnds(this.#placement.majority);
     this.#owners = Array.from({ length: degree }, (_, i) => `owner-${i + 1}` as PeerId);
     this.#managers = (hasRivals ? ['manager-1', 'manager-2'] : ['manager']) as PeerId[];
     const slots = Array.from({ length: slotCount }, (_, slot) => slot);
-    this.#keys = hasUnits ? ['key-a', 'key-b'] : slots.map(slot => keyIn(this.#placement, slot));
+    this.#keys = isShared ? ['key-a', 'key-b'] : slots.map(slot => keyIn(this.#placement, slot));
     const views = slots.map(slot => this.#firstView(slot));
     const others = scenario.endsWith('change') ? [...this.#managers, NEWCOMER] : this.#managers;
     for (const name of [...this.#owners, ...others]) {
@@ -193,14 +196,17 @@ export class CommitWorld implements World {
 
   /** Starts all transactions at once. */
   #begin(): void {
-    const hasUnits = this.#options.scenario.startsWith('units');
+    const { scenario } = this.#options;
     for (const [number, name] of this.#managers.entries()) {
       const manager = this.#peers.get(name) as CommitPeer;
-      const keys = hasUnits ? this.#keys.slice(number) : this.#keys;
-      const units = hasUnits && number === 0 && { units: [[0], [1]] };
+      const keys = isSharedPlan(scenario) ? this.#keys.slice(number) : this.#keys;
       const items = keys.map(key => ({ key, base: 1, value: new Uint8Array([2]) }));
       const id = { manager: name, incarnation: manager.incarnation, counter: 1 };
-      manager.commit({ items, ...units }, DEADLINE_MS, result => {
+      const onCertain = (item: number, version: Version): void =>
+        this.#ends.onCertain(id, item, version);
+      const parts = scenario === 'puts' ? { isSeparate: true, onCertain } : { units: [[0], [1]] };
+      const shared = isSharedPlan(scenario) && number === 0 && parts;
+      manager.commit({ items, ...shared }, DEADLINE_MS, result => {
         this.#answered.add(name);
         this.#ends.onResult(id, keys, result);
       });
@@ -332,6 +338,10 @@ export class CommitWorld implements World {
       since: this.#owners.map(() => 1),
     };
   }
+}
+
+function isSharedPlan(scenario: CommitScenario): boolean {
+  return scenario === 'puts' || scenario.startsWith('units');
 }
 
 function withoutUnits(mail: Mail): Mail {

@@ -7,7 +7,12 @@ describe('a member that has just become an owner', () => {
     let [owner, lostType] = ['', ''];
     const tamper: WorldOptions['tamper'] = (_, to, message) => {
       const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-      return isRouted && to === owner && message.payload.type === lostType ? null : message;
+      if (!isRouted || to !== owner) return message;
+      const { payload } = message;
+      if (payload.type === lostType) return null;
+      if (payload.type !== 'transaction.prepare' || payload.plan.items.length < 2) return message;
+      const values = payload.values.filter(({ item }) => payload.plan.items[item]!.key !== 'a');
+      return { ...message, payload: { ...payload, values } };
     };
     return meet({ tamper }, async ({ world, rings, last }) => {
       const { sim } = world;
@@ -17,7 +22,8 @@ describe('a member that has just become an owner', () => {
       sim.close(rings[3]!);
       await world.until(() => last.snapshot().replicas.activeCells === 4, 120_000);
       await untilCurrent(world, last);
-      // The lock of the put stays at the new owner, which therefore has no value of "a" for the transaction.
+      // The lock of the put stays at the new owner, which therefore refuses "a" in the transaction. It has no value
+      // for that key either, as after a restart.
       [owner, lostType] = [last.id, 'transaction.decide'];
       await rings[1]!.put('a', 1);
       await until(sim, () => sim.tabOf(rings[0]!).peer!.keeper!.items.version('a')?.counter === 2, {
