@@ -30,6 +30,8 @@ export type Surroundings = {
   readonly listed: readonly Card[];
   /** The tally of the successor; null if it has sent none. */
   readonly tally: Tally | null;
+  /** Whether the successor is new, and has not said yet what it knows. */
+  readonly isAwaited: boolean;
 };
 
 /**
@@ -87,7 +89,9 @@ export class PlacementChoice {
   }
 
   /** Renews the tally. Returns that of the whole network at the oldest peer, and null at all others. */
-  #count({ own, listed, tally }: Surroundings): Tally | null {
+  #count({ own, listed, tally, isAwaited }: Surroundings): Tally | null {
+    // A newcomer would begin the count again, and the oldest peer would take a part of the ring for all of it.
+    if (!tally && isAwaited) return null;
     const eligible = [own, ...listed].filter(({ traits }) => isEligible(traits));
     const oldest = eligible.sort(compareCardAges)[0]?.ref.peer;
     if (oldest === undefined) return (this.tally = null);

@@ -56,6 +56,8 @@ export class Roster {
   readonly #lists = new Map<PeerId, readonly Card[]>();
   readonly #tallies = new Map<PeerId, Tally>();
   readonly #told = new Map<PeerId, Told>();
+  /** The successor's tally. That of the former one bridges the time until a new one has sent its own. */
+  #tally: Tally | null = null;
   #own: Card | null = null;
   /** The candidates, and peers that take no replicas but restrict placement. */
   #listed: readonly Card[] = [];
@@ -249,8 +251,10 @@ export class Roster {
   #choosePlacement(out: Out): void {
     if (!this.#choice.isAutomatic) return;
     if (this.hasCandidates) this.#probation.meet(this.#candidates, out);
-    const tally = this.#tallies.get(this.#ring.succ.peer) ?? null;
-    this.#choice.update({ own: this.#ownCard(), listed: this.#listed, tally }, out);
+    const { isAlone, succ } = this.#ring;
+    this.#tally = isAlone ? null : (this.#tallies.get(succ.peer) ?? this.#tally);
+    const heard = { listed: this.#listed, tally: this.#tally, isAwaited: !this.hasCandidates };
+    this.#choice.update({ own: this.#ownCard(), ...heard }, out);
   }
 
   /** The successor and the peers that it lists, up to this peer. */

@@ -381,6 +381,21 @@ describe('the placement in effect', () => {
       { join: { ...JOIN, config: { compactMembersMax: 12 } } },
     ));
 
+  it('keeps asking for spread placement while further members arrive', () =>
+    meet(
+      async m => {
+        await m.begin('ABCDEFGHIJKLM');
+        const wishes = new Set<unknown>();
+        m.sim.onSend.push(({ id }, message) => {
+          if (message.type !== 'roster.tell' || id !== m.of('A').id) return;
+          wishes.add(message.card.traits.placement);
+        });
+        await m.begin('NOPQRSTU');
+        assert.deepEqual([...wishes], ['spread']);
+      },
+      { join: { ...JOIN, config: { compactMembersMax: 12 } } },
+    ));
+
   it('is spread when an owner is nearly full, and stays so until the whole network is half empty', () =>
     meet(
       async m => {

@@ -36,6 +36,9 @@ describe('eight tabs of one browser (simulated)', () => {
       sim.pause(third!, 20_000);
       put(sim, second!, 'a', '2');
       expect(get(sim, second!, 'a')).to.equal('2');
+      // The holder has all cells, so these calls have asked it nothing.
+      const key = third!.peer!.ring.state.self.position;
+      sim.call(second!, { type: 'lookup', key }, () => {});
       const suspects = () =>
         sim.members.filter(
           ({ id, peer }) => id !== third!.id && peer?.detector.isSuspected(third!.id),
