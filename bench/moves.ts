@@ -1,5 +1,5 @@
 import { encodeMessage } from '../src/core/peer/protocol.ts';
-import { itemBytes } from '../src/core/replication/content/item-table.ts';
+import { itemBytes } from '../src/core/replication/content/item-bytes.ts';
 import { ringFaults } from '../src/simulation/checkers/checks.ts';
 import { cellFaults } from '../src/simulation/checkers/replica-checks.ts';
 import { Simulation, type SimulatedPeer } from '../src/simulation/world/simulation.ts';

@@ -27,6 +27,7 @@ export const QUOTES: readonly Quote[] = [
   inRow('joined', 'fetched when `join` resolves'),
   inRow('joinedSignaling', 'fetched when `join` resolves, with `signaling`'),
   inRow('joinedOthers', 'fetched when `join` resolves, with other tabs'),
+  inRow('offlineRows', 'fetched until a returning page shows offline rows'),
   inRow('library', 'the whole `tabring` entry point as one file'),
   inRow('elements', '`tabring-elements.js`: the library and the elements'),
 ];

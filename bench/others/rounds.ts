@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { withLab } from '../../scripts/lab/lab.ts';
 import { writeTable } from '../results.ts';
 import { tell } from '../table.ts';
-import { buildPage, pageOf } from './build-page.ts';
+import { buildPage, fromPackage, pageOf } from './build-page.ts';
 import type { Comparison, Figures } from './comparison.ts';
 import { installOthers } from './install.ts';
 import type { OthersOptions } from './options.ts';
@@ -17,7 +17,8 @@ async function prepare(pages: string, name: string, folder: string): Promise<str
   const installed = isOurs ? '' : await installOthers(tell);
   if (existsSync(join(folder, `${name}.js`))) return installed;
   const ours = fileURLToPath(new URL(`${pages}/tabring.ts`, import.meta.url));
-  await buildPage(isOurs ? ours : join(installed, `${pages}/${name}.js`), name, folder);
+  if (isOurs) await buildPage(ours, name, folder, [await fromPackage()]);
+  else await buildPage(join(installed, `${pages}/${name}.js`), name, folder);
   return installed;
 }
 

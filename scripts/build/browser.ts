@@ -4,6 +4,7 @@ import { ROOT } from '../root.ts';
 import { cachedBuild } from './cached-build.ts';
 import { inBuild } from './config.ts';
 import { ENTRIES } from './entries.ts';
+import { buildByLayers } from './layers.ts';
 
 /** The pages of `tabring-member` share their chunks with the entries, so the package has the library only once here. */
 const INPUTS = {
@@ -16,7 +17,7 @@ const INPUTS = {
 /** Builds the entries with their dependencies, as modules that import each other by relative paths. */
 export async function buildForBrowsers(outDir: string): Promise<void> {
   const inputs = Object.entries(INPUTS).map(([name, path]) => [name, join(ROOT, path)] as const);
-  await build(
+  await buildByLayers(
     inBuild(outDir, {
       build: {
         license: { fileName: 'licenses.md' },

@@ -1,13 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'vite';
 import { parseArguments, UsageError } from '../arguments.ts';
 import { ROOT } from '../root.ts';
 import { buildForBrowsers } from './browser.ts';
-import { inBuild } from './config.ts';
+import { buildForBundlers } from './bundlers.ts';
+import { chunksOf, inBuild } from './config.ts';
 import { buildDeclarations } from './declarations.ts';
 import { buildDemo } from './demo.ts';
+import { measureDownloads } from './downloads.ts';
 import { ENTRIES, NODE_ENTRIES } from './entries.ts';
 import { createManifest } from './manifest.ts';
 import { describeSizes, overBudget, sizeOf } from './sizes.ts';
@@ -34,13 +36,6 @@ Builds into dist/ (or FOLDER):
   sizes.json                             the sizes of the bundles (not in the package)
 Fails if an entry point exceeds its size budget, unless --any-size is given.`;
 
-/** A tab that finds other tabs loads this before `join` resolves; the first tab does so afterwards. */
-const LINK_PARTS = ['src/runtime/link/simple-peer-link.ts'];
-const SIGNALING_PARTS = [
-  'src/runtime/bootstrap/server-bootstrap.ts',
-  'src/runtime/bootstrap/peerjs-peer.ts',
-];
-
 type Options = {
   readonly out: string;
   readonly isAnySizeFine: boolean;
@@ -64,93 +59,28 @@ function parseOptions(args: readonly string[]): Options | null {
   return { out, isAnySizeFine: values['any-size'] === true, hasManual: values.manual === true };
 }
 
-/** Whether an import is installed with the package. Helpers of the compiler are not. */
-function isDependency(id: string): boolean {
-  const manifest = readFileSync(join(ROOT, 'package.json'), 'utf8');
-  const { dependencies, peerDependencies } = JSON.parse(manifest) as Readonly<
-    Record<'dependencies' | 'peerDependencies', Readonly<Record<string, string>>>
-  >;
-  return Object.keys({ ...dependencies, ...peerDependencies }).some(
-    name => id === name || id.startsWith(`${name}/`),
-  );
-}
-
-/**
- * Dependencies stay imports, so that a bundler shares them with the rest of its application. Those that are not ES
- * modules are development dependencies, and so become chunks: a browser could not import them.
- */
-async function buildForBundlers(out: string): Promise<void> {
-  const entry = Object.fromEntries(
-    Object.entries({ ...ENTRIES, ...NODE_ENTRIES }).map(([name, path]) => [name, join(ROOT, path)]),
-  );
-  await build(
-    inBuild(out, {
-      build: {
-        lib: { entry, formats: ['es'], fileName: (_, name) => `${name}.js` },
-        license: { fileName: 'chunks.licenses.md' },
-        minify: false, // Readable in a debugger, without source maps of three times its size.
-        rolldownOptions: {
-          external: id => id.startsWith('node:') || isDependency(id),
-          // The declarations have the doc comments.
-          output: { chunkFileNames: 'chunks/[name]-[hash].js', comments: { jsdoc: false } },
-        },
-      },
-    }),
-  );
-}
-
-interface BundleOptions {
-  /** Written to this folder, with the licenses of what is in it beside it; else only measured. */
-  readonly out?: string;
-  /** Whether what is imported dynamically gets files of its own. */
-  readonly split?: boolean;
-}
-
-/** An entry point with everything it needs, minified. Returns its files, the first one first. */
-async function bundle(name: string, path: string, { out, split = false }: BundleOptions = {}) {
+/** An entry point with everything it needs, minified, in one file. With `out` it is written, with its licenses. */
+async function bundleAsOne(name: string, path: string, out?: string): Promise<string> {
   const outputs = await build(
     inBuild(out ?? join(ROOT, 'dist'), {
-      plugins: split ? [] : [WHOLE_PARTS],
+      plugins: [WHOLE_PARTS],
       build: {
         write: out !== undefined,
         license: { fileName: `${name}.licenses.md` },
+        chunkSizeWarningLimit: Infinity,
         rolldownOptions: {
           input: { [name]: join(ROOT, path) },
-          // As in an application, whose first file may export what its later files need.
-          preserveEntrySignatures: split ? 'allow-extension' : 'exports-only',
-          output: { codeSplitting: split, entryFileNames: '[name].js', format: 'es' },
+          preserveEntrySignatures: 'exports-only',
+          output: { codeSplitting: false, entryFileNames: '[name].js', format: 'es' },
         },
       },
     }),
   );
-  const files = [outputs].flat().flatMap(result => ('output' in result ? result.output : []));
-  return files.filter(file => file.type === 'chunk');
-}
-
-/** The code of an entry point in one file. */
-async function bundleAsOne(name: string, path: string, out?: string): Promise<string> {
-  const [chunk, ...others] = await bundle(name, path, out === undefined ? {} : { out });
+  const [chunk, ...others] = chunksOf(outputs);
   if (chunk === undefined || others.length > 0) {
     throw new Error(`${path} must be bundled into exactly one file`);
   }
   return chunk.code;
-}
-
-/** The code that a page has fetched once it has the entry and these parts, with their static imports. */
-function fetchedWith(
-  chunks: Awaited<ReturnType<typeof bundle>>,
-  parts: readonly string[],
-): string[] {
-  const loaded = new Set(chunks.filter(chunk => chunk.isEntry));
-  for (const part of parts) {
-    const chunk = chunks.find(({ moduleIds }) => moduleIds.some(id => id.endsWith(`/${part}`)));
-    if (chunk === undefined) throw new Error(`${part} is not in the library's bundle`);
-    loaded.add(chunk);
-  }
-  for (const { imports } of loaded) {
-    for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
-  }
-  return [...loaded].map(chunk => chunk.code);
 }
 
 /**
@@ -196,12 +126,9 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   await buildCommand('tabring-member', 'member/bin.ts', out);
   await buildForBrowsers(join(out, 'browser'));
   await buildDemo(join(out, 'demo'));
-  const chunks = await bundle('library', ENTRIES.index, { split: true });
   const sizes = {
     library: sizeOf(await bundleAsOne('library', ENTRIES.index)),
-    joined: sizeOf(...fetchedWith(chunks, [])),
-    joinedOthers: sizeOf(...fetchedWith(chunks, LINK_PARTS)),
-    joinedSignaling: sizeOf(...fetchedWith(chunks, [...LINK_PARTS, ...SIGNALING_PARTS])),
+    ...(await measureDownloads(out)),
     elements: sizeOf(elements),
   };
   writeFileSync(join(out, 'sizes.json'), `${JSON.stringify(sizes, null, 2)}\n`);

@@ -1,4 +1,4 @@
-import { mergeConfig, type InlineConfig } from 'vite';
+import { mergeConfig, type build, type InlineConfig, type Rolldown } from 'vite';
 import shared from '../../vite.config.ts';
 
 /** What all builds have in common. */
@@ -10,4 +10,10 @@ export function inBuild(outDir: string, config: InlineConfig): InlineConfig {
     build: { outDir, emptyOutDir: false, target: 'es2022', modulePreload: false },
   };
   return mergeConfig(mergeConfig(shared, common), config);
+}
+
+/** The files of code that a build has made. */
+export function chunksOf(outputs: Awaited<ReturnType<typeof build>>): Rolldown.OutputChunk[] {
+  const files = [outputs].flat().flatMap(result => ('output' in result ? result.output : []));
+  return files.filter(file => file.type === 'chunk');
 }

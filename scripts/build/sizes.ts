@@ -9,21 +9,28 @@ export interface Size {
 
 /**
  * `library` is all of it. `joined` is what the first tab has fetched when `join` resolves. A tab that finds others has
- * `joinedOthers`, or `joinedSignaling` with a signaling server. `elements` is the one file that has everything.
+ * `joinedOthers`, or `joinedSignaling` with a signaling server. `offlineRows` is what a returning page needs to show
+ * the rows of an offline collection. `elements` is the one file that has everything.
  */
-export type EntryName = 'library' | 'joined' | 'joinedOthers' | 'joinedSignaling' | 'elements';
+export type EntryName =
+  | 'library'
+  | 'joined'
+  | 'joinedOthers'
+  | 'joinedSignaling'
+  | 'offlineRows'
+  | 'elements';
 
 /**
- * Brotli bytes that an entry point may have. Dependencies take a quarter: peerjs with its
- * webrtc-adapter is 24 kB, simple-peer 24, MessagePack 9, valibot, SHA-256 and idb 5, scrypt and HMAC for closed
- * networks 3, Lit 7. Who exceeds this should find out why before raising it.
+ * Brotli bytes that an entry point may have. Of these, peerjs takes 9 kB, simple-peer 5, MessagePack, valibot, SHA-256
+ * and idb 12, and Lit 7. Find the cause before you raise a budget.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 296_000,
-  joined: 210_000,
-  joinedOthers: 238_000,
-  joinedSignaling: 264_000,
-  elements: 337_000,
+  library: 266_000,
+  joined: 215_000,
+  joinedOthers: 222_000,
+  joinedSignaling: 236_500,
+  offlineRows: 146_000,
+  elements: 307_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

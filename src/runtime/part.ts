@@ -44,16 +44,16 @@ export class Part<Module> {
       this.#module = await this.#import();
     } catch (cause) {
       this.#loading = null;
-      throw importFailure(cause);
+      return throwImportFailure(cause);
     }
     for (const listener of [...this.#listeners]) listener(this.#module);
     return this.#module;
   }
 }
 
-/** The error for a dynamic import that has failed. */
-export function importFailure(cause: unknown): TabringError {
-  return new TabringError(
+/** Throws the error for a dynamic import that has failed. */
+export function throwImportFailure(cause: unknown): never {
+  throw new TabringError(
     'unreachable',
     `a file of tabring cannot be loaded: load the page again. Its server may have another release ` +
       `by now, or cannot be reached (${messageOf(cause)})`,

@@ -35,7 +35,7 @@ export interface Tuning {
 }
 
 /** The part of a peer's configuration that gives the settings their first values. */
-type InitialConfig = {
+export type InitialConfig = {
   readonly detector?: DetectorConfig;
   readonly ring?: Partial<RingConfig>;
   readonly merge?: Partial<MergeConfig>;

@@ -1,4 +1,5 @@
-import { parsePart, PART_PREFIX, type PartRecord } from '../replication/locks/lock-table.ts';
+import { PART_PREFIX } from '../replication/locks/part-prefix.ts';
+import { parsePart, type PartRecord } from '../replication/locks/lock-table.ts';
 import {
   isPlanOf,
   parseText,

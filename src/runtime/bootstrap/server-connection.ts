@@ -3,7 +3,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import { linkFromDataConnection, PEERJS_LINK_OPTIONS } from '../link/peerjs-link.ts';
-import { importFailure } from '../part.ts';
+import { throwImportFailure } from '../part.ts';
 import { newPageId } from './page-id.ts';
 import { parsePeerServerMessage, type PeerServerMessage } from './peer-server-message.ts';
 import { RouteWatch } from './route-watch.ts';
@@ -274,9 +274,7 @@ export class ServerConnection {
     try {
       // The request comes first, as it can be repeated: browsers never reload a module that has once failed to load.
       await hello(signal, this.#waiting.size > 0);
-      const module = await import('./peerjs-peer.ts').catch((cause: unknown) => {
-        throw importFailure(cause);
-      });
+      const module = await import('./peerjs-peer.ts').catch(throwImportFailure);
       throwIfAborted(signal);
       await unlessAborted(this.#startAttempt(module.Peer), signal);
       this.#lost = new Deferred();

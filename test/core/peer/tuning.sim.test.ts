@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { initialTuning } from '../../../src/core/peer/initial-tuning.ts';
 import { Tunable, type Tuning } from '../../../src/core/peer/tuning.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { get, grow, put, settle } from '../scenario/helpers.ts';
@@ -60,6 +61,7 @@ describe('peers that are tuned while they run (simulated)', function () {
     });
     tune(sim.members[0]!, QUICK);
     expect(peer!.tuning).to.deep.equal(QUICK);
+    expect(initialTuning({})).to.deep.equal(new Tunable({}).tuning);
     expect(new Tunable({}).tuning.heartbeatMs, 'that of others is theirs').to.equal(450);
   });
 

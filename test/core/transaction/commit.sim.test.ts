@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { typeOf } from '../messaging/helpers.ts';
 import type { PeerMessage } from '../../../src/core/peer/protocol.ts';
-import { PART_PREFIX } from '../../../src/core/replication/locks/lock-table.ts';
+import { PART_PREFIX } from '../../../src/core/replication/locks/part-prefix.ts';
 import { textOf } from '../../../src/core/replication/locks/plan.ts';
 import { compareVersions, type Version } from '../../../src/core/replication/content/version.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';

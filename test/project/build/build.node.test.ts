@@ -5,6 +5,8 @@ import { createRequire } from 'node:module';
 import { dirname, join, posix } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { expect } from 'chai';
+import { build as esbuild } from 'esbuild';
+import { ENTRIES } from '../../../scripts/build/entries.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { Page } from '../../system/signaling/clients.ts';
 import { withBrowser } from '../../system/tabs/harness.ts';
@@ -103,26 +105,50 @@ describe('the build', () => {
     expect(Object.keys({ ...dependencies, ...peerDependencies })).to.include.members([...names]);
   });
 
-  /** The packages that a page loads with this entry. */
-  function packagesOf(entry: string): string[] {
-    const files = new Set([entry]);
+  /** The files and the packages that a page loads with these entries, before its first line runs. */
+  function importsOf(...entries: string[]): { files: string[]; packages: string[] } {
+    const files = new Set(entries);
     const names = new Set<string>();
     for (const file of files) {
       const code = readFileSync(join(DIST, file), 'utf8');
-      for (const [, from = ''] of code.matchAll(/^import\b.*["']([^"']+)["'];$/gm)) {
+      for (const [, from = ''] of code.matchAll(/^(?:import|export)\b.*["']([^"']+)["'];$/gm)) {
         if (from.startsWith('.')) files.add(posix.join(posix.dirname(file), from));
         else names.add(from);
       }
     }
-    return [...names];
+    return { files: [...files], packages: [...names] };
   }
+
+  const packagesOf = (entry: string): string[] => importsOf(entry).packages;
+
+  it('lets a page start with ten files for the ring and its collections, and without the peer', () => {
+    const { files } = importsOf('index.js', 'collections.js');
+    expect(files).to.have.length.within(3, 10);
+    expect(files.join(' ')).not.to.match(/chunks\/(peer|ring-backend|offline)-/);
+  });
+
+  it('loads no code of a ring for a client or the service worker', () => {
+    expect(importsOf('index.js').files.join(' ')).to.match(/chunks\/ring-/);
+    expect(importsOf('client.js', 'collections.js').files.join(' ')).not.to.match(/chunks\/ring-/);
+    expect(importsOf('files-worker.js').files.join(' ')).not.to.match(/chunks\/(ring|base)-/);
+  });
+
+  it('gives esbuild no cause for a warning', async () => {
+    const { warnings } = await esbuild({
+      entryPoints: Object.keys(ENTRIES).map(name => join(DIST, `${name}.js`)),
+      packages: 'external',
+      outdir: folder,
+      ...{ bundle: true, splitting: true, format: 'esm', write: false, logLevel: 'silent' },
+    });
+    expect(warnings.map(({ text }) => text)).to.deep.equal([]);
+  });
 
   it('needs no new entry in the import map of a page that loads collections', () => {
     expect(packagesOf('collections.js')).to.deep.equal(['valibot']);
     const backend = readdirSync(join(DIST, 'chunks')).find(name =>
       name.startsWith('ring-backend-'),
     );
-    expect(packagesOf(`chunks/${backend}`)).to.deep.equal(['valibot']);
+    expect(packagesOf(`chunks/${backend}`)).to.have.members(packagesOf('index.js'));
   });
 
   it('loads the library for cron expressions only on demand', () => {

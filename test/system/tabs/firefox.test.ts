@@ -109,6 +109,17 @@ describe('Firefox', () => {
     },
   );
 
+  it('links with Chromium by peerjs and by simple-peer', WITH_FIREFOX, async () => {
+    const options = { network: 'links', signaling: lab.signaling.url, role: 'member' };
+    const others = [];
+    // A newcomer meets two members through the server, and the others over the ring.
+    while (others.length < 4) others.push(await join(await inChromium(), options));
+    const own = await join(await inFirefox(), options);
+    const kinds = `[...new Set(ring.snapshot().links.map(link => link.kind))].sort().join()`;
+    await until(own, kinds, 'peerjs,simple-peer');
+    for (const tab of [own, ...others]) await tab.close();
+  });
+
   it(
     'says goodbye when its tab closes, even after a slow handler of the page',
     WITH_FIREFOX,

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { sleep } from '../../support/promises.ts';
 import { OLD, releasedPage, withRelease } from '../releases/page.ts';
 import { long, MIXED } from '../../support/scale.ts';
-import { withLab, type Tab } from './harness.ts';
+import { NO_GRACE, withLab, type Tab } from './harness.ts';
 import type {} from './pages/ring.ts';
 import {
   get,
@@ -124,6 +124,20 @@ describe('tabs of an earlier release and of today’s', () => {
         }),
     );
   }
+
+  it('link by peerjs and by simple-peer, of which 56a692f7 has the whole builds', () =>
+    withRelease('56a692f7', NO_GRACE, async (browser, lab) => {
+      const options = { ...withServer(lab), role: 'member' };
+      const open = async (path: string) => openJoined(browser, path, await browser.newContext());
+      // A newcomer meets two members through the server, and the other owners over the ring.
+      for (let i = 0; i < 4; i++) await put(await open(ringPath(options)), 'greeting', `from ${i}`);
+      const old = await open(`${OLD}?${new URLSearchParams(options)}`);
+      await old.waitFor(
+        kinds => kinds.every(kind => window.ring!.snapshot().links.some(one => one.kind === kind)),
+        { arg: ['peerjs', 'simple-peer'], state: () => window.ring!.snapshot().links },
+      );
+      assert.equal(await get(old, 'greeting'), 'from 3');
+    }));
 
   it('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
     withRelease('849a641', { profile: true }, async browser => {

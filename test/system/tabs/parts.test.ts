@@ -5,10 +5,11 @@ import { sleep } from '../../support/promises.ts';
 import { long } from '../../support/scale.ts';
 import type { BrowserContext, Request, Route } from 'playwright-core';
 import { withBrowser } from './harness.ts';
+import type {} from './pages/collections.ts';
 import { get, openPeer, put, ringPath, untilPerfect, withServer } from './rings.ts';
 
 /** Files that a page loads only when it joins, by how their names begin. */
-const PARTS = ['simple-peer-link', 'server-bootstrap'];
+const PARTS = ['peer-code', 'simple-peer-link', 'server-bootstrap'];
 const LATE_PARTS = ['simple-peer-link', 'upkeep'];
 
 /** Longer than a driver may stand still without asking whose its store is. */
@@ -102,4 +103,56 @@ describe('parts of the library that are loaded while a page joins', () => {
       assert.equal(await get(second, 'greeting'), 'hello');
     }),
   );
+});
+
+describe('parts of the library that a page with collections loads', () => {
+  const PAGE = '/test/system/tabs/pages/collections.html';
+  const TASK = { id: 1, owner: 'ann', due: 1, slug: 'a' };
+
+  async function openTasks(): Promise<void> {
+    window.ring = await window.Tabring.join({ network: 'test' });
+    window.tasks = window.collections.collection(window.ring, 'tasks', { offline: true });
+  }
+
+  it('let a returning page show and save its offline rows before the peer is there', () =>
+    withBrowser({ profile: true }, async browser => {
+      const tab = await browser.openTab(PAGE);
+      await tab.evaluate(openTasks);
+      await tab.evaluate(async task => {
+        await window.tasks.insert(task);
+        await window.collections.outbox(window.ring!).flush();
+      }, TASK);
+      const served = new Deferred<void>();
+      await onPart(browser.context, 'peer-code', route =>
+        served.reached.then(() => route.continue()),
+      );
+      await tab.page.reload();
+      await tab.evaluate(openTasks);
+      assert.deepEqual(await tab.evaluate(() => window.tasks.localRows()), [TASK]);
+      await tab.evaluate(() => window.tasks.update(1, { due: 2 }));
+      assert.equal(await tab.evaluate(() => window.ring!.status), 'joining');
+      served.reach();
+      const committed = await tab.evaluate(async () => {
+        await window.collections.outbox(window.ring!).flush();
+        return window.tasks.get(1, { consistency: 'linearizable' });
+      });
+      assert.deepEqual(committed, { ...TASK, due: 2 });
+    }));
+
+  for (const [part, offline] of [
+    ['engine', true],
+    ['ring-backend', false],
+  ] as const) {
+    it(`are missed with a clear error: ${part}`, () =>
+      withBrowser({}, async browser => {
+        await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
+        const tab = await browser.openTab(PAGE);
+        const message = await tab.evaluate(async isOffline => {
+          const ring = await window.Tabring.join({ network: 'test' });
+          const tasks = window.collections.collection(ring, 'tasks', { offline: isOffline });
+          return tasks.get(1).catch((error: Error) => error.message);
+        }, offline);
+        assert.match(String(message), /a file of tabring cannot be loaded: load the page again/);
+      }));
+  }
 });

@@ -1,5 +1,5 @@
 import type { From } from '../../routing/router.ts';
-import { itemBytes } from './item-table.ts';
+import { itemBytes } from './item-bytes.ts';
 import type { HeldItem } from './large-values.ts';
 import { isLarge, textOf, type Pending, type Plan, type TransactionId } from '../locks/plan.ts';
 import { valuesIn } from '../locks/written.ts';

@@ -1,6 +1,6 @@
 import { addTo, removeFrom } from '../../kernel/machine.ts';
 import type { Item } from '../replica-message.ts';
-import { itemBytes } from './item-table.ts';
+import { itemBytes } from './item-bytes.ts';
 import { partitionOf } from './partition-key.ts';
 import type { RangeQuery, RangeRow } from './partition-reader.ts';
 import { compareTexts, isIn, upTo } from './sort-key.ts';

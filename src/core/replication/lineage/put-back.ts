@@ -13,7 +13,7 @@ import {
 } from './lineage-message.ts';
 import { lineageOf, LOSSY, nameOf, overKey, WHOLE } from './lineage-tag.ts';
 import { partitionOf } from '../content/partition-key.ts';
-import { itemBytes } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
 import { isOnDisk, type HeldItem } from '../content/large-values.ts';
 import { isOriginsKey, isVersionsKey, unknownKey } from './origins-key.ts';
 import { isUnchanged, readOrigins } from './origins.ts';

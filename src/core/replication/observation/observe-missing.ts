@@ -1,5 +1,5 @@
 import { pushTo, type PeerId } from '../../kernel/machine.ts';
-import { itemBytes } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
 import type { ObserveConfig } from './observe-contract.ts';
 import type { ObservedKey } from './observe-key.ts';
 import {

@@ -1,7 +1,7 @@
 import { Alarm } from '../../kernel/alarm.ts';
 import { addTo, pushTo, removeFrom, type PeerId } from '../../kernel/machine.ts';
 import type { From } from '../../routing/router.ts';
-import { itemBytes } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
 import { partitionOf, type ElementRange } from '../content/partition-key.ts';
 import { isIn } from '../content/sort-key.ts';
 import { compareVersions, type Version } from '../content/version.ts';

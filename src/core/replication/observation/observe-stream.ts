@@ -1,5 +1,5 @@
 import type { PeerId, PeerRef } from '../../kernel/machine.ts';
-import { itemBytes } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
 import type { ElementRange } from '../content/partition-key.ts';
 import type { ObserveConfig } from './observe-contract.ts';
 import { KEYS_MAX, type ObserveChange, type ObserveSubscribe } from './observe-message.ts';

@@ -1,4 +1,5 @@
-import { itemBytes, type ItemTable } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
+import type { ItemTable } from '../content/item-table.ts';
 import type { HeldItem, LargeValues } from '../content/large-values.ts';
 import type { View } from '../views/view.ts';
 import type { SnapshotReadOk } from './snapshot-message.ts';

@@ -1,6 +1,6 @@
 import type { PeerId } from '../../kernel/machine.ts';
 import type { Roster } from '../../ring/roster.ts';
-import { itemBytes } from '../content/item-table.ts';
+import { itemBytes } from '../content/item-bytes.ts';
 import { all } from '../lineage/roll-call.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { Item } from '../replica-message.ts';

@@ -1,8 +1,11 @@
+import { throwImportFailure } from '../../../kit/errors.ts';
+import { afterFirstRows } from '../../../kit/first-rows.ts';
 import type { RingBackend } from '../ring/ring-backend.ts';
 import type { RowContext, Use } from '../support/backend.ts';
 import { perStore } from '../support/store.ts';
 
-const load = () => import('../ring/ring-backend.ts');
+const load = () =>
+  afterFirstRows().then(() => import('../ring/ring-backend.ts').catch(throwImportFailure));
 
 type Module = Awaited<ReturnType<typeof load>>;
 

@@ -1,11 +1,8 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import type { PeerId } from '../../../../src/core/kernel/machine.ts';
-import {
-  ItemTable,
-  itemBytes,
-  parseItem,
-} from '../../../../src/core/replication/content/item-table.ts';
+import { itemBytes } from '../../../../src/core/replication/content/item-bytes.ts';
+import { ItemTable, parseItem } from '../../../../src/core/replication/content/item-table.ts';
 import { Placement } from '../../../../src/core/replication/views/placement.ts';
 import type { Item } from '../../../../src/core/replication/replica-message.ts';
 import { compareVersions, type Version } from '../../../../src/core/replication/content/version.ts';

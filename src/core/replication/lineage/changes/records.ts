@@ -78,14 +78,6 @@ export function wholeRow(
 ): Entry[] {
   const source = `${digestOfState(change.before)} ${digestOfState(change.after)}`;
   const author = shortDigest(change.from + source, 12);
-  const record = {
-    ...change,
-    row,
-    hops: [],
-    isApplied: false,
-    kind: 'whole',
-    author,
-    stamp: 0,
-  } as const;
-  return rowEntries(collection, source, { ...record, hops: [] });
+  const own = { isApplied: false, kind: 'whole', author, stamp: 0 } as const;
+  return rowEntries(collection, source, { ...change, row, hops: [], ...own });
 }

@@ -95,6 +95,11 @@ export class OfflineCollection implements Rows {
     return page ?? this.#context.use(rows => rows.read(query, window, options));
   }
 
+  /** Resolves when a query can show rows from the disk: the saved pages, or else the whole copy. */
+  async firstRows(): Promise<void> {
+    if (!(await this.#ports.pages.hasAny())) await this.#ports.loaded;
+  }
+
   savedPage(query: QueryOptions, size: number, isOptimistic: boolean): Promise<RowPage | null> {
     return this.#ports.pages.follow({
       order: rowOrderOf(this.#context, query),

@@ -1,4 +1,6 @@
 import type { Environment } from '../../../../index.ts';
+import { throwImportFailure } from '../../../../kit/errors.ts';
+import { noteFirstRows } from '../../../../kit/first-rows.ts';
 import { outboxFlushes } from '../../../../kit/outboxes.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
 import { isInTransaction } from '../../../../kit/transactions.ts';
@@ -34,7 +36,7 @@ export function withEngine<T>(
   let engine = engines.get(store);
   if (!engine) {
     engine = environmentOf(store)
-      .external(import('./engine.ts'))
+      .external(import('./engine.ts').catch(throwImportFailure))
       .then(({ Engine }) => {
         const created = new Engine(store, error => reportOffline(store, error));
         loaded.set(store, created);
@@ -64,7 +66,9 @@ export class OfflineLink {
     this.#context = context;
     const { store, name, key, validator, indexes, environment } = context;
     if (isReopened(store, ['offline', name, key, validator.version, indexes])) return;
-    this.#attach(() => {}).catch((error: unknown) => reportLasting(environment, error));
+    const attached = this.#attach(rows => rows);
+    attached.catch((error: unknown) => reportLasting(environment, error));
+    noteFirstRows(attached.then(rows => rows.firstRows()).catch(() => {})); // Reads report their own errors.
   }
 
   /** `work` also hears whether the caller is part of a transaction's function. */

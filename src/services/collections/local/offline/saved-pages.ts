@@ -55,6 +55,10 @@ export class SavedPages {
     table.listeners.add(keys => this.#onChange(keys));
   }
 
+  async hasAny(): Promise<boolean> {
+    return (await this.#found).length > 0;
+  }
+
   /** Saves the page from now on. Resolves to the one on disk; to null if there is none, or the table is loaded. */
   async follow(request: PageRequest): Promise<RowPage | null> {
     const { order, size } = request;

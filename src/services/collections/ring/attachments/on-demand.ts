@@ -1,3 +1,4 @@
+import { throwImportFailure } from '../../../../kit/errors.ts';
 import { environmentOf } from '../../support/environment.ts';
 import { perStore, type PartitionStore } from '../../support/store.ts';
 
@@ -12,7 +13,7 @@ export function onDemand<Module>(
       .external(load())
       .catch((error: unknown) => {
         delete loading.done;
-        throw error;
+        return throwImportFailure(error);
       }));
   };
 }

@@ -1,0 +1,1 @@
+export { afterFirstRows, noteFirstRows } from '../runtime/first-rows.ts';
