@@ -217,7 +217,7 @@ export class ReplicaKeeper {
     this.lastCopies = placing ? new LastCopies(this.#slots, placing.roster) : null;
     this.quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.quorums);
-    this.partitions = new PartitionReader(this.parts, this.quorums, this.register);
+    this.partitions = new PartitionReader(this.parts, this.quorums, this.register, post);
     this.holderReads = new HolderReads(
       this.parts,
       this.register,

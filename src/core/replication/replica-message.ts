@@ -353,6 +353,15 @@ export const replicaNo = v.object({
 /** Maximum number of reads in one message. */
 export const READS_MAX = 256;
 
+const comparisons = v.object({
+  view,
+  replicas,
+  ranges: v.pipe(
+    v.array(v.object({ partition: key, range: elementRange, content: digest })),
+    v.maxLength(READS_MAX),
+  ),
+});
+
 /** Many reads at once. */
 export const replicaReadMany = v.object({
   type: v.literal('replica.readMany'),
@@ -367,12 +376,16 @@ export const replicaReadMany = v.object({
     ),
     v.maxLength(READS_MAX),
   ),
+  /** Ranges to compare, as with `content` of `replica.readRange`. Releases up to 0.5.0 ignore them. */
+  comparisons: v.exactOptional(v.pipe(v.array(comparisons), v.maxLength(READS_MAX))),
 });
 
 /** In the order of the keys; null for a key that has to be requested separately. */
 export const replicaReadManyOk = v.object({
   type: v.literal('replica.readManyOk'),
   answers: v.array(v.nullable(v.variant('type', [replicaReadOk, replicaNo]))),
+  /** In the order of the ranges: whether all these replicas have that content. Other ranges are requested separately. */
+  areSame: v.exactOptional(v.array(v.boolean())),
 });
 
 /** What does this replica hold for the key? For inspection; routed to the cell's anchor. */

@@ -107,6 +107,19 @@ describe('a batch', () => {
       await outbox(client).flush({ timeoutMs: 600_000 });
       expect(await post.db.comments.where({}).count()).to.equal(8);
     }));
+
+  it('keeps the size of its batches while each of them has to wait', () =>
+    Club.run(async (club, post) => {
+      club.delayMs = 1_600;
+      const { db, id, client } = await club.admit('writer');
+      const counts = new Set<number>();
+      post.db.comments.where({}).observe(rows => counts.add(rows.length), { size: 100 });
+      void Promise.all(numbers(48).map(at => db.comments.insert(text(`${at}`, id))));
+      await outbox(client).flush({ timeoutMs: 600_000 });
+      expect([...counts])
+        .to.include(48)
+        .and.to.have.length.below(10);
+    }));
 });
 
 describe('a denied call', () => {

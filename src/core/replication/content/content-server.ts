@@ -120,6 +120,23 @@ export class ContentServer {
     );
   }
 
+  /** Whether all these replicas have this content in the range, and no transaction is writing there. */
+  hasContent(
+    compared: Pick<ReplicaReadRange, 'partition' | 'range' | 'content' | 'view' | 'replicas'>,
+    from: From,
+    out: ReplicaOut,
+  ): boolean {
+    const { items, locks } = this.#parts;
+    const { partition, range, content, view, replicas } = compared;
+    if (partitionOf(partition) !== partition) return false;
+    const known = this.#answering(partition, view, replicas, from, out);
+    return (
+      known?.replicas.length === replicas.length &&
+      locks.writersIn(partition, [range]).length === 0 &&
+      items.rangeContent(partition, range) === content
+    );
+  }
+
   onWrite(write: ReplicaWrite, from: From, out: ReplicaOut): void {
     const { item } = write;
     const { items, router } = this.#parts;

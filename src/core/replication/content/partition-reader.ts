@@ -8,7 +8,7 @@ import { formerCopyOf, loadRows, rowsIn, sourceOf, wholeCopyOf } from './own-rep
 import { withElements, type PortionOk as Ok } from './page-digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts, isIn, next, upTo, WHOLE } from './sort-key.ts';
-import type { QuorumAnswer, Quorums } from './quorum.ts';
+import type { QuorumAnswer, QuorumAnswers, QuorumQuestion, Quorums } from './quorum.ts';
 import type { RegisterClient, RegisterResult } from './register-client.ts';
 import { compareVersions, type Version } from './version.ts';
 
@@ -60,6 +60,9 @@ export type RangeResult =
 /** Maximum number of items that are repaired per portion: background repair handles the rest. */
 const REPAIR_COUNT_MAX = 32;
 
+/** Sends the requests that `begin` makes in one message to each owner. */
+type ReadPost = { together(begin: () => void): void };
+
 type Told = Ok['elements'][number];
 
 type Reading = RangeQuery & {
@@ -88,9 +91,13 @@ export class PartitionReader {
   readonly #parts: ReplicaParts;
   readonly #quorums: Quorums;
   readonly #register: RegisterClient;
+  readonly #post: ReadPost;
+  /** Comparisons that wait for others of the same task, so that they share their messages. */
+  readonly #comparisons: (() => void)[] = [];
 
-  constructor(parts: ReplicaParts, quorums: Quorums, register: RegisterClient) {
+  constructor(parts: ReplicaParts, quorums: Quorums, register: RegisterClient, post: ReadPost) {
     this.#parts = parts;
+    this.#post = post;
     this.#quorums = quorums;
     this.#register = register;
   }
@@ -133,22 +140,27 @@ export class PartitionReader {
   ): void {
     const { placement } = this.#parts;
     const query = { ...known, isReverse: false, countMax: 1, wantsValues: false };
-    this.#quorums.ask(
-      {
-        slot: placement.slotOf(known.partition),
-        neededCount: placement.majority,
-        deadlineMs: out.now + timeoutMs,
-        request: (view, replicas) => ({ type: 'replica.readRange', ...query, view, replicas }),
-      },
-      out,
-      answers => {
-        const same = [...answers.values()].filter(
-          one => one.type === 'replica.readRangeOk' && one.isSame === true,
-        );
-        const { majority } = placement;
-        onResult(answers.size < majority ? null : same.length > 0, same.length >= majority);
-      },
-    );
+    const { majority } = placement;
+    const question: QuorumQuestion = {
+      slot: placement.slotOf(known.partition),
+      neededCount: majority,
+      deadlineMs: out.now + timeoutMs,
+      request: (view, replicas) => ({ type: 'replica.readRange', ...query, view, replicas }),
+    };
+    const onAnswers = (answers: QuorumAnswers): void => {
+      const same = [...answers.values()].filter(
+        one => one.type === 'replica.readRangeOk' && one.isSame === true,
+      );
+      onResult(answers.size < majority ? null : same.length > 0, same.length >= majority);
+    };
+    const count = this.#comparisons.push(() => this.#quorums.ask(question, out, onAnswers));
+    if (count === 1) this.after(0, () => this.#beginComparisons(), out);
+  }
+
+  #beginComparisons(): void {
+    this.#post.together(() => {
+      for (const begin of this.#comparisons.splice(0)) begin();
+    });
   }
 
   after(delayMs: number, go: () => void, out: ReplicaOut): void {

@@ -9,6 +9,8 @@ import {
   type ReplicaRead,
   type ReplicaReadMany,
   type ReplicaReadManyOk,
+  type ReplicaReadRange,
+  type ReplicaReadRangeOk,
   type ReplicaRequest,
   type ReplicaRouted,
 } from '../replica-message.ts';
@@ -16,16 +18,19 @@ import { answer, viewKey, type ReplicaParts } from '../replica-parts.ts';
 
 type OnAnswer = (answer: ReplicaRouted | null) => void;
 
-type Asked = {
-  readonly read: ReplicaRead;
+type Comparison = ReplicaReadRange & { readonly content: string };
+
+type Asked<Read extends ReplicaRequest = ReplicaRead | Comparison> = {
+  readonly read: Read;
   readonly near: Cell;
   readonly timeoutMs: number;
   readonly onAnswer: OnAnswer;
+  readonly onUnknown: (() => void) | undefined;
 };
 
 /**
- * Combines reads that start together into one message to each owner. Keys that an owner cannot answer at once, because
- * they are being written, are requested separately: that request waits at the owner.
+ * Combines reads of keys and comparisons of ranges that start together into one message to each owner. What an owner
+ * cannot answer at once, because it is being written, is requested separately: that request waits at the owner.
  */
 export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
   #asked: Map<PeerId, Asked[]> | null = null;
@@ -51,48 +56,83 @@ export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
     onAnswer: OnAnswer,
     onUnknown?: () => void,
   ): void {
-    if (!this.#asked || payload.type !== 'replica.read') {
+    if (!this.#asked || !(payload.type === 'replica.read' || isComparison(payload))) {
       return super.ask(owner, near, payload, timeoutMs, onAnswer, onUnknown);
     }
-    pushTo(this.#asked, owner, { read: payload, near, timeoutMs, onAnswer });
+    pushTo(this.#asked, owner, { read: payload, near, timeoutMs, onAnswer, onUnknown });
   }
 
-  #askMany(owner: PeerId, reads: readonly Asked[]): void {
-    const [first] = reads;
+  #askAlone(owner: PeerId, { near, read, timeoutMs, onAnswer, onUnknown }: Asked): void {
+    super.ask(owner, near, read, timeoutMs, onAnswer, onUnknown);
+  }
+
+  #askMany(owner: PeerId, asked: readonly Asked[]): void {
+    const [first] = asked;
     if (!first) return;
-    if (reads.length === 1) {
-      return super.ask(owner, first.near, first.read, first.timeoutMs, first.onAnswer);
-    }
-    const groups = new Map<string, { asked: Asked[]; group: ReplicaReadMany['groups'][number] }>();
-    for (const one of reads) {
-      const { key, view, replicas, valueBytesMax } = one.read;
-      const name = `${viewKey(view)} ${replicas.join()} ${valueBytesMax}`;
-      const same = groups.get(name) ?? {
-        asked: [],
-        group: { view, replicas, valueBytesMax, keys: [] },
+    if (asked.length === 1) return this.#askAlone(owner, first);
+    const reads = grouped(asked.filter(isOfKey));
+    const ranges = grouped(asked.filter(isOfRange));
+    super.ask(owner, first.near, readManyOf(reads, ranges), first.timeoutMs, reply => {
+      const many = reply?.type === 'replica.readManyOk' ? reply : null;
+      const finish = (one: Asked, found: ReplicaRouted | null | undefined): void => {
+        if (found || !many) one.onAnswer(found ?? null);
+        else this.#askAlone(owner, one);
       };
-      same.asked.push(one);
-      same.group.keys.push(key);
-      groups.set(name, same);
-    }
-    const all = [...groups.values()];
-    const message: ReplicaReadMany = {
-      type: 'replica.readMany',
-      groups: all.map(({ group }) => group),
-    };
-    super.ask(owner, first.near, message, first.timeoutMs, reply => {
-      const answers = reply?.type === 'replica.readManyOk' ? reply.answers : null;
-      const asked = all.flatMap(group => group.asked);
       // An answer with a newer view leads to new reads at once, which are combined, too.
       this.together(() => {
-        asked.forEach(({ read, near, timeoutMs, onAnswer }, i) => {
-          const found = answers?.[i] ?? null;
-          if (found || !answers) onAnswer(found);
-          else super.ask(owner, near, read, timeoutMs, onAnswer);
-        });
+        reads.flat().forEach((one, i) => finish(one, many?.answers[i]));
+        ranges.flat().forEach((one, i) => finish(one, many?.areSame?.[i] ? this.#same(one) : null));
       });
     });
   }
+
+  /** The answer that `true` in `areSame` stands for. A comparison reads only its epoch, its replicas and `isSame`. */
+  #same({ read: { partition, view, replicas } }: Asked<Comparison>): ReplicaReadRangeOk {
+    const of = { slot: this.placement.slotOf(partition), epoch: view.epoch, replicas };
+    const rest = { elements: [], hasMore: false, collected: 0, isBusy: false };
+    return { type: 'replica.readRangeOk', ...of, ...rest, isSame: true };
+  }
+}
+
+function isComparison(request: ReplicaRequest): request is Comparison {
+  return request.type === 'replica.readRange' && request.content !== undefined;
+}
+
+function isOfKey(one: Asked): one is Asked<ReplicaRead> {
+  return one.read.type === 'replica.read';
+}
+
+function isOfRange(one: Asked): one is Asked<Comparison> {
+  return !isOfKey(one);
+}
+
+type Group<One> = [first: One, ...others: One[]];
+
+/** The reads of a group differ only in their keys or ranges, so the message has their other fields once. */
+function grouped<One extends Asked>(asked: readonly One[]): Group<One>[] {
+  const groups = new Map<string, One[]>();
+  for (const one of asked) {
+    const { read } = one;
+    const bytesMax = read.type === 'replica.read' ? read.valueBytesMax : '';
+    pushTo(groups, `${viewKey(read.view)} ${read.replicas.join()} ${bytesMax}`, one);
+  }
+  return [...groups.values()] as Group<One>[];
+}
+
+function readManyOf(
+  reads: readonly Group<Asked<ReplicaRead>>[],
+  ranges: readonly Group<Asked<Comparison>>[],
+): ReplicaReadMany {
+  const groups = reads.map(group => {
+    const { view, replicas, valueBytesMax } = group[0].read;
+    return { view, replicas, valueBytesMax, keys: group.map(({ read }) => read.key) };
+  });
+  const comparisons = ranges.map(group => ({
+    view: group[0].read.view,
+    replicas: group[0].read.replicas,
+    ranges: group.map(({ read: { partition, range, content } }) => ({ partition, range, content })),
+  }));
+  return { type: 'replica.readMany', groups, ...(ranges.length > 0 && { comparisons }) };
 }
 
 /** Answers combined reads. */
@@ -113,7 +153,7 @@ export class ManyReader {
     this.#content = new ContentServer({ ...parts, router });
   }
 
-  onReadMany({ groups }: ReplicaReadMany, from: From, out: ReplicaOut): void {
+  onReadMany({ groups, comparisons }: ReplicaReadMany, from: From, out: ReplicaOut): void {
     const { items, values, locks, config, router } = this.#parts;
     const answers: ReplicaReadManyOk['answers'] = [];
     let bytes = 0;
@@ -128,7 +168,10 @@ export class ManyReader {
         bytes += valueBytes(this.#answer);
       }
     }
-    answer(router, from, { type: 'replica.readManyOk', answers });
+    const areSame = comparisons?.flatMap(({ ranges, ...to }) =>
+      ranges.map(range => this.#content.hasContent({ ...range, ...to }, from, out)),
+    );
+    answer(router, from, { type: 'replica.readManyOk', answers, ...(areSame && { areSame }) });
   }
 }
 

@@ -19,12 +19,12 @@ export function patience(baseMs: number, failureCount: number): number {
  */
 export class OwnerPost<Request, Routed> {
   readonly #router: NameRouter<Request, Routed>;
-  readonly #placement: Placement;
+  protected readonly placement: Placement;
   readonly #whereabouts: Whereabouts;
 
   constructor(router: NameRouter<Request, Routed>, placement: Placement, whereabouts: Whereabouts) {
     this.#router = router;
-    this.#placement = placement;
+    this.placement = placement;
     this.#whereabouts = whereabouts;
   }
 
@@ -59,7 +59,7 @@ export class OwnerPost<Request, Routed> {
     onAnswer: (answer: Routed | null) => void,
     onUnknown?: () => void,
   ): void {
-    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.#placement.anchor(near);
+    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.placement.anchor(near);
     const to = { only: owner, ...(onUnknown && { onUnknown }) };
     if (!this.isGone(owner) || timeoutMs <= ANCHOR_MS) {
       return this.#router.request(anchor, payload, { timeoutMs, ...to }, onAnswer);
@@ -82,7 +82,7 @@ export class OwnerPost<Request, Routed> {
     onAnswer: (answer: Routed | null) => void,
   ): void {
     const options = { timeoutMs, only: peer };
-    const anywhere = this.#placement.anchor(0);
+    const anywhere = this.placement.anchor(0);
     if (!this.isGone(peer)) return this.#router.request(anywhere, payload, options, onAnswer);
     this.#whereabouts.locate(peer, position => {
       if (position === null) onAnswer(null);
@@ -102,7 +102,7 @@ export class OwnerPost<Request, Routed> {
 
   /** Sends to this peer once, without an answer: the message may get lost. */
   tell(owner: PeerId, near: Cell, payload: Request, isAgain = false): void {
-    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.#placement.anchor(near);
+    const anchor = this.#whereabouts.positionOf?.(owner) ?? this.placement.anchor(near);
     if (!isAgain || !this.isGone(owner)) return this.#router.send(anchor, payload, owner);
     // The first message seems to have missed it there.
     this.#whereabouts.locate(owner, position => {
@@ -117,6 +117,6 @@ export class OwnerPost<Request, Routed> {
     timeoutMs: number,
     onAnswer: (answer: Routed | null) => void,
   ): void {
-    this.#router.request(this.#placement.anchor(cell), payload, { timeoutMs }, onAnswer);
+    this.#router.request(this.placement.anchor(cell), payload, { timeoutMs }, onAnswer);
   }
 }

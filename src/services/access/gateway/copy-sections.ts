@@ -35,7 +35,10 @@ export function checkCopySize(rowCount: number, byteCount: number, limits: Limit
   throw new AccessError('too-large', text);
 }
 
-/** The rows that a gateway follows for offline copies. All are refreshed together, because a commit may write any of them. */
+/**
+ * The rows that a gateway follows for offline copies. A commit may write any sections, but a client can tell a part of
+ * it from the whole only in its own. So a change is checked against the sections that some link sees together with it.
+ */
 export class Sections {
   /** The sections that are loaded. One that is loading, or has failed, does not hold back the others. */
   readonly followed = new Set<Section>();
@@ -44,6 +47,8 @@ export class Sections {
   readonly readings: Rounds<void> = new Rounds(() => this.#read());
   readonly #shared = new Shared<Section>();
   readonly #environment: Environment;
+  /** For each link, the sections of each of its copies. */
+  readonly #views = new Map<object, Set<readonly Section[]>>();
   #nextMs = -Infinity;
 
   constructor(environment: Environment) {
@@ -62,12 +67,41 @@ export class Sections {
     return this.#shared.take(JSON.stringify([context.name, own && scope]), create);
   }
 
+  /** A copy of this link has these sections, until the result is called. */
+  view(link: object, sections: readonly Section[]): () => void {
+    const copies = this.#views.get(link) ?? new Set();
+    this.#views.set(link, copies.add(sections));
+    return () => {
+      copies.delete(sections);
+      if (copies.size === 0) this.#views.delete(link);
+    };
+  }
+
+  /** These sections, and the loaded ones that a link sees together with one of them. */
+  seenWith(sections: readonly Section[]): Set<Section> {
+    const [given, found] = [new Set(sections), new Set(sections)];
+    for (const copies of this.#views.values()) {
+      const seen = [...copies].flat();
+      if (!seen.some(section => given.has(section))) continue;
+      for (const section of seen) if (this.followed.has(section)) found.add(section);
+    }
+    return found;
+  }
+
   async #read(): Promise<void> {
     const pauseMs = this.#nextMs - this.#environment.now();
     if (pauseMs > 0) await sleep(this.#environment, pauseMs);
     const sections = [...this.followed];
+    const read = new Set(sections);
+    const checked = new Set<Section>();
+    const seenWith = (changed: readonly Section[]): Section[] => {
+      // A section that was loaded during this reading belongs to the next one.
+      const seen = [...this.seenWith(changed)].filter(section => read.has(section));
+      for (const section of seen) checked.add(section);
+      return seen;
+    };
     try {
-      await refreshWhole(sections);
+      await refreshWhole(sections, { seenWith });
     } catch (error) {
       const failed = sections.filter(section => section.error !== null);
       for (const section of failed.length > 0 ? failed : sections) {
@@ -76,11 +110,10 @@ export class Sections {
       return this.#read();
     }
     const distinct = new Set(
-      sections.flatMap(({ runs }) => Array.from(runs, run => run.observed.content)),
+      [...checked].flatMap(({ runs }) => Array.from(runs, run => run.observed.content)),
     );
     this.#nextMs = this.#environment.now() + (distinct.size - FEW_RUNS_COUNT) * RUN_PAUSE_MS;
     for (const section of sections) section.publish();
-    const read = new Set(sections);
     for (const listener of this.listeners) listener(read);
   }
 }
@@ -139,6 +172,10 @@ export class Section {
     else if (keys?.length !== 0) this.#mustCatchUp = true;
     this.#isStale = true;
     if (!this.#sections.followed.has(this)) await this.#loads.next();
+    // A link that begins to see this section may see others that were never checked against its changes.
+    for (const other of keys ? [] : this.#sections.seenWith([this])) {
+      if (other !== this) other.#isStale = other.#mustCatchUp = true;
+    }
     if (this.#sections.followed.has(this)) await this.#sections.readings.next();
   }
 

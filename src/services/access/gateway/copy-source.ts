@@ -34,6 +34,10 @@ export class CopySource extends Source {
     this.#stops.push(() => sections.listeners.delete(this.#onRead));
   }
 
+  get sections(): Section[] {
+    return [...this.#scopes.keys()];
+  }
+
   async sync(keys: readonly string[] | null): Promise<void> {
     await Promise.all(Array.from(this.#scopes.keys(), section => section.sync(keys)));
   }
@@ -56,7 +60,7 @@ export class CopySource extends Source {
 
   /** Only one reading of all sections has a row that moves between two of them exactly once. */
   readonly #onRead = (read: ReadonlySet<Section>): void => {
-    const sections = [...this.#scopes.keys()];
+    const { sections } = this;
     if (!sections.every(section => read.has(section) && section.error === null)) return;
     const touched = this.#touched;
     this.#touched = new Map();

@@ -38,6 +38,7 @@ export class Subscription implements Member {
   readonly #services: Services;
   readonly #deliveries: Deliveries;
   #held: { readonly key: string; readonly value: Source; release(): void } | null = null;
+  #endView: (() => void) | null = null;
   /** Resolves when the source is up to date; null if it is. */
   #opening: Promise<void> | null = null;
   readonly #rows = new ClientRows();
@@ -166,6 +167,9 @@ export class Subscription implements Member {
     this.#release();
     this.#held = held;
     held?.value.listeners.add(this.#onChange);
+    if (held?.value instanceof CopySource) {
+      this.#endView = this.#services.sections.view(this.#caller, held.value.sections);
+    }
     // A shared source may be behind what this client has read elsewhere.
     const opening: Promise<void> = Promise.resolve(held?.value.sync(null)).then(() => {
       if (this.#opening === opening) this.#opening = null;
@@ -181,6 +185,8 @@ export class Subscription implements Member {
     held.value.listeners.delete(this.#onChange);
     this.#setOwn(null);
     this.#held = null;
+    this.#endView?.();
+    this.#endView = null;
     held.release();
   }
 

@@ -126,7 +126,7 @@ export class RowCache extends RowCopy implements RowSource {
   }
 
   refreshTogether(all: readonly this[]): Promise<void> {
-    return refreshWhole(all, this.#layout.store);
+    return refreshWhole(all, { store: this.#layout.store });
   }
 
   /** Calls at the same time share one update, which begins after the last of them. Throws `aborted` after `stop`. */

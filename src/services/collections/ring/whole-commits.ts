@@ -3,8 +3,6 @@ import { asService } from '../../../kit/transactions.ts';
 import type { PartitionStore, StoreTransaction } from '../support/store.ts';
 import type { ObservedRun } from './runs/observed-runs.ts';
 
-/** Runs that are compared with a majority at the same time. */
-const CHECKS_AT_ONCE = 64;
 /** After this many refreshes that a gap has spoiled, a transaction reads the busy runs. */
 const GAP_COUNT_MAX = 2;
 
@@ -31,6 +29,12 @@ interface Cache {
   refresh(isRepeated: boolean): Promise<void>;
 }
 
+interface WholeOptions<One extends Cache> {
+  readonly store?: PartitionStore;
+  /** The caches that a reader sees together with these, including them. Default: all. */
+  seenWith?(changed: readonly One[]): Iterable<One>;
+}
+
 /**
  * Refreshes caches of one store until they have all of each commit or none of it. It takes no locks, and does not need a
  * pause of the writers.
@@ -41,9 +45,9 @@ interface Cache {
  * An owner that lags behind a fast writer reports with gaps, which hide such shares. With `store`, a transaction then
  * reads the runs that keep changing.
  */
-export async function refreshWhole(
-  caches: readonly Cache[],
-  store?: PartitionStore,
+export async function refreshWhole<One extends Cache>(
+  caches: readonly One[],
+  { store, seenWith = () => caches }: WholeOptions<One>,
 ): Promise<void> {
   let gapCount = 0;
   for (let isRepeated = false; ; isRepeated = true) {
@@ -51,11 +55,10 @@ export async function refreshWhole(
     const refreshes = caches.map(cache => cache.refresh(isRepeated));
     await Promise.allSettled(refreshes);
     await Promise.all(refreshes);
-    const runs = caches.flatMap(cache => [...cache.runs]);
-    const changed = runs.filter(
-      ({ taken }) => !taken || taken.commits.size + taken.readKeys.size > 0,
-    );
-    if (changed.length === 0) return;
+    const changedCaches = caches.filter(cache => [...cache.runs].some(hasChanged));
+    if (changedCaches.length === 0) return;
+    const runs = [...seenWith(changedCaches)].flatMap(cache => [...cache.runs]);
+    const changed = runs.filter(hasChanged);
     const [first] = changed as [CachedRun];
     const isReported = [...(first.taken?.readKeys ?? [])].every(key => !first.lacks(key));
     // One report or one reading of a run has its whole share.
@@ -79,6 +82,10 @@ export async function refreshWhole(
   }
 }
 
+function hasChanged({ taken }: CachedRun): boolean {
+  return !taken || taken.commits.size + taken.readKeys.size > 0;
+}
+
 /** Brings the caches to the moment of a transaction, which gets its turn. False if the runs are too many for one. */
 async function readBusyRuns(store: PartitionStore, runs: readonly CachedRun[]): Promise<boolean> {
   const isBusy = ({ isStale, reported }: CachedRun): boolean => isStale || reported.length > 0;
@@ -99,12 +106,9 @@ async function readBusyRuns(store: PartitionStore, runs: readonly CachedRun[]): 
 
 /** Whether these runs have now reported all earlier commits. */
 export async function catchUp(runs: readonly Pick<CachedRun, 'observed'>[]): Promise<boolean> {
-  const checks = [...new Set(runs.map(({ observed }) => observed.catchUp))];
-  const results: boolean[] = [];
-  while (checks.length > 0) {
-    results.push(...(await Promise.all(checks.splice(0, CHECKS_AT_ONCE).map(check => check()))));
-  }
-  return results.every(Boolean);
+  const checks = new Set(runs.map(({ observed }) => observed.catchUp));
+  // Checks that start together share one request to each owner.
+  return (await Promise.all(Array.from(checks, check => check()))).every(Boolean);
 }
 
 function mayBeTorn(runs: readonly CachedRun[]): boolean {

@@ -23,10 +23,20 @@ const QUERIES: [conditions: object, order: string[]][] = [
   [{ room: { in: [0, 2] } }, ['room', 'price']],
   [{}, ['folded(code)']],
   [{ 'folded(code)': { in: ['c1', 'c2', null] } }, []],
+  // A client's queries, to which its gateway adds the room.
+  [{}, ['price']],
+  [{ price: 4 }, []],
+  [{ price: { in: [1, 5] } }, []],
+  [{ price: { in: [1, 5] } }, ['price']],
+  [{ price: { from: 3, to: 8 } }, ['price']],
+  [{ price: 2, id: { from: 20 } }, ['id']],
 ];
 
-function orders(): RowOrder[] {
-  return QUERIES.flatMap(([conditions, order]) =>
+/** Its pages are in the order of the keys, so each takes all rows of the range. */
+const UNORDERED: (typeof QUERIES)[number] = [{ price: { from: 3, to: 8 } }, []];
+
+function orders(queries = QUERIES): RowOrder[] {
+  return queries.flatMap(([conditions, order]) =>
     [false, true].map(isReversed => {
       const spec = { ...readConditions(conditions), order, isReversed };
       return new RowOrder(spec, planQuery(spec, indexes, 'id'), 'id');
@@ -40,6 +50,7 @@ function newTable(): Table {
     name: 'items',
     key: 'id',
     indexes,
+    isRemote: true,
     validator,
     use: () => new Promise(() => {}),
   };
@@ -61,7 +72,7 @@ describe('the indexes of an offline copy', () => {
       await table.apply(new Map(Array.from({ length: count }, change)));
       table.clearPending();
       for (let i = 0; i < 10 * round; i++) table.setPending(...change());
-      for (const order of orders()) {
+      for (const order of orders([...QUERIES, UNORDERED])) {
         const isOptimistic = roll(3) > 0;
         const all = [...table.keys()].flatMap(key => table.row(key, isOptimistic) ?? []);
         for (let after: string | null | undefined; after !== null;) {

@@ -28,7 +28,7 @@ export class RowOrder {
   /** The key of the only row that can match, if the query names one. */
   readonly onlyKey: string | null;
   readonly plan: Plan | null;
-  readonly #spec: QuerySpec;
+  readonly spec: QuerySpec;
   readonly #key: string;
   readonly #fields: readonly { readonly fields: readonly string[] }[];
   readonly #places = new WeakMap<StoredRow, string | null>();
@@ -37,7 +37,7 @@ export class RowOrder {
     const { equal, ranges, order } = spec;
     this.isReversed = spec.isReversed;
     this.onlyKey = equal.has(key) ? encodeKey([equal.get(key) ?? null]) : null;
-    this.#spec = spec;
+    this.spec = spec;
     this.plan = plan;
     this.#key = key;
     const indexed = plan?.index?.fields ?? [];
@@ -46,7 +46,7 @@ export class RowOrder {
 
   /** Equal only for orders that select the same rows in the same sequence. */
   get name(): string {
-    const { equal, ranges, order } = this.#spec;
+    const { equal, ranges, order } = this.spec;
     const values = Array.from(equal, ([field, value]) => [field, encodeKey([value])]);
     const spans = Array.from(ranges, ([field, range]) => [
       field,
@@ -62,7 +62,7 @@ export class RowOrder {
 
   /** Whether a row meets the conditions. Unlike `placeOf`, it keeps nothing in memory. */
   meets(row: StoredRow): boolean {
-    return meets(withFolded(this.#fields, row), this.#spec);
+    return meets(withFolded(this.#fields, row), this.spec);
   }
 
   /** The sort key of a row; null if it does not meet the conditions. */
@@ -125,12 +125,12 @@ export class RowOrder {
   #locate(given: StoredRow): string | null {
     const row = withFolded(this.#fields, given);
     try {
-      if (!meets(row, this.#spec)) return null;
+      if (!meets(row, this.spec)) return null;
       const merged = this.plan?.merge?.order;
       if (merged) return encodeKey(merged.map(field => partOf(row, field)));
       if (this.plan?.index) return indexKey(this.plan.index, row, this.idOf(row));
       if (this.plan) return rowKey(this.idOf(row));
-      return encodeKey([...orderOf(this.#spec), this.#key].map(field => partOf(row, field)));
+      return encodeKey([...orderOf(this.spec), this.#key].map(field => partOf(row, field)));
     } catch (error) {
       if (error instanceof CollectionError) return null; // A pending row that cannot be indexed: its write is refused.
       throw error;

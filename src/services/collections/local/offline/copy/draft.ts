@@ -198,7 +198,10 @@ export class DraftRun {
     if (!table?.hasCopy) return null;
     const writes = this.#writes.get(table);
     // Each write of this run may have taken a row out of the page.
-    const search = searchOfPage(order, { ...window, size: window.size + (writes?.size ?? 0) });
+    const search = searchOfPage(context, order, {
+      ...window,
+      size: window.size + (writes?.size ?? 0),
+    });
     const page = order.page(this.#queries.filter(table, writes, search), window);
     for (const row of page.rows) this.#got.add(rowName(name, order.idOf(row)));
     return structuredClone(page);

@@ -1,8 +1,15 @@
 import type { StoredRow } from '../../../model/index-entry.ts';
 import type { Span } from '../../../model/queries/merged-spans.ts';
+import {
+  orderOf,
+  planQuery,
+  type Plan,
+  type QuerySpec,
+} from '../../../model/queries/query-plan.ts';
 import type { RowOrder, RowWindow } from '../../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../../model/schema-record.ts';
 import { behindAll } from '../../../model/sort-key.ts';
+import type { RowContext } from '../../../support/backend.ts';
 import { spansOf } from '../../../support/query-steps.ts';
 import type { IndexEntry } from './table-index.ts';
 import type { Table } from './table.ts';
@@ -20,10 +27,32 @@ export interface RowSearch {
   readonly page?: RowWindow & { readonly order: RowOrder };
 }
 
-export function searchOfPage(order: RowOrder, window: RowWindow): RowSearch {
-  const { plan, onlyKey } = order;
+export function searchOfPage(context: RowContext, order: RowOrder, window: RowWindow): RowSearch {
+  const { spec, onlyKey } = order;
+  const plan = order.plan ?? (context.isRemote ? planWithoutScope(context, spec) : null);
   const within = plan && { index: plan.index, spans: spansOf(plan) };
-  return { meets: row => order.meets(row), onlyKey, within, page: { ...window, order } };
+  // Without a plan of its own and without `orderBy`, a query sorts a range by the rows' keys, unlike the index.
+  const isInOrder = order.plan !== null || rangeOf(spec).every(one => one === orderOf(spec)[0]);
+  const page = isInOrder && { page: { ...window, order } };
+  return { meets: row => order.meets(row), onlyKey, within, ...page };
+}
+
+/**
+ * A gateway adds a client's groups to its query, so the declared index begins with a field that the query lacks. The
+ * copy then gets an index of the query's own fields. They must be in a declared index, or a row might not fit.
+ */
+function planWithoutScope({ indexes, key }: RowContext, spec: QuerySpec): Plan | null {
+  const lists = [...spec.ranges].flatMap(([field, range]) => (range.in ? field : []));
+  const fixed = [...spec.equal.keys(), ...lists].sort();
+  const all = new Set([...fixed, ...rangeOf(spec), ...orderOf(spec)]);
+  const fields = [...all].filter(field => field !== key);
+  const isDeclared = indexes.some(index => fields.every(field => index.fields.includes(field)));
+  return isDeclared ? planQuery(spec, [{ fields, isUnique: false }], key) : null;
+}
+
+/** The fields that have bounds. */
+function rangeOf({ ranges }: QuerySpec): string[] {
+  return [...ranges].flatMap(([field, range]) => (range.in ? [] : field));
 }
 
 /** Looks at the rows whose sort keys by these fields begin with one of the prefixes. */

@@ -11,7 +11,7 @@ export function selectRows(
   { order, window }: { readonly order: RowOrder; readonly window: RowWindow },
   isOptimistic: boolean,
 ): RowPage {
-  const found = findRows(table, searchOfPage(order, window), isOptimistic);
+  const found = findRows(table, searchOfPage(table.context, order, window), isOptimistic);
   const page = order.page(found.values(), window);
   const ids: RowId[] = isOptimistic ? page.rows.map(row => order.idOf(row)) : [];
   return { ...page, pending: new Set(ids.filter(id => table.isPending(rowKey(id)))) };

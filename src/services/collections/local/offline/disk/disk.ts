@@ -109,24 +109,29 @@ export class Disk {
       const meta = parseRecord(metaSchema, record);
       // After the site's data was cleared, nothing that the tab knows is valid.
       const before = known.meta?.browser === meta.browser ? known.meta : null;
-      const actions = await tx.list(actionKey((before?.last ?? 0) + 1), 'action0');
-      const rejected = await readRejected(tx, meta, { ...known, meta: before });
       const hasSettled = before && before.settled < meta.settled;
-      const results = hasSettled ? await listResults(tx, before.settled + 1, meta.settled + 1) : [];
       const tables = new Map<string, TableNews>();
-      for (const [name, revision] of known.revisions) {
-        const news = await readTable(tx, name, before ? revision : -1);
-        if (news) tables.set(name, news);
-        this.#latest(name, news?.latest);
-      }
+      // Each request that waits for another one costs a round trip to the browser's storage.
+      const [actions, rejected, results, waiting, joins] = await Promise.all([
+        meta.last === before?.last ? [] : tx.list(actionKey((before?.last ?? 0) + 1), 'action0'),
+        readRejected(tx, meta, { ...known, meta: before }),
+        hasSettled ? listResults(tx, before.settled + 1, meta.settled + 1) : [],
+        readWaiting(tx, before ? known.waiting : NONE_WAITING),
+        readJoins(tx),
+        ...Array.from(known.revisions, async ([name, revision]) => {
+          const news = await readTable(tx, name, before ? revision : -1);
+          if (news) tables.set(name, news);
+          this.#latest(name, news?.latest);
+        }),
+      ]);
       return {
         meta,
         actions: actions.map(action => parseRecord(actionSchema, action)),
         rejected,
-        waiting: await readWaiting(tx, before ? known.waiting : NONE_WAITING),
+        waiting,
         results,
         tables,
-        joins: await readJoins(tx),
+        joins,
       };
     });
   }
@@ -217,9 +222,9 @@ export class Disk {
   }
 
   /** Writes rows and removes the actions whose commits they include, so that no tab sees one without the other. */
-  async settle(known: Meta, settlement: Settlement): Promise<void> {
+  settle(known: Meta, settlement: Settlement): Promise<Meta> {
     const { actions, rejections, results, tables, lineage, contactMs } = settlement;
-    await this.#change(async (tx, meta) => {
+    return this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
       for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
       await putReading(tx, settlement.reading);

@@ -249,10 +249,7 @@ export class Intake {
       this.#group = null;
       return actions;
     };
-    const saved = mirror.save(take).then(async meta => {
-      await mirror.catchUp().catch(() => {}); // The actions are saved; the next synchronisation reports it.
-      return meta;
-    });
+    const saved = mirror.save(take);
     this.#lastSave = saved.then(() => onSaved(null), onSaved);
     return { actions, placedCount: 0, saved };
   }

@@ -1,6 +1,7 @@
 import type { Environment, Value } from '../../../../../index.ts';
 import { randomHex } from '../../../../../kit/bytes.ts';
 import { CollectionError } from '../../../model/errors.ts';
+import { isSameValue } from '../../../model/values/same-value.ts';
 import { Turns } from '../../../support/turns.ts';
 import type { Catalog } from './catalog.ts';
 import type { Copy } from '../copy/copy.ts';
@@ -128,6 +129,11 @@ export class Mirror {
         if (!this.meta) await this.#read();
         const meta = await this.#ports.disk.append(actions);
         for (const action of actions) this.fresh.set(action, true);
+        const last = meta.last - actions.length;
+        const saved = actions.map((action, at) => ({ ...action, position: last + 1 + at }));
+        const isPlain = actions.every(({ files }) => !files);
+        // The actions are saved; the next synchronisation reports a failure.
+        await this.#follow(meta, isPlain ? { last } : null, saved).catch(() => {});
         return meta;
       } catch (error) {
         await this.#viewTurns.take(() => {
@@ -187,7 +193,7 @@ export class Mirror {
         ({ name, revision, unsaved }) => [name, { revision, rows: unsaved }] as const,
       );
       const results = this.#keepOwn(outcome.results);
-      await this.#ports.disk.settle(known, {
+      const meta = await this.#ports.disk.settle(known, {
         ...outcome,
         results,
         reading,
@@ -198,7 +204,9 @@ export class Mirror {
         table.lineage = lineage;
         if (table.revision >= 0) table.revision += 1; // Unless it was declared anew meanwhile.
       }
-      await this.#read();
+      const { settled, lastContactMs } = known;
+      // The disk notes a reading of several copies with the joins.
+      await this.#follow(meta, reading.length < 2 ? { settled, lastContactMs } : null);
     });
   }
 
@@ -250,6 +258,18 @@ export class Mirror {
     }
     this.#included = included.at(-1)?.position ?? this.#included;
     if (isFirst || changeCount > 0) await this.#rebase(isFirst ? 'catalog' : 'rows');
+  }
+
+  /**
+   * Applies a write of this tab without reading it back. `before` has the former values of the fields that it has
+   * changed, and is null if it has changed other records too. If another field differs, another tab has written.
+   */
+  #follow(meta: Meta, before: Partial<Meta> | null, actions: SavedAction[] = []): Promise<void> {
+    const known = { ...this.meta, tried: meta.tried };
+    if (!before || !isSameValue({ ...meta, ...before }, known)) return this.#read();
+    const same = { rejected: this.rejected, joins: this.joins, waiting: this.#waiting };
+    const news = { ...same, meta, actions, results: [], tables: new Map() };
+    return this.#viewTurns.take(() => this.#apply(news, []));
   }
 
   async #read(): Promise<void> {

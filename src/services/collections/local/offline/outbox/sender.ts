@@ -89,7 +89,11 @@ export class Sender {
       void mirror.publish();
       return 0;
     });
-    this.#adapt(count === batch.actions.length && environment.now() - startMs < SLOW_MS);
+    // A whole batch that was slow may only have waited for its turn. Smaller ones would each wait as long.
+    if (count < batch.actions.length) this.#countMax = Math.ceil(this.#countMax / 2);
+    else if (environment.now() - startMs < SLOW_MS) {
+      this.#countMax = Math.min(this.#countMax * 2, WRITER_COUNT_MAX);
+    }
     // Another user has probably changed these rows. Views must not fall back to older ones until an observer reports it.
     if (count === 0) mirror.suspectRowsOf(first);
     return batch.actions.slice(0, count);
@@ -207,12 +211,6 @@ export class Sender {
       }
     }
     return { ...batch, actions };
-  }
-
-  #adapt(isFast: boolean): void {
-    this.#countMax = isFast
-      ? Math.min(this.#countMax * 2, WRITER_COUNT_MAX)
-      : Math.ceil(this.#countMax / 2);
   }
 }
 
