@@ -86,9 +86,11 @@ describe('<ring-view> drawing a snapshot', () => {
         expect(textOf(one(view, '.legend'))).to.include(text);
       }
       all<SVGElement>(view, '[part=replica]').forEach((pin, index) => {
-        const [a, b] = [pin, peers[owners[index]!]!.querySelector('.dot')!].map(each =>
-          each.getBoundingClientRect(),
-        );
+        // A dot grows while it appears, so only its centre stands still.
+        const [a, b] = [pin, peers[owners[index]!]!.querySelector('.dot')!].map(each => {
+          const { x, y, width, height } = each.getBoundingClientRect();
+          return { x: x + width / 2, y: y + height / 2 };
+        });
         expect(Math.hypot(a!.x - b!.x, a!.y - b!.y), `replica ${index + 1}`).to.be.below(65);
       });
       await update(view, { snapshot: { ...snapshot, placement: 'spread' } });
