@@ -61,6 +61,26 @@ describe('people who take turns', () => {
     });
   });
 
+  it('continue from their own replica after hearing of later owners who are offline', () => {
+    const group = new Group();
+    const { rings, sim } = group;
+    return group.run({}, async () => {
+      await group.open('ann', 'bob', 'cem');
+      const witness = await sim.join({ network: 'turns', role: 'guest' });
+      sim.crash(rings.ann);
+      await sim.sleep(120_000);
+      await group.close('cem');
+      await sim.sleep(120_000);
+      assert.equal(await witness.get('key'), 0);
+      sim.crash(rings.bob);
+      await group.open('ann');
+      assert.equal(rings.ann.missing?.copy?.lackingShare, 0);
+      await rings.ann.continueWithout();
+      assert.equal(await rings.ann.get('key'), 0);
+      assert.equal(await rings.ann.get('never written'), undefined);
+    });
+  });
+
   it('rejoin the network from a continuation that has lost its own majority', () => {
     const group = new Group();
     const { rings, sim } = group;

@@ -11,7 +11,7 @@ export type KeptSlots = 'all' | 'atRisk';
 /**
  * A leaving peer gives its cells to whoever is present, so that they can go on. A visitor may never return, though, so
  * the peer keeps the items as a last copy. That copy belongs to no cell, and never answers or votes. A continuation
- * starts from it.
+ * starts from it. A former owner also keeps one if it hears of the later owners while none of them is online.
  */
 export class LastCopies {
   readonly #slots: SlotTable;
@@ -21,6 +21,8 @@ export class LastCopies {
   constructor(slots: SlotTable, roster: Roster) {
     this.#slots = slots;
     this.#roster = roster;
+    slots.isOutOfReach = ({ owners }) =>
+      roster.placement === 'compact' && !roster.linked.some(({ ref }) => owners.includes(ref.peer));
   }
 
   /** Whether the store has data that must stay, from this run or an earlier one. */

@@ -92,6 +92,8 @@ export type SlotDamage = {
 export class SlotTable {
   /** Whether the items of a slot with this view stay as a last copy, once no new owner needs them. */
   keepsCopy: (view: View) => boolean = () => false;
+  /** Whether this peer can reach no owner of this view, so that it could not get the slot's items again. */
+  isOutOfReach: (view: View) => boolean = () => false;
   readonly #self: PeerId;
   readonly #lineage: Lineage | null;
   readonly #slots = new Map<number, Slot>();
@@ -259,7 +261,9 @@ export class SlotTable {
     const given = held.filter(replica => cells.get(replica) !== 'holding');
     const isNext = heldEpoch === view.epoch - 1;
     const hasItems = given.length > 0 || Boolean(known?.retained);
-    const isKept = (known && isLastCopy(known)) || (hasItems && this.keepsCopy(view));
+    const isKept =
+      (known && isLastCopy(known)) ||
+      (hasItems && (this.keepsCopy(view) || this.isOutOfReach(view)));
     const copy = isKept ? LAST_COPY : null;
     return {
       slot,
