@@ -24,6 +24,8 @@ export interface Outcome {
   readonly cells: ReadonlyMap<Cell, readonly string[]>;
   /** All values of all listed conflicts, as text. */
   readonly listed: string;
+  /** The tokens that have lost in these conflicts. A listed row also has the fields on which both sides agreed. */
+  readonly losers: readonly string[];
   /** What the listed values have in this cell, if they have lost for that reason: a token, or null for nothing. */
   losersOf(cell: Cell): (string | null)[];
 }
@@ -117,9 +119,9 @@ export class Ledger {
   /** Whether the change has to be kept. */
   #counts(change: Change): boolean {
     const restored = this.#restored?.outcome;
-    return restored && has(restored, change)
-      ? true
-      : change.isConfirmed && this.#isCurrent(change) === true;
+    // A field that a listed row only repeats may have been overwritten before the backup.
+    if (restored && has({ ...restored, listed: restored.losers.join() }, change)) return true;
+    return change.isConfirmed && this.#isCurrent(change) === true;
   }
 
   /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
@@ -128,12 +130,8 @@ export class Ledger {
       const isOfKey = change.cell.split('.')[0] === String(key);
       if (isOfKey && change.token === null) this.#overruled.add(change);
     }
-    const tokensOf = (value: unknown): string[] =>
-      JSON.stringify(value ?? '').match(/<\d+>/g) ?? [];
-    this.#dismissed += tokensOf(rejected).filter(token => !tokensOf(chosen).includes(token));
-    for (const token of tokensOf(chosen)) {
-      if (!tokensOf(rejected).includes(token)) this.#wanted.add(token);
-    }
+    this.#dismissed += tokensOnlyIn(rejected, chosen).join();
+    for (const token of tokensOnlyIn(chosen, rejected)) this.#wanted.add(token);
   }
 
   /**
@@ -203,4 +201,10 @@ export class Ledger {
 /** Whether the change's value is in its cell, or in the list of conflicts. */
 function has({ cells, listed }: Outcome, { cell, token }: Change): boolean {
   return token !== null && (cells.get(cell)?.includes(token) === true || listed.includes(token));
+}
+
+/** The tokens of a value that the other value lacks. */
+export function tokensOnlyIn(value: unknown, other: unknown): string[] {
+  const tokensOf = (one: unknown): string[] => JSON.stringify(one ?? '').match(/<\d+>/g) ?? [];
+  return tokensOf(value).filter(token => !tokensOf(other).includes(token));
 }

@@ -5,7 +5,7 @@ import { collection } from '../../../src/services/collections/index.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
 import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import type { Random } from '../../../src/simulation/index.ts';
-import type { Ledger, Outcome, Place } from './ledger.ts';
+import { tokensOnlyIn, type Ledger, type Outcome, type Place } from './ledger.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const ACCOUNTS = ['ann', 'bob', 'cem'];
@@ -257,6 +257,7 @@ export async function openPage(
         outcome: {
           cells,
           listed: JSON.stringify(conflicts.map(({ other }) => other)),
+          losers: conflicts.flatMap(({ kept, other }) => tokensOnlyIn(other, kept)),
           losersOf,
         },
         sums: { likes: await ring.get('likes'), ...Object.fromEntries(balances) },
