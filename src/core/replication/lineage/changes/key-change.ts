@@ -89,9 +89,10 @@ export function mergeKey(
         : isOneSided
           ? { kept: one.after }
           : combine(key, one, before, receiver.onConflict);
-    // A value that was changed from the last loser has seen it.
+    // A loser replaces the last one if it was changed from that value, or if two lineages have written the same value.
     const last = losers.at(-1);
-    if (outcome.loser && last && isSameState(last.value, one.before)) losers.pop();
+    const isCovered = last && [one.before, one.after].some(own => isSameState(last.value, own));
+    if (outcome.loser && isCovered) losers.pop();
     if (outcome.loser) losers.push({ ...outcome.loser, source: one.steps.at(-1)?.id ?? '' });
     conflict = outcome.conflict ?? conflict;
     value = outcome.kept;

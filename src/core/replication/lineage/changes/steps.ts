@@ -166,26 +166,13 @@ export type Written = {
 
 /** The steps of the author's trail, followed by its writes since the last of them. `written`: null if it has none. */
 export function withOwnStep(trail: Trail, author: string, written: Written | null): Step[] {
-  if (!written) return withoutRepeats(trail.steps.filter(({ before }) => before !== START));
+  if (!written) return trail.steps.filter(({ before }) => before !== START);
   const { start, current, stamp } = written;
-  const steps = withoutRepeats(
-    trail.steps.map(one => (one.before === START ? { ...one, before: start } : one)),
-  );
+  const steps = trail.steps.map(one => (one.before === START ? { ...one, before: start } : one));
   const last = trail.author === author ? steps.at(-1) : undefined;
   const id = `${author}.${last ? trail.count : 0}`;
   const isRewrite = !last && !written.hasMoved && current !== null && isSameState(start, current);
   return [...steps, { ...newStep(id, stamp, last ? last.after : start, current), isRewrite }];
-}
-
-/** If two lineages have made the same change, the second step has no effect, so that a loser is listed once. */
-function withoutRepeats(steps: readonly Step[]): Step[] {
-  let last: State = UNKNOWN;
-  return steps.map(one => {
-    if (isSameState(one.before, one.after)) return one;
-    const isRepeat = isSameState(last, one.after);
-    last = one.after;
-    return isRepeat ? { ...one, before: one.after } : one;
-  });
 }
 
 /** Notes steps whose effects the value already has. */
@@ -276,13 +263,13 @@ export function noteApplied(
   due: Due,
   values: { readonly before: State; readonly after: State; readonly isContinuation: boolean },
 ): void {
-  const [{ steps }, { after, isContinuation }] = [due, values];
+  const { after, isContinuation } = values;
   const before = wasThereAlready(due, values.before, after) ? due.before : values.before;
-  for (const [at, one] of isContinuation ? steps.entries() : []) {
+  for (const [at, one] of isContinuation ? due.steps.entries() : []) {
     const from = trail.receipts.get(one.id)?.stamp ?? 0;
     trail.steps.push({ ...one, from, before: at === 0 ? before : after, after });
   }
-  inherit(trail, steps);
+  inherit(trail, due.steps);
 }
 
 /**

@@ -45,7 +45,7 @@ const LASTING = new Set<unknown>([
 ]);
 
 /** What a transaction is going to do with a row. */
-interface Plan extends Omit<MergedRow, 'loss'> {
+interface Plan extends Pick<MergedRow, 'row' | 'isCombined'> {
   readonly losses: readonly Loss[];
   readonly pending: PendingRow;
   readonly id: RowId;
@@ -183,7 +183,7 @@ export class ChangeApplier {
     for (const one of due) {
       const next = await mergeRow(this.#context, one, merged.row, mayCombine);
       noteApplied(trail, one, {
-        before: toState(merged.row),
+        before: toState(next.before ?? merged.row),
         after: toState(next.row),
         isContinuation,
       });

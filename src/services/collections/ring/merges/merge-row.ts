@@ -32,6 +32,11 @@ export interface MergedRow {
   /** Whether neither side has had this row, so that no validator or constraint has seen it. */
   readonly isCombined?: boolean;
   readonly loss?: Loss;
+  /**
+   * The row from which a continuation passes the change on, if that is not the stored row. The stored row may have a
+   * field's new value only because it comes from an older copy, and the ordinary lineage then still needs the change.
+   */
+  readonly before?: StoredRow;
 }
 
 export const toState = (row: Row): Uint8Array | null => (row ? encodeValue(row) : null);
@@ -64,23 +69,31 @@ export async function mergeRow(
   if (!mine || !theirs || !mayCombine) return whole;
   const unite = (row: StoredRow): StoredRow =>
     withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
-  const { row, fields, sums } = byField(context.key, { mine, theirs, base });
+  const { row, fields, sums, shared } = byField(context.key, { mine, theirs, base });
   const doubts = mayBeKnown ? [] : sums;
+  const passed = base &&
+    !mayBeKnown &&
+    shared[0] !== undefined && { before: withFields(theirs, base, shared) };
   if (fields.length + doubts.length > 0) {
     const decided = await askHook(context, 'onMerge', { mine, theirs, base });
     const fits = decided && sizeOf(unite(decided)) <= VALUE_BYTES_MAX;
-    if (fits) return { row: unite(decided), isCombined: true };
+    if (fits) return { row: unite(decided), isCombined: true, ...passed };
   }
   // Two equal new rows are most likely the same sample data.
   const lost = [...fields, ...(before === null ? [] : doubts)];
   if (!hasBase) return lost.length > 0 || !isSameRow(mine, theirs) ? whole : { row: stored };
-  const other = Object.fromEntries([
-    ...Object.entries(row).filter(([name]) => !lost.includes(name)),
-    ...Object.entries(mine).filter(([name]) => lost.includes(name)),
-  ]);
+  const other = withFields(row, mine, lost);
   if ([row, other].some(one => sizeOf(unite(one)) > VALUE_BYTES_MAX)) return whole;
   const loss = lost.length > 0 && { loss: { other: unite(other), fields: lost } };
-  return { row: unite(row), isCombined: !isSameRow(row, theirs), ...loss };
+  return { row: unite(row), isCombined: !isSameRow(row, theirs), ...loss, ...passed };
+}
+
+/** The row with these fields as `source` has them, or lacks them. */
+function withFields(row: StoredRow, source: StoredRow, names: readonly string[]): StoredRow {
+  return Object.fromEntries([
+    ...Object.entries(row).filter(([name]) => !names.includes(name)),
+    ...Object.entries(source).filter(([name]) => names.includes(name)),
+  ]);
 }
 
 async function upgraded({ validator }: OperationContext, row: Row): Promise<Row> {
@@ -94,7 +107,8 @@ function isSameRow(a: Row, b: Row): boolean {
 
 /**
  * `theirs` with the fields that only `mine` has changed. `fields`: those that both have changed differently. `sums`:
- * those in which both have the same new number, to which both may have added.
+ * those in which both have the same new number, to which both may have added. `shared`: those in which both have any
+ * other equal change.
  */
 function byField(
   key: string,
@@ -103,9 +117,9 @@ function byField(
     theirs,
     base = {},
   }: { readonly mine: StoredRow; readonly theirs: StoredRow; readonly base: Row },
-): { readonly row: StoredRow; readonly fields: string[]; readonly sums: string[] } {
+): { readonly row: StoredRow } & Record<'fields' | 'sums' | 'shared', string[]> {
   const row = new Map<string, Value>(Object.entries(theirs));
-  const [fields, sums]: [string[], string[]] = [[], []];
+  const [fields, sums, shared]: [string[], string[], string[]] = [[], [], []];
   for (const name of Object.keys(visible({ ...base, ...mine }))) {
     const [own, other, former] = [mine, theirs, base].map(one =>
       Object.hasOwn(one, name) ? one[name] : undefined,
@@ -114,8 +128,9 @@ function byField(
     if (!isSameValue(other, former)) {
       if (!isSameValue(own, other)) fields.push(name);
       else if (hasNewNumber(former, own)) sums.push(name);
+      else shared.push(name);
     } else if (own === undefined) row.delete(name);
     else row.set(name, own);
   }
-  return { row: Object.fromEntries(row), fields, sums };
+  return { row: Object.fromEntries(row), fields, sums, shared };
 }
