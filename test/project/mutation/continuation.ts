@@ -76,6 +76,7 @@ export const continuationArea: Area = {
     'test/api/continue-for-good.sim.test.ts',
     'test/api/conflicts.test.ts',
     'test/system/merges/days.sim.test.ts',
+    'test/system/merges/restores.sim.test.ts',
   ],
   mutants,
 };

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { olderCores } from '../../support/older-core.ts';
 import { isLong } from '../../support/scale.ts';
 import { runStorm } from './storm.ts';
 
@@ -13,17 +12,4 @@ describe('people who work on different days, and continue (simulated)', function
       expect(counts['continuations']).to.be.above(0);
     });
   }
-
-  for (let seed = 1; seed <= (isLong ? 30 : 2); seed++) {
-    it(`keep the latest restore and the later writes (seed ${seed})`, async () => {
-      const { violations, counts } = await runStorm(seed, { hasRestores: true });
-      expect(violations).to.deep.equal([]);
-      expect(counts['restores']).to.be.above(0);
-    });
-  }
-
-  it('lose changes with the merge of release 0.5.0', async () => {
-    const { violations } = await runStorm(10, { coreOf: olderCores('56a692f7', () => true) });
-    expect(violations.join()).to.include('is lost');
-  });
 });

@@ -4,6 +4,7 @@ import type { PeerId } from '../../kernel/machine.ts';
 import { partitionOf } from '../content/partition-key.ts';
 import { isElement, partitionKey, toElement } from '../content/sort-key.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
+import { namesRun } from './changes/key-kinds.ts';
 import { boundsKeyOf, loserItems } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
 import { deliveryKey, type Put } from './changes/records.ts';
@@ -44,6 +45,7 @@ const ANSWER_BYTES_MAX = 256 * 1024;
 const NOTE_WRITER = 'merge' as PeerId;
 
 type Found = Extract<RegisterResult, { type: 'value' }>;
+type Written = Parameters<ItemWriter>[0][number];
 type OnOutcome = (outcome: SettleOutcome) => void;
 
 /** An item of the network `of`. `inherited`: null unless a recovery of this network has taken the key over. */
@@ -261,20 +263,21 @@ export class LineageHost {
     );
   }
 
-  /** A peer of an earlier release drops the value that loses, so it is stored here before that peer hears of it. */
-  #keepLoser(
-    { of, item, way }: Offer,
+  /**
+   * The writes that list a losing value of the offered key; null if they cannot be prepared now. Only the offers of
+   * release 0.5.0 and earlier need any, because later releases list their losers themselves.
+   */
+  #listingOf(
+    { of, item: { key }, way }: Offer,
+    value: Uint8Array | null,
     out: ReplicaOut,
-    onFailed: OnOutcome,
-    onKept: () => void,
+    onListing: (puts: readonly Put[] | null) => void,
   ): void {
-    if (way || isElement(item.key)) return onKept();
-    const keep = (bounds: Uint8Array | null): void =>
-      this.#overwriteAll(loserItems(of, item, bounds), out, onFailed, onKept);
-    if (partitionOf(item.key) === null) return keep(null);
-    this.#read(boundsKeyOf(item.key), out, found =>
-      found ? keep(found.value) : onFailed({ type: 'failed' }),
-    );
+    if (way || isElement(key)) return onListing([]);
+    const list = (bounds: Uint8Array | null): void =>
+      onListing(loserItems(of, { key, value }, bounds));
+    if (partitionOf(key) === null) return list(null);
+    this.#read(boundsKeyOf(key), out, found => (found ? list(found.value) : onListing(null)));
   }
 
   #settleItem(offer: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
@@ -291,18 +294,21 @@ export class LineageHost {
       const isHere = areSame(value, item.value) || (version && isTagOf(of, version));
       // The deletion of an unknown key has to be recorded.
       if (isHere && !unknown) return onOutcome({ type: 'settled' });
-      const write = (): void => {
-        const writer = tagOf(of, item.version);
-        const written = { key, value: item.value, base, wasAbsent: value === null, writer };
+      const writer = tagOf(of, item.version);
+      const written = { key, value: item.value, base, wasAbsent: value === null, writer };
+      const write = (): void =>
         this.#write([written], deadlineMs, result => onOutcome(outcomeOf(result)));
-      };
+      // The sender may drop its value as soon as it hears of the conflict, so the value is listed first.
       const conflict = (): void =>
-        this.#keepLoser(offer, out, onOutcome, () =>
-          onOutcome({ type: 'conflict', theirs: value, version }),
-        );
+        this.#listingOf(offer, item.value, out, puts => {
+          if (!puts) return onOutcome({ type: 'failed' });
+          this.#overwriteAll(puts, out, onOutcome, () =>
+            onOutcome({ type: 'conflict', theirs: value, version }),
+          );
+        });
       if (over !== null) {
-        const isOver = version === null || compareVersions(over, version) === 0;
-        return isOver ? write() : conflict();
+        if (version !== null && compareVersions(over, version) !== 0) return conflict();
+        return value ? this.#replace(offer, { written, former: value }, out, onOutcome) : write();
       }
       if (inherited) return inherited.mayReplace(version) ? write() : conflict();
       // The network that the other one continues had put its value here before it lost touch.
@@ -321,6 +327,35 @@ export class LineageHost {
         );
         if (later === 'both') return conflict();
         return later === 'mine' ? write() : onOutcome({ type: 'settled' });
+      });
+    });
+  }
+
+  /**
+   * The sender has decided a conflict for its own value, as it does for each key of a slot without a copy. The former
+   * value is listed in the same commit: a collection would dismiss a record that equals the row.
+   */
+  #replace(
+    offer: Offer,
+    { written, former }: { readonly written: Written; readonly former: Uint8Array },
+    out: ReplicaOut,
+    onOutcome: OnOutcome,
+  ): void {
+    // Both sides have split a run at the same key. Without its entry in the directory, our run's rows would vanish.
+    if (namesRun(former)) return onOutcome({ type: 'settled' });
+    const deadlineMs = out.now + TIMEOUT_MS;
+    this.#listingOf(offer, former, out, puts => {
+      if (!puts) return onOutcome({ type: 'failed' });
+      const listing: Written[] = [];
+      const reads = puts.map(put => (go: () => void) => {
+        this.#read(put.key, out, found => {
+          if (found) listing.push(noteOver(found, put));
+          go();
+        });
+      });
+      all(reads, () => {
+        if (listing.length < puts.length) return onOutcome({ type: 'failed' });
+        this.#write([written, ...listing], deadlineMs, result => onOutcome(outcomeOf(result)));
       });
     });
   }
@@ -347,14 +382,7 @@ export class LineageHost {
     this.#read(item.key, out, found => {
       if (!found) return onOutcome({ type: 'failed' });
       if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
-      // With a writer's name, the item may exceed the limits of its partition.
-      const written = {
-        ...item,
-        base: found.base,
-        wasAbsent: found.value === null,
-        writer: NOTE_WRITER,
-      };
-      this.#write([written], deadlineMs, result => onOutcome(outcomeOf(result)));
+      this.#write([noteOver(found, item)], deadlineMs, result => onOutcome(outcomeOf(result)));
     });
   }
 
@@ -415,6 +443,11 @@ export class LineageHost {
       this.#readOrigins(slot, number + 1, taken, out, onRead);
     });
   }
+}
+
+/** With a writer's name, the item may exceed the limits of its partition. */
+function noteOver({ base, value }: Found, put: Put): Written {
+  return { ...put, base, wasAbsent: value === null, writer: NOTE_WRITER };
 }
 
 function outcomeOf(result: 'written' | 'changed' | 'failed'): SettleOutcome {

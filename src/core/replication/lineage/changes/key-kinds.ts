@@ -37,6 +37,11 @@ export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return Object(value instanceof Uint8Array ? decode(value)?.value : undefined) as never;
 }
 
+/** Whether the value is an entry of a collection's directory. */
+export function namesRun(value: Uint8Array): boolean {
+  return labelOfRun(fieldsOf(value)['run']) !== null;
+}
+
 /** Adds the labels that these items show: the bounds of a run, a directory's first entry, a schema, or a claim. */
 export function addLabels(labels: Labels, items: Iterable<Stored>): Labels {
   for (const { key, value } of items) {
