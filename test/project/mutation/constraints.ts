@@ -15,9 +15,9 @@ export const constraintsArea: Area = {
     'test/services/collections/rules/merged-rules.sim.test.ts',
   ],
   mutants: mutantsOf({
-    'src/services/collections/local/offline/outbox/undone-deletions.ts': {
+    'src/services/collections/local/offline/outbox/undo-log.ts': {
       'undo-restores-seen-rows': {
-        source: `if (hash === 0 || hash === action.deletes) return;`,
+        source: `if (isAsSeen(action, changes)) return;`,
         replacement: `return;`,
         why: "The undo of an offline deletion loses other people's rows.",
       },

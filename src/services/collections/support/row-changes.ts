@@ -5,7 +5,7 @@ import { changedFields } from '../model/schema/update-fields.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { RowContext, RowStep } from './backend.ts';
 import { applyStep } from './row-steps.ts';
-import type { StoreTransaction } from './store.ts';
+import type { PartitionStore, StoreTransaction } from './store.ts';
 
 /** What one call has made of a row; undefined where there is none. */
 export interface RowChange {
@@ -23,6 +23,9 @@ export function rowName(collection: string, id: RowId): string {
 export function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): string {
   return rowName(context.name, id);
 }
+
+/** The rings for which this page has created an `UndoManager`. */
+export const storesWithUndo: WeakSet<PartitionStore> = new WeakSet();
 
 const recorded = new WeakMap<StoreTransaction, RowChange[]>();
 

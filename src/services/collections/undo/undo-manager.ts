@@ -9,7 +9,13 @@ import { firstRunOf, type ActionCall } from '../local/offline/actions.ts';
 import { withEngine } from '../local/offline/on-demand.ts';
 import { checks } from '../model/errors.ts';
 import { environmentOf, observeState, type BackgroundOptions } from '../support/environment.ts';
-import { effective, inverse, recordChanges, type RowChange } from '../support/row-changes.ts';
+import {
+  effective,
+  inverse,
+  recordChanges,
+  storesWithUndo,
+  type RowChange,
+} from '../support/row-changes.ts';
 import {
   callOptions,
   checkStore,
@@ -52,7 +58,7 @@ interface Step {
   changes: readonly RowChange[];
   /** Whether an action has made the changes, so that undo and redo go through the outbox, too. */
   readonly isAction: boolean;
-  /** The id of that action, until its first undo. Its commit may delete other rows than `changes` names. */
+  /** The id of that action, until its first undo. Its commit may delete or overwrite other data than `changes` names. */
   actionId: string | null;
 }
 
@@ -76,6 +82,7 @@ export class UndoManager extends Handle {
   constructor(ring: PartitionStore, { steps = STEPS_MAX, onError }: UndoOptions = {}) {
     super();
     this.#store = checkStore(ring);
+    storesWithUndo.add(this.#store);
     this.#environment = environmentOf(ring, { onError });
     this.#listeners = new Listeners(this.#environment);
     this.#stepCountMax = checks.integer('steps', steps, [1, Infinity]);

@@ -16,7 +16,14 @@ function open(ring: Tabring, offline: boolean) {
     offline,
     references: { list: { to: lists, onDelete: 'cascade' } },
   });
-  const board = actions(ring, 'board', { drop: (tx, id: string) => lists.in(tx).delete(id) });
+  const board = actions(ring, 'board', {
+    drop: (tx, id: string) => lists.in(tx).delete(id),
+    name: (tx, row: { id: string; name: string }) => lists.in(tx).put(row),
+    vote: async (tx, id: string) => {
+      const { votes = 0 } = (await lists.in(tx).get(id))!;
+      await lists.in(tx).update(id, { votes: Number(votes) + 1 });
+    },
+  });
   return { lists, cards, board, undo: new UndoManager(ring) };
 }
 
@@ -156,5 +163,40 @@ describe('an offline deletion that cascades', () => {
       await ann.lists.delete('A');
       expect((await heal())[1]).to.equal('depends-on-rejected');
       expect(await bob.cards.get(1)).to.deep.equal({ id: 1, list: 'A' });
+    }));
+});
+
+describe('the undo of an offline edit', () => {
+  const OTHERS = {
+    'puts back the value that its commit has overwritten': { id: 'A', name: 'Bob' },
+    'leaves a value that another person has written too': { id: 'A', name: 'Ann' },
+    'puts back a row that its author took for new': { id: 'C', name: 'Bob' },
+  };
+
+  for (const [title, row] of Object.entries(OTHERS)) {
+    for (const moment of ['before', 'after']) {
+      it(`${title}, if it is called ${moment} the commit`, () =>
+        apart(async (ann, bob, heal) => {
+          await bob.lists.put(row);
+          await ann.undo.action(ann.board.name({ id: row.id, name: 'Ann' }));
+          if (moment === 'after') await heal();
+          await ann.undo.undo();
+          expect([await heal(), await bob.lists.get(row.id)]).to.deep.equal([[], row]);
+        }));
+    }
+  }
+
+  it('deletes old marks, so that they never fill their partition', () =>
+    apart(async (ann, bob, heal, { host, browser }) => {
+      const meta = browser.disk.records.get('meta') as Meta;
+      const marks = host.partition(`tabring/undo/${meta.browser}`);
+      const ids = Array.from({ length: 999 }, (_, at) => `earlier-${at}`);
+      await browser.disk.transact(async disk => disk.put('marked', ids));
+      for (const id of [ids[0]!, ids[998]!]) await marks.put(id, 1);
+      await bob.lists.update('A', { votes: 5 });
+      await ann.undo.action(ann.board.vote('A'));
+      await ann.undo.undo();
+      expect([await heal(), await bob.lists.get('A')]).to.deep.equal([[], { id: 'A', votes: 5 }]);
+      expect([await marks.get(ids[0]!), await marks.get(ids[998]!)]).to.deep.equal([undefined, 1]);
     }));
 });

@@ -5,7 +5,7 @@ import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf } from '../../support/environment.ts';
-import { inverse, type RowChange } from '../../support/row-changes.ts';
+import { inverse, storesWithUndo, type RowChange } from '../../support/row-changes.ts';
 import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
 import { PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
@@ -26,7 +26,7 @@ import { idOf, type Intent, type Meta, type SavedAction } from './disk/records.t
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { Table } from './copy/table.ts';
-import { Deletions } from './outbox/undone-deletions.ts';
+import { UndoLog } from './outbox/undo-log.ts';
 
 /** A `Tabring` or a client has these, too; another store may lack them. */
 type Ring = PartitionStore &
@@ -55,7 +55,7 @@ export class Engine {
   readonly #environment: Environment;
   readonly #device: Device;
   readonly #disk: Disk;
-  readonly #deletions: Deletions;
+  readonly #undoLog: UndoLog;
   readonly #catalog: Catalog;
   readonly #mirror: Mirror;
   readonly #intake: Intake;
@@ -84,17 +84,21 @@ export class Engine {
       environment,
       device,
       disk: new Disk(device, (name, news) => latestVersion(ring, name, news)),
-      deletions: new Deletions(device),
+      undoLog: new UndoLog(device),
       catalog: this.#catalog,
     };
-    const mirror = new Mirror({ ...parts, onChange: () => this.#onChange() });
+    const mirror = new Mirror({
+      ...parts,
+      hasUndo: () => storesWithUndo.has(ring),
+      onChange: () => this.#onChange(),
+    });
     this.listeners = new Listeners(environment);
     this.#onError = onError;
     this.#ring = ring;
     this.#environment = environment;
     this.#device = device;
     this.#disk = parts.disk;
-    this.#deletions = parts.deletions;
+    this.#undoLog = parts.undoLog;
     this.#mirror = mirror;
     this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror, onError });
     this.#intake = new Intake({
@@ -227,7 +231,7 @@ export class Engine {
       if (undone === null) return undoIntent(changes);
       // While the action is pending, the local rows do not have its committed changes yet.
       const isPending = this.#mirror.actions.some(action => idOf(action) === undone);
-      const stored = isPending ? undefined : await this.#deletions.latest(undone);
+      const stored = isPending ? undefined : await this.#undoLog.latest(undone);
       const committed = stored && this.#catalog.changesOf(stored);
       if (!committed) return { ...undoIntent(changes), undoes: { id: undone } };
       shown = inverse(committed);

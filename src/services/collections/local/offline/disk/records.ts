@@ -65,6 +65,8 @@ export const actionSchema = v.object({
   creation: v.exactOptional(v.string()),
   /** For a named action that can be undone: the hash of the rows that its first run has deleted. */
   deletes: v.exactOptional(v.number()),
+  /** The same for the values that it has overwritten. Releases up to 0.5.0 neither store nor check it. */
+  replaces: v.exactOptional(v.number()),
   /** For the first undo of an action: its id, and the undo of its first run if `args` differs from that. */
   undoes: v.exactOptional(v.object({ id: v.string(), seen: v.exactOptional(v.unknown()) })),
   /** Set if it first waits beside the outbox: the saved files that it names. See `waiting.ts`. */

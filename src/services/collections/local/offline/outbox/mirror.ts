@@ -12,7 +12,7 @@ import { baseOf } from './older-edits.ts';
 import { Overlay } from './overlay.ts';
 import { idOf, type Action, type Meta, type Rejection, type SavedAction } from '../disk/records.ts';
 import type { Result } from '../disk/results.ts';
-import { hashOfDeleted } from './undone-deletions.ts';
+import { undoHashes } from './undo-log.ts';
 import { NONE_WAITING } from '../disk/waiting.ts';
 
 /** Without other changes, the time of the last contact is written this often. */
@@ -25,6 +25,7 @@ interface MirrorPorts {
   readonly disk: Disk;
   readonly catalog: Catalog;
   readonly environment: Environment;
+  hasUndo(): boolean;
   onChange(): void;
 }
 
@@ -106,7 +107,9 @@ export class Mirror {
         ...called,
         ...(await this.#overlay.rowsOf(called, run)),
         ...baseOf(called, run.written),
-        ...(called.kind === 'named' && run.changes[0] && { deletes: hashOfDeleted(run.changes) }),
+        ...(called.kind === 'named' &&
+          run.changes[0] &&
+          undoHashes(run.changes, this.#ports.hasUndo())),
       };
       const action = finish ? await finish(first, run) : first;
       this.fresh.set(action, false);

@@ -15,7 +15,7 @@ import { outgoing } from './outgoing.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from '../disk/records.ts';
 import { packResult, RESULT_LIMIT, type Result } from '../disk/results.ts';
-import type { Deletions } from './undone-deletions.ts';
+import type { UndoLog } from './undo-log.ts';
 
 const FIRST_COUNT = 8;
 
@@ -33,7 +33,7 @@ export interface SenderPorts {
   readonly disk: Disk;
   readonly catalog: Catalog;
   readonly mirror: Mirror;
-  readonly deletions: Deletions;
+  readonly undoLog: UndoLog;
 }
 
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
@@ -149,7 +149,7 @@ export class Sender {
 
   /** Returns how many actions this call has committed. */
   async #decide(batch: Batch<SavedAction>, { meta, signal }: Round): Promise<number> {
-    const { store, mirror, disk, deletions } = this.#ports;
+    const { store, mirror, disk, undoLog } = this.#ports;
     const remote = remoteOf(store);
     const sent = remote ? await this.#toSend(batch) : batch;
     const end = (actions: readonly SavedAction[]): Promise<void> =>
@@ -183,7 +183,7 @@ export class Sender {
         const packed =
           action.kind === 'named' && result !== undefined ? this.#pack(action, result) : undefined;
         if (packed !== undefined) keep(packed);
-        await deletions.keep(tx, action, changes, { browser, pending: mirror.actions });
+        await undoLog.keep(tx, action, changes, { browser, pending: mirror.actions });
       },
     });
     this.#read({ entries: receipts, next: null });
@@ -191,9 +191,9 @@ export class Sender {
   }
 
   #workOf(action: SavedAction, browser: string): ActionWork | null {
-    const { catalog, deletions } = this.#ports;
+    const { catalog, undoLog } = this.#ports;
     const [first] = (action.undoes && catalog.changesOf(action.args as StoredChange[])) ?? [];
-    return first ? deletions.undoWork(action, browser, first.context) : catalog.workOf(action);
+    return first ? undoLog.undoWork(action, browser, first.context) : catalog.workOf(action);
   }
 
   /** The batch for a gateway. It ends before an action that cannot be upgraded, which is rejected when it is the first. */

@@ -5,13 +5,26 @@ import { visible } from '../../../model/schema/row-validator.ts';
 import { hashOf } from '../../../model/values/hash-value.ts';
 import type { RingBackend } from '../../../ring/ring-backend.ts';
 import type { RowContext } from '../../../support/backend.ts';
-import { effective, inverse, nameOf, type RowChange } from '../../../support/row-changes.ts';
+import {
+  effective,
+  fieldsOf,
+  inverse,
+  nameOf,
+  type RowChange,
+} from '../../../support/row-changes.ts';
+import { entriesOf } from '../../../support/store.ts';
 import { replayUpgraded, storedChanges, type ActionWork, type StoredChange } from './catalog.ts';
 import type { Device, DiskTransaction } from '../disk/device.ts';
 import { idOf, parseRecord, type SavedAction } from '../disk/records.ts';
 
 /** The records that the disk keeps, besides those that a pending undo needs. */
 const RECORD_COUNT_MAX = 100;
+
+/** Marks outlive their records, so that a late undo is rejected. At this number, the older half is deleted. */
+const MARK_COUNT_MAX = 1_000;
+
+const MARKED = 'marked';
+const markedSchema = v.optional(v.array(v.string()), []);
 
 const INDEX = 'deletions';
 const indexSchema = v.optional(v.array(v.object({ id: v.string(), hash: v.number() })), []);
@@ -22,21 +35,49 @@ const recordKey = ({ id, hash }: Entry): string => `deletion/${id}/${hash}`;
 const marksName = (browser: string): string => `tabring/undo/${browser}`;
 
 /** Identifies the rows that these changes delete, with their contents; 0 if there are none. */
-export function hashOfDeleted(changes: readonly RowChange[]): number {
+function hashOfDeleted(changes: readonly RowChange[]): number {
   const rows = changes.flatMap(change =>
     change.before && !change.after ? `${nameOf(change)} ${hashOf(visible(change.before))}` : [],
   );
   return rows.length === 0 ? 0 : hashOf(rows.sort());
 }
 
+/** Identifies the values that these changes overwrite in rows that stay. */
+function hashOfReplaced(changes: readonly RowChange[]): number {
+  const values = changes.flatMap(change => {
+    const { before, after } = change;
+    if (!before || !after) return [];
+    return fieldsOf(change).map(
+      field => `${nameOf(change)} ${field} ${hashOf({ value: before[field] } as never)}`,
+    );
+  });
+  return hashOf(values.sort());
+}
+
 /**
- * Makes an undo restore what the commit of its action has deleted, which may be more than its author saw.
+ * What an action stores of the changes of its first run. Each commit of a busy counter overwrites another value than its
+ * author saw, and would write to the log. So only a page with an `UndoManager` compares those values.
+ */
+export function undoHashes(
+  changes: readonly RowChange[],
+  hasUndo: boolean,
+): Pick<SavedAction, 'deletes' | 'replaces'> {
+  return { deletes: hashOfDeleted(changes), ...(hasUndo && { replaces: hashOfReplaced(changes) }) };
+}
+
+function isAsSeen({ deletes, replaces }: SavedAction, changes: readonly RowChange[]): boolean {
+  if (replaces !== undefined && replaces !== hashOfReplaced(changes)) return false;
+  return [0, deletes].includes(hashOfDeleted(changes));
+}
+
+/**
+ * Makes an undo restore what the commit of its action has deleted or overwritten, which its author may not have seen.
  *
- * 1. An attempt that deletes other rows than the first local run saves its changes on disk, where all tabs find them.
+ * 1. An attempt that differs in this from the first local run saves its changes on disk, where all tabs find them.
  * 2. It also writes a mark in its transaction. So the ring tells which attempt has committed, also after a crash.
  * 3. The commit of an undo reads the mark, and takes back the changes that it names. Without them, the undo is rejected.
  */
-export class Deletions {
+export class UndoLog {
   readonly #device: Device;
 
   constructor(device: Device) {
@@ -50,20 +91,24 @@ export class Deletions {
     changes: readonly RowChange[],
     { browser, pending }: { readonly browser: string; readonly pending: readonly SavedAction[] },
   ): Promise<void> {
-    const hash = hashOfDeleted(changes);
-    if (hash === 0 || hash === action.deletes) return;
+    if (isAsSeen(action, changes)) return;
     const stored = storedChanges(effective(changes));
     // A retry has a new id, but stands for the same step.
     const entry = { id: action.creation ?? idOf(action), hash: hashOf(stored as never) };
     const needed = new Set(pending.map(({ undoes }) => undoes?.id));
-    await this.#device.transact('readwrite', async disk => {
+    const recent = await this.#device.transact('readwrite', async disk => {
       const others = (await readIndex(disk)).filter(one => recordKey(one) !== recordKey(entry));
       const gone = others.filter(({ id }) => !needed.has(id)).slice(0, 1 - RECORD_COUNT_MAX);
       for (const one of gone) disk.delete(recordKey(one));
       disk.put(recordKey(entry), stored);
       disk.put(INDEX, [...others.filter(one => !gone.includes(one)), entry]);
+      return noteMark(disk, entry.id);
     });
-    tx.partition(marksName(browser)).put(entry.id, entry.hash);
+    const marks = tx.partition(marksName(browser));
+    for (const [id] of recent ? await entriesOf(marks, {}) : []) {
+      if (!recent?.has(id) && !needed.has(id)) marks.delete(id);
+    }
+    marks.put(entry.id, entry.hash);
   }
 
   /** The changes that were last saved for this action. Their attempt need not be the one that has committed. */
@@ -86,10 +131,18 @@ export class Deletions {
         readRecord(disk, { id, hash }),
       );
       if (stored) return replayUpgraded(tx, inverse(await withContexts(stored, known)));
-      const text = 'the action has deleted rows that its author had not seen';
+      const text = 'the action has deleted or overwritten rows that its author had not seen';
       throw new CollectionError('changed', `${text}, and this browser no longer has them`);
     };
   }
+}
+
+/** Returns the ids of the marks to keep, if it is time to delete the others. */
+async function noteMark(disk: DiskTransaction, id: string): Promise<Set<string> | null> {
+  const ids = [...new Set(parseRecord(markedSchema, await disk.get(MARKED))).add(id)];
+  const recent = ids.length < MARK_COUNT_MAX ? ids : ids.slice(-MARK_COUNT_MAX / 2);
+  disk.put(MARKED, recent);
+  return recent === ids ? null : new Set(recent);
 }
 
 async function readIndex(disk: DiskTransaction): Promise<Entry[]> {
