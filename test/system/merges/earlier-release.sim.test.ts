@@ -1,12 +1,56 @@
 import { expect } from 'chai';
+import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
+import { World } from '../../support/world.ts';
 import { runStorm } from './storm.ts';
+
+/** Ann deletes a key and one of two rows. Dia's tab of release 0.5.0 continues, and edits all three. Returns the conflicts. */
+function editDeleted(hasSplit: boolean): Promise<unknown[]> {
+  const world = new World({ coreOf: olderCores('56a692f7', host => host.profile.label === 'dia') });
+  const { sim } = world;
+  const story = async (): Promise<unknown[]> => {
+    const [ann] = await world.joinAll(2);
+    const dia = await world.join({ label: 'dia' });
+    const [anns, dias] = [collection(ann, 'cards'), collection(dia, 'cards')];
+    await anns.insertAll([{ id: 900 }, { id: 901 }]);
+    await ann.put('note', 'first');
+    await sim.sleep(10_000);
+    world.cut(dia);
+    await world.until(() => dia.missing?.canContinue);
+    await dia.continueWithout();
+    await dia.put('note', 'Dia');
+    for (const id of [900, 901]) await dias.put({ id, by: 'Dia' });
+    if (hasSplit) await anns.insertAll(Array.from({ length: 300 }, (_, id) => ({ id })));
+    await Promise.all([ann.delete('note'), anns.delete(900)]);
+    await sim.sleep(150_000); // Deletions are forgotten by then.
+    sim.heal();
+    await world.until(() => dia.lineage.id === ann.lineage.id, 120_000);
+    await anns.ready();
+    return (await ann.conflicts()).map(({ key, kept, other }) => ({ key, kept, other }));
+  };
+  return sim.drive(story, { withinMs: 900_000 });
+}
 
 describe('people who continue with tabs of release 0.5.0 (simulated)', function () {
   this.timeout(600_000);
 
   it('keep the rows that such a tab overwrites in a merge (seed 42)', async () => {
     expect((await runStorm(42)).violations).to.deep.equal([]);
+  });
+
+  it('find a forgotten deletion listed if such a tab has edited the value', async () => {
+    expect(await editDeleted(false)).to.have.deep.members([
+      { key: 'note', kept: 'Dia', other: undefined },
+      { key: 900, kept: { id: 900, by: 'Dia' }, other: undefined },
+    ]);
+  });
+
+  it('find the edits listed if a split has moved their rows', async () => {
+    expect(await editDeleted(true)).to.have.deep.members([
+      { key: 'note', kept: 'Dia', other: undefined },
+      { key: 900, kept: undefined, other: { id: 900, by: 'Dia' } },
+      { key: 901, kept: { id: 901 }, other: { id: 901, by: 'Dia' } },
+    ]);
   });
 
   it('lose changes if all tabs are of that release', async () => {

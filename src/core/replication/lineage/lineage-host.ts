@@ -1,13 +1,12 @@
-import { isSameBytes } from '../../kernel/bytes.ts';
 import { encode } from '../../kernel/codec.ts';
-import type { PeerId } from '../../kernel/machine.ts';
-import { partitionOf } from '../content/partition-key.ts';
-import { isElement, partitionKey, toElement } from '../content/sort-key.ts';
+import { partitionKey, toElement } from '../content/sort-key.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
 import { namesRun } from './changes/key-kinds.ts';
-import { boundsKeyOf, loserItems } from './changes/losers.ts';
+import { hasLeftRun } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
-import { deliveryKey, type Put } from './changes/records.ts';
+import { deliveryKey } from './changes/records.ts';
+import { isSameState } from './changes/steps.ts';
+import { HostItems, TIMEOUT_MS, type OnOutcome } from './host-items.ts';
 import { Inheritance } from './inheritance.ts';
 import {
   ALWAYS_ON_KEY,
@@ -27,14 +26,11 @@ import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
 import { awaitedNote, CLEAN_KEY, cleanNote, LATEST_KEY, mergeNotes } from './reunions.ts';
 import { compareDescents, Origins, type Origin } from './origins.ts';
-import type { OnResult, RegisterClient, RegisterResult } from '../content/register-client.ts';
+import type { RegisterClient } from '../content/register-client.ts';
 import type { ItemWriter, ReplicaOut } from '../replica-contract.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { compareVersions, type Version } from '../content/version.ts';
 import { isSameLineage, type Lineage } from '../views/view.ts';
-
-/** Timeout for reads and writes in this network; shorter than the asking peer's own timeout. */
-const TIMEOUT_MS = 5_000;
 
 /** Batches processed at a time; further ones fail, and have to be sent again. */
 const BATCH_COUNT_MAX = 4;
@@ -42,17 +38,12 @@ const BATCH_COUNT_MAX = 4;
 /** Bytes of values in one answer; the rest has to be requested again. */
 const ANSWER_BYTES_MAX = 256 * 1024;
 
-const NOTE_WRITER = 'merge' as PeerId;
-
-type Found = Extract<RegisterResult, { type: 'value' }>;
-type Written = Parameters<ItemWriter>[0][number];
-type OnOutcome = (outcome: SettleOutcome) => void;
-
 /** An item of the network `of`. `inherited`: null unless a recovery of this network has taken the key over. */
 type Offer = {
   readonly of: Lineage;
   readonly item: SettleItem;
   readonly inherited: Inheritance | null;
+  /** Missing from release 0.5.0 and earlier, which list no losers. */
   readonly way: LineageSettle['way'];
 };
 
@@ -63,8 +54,7 @@ type Offer = {
  */
 export class LineageHost {
   readonly #parts: Pick<ReplicaParts, 'ring' | 'placement'>;
-  readonly #register: RegisterClient;
-  readonly #write: ItemWriter;
+  readonly #items: HostItems;
   #batchCount = 0;
   /** Whether this network has continued another one for good; null until that has been read. */
   #isRecovered: boolean | null = null;
@@ -75,8 +65,7 @@ export class LineageHost {
     write: ItemWriter,
   ) {
     this.#parts = parts;
-    this.#register = register;
-    this.#write = write;
+    this.#items = new HostItems(register, write);
   }
 
   /** Whether all data of the lineage has been put back here, or a restore has retired it; null if that cannot be known now. */
@@ -85,7 +74,7 @@ export class LineageHost {
     onAnswer: (isOver: boolean | null, end: { isRetired: boolean; isWhole: boolean }) => void,
     out: ReplicaOut,
   ): void {
-    this.#read(overKey(of), out, found => {
+    this.#items.read(overKey(of), out, found => {
       const how = found?.value?.[0];
       const end = { isRetired: how === RETIRED, isWhole: how === WHOLE };
       onAnswer(found && found.value !== null, end);
@@ -116,14 +105,16 @@ export class LineageHost {
   ): void {
     const key = staysKey(own, other);
     const deadlineMs = out.now + TIMEOUT_MS;
-    this.#read(key, out, found => {
+    this.#items.read(key, out, found => {
       if (!found) return onAnswer(null);
       if (found.value) return onAnswer(found.value[0] === 1);
       const decide = (isStaying: boolean | null): void => {
         if (isStaying === null) return onAnswer(null);
         const value = Uint8Array.of(isStaying ? 1 : 0);
-        this.#write([{ key, value, base: found.base, wasAbsent: true }], deadlineMs, result =>
-          onAnswer(result === 'written' ? isStaying : null),
+        this.#items.write(
+          [{ key, value, base: found.base, wasAbsent: true }],
+          deadlineMs,
+          ({ type }) => onAnswer(type === 'settled' ? isStaying : null),
         );
       };
       if (wanted !== null) decide(wanted);
@@ -140,27 +131,21 @@ export class LineageHost {
       { key: overKey(lineage), value: Uint8Array.of(RETIRED) },
     ];
     const waitForNextQuestion = (): void => {};
-    this.#read(overKey(lineage), out, found => {
+    this.#items.read(overKey(lineage), out, found => {
       if (found?.value) next();
-      else if (found) this.#overwriteAll(marks, out, waitForNextQuestion, next);
+      else if (found) this.#items.overwriteAll(marks, out, waitForNextQuestion, next);
     });
   }
 
   /** Records that this network has had an always-on peer. */
   markAlwaysOn(onDone: (isWritten: boolean) => void, out: ReplicaOut): void {
     const mark = { key: ALWAYS_ON_KEY, value: Uint8Array.of(1) };
-    this.#overwrite(mark, out, ({ type }) => onDone(type === 'settled'));
+    this.#items.overwrite(mark, out, ({ type }) => onDone(type === 'settled'));
   }
 
   /** Whether the key has a value; null if that cannot be known now. */
   #has(key: string, onAnswer: (hasValue: boolean | null) => void, out: ReplicaOut): void {
-    this.#read(key, out, found => onAnswer(found && found.value !== null));
-  }
-
-  /** Calls back with null if the key cannot be read now. */
-  #read(key: string, out: ReplicaOut, onFound: (found: Found | null) => void): void {
-    const onResult: OnResult = result => onFound(result.type === 'value' ? result : null);
-    this.#register.get(key, TIMEOUT_MS, onResult, out);
+    this.#items.read(key, out, found => onAnswer(found && found.value !== null));
   }
 
   settle(
@@ -232,52 +217,23 @@ export class LineageHost {
       this.#isRecovered;
     const notes = mergeNotes(of, isRelated === true);
     const continued = item.origins?.map(origin => origin.of) ?? [];
-    const isStranger = continued.length > 0 && !continued.some(one => this.#isOrContinues(one));
+    const isStranger =
+      continued.length > 0 && !continued.some(one => this.#isOwn(one) || this.#continues(one));
     if (isStranger && !this.#isRecovered) notes.unshift(awaitedNote(continued));
     const own = this.#parts.ring.terms && nameOf(lineageOf(this.#parts.ring.terms));
     notes.unshift({ key: deliveryKey(deliveryName(nameOf(of), own ?? '')), value: encode(true) });
     const end = (): void =>
-      this.#overwriteAll(notes, out, onOutcome, () => this.#settleItem(offer, out, onOutcome));
+      this.#items.overwriteAll(notes, out, onOutcome, () =>
+        this.#settleItem(offer, out, onOutcome),
+      );
     if (offer.way !== 'changes' || item.value?.[0] !== WHOLE) return end();
-    this.#read(LATEST_KEY, out, latest => {
-      this.#read(CLEAN_KEY, out, clean => {
+    this.#items.read(LATEST_KEY, out, latest => {
+      this.#items.read(CLEAN_KEY, out, clean => {
         if (!latest || !clean) return onOutcome({ type: 'failed' });
         notes.unshift(cleanNote(of, latest.value, clean.value));
         end();
       });
     });
-  }
-
-  /** Writes these one after the other, and then calls `onDone`. */
-  #overwriteAll(
-    [put, ...rest]: readonly Put[],
-    out: ReplicaOut,
-    onFailed: OnOutcome,
-    onDone: () => void,
-  ): void {
-    if (!put) return onDone();
-    this.#overwrite(put, out, outcome =>
-      outcome.type === 'settled'
-        ? this.#overwriteAll(rest, out, onFailed, onDone)
-        : onFailed(outcome),
-    );
-  }
-
-  /**
-   * The writes that list a losing value of the offered key; null if they cannot be prepared now. Only the offers of
-   * release 0.5.0 and earlier need any, because later releases list their losers themselves.
-   */
-  #listingOf(
-    { of, item: { key }, way }: Offer,
-    value: Uint8Array | null,
-    out: ReplicaOut,
-    onListing: (puts: readonly Put[] | null) => void,
-  ): void {
-    if (way || isElement(key)) return onListing([]);
-    const list = (bounds: Uint8Array | null): void =>
-      onListing(loserItems(of, { key, value }, bounds));
-    if (partitionOf(key) === null) return list(null);
-    this.#read(boundsKeyOf(key), out, found => (found ? list(found.value) : onListing(null)));
   }
 
   #settleItem(offer: Offer, out: ReplicaOut, onOutcome: OnOutcome): void {
@@ -287,34 +243,42 @@ export class LineageHost {
     // An item of a network that this one continues is its own origin.
     const own = this.#continues(of) ? [{ of, version: item.version }] : [];
     const origins = [...own, ...(item.origins ?? [])];
-    this.#read(key, out, found => {
+    this.#items.read(key, out, found => {
       if (!found) return onOutcome({ type: 'failed' });
       const { value, version, base, unknown } = found;
       // The item is here already, or was here and has been overwritten since.
-      const isHere = areSame(value, item.value) || (version && isTagOf(of, version));
+      const isHere = isSameState(value, item.value) || (version && isTagOf(of, version));
       // The deletion of an unknown key has to be recorded.
       if (isHere && !unknown) return onOutcome({ type: 'settled' });
       const writer = tagOf(of, item.version);
       const written = { key, value: item.value, base, wasAbsent: value === null, writer };
-      const write = (): void =>
-        this.#write([written], deadlineMs, result => onOutcome(outcomeOf(result)));
-      // The sender may drop its value as soon as it hears of the conflict, so the value is listed first.
+      const write = (): void => this.#items.write([written], deadlineMs, onOutcome);
+      const replace = (): void =>
+        this.#items.replace({ of, written, former: value, deadlineMs }, out, onOutcome);
       const conflict = (): void =>
-        this.#listingOf(offer, item.value, out, puts => {
-          if (!puts) return onOutcome({ type: 'failed' });
-          this.#overwriteAll(puts, out, onOutcome, () =>
-            onOutcome({ type: 'conflict', theirs: value, version }),
-          );
-        });
+        this.#refuse(offer, { type: 'conflict', theirs: value, version }, out, onOutcome);
+      // The sender has decided a conflict for its own value, as it does for each key of a slot without a copy.
       if (over !== null) {
         if (version !== null && compareVersions(over, version) !== 0) return conflict();
-        return value ? this.#replace(offer, { written, former: value }, out, onOutcome) : write();
+        // Both sides have split a run at the same key. Without its entry in the directory, our run's rows would vanish.
+        if (value && namesRun(value)) return onOutcome({ type: 'settled' });
+        return value && !offer.way ? replace() : write();
       }
       if (inherited) return inherited.mayReplace(version) ? write() : conflict();
       // The network that the other one continues had put its value here before it lost touch.
       const isOrigin = (one: Origin): boolean =>
         one.version !== null && version?.writer === tagOf(one.of, one.version);
       if (origins.some(isOrigin)) return write();
+      // The sender has the key from this network, which has deleted it and forgotten that. The sender may have inherited
+      // that deletion, so its value is written; or it may not have seen it, so the deletion is listed.
+      const isForgotten =
+        version === null && origins.some(one => one.version && this.#isOwn(one.of));
+      if (isForgotten && !unknown) {
+        // A row that a split has moved only looks deleted. Its collection compares it with the row in its new place.
+        return this.#items.readBounds(key, out, onOutcome, bounds =>
+          hasLeftRun(key, bounds) ? conflict() : replace(),
+        );
+      }
       this.#origin(key, version, origins, out, common => {
         if (common === 'unknown') return onOutcome({ type: 'failed' });
         // A missing key may have been put back, deleted and forgotten: then it reappears. Taking it for deleted would
@@ -331,33 +295,17 @@ export class LineageHost {
     });
   }
 
-  /**
-   * The sender has decided a conflict for its own value, as it does for each key of a slot without a copy. The former
-   * value is listed in the same commit: a collection would dismiss a record that equals the row.
-   */
-  #replace(
-    offer: Offer,
-    { written, former }: { readonly written: Written; readonly former: Uint8Array },
+  /** A peer of an earlier release drops the value that loses, so it is stored here before that peer hears of it. */
+  #refuse(
+    { of, item, way }: Offer,
+    conflict: SettleOutcome,
     out: ReplicaOut,
     onOutcome: OnOutcome,
   ): void {
-    // Both sides have split a run at the same key. Without its entry in the directory, our run's rows would vanish.
-    if (namesRun(former)) return onOutcome({ type: 'settled' });
-    const deadlineMs = out.now + TIMEOUT_MS;
-    this.#listingOf(offer, former, out, puts => {
-      if (!puts) return onOutcome({ type: 'failed' });
-      const listing: Written[] = [];
-      const reads = puts.map(put => (go: () => void) => {
-        this.#read(put.key, out, found => {
-          if (found) listing.push(noteOver(found, put));
-          go();
-        });
-      });
-      all(reads, () => {
-        if (listing.length < puts.length) return onOutcome({ type: 'failed' });
-        this.#write([written, ...listing], deadlineMs, result => onOutcome(outcomeOf(result)));
-      });
-    });
+    if (way) return onOutcome(conflict);
+    this.#items.listLoser(of, item, out, outcome =>
+      onOutcome(outcome.type === 'settled' ? conflict : outcome),
+    );
   }
 
   /**
@@ -367,28 +315,20 @@ export class LineageHost {
   #settleOrigins({ key, value }: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
     const slot = slotNamedBy(key);
     if (slot === null) return onOutcome({ type: 'failed' });
-    if (key === unknownKey(slot)) return this.#overwrite({ key, value: null }, out, onOutcome);
+    if (key === unknownKey(slot))
+      return this.#items.overwrite({ key, value: null }, out, onOutcome);
     const deadlineMs = out.now + TIMEOUT_MS;
     this.#readOrigins(slot, 0, new Origins(), out, (taken, free) => {
       if (!taken || !free) return onOutcome({ type: 'failed' });
       if (!taken.add(value)) return onOutcome({ type: 'settled' });
       const record = { ...free, value, wasAbsent: true };
-      this.#write([record], deadlineMs, result => onOutcome(outcomeOf(result)));
+      this.#items.write([record], deadlineMs, onOutcome);
     });
   }
 
-  #overwrite(item: Pick<SettleItem, 'key' | 'value'>, out: ReplicaOut, onOutcome: OnOutcome): void {
-    const deadlineMs = out.now + TIMEOUT_MS;
-    this.#read(item.key, out, found => {
-      if (!found) return onOutcome({ type: 'failed' });
-      if (areSame(found.value, item.value)) return onOutcome({ type: 'settled' });
-      this.#write([noteOver(found, item)], deadlineMs, result => onOutcome(outcomeOf(result)));
-    });
-  }
-
-  #isOrContinues(other: Lineage): boolean {
+  #isOwn(other: Lineage): boolean {
     const { terms } = this.#parts.ring;
-    return (terms !== null && isSameLineage(lineageOf(terms), other)) || this.#continues(other);
+    return terms !== null && isSameLineage(lineageOf(terms), other);
   }
 
   #continues(other: Lineage): boolean {
@@ -436,7 +376,7 @@ export class LineageHost {
     onRead: (taken: Origins | null, free?: { readonly key: string; readonly base: number }) => void,
   ): void {
     const key = originsKey(slot, number);
-    this.#read(key, out, found => {
+    this.#items.read(key, out, found => {
       if (!found) return onRead(null);
       if (found.value === null) return onRead(taken, { key, base: found.base });
       taken.add(found.value);
@@ -445,19 +385,6 @@ export class LineageHost {
   }
 }
 
-/** With a writer's name, the item may exceed the limits of its partition. */
-function noteOver({ base, value }: Found, put: Put): Written {
-  return { ...put, base, wasAbsent: value === null, writer: NOTE_WRITER };
-}
-
-function outcomeOf(result: 'written' | 'changed' | 'failed'): SettleOutcome {
-  return { type: result === 'written' ? 'settled' : 'failed' };
-}
-
 function theirBytes(outcome: SettleOutcome): number {
   return outcome.type === 'conflict' ? (outcome.theirs?.length ?? 0) : 0;
-}
-
-function areSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  return a !== null && b !== null ? isSameBytes(a, b) : a === b;
 }
