@@ -17,7 +17,7 @@ const PAGE = `<!doctype html><link rel="icon" href="data:,"><body><script type="
     ${register}
     document.body.append('installed');
   } else {
-    await import('./assets/tabring-elements.js');
+    await import('/assets/tabring-elements.js');
     const element = Object.assign(document.createElement('tab-ring'), { network: 'offline' });
     const ring = await document.body.appendChild(element).ready;
     await ring.put('greeting', 'hello');
@@ -58,8 +58,10 @@ it('the recipe for a service worker opens a page and its ring after the server h
     for (const file of ['first.txt', 'second.txt']) {
       assert.equal(await page.evaluate(async url => (await fetch(url)).text(), file), file);
     }
-    await page.goto(`${server.url}?again`);
-    await page.getByText('stored hello').waitFor();
+    for (const route of ['', 'lists/today']) {
+      await page.goto(`${server.url}${route}?again`);
+      await page.getByText('stored hello').waitFor();
+    }
   } finally {
     await browser.close();
     await server.close();
