@@ -10,7 +10,7 @@ import { LifeLocks } from './lifecycle/life-locks.ts';
 import { LocalLinks } from './link/local-links.ts';
 import type { PagePeers } from './page-peers.ts';
 import { noteRollback } from './store/rollback-notes.ts';
-import { noteRetiredByMerge, retire } from './store/set-aside.ts';
+import { noteRetired, retire } from './store/set-aside.ts';
 import type { KeptSlots } from '../core/replication/views/last-copies.ts';
 
 export type HostedPeerOptions = Omit<DriverOptions, 'negotiate' | 'life' | 'onStoreLost'> & {
@@ -226,8 +226,7 @@ export class HostedPeer {
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {
       if (event.isSetAside) retire(this.#options.network, this.id);
-      const isMerged = event.endNotice !== undefined && !event.retired;
-      if (event.isSetAside && isMerged) noteRetiredByMerge(this.#options.network);
+      if (event.isSetAside && event.endNotice) noteRetired(this.#options.network);
       const why = 'another network of the same name has taken the place of its own';
       queueMicrotask(() => !this.isStopped && this.#options.onRestart(why, null)); // After the step.
     }

@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { RECOVERIES } from '../../core/replication/lineage/recoveries-key.ts';
 import { clearRollback, onRollback, readRollback } from '../../runtime/store/rollback-notes.ts';
-import { onRetiredByMerge } from '../../runtime/store/set-aside.ts';
+import { onRetired } from '../../runtime/store/set-aside.ts';
 import type { Partition } from '../data/partition.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
 import { ProblemEvent } from '../problem-event.ts';
@@ -43,12 +43,12 @@ export function reportRollbacks(ring: Ring, network: string, label: string | nul
       write();
     });
   };
-  const reportMerge = (): void => {
+  const reportRetired = (): void => {
     const text =
-      'a merge may have dropped changes, so this browser keeps its copy: see retiredStores';
+      'a merge or a restore may have dropped changes, so this browser keeps its copy: see retiredStores';
     setTimeout(() => ring.dispatchEvent(new ProblemEvent(new TabringError('store-retired', text))));
   };
-  const stops = [onRollback(report), onRetiredByMerge(network, reportMerge)];
+  const stops = [onRollback(report), onRetired(network, reportRetired)];
   ring.addEventListener('statuschange', () => {
     if (ring.status === 'left') for (const stop of stops) stop();
   });

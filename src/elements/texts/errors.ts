@@ -51,7 +51,7 @@ export const ERROR_TEXTS = {
     'The user or the browser deleted the site’s data. The tab continues as a new peer.',
   'error.store-retired': 'Some changes may be missing',
   'advice.store-retired':
-    'Your work was combined with that of others, and that may have dropped a change. This browser keeps a copy of what it had.',
+    'The data was put back to a backup, or combined with the work of others. That may have dropped changes. This browser keeps a copy of what it had.',
   'error.incomplete-backup': 'The backup lacks some files',
   'advice.incomplete-backup':
     'Keep your earlier backups. Try again when the people who have the files are online.',

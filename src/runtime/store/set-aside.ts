@@ -23,17 +23,17 @@ export function retire(network: string, peer: PeerId): void {
   tryStorage(() => localStorage.setItem(nameOf(network, peer), 'retired'));
 }
 
-/** The networks whose pages have not been told yet that a merge has retired a store. */
+/** The networks whose pages have not been told yet that a merge or a restore has retired a store. */
 const untold = new Set<string>();
 const listeners = new Set<() => void>();
 
-export function noteRetiredByMerge(network: string): void {
+export function noteRetired(network: string): void {
   untold.add(network);
   for (const listener of listeners) listener();
 }
 
-/** Calls back once for the stores that merges have retired in this page, also before this call. */
-export function onRetiredByMerge(network: string, tell: () => void): () => void {
+/** Calls back once for the stores that merges and restores have retired in this page, also before this call. */
+export function onRetired(network: string, tell: () => void): () => void {
   const listener = (): void => void (untold.delete(network) && tell());
   listeners.add(listener);
   listener();

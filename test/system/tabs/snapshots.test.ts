@@ -81,6 +81,7 @@ describe('snapshots in real browsers', () => {
     const oldBack = await openJoined(browser, address(OLD), contexts[1]);
     await untilRestored([back, oldBack, tab], lineage);
     assert.deepEqual(await back.evaluate(() => window.reasons), ['restored']);
+    await back.waitFor(() => window.isRetired, { what: 'the page is told of its retired store' });
     const exported = await back.evaluate(async () => {
       const [store] = await window.snapshots.retiredStores(window.ring!);
       const bytes = new Uint8Array(await (await store!.export()).arrayBuffer());

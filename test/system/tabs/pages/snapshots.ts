@@ -8,9 +8,11 @@ declare global {
     snapshots: typeof snapshots;
     /** The reasons of the ring's `lineagechange` events. */
     reasons: unknown[];
+    isRetired?: boolean;
   }
 }
 
 window.snapshots = snapshots;
 window.reasons = [];
 window.ring?.on('lineagechange', ({ reason }) => window.reasons.push(reason));
+window.ring?.on('problem', ({ error }) => (window.isRetired ||= error.code === 'store-retired'));
