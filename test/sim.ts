@@ -276,6 +276,6 @@ async function runLayer(name: string, args: string[]): Promise<void> {
 
 const [head = '-', ...others] = process.argv.slice(2);
 if (head.startsWith('-')) {
-  await import('../src/simulation/verify/cli.ts');
+  await import('./simulation/command/run.ts');
   if ([head, ...others].some(word => /^(--help|-h)$/.test(word))) console.log(`\n${USAGE}`);
 } else await runCommand(USAGE, () => runLayer(head, others));

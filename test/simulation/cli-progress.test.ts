@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { partOf, progressOn } from '../../src/simulation/verify/command/cli-progress.ts';
+import { partOf, progressOn } from './command/cli-progress.ts';
 
 describe('the progress bar of the simulator', () => {
   function drawn(isTTY: boolean) {

@@ -5,7 +5,7 @@ import { long } from '../support/scale.ts';
 import { builtCommand } from '../support/runner/built.ts';
 import { ROOT } from '../support/runner/files.ts';
 
-const COMMAND = await builtCommand('src/simulation/verify/cli.ts');
+const COMMAND = await builtCommand('test/simulation/command/run.ts');
 
 function simulate(...args: string[]) {
   const command = [COMMAND, ...args];

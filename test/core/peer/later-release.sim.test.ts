@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { encode } from '../../../src/core/kernel/codec.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
-import { likeLaterRelease } from '../../../src/simulation/faults/later-release.ts';
+import { likeLaterRelease } from '../../support/later-release.ts';
 import { runOverlay, type SimulatedPeer, type Simulation } from '../../../src/simulation/index.ts';
 import { grow } from '../scenario/helpers.ts';
 

@@ -1,7 +1,7 @@
-import type { PeerId } from '../../core/kernel/machine.ts';
-import type { Value } from '../../core/kernel/value.ts';
-import type { PeerMessage } from '../../core/peer/protocol.ts';
-import type { SimulatedPeer } from '../world/simulation.ts';
+import type { PeerId } from '../../src/core/kernel/machine.ts';
+import type { Value } from '../../src/core/kernel/value.ts';
+import type { PeerMessage } from '../../src/core/peer/protocol.ts';
+import type { SimulatedPeer } from '../../src/simulation/world/simulation.ts';
 
 /**
  * A `tamper` function for simulations: every second peer sends messages like a later release, with additional fields

@@ -1,5 +1,5 @@
-import { UsageError } from './command/cli-options.ts';
-import { main } from './command/cli.ts';
+import { UsageError } from './cli-options.ts';
+import { main } from './cli.ts';
 
 try {
   process.exitCode = main();

@@ -1,9 +1,9 @@
-import { randomId } from '../../../core/kernel/identifier.ts';
-import { OverlapCounter, ringFaults } from '../../checkers/checks.ts';
-import { cellFaults } from '../../checkers/replica-checks.ts';
-import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
-import { readOp, writeOp } from './recorded-calls.ts';
-import { Tally } from './workload.ts';
+import { randomId } from '../../../src/core/kernel/identifier.ts';
+import { OverlapCounter, ringFaults } from '../../../src/simulation/checkers/checks.ts';
+import { cellFaults } from '../../../src/simulation/checkers/replica-checks.ts';
+import { Simulation, type SimulatedPeer } from '../../../src/simulation/world/simulation.ts';
+import { readOp, writeOp } from '../../../src/simulation/verify/workloads/recorded-calls.ts';
+import { Tally } from '../../../src/simulation/verify/workloads/workload.ts';
 
 export type GrowOptions = {
   readonly nodes: number;

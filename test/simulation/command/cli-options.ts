@@ -1,4 +1,4 @@
-import { messageOf } from '../../../core/kernel/errors.ts';
+import { messageOf } from '../../../src/core/kernel/errors.ts';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import {
@@ -8,10 +8,14 @@ import {
   type FaultKind,
   type FaultPlan,
   type Sessions,
-} from '../../faults/fault-plan.ts';
-import { parseLatency } from '../../world/latency.ts';
-import type { SimulatedNetwork } from '../../world/network.ts';
-import { hasData, WORKLOADS, type WorkloadName } from '../workloads/overlay-run.ts';
+} from '../../../src/simulation/faults/fault-plan.ts';
+import { parseLatency } from '../../../src/simulation/world/latency.ts';
+import type { SimulatedNetwork } from '../../../src/simulation/world/network.ts';
+import {
+  hasData,
+  WORKLOADS,
+  type WorkloadName,
+} from '../../../src/simulation/verify/workloads/overlay-run.ts';
 
 export class UsageError extends Error {}
 

@@ -1,8 +1,8 @@
-import { Random } from '../../world/random.ts';
-import { RecordedCalls } from './recorded-calls.ts';
-import type { Recorded } from '../../checkers/register-history.ts';
-import { replicaFaults } from '../../checkers/replica-checks.ts';
-import { Simulation, type SimulatedPeer } from '../../world/simulation.ts';
+import { Random } from '../../../src/simulation/world/random.ts';
+import { RecordedCalls } from '../../../src/simulation/verify/workloads/recorded-calls.ts';
+import type { Recorded } from '../../../src/simulation/checkers/register-history.ts';
+import { replicaFaults } from '../../../src/simulation/checkers/replica-checks.ts';
+import { Simulation, type SimulatedPeer } from '../../../src/simulation/world/simulation.ts';
 
 export type PeopleOptions = {
   readonly seed: number;
