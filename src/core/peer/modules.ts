@@ -31,7 +31,7 @@ import { parsePlace, PLACE_KEY, type PeerPlace } from './place.ts';
 import { expectedAnswer, holdOf, type RoutedPayload } from './protocol.ts';
 import { Relays } from './relays.ts';
 import { lookUp, moduleRouterOf, ringRouterOf } from './routers.ts';
-import { Tunable } from './tuning.ts';
+import { Tunable } from './tunable.ts';
 import { VersionWatch } from './version-watch.ts';
 
 /** Creates the modules of one peer, and gives each the interfaces that it calls. */

@@ -1,11 +1,9 @@
-import { COURIER_CONFIG, type CourierConfig } from '../messaging/courier.ts';
+import { DEFAULT_TUNING } from '../kernel/default-tuning.ts';
 import type { MessagingConfig } from '../messaging/messaging.ts';
-import { DETECTOR_CONFIG, type DetectorConfig } from '../ring/failure-detector.ts';
+import type { DetectorConfig } from '../ring/failure-detector.ts';
 import type { MergeConfig } from '../ring/merger.ts';
-import { RING_CONFIG, type RingConfig } from '../ring/ring.ts';
-import { LINK_KEEPER_CONFIG, type LinkKeeperConfig } from '../routing/link-keeper.ts';
-
-type Changeable<T> = { -readonly [K in keyof T]: T[K] };
+import type { RingConfig } from '../ring/ring.ts';
+import type { LinkKeeperConfig } from '../routing/link-keeper.ts';
 
 /** Settings that may change while a peer runs: how soon it notices and repeats things, and never what it promises. */
 export interface Tuning {
@@ -43,44 +41,16 @@ export type InitialConfig = {
   readonly messaging?: MessagingConfig;
 };
 
-/** The configuration of the modules that read it at every use, so that it can change while they run. */
-export class Tunable {
-  readonly detector: Changeable<DetectorConfig>;
-  readonly ring: Changeable<RingConfig>;
-  readonly linkKeeper: Changeable<LinkKeeperConfig>;
-  readonly courier: Changeable<CourierConfig>;
-  backgroundShare = 1;
-  /** No module reads it: pipes bypass the peer. */
-  #uploadKbps: number | null = null;
-
-  constructor({ detector, ring, merge, linkKeeper, messaging }: InitialConfig) {
-    this.detector = { ...DETECTOR_CONFIG, ...detector };
-    this.ring = { ...RING_CONFIG, ...ring };
-    this.ring.merge = { ...this.ring.merge, ...merge };
-    this.linkKeeper = { ...LINK_KEEPER_CONFIG, ...linkKeeper };
-    this.courier = { ...COURIER_CONFIG, ...messaging?.courier };
-  }
-
-  get tuning(): Required<Tuning> {
-    const { detector, ring, linkKeeper, courier } = this;
-    return {
-      heartbeatMs: detector.nearPingMs,
-      patienceMs: detector.patienceMs,
-      stabilizeMs: ring.ownStabilizeMs ?? ring.stabilizeMs,
-      linkCountMin: linkKeeper.linkCountMin,
-      repeatMs: courier.tryMs,
-      backgroundShare: this.backgroundShare,
-      uploadKbps: this.#uploadKbps,
-    };
-  }
-
-  set tuning(tuning: Tuning) {
-    this.detector.nearPingMs = tuning.heartbeatMs;
-    this.detector.patienceMs = tuning.patienceMs;
-    this.ring.ownStabilizeMs = tuning.stabilizeMs;
-    this.linkKeeper.linkCountMin = tuning.linkCountMin;
-    this.courier.tryMs = tuning.repeatMs;
-    this.backgroundShare = tuning.backgroundShare ?? 1;
-    this.#uploadKbps = tuning.uploadKbps ?? null;
-  }
+/** The settings of a peer with this configuration, before it runs. */
+export function initialTuning(config: InitialConfig): Required<Tuning> {
+  const { detector, ring, linkKeeper, messaging } = config;
+  return {
+    heartbeatMs: detector?.nearPingMs ?? DEFAULT_TUNING.heartbeatMs,
+    patienceMs: detector?.patienceMs ?? DEFAULT_TUNING.patienceMs,
+    stabilizeMs: ring?.ownStabilizeMs ?? ring?.stabilizeMs ?? DEFAULT_TUNING.stabilizeMs,
+    linkCountMin: linkKeeper?.linkCountMin ?? DEFAULT_TUNING.linkCountMin,
+    repeatMs: messaging?.courier?.tryMs ?? DEFAULT_TUNING.repeatMs,
+    backgroundShare: 1,
+    uploadKbps: null,
+  };
 }

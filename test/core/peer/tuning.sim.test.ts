@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { initialTuning } from '../../../src/core/peer/initial-tuning.ts';
-import { Tunable, type Tuning } from '../../../src/core/peer/tuning.ts';
+import { Tunable } from '../../../src/core/peer/tunable.ts';
+import { initialTuning, type Tuning } from '../../../src/core/peer/tuning.ts';
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { get, grow, put, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
