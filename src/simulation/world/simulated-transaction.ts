@@ -1,5 +1,5 @@
 import type { PeerOp, PeerResult } from '../../core/peer/contract.ts';
-import { digestOfItems } from '../../core/replication/content/partition-index.ts';
+import { digestOfItems } from '../../core/replication/content/digest.ts';
 import type { RangeQuery, RangeRow } from '../../core/replication/content/partition-reader.ts';
 import { upTo } from '../../core/replication/content/sort-key.ts';
 import { contentOf } from '../../core/replication/content/set-key.ts';

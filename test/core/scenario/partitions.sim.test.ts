@@ -5,7 +5,7 @@ import {
   toElement,
   WHOLE,
 } from '../../../src/core/replication/content/sort-key.ts';
-import { digestOfItems } from '../../../src/core/replication/content/partition-index.ts';
+import { digestOfItems } from '../../../src/core/replication/content/digest.ts';
 import type { ElementRange } from '../../../src/core/replication/content/partition-key.ts';
 import type {
   RangeQuery,

@@ -1,5 +1,5 @@
 import type { ReplicaReadRangeOk, ReplicaReadSetOk } from '../replica-message.ts';
-import { digestOfItems } from './partition-index.ts';
+import { digestOfItems } from './digest.ts';
 import type { Version } from './version.ts';
 
 /** An owner's answer with one portion of a partition. */

@@ -1,5 +1,4 @@
-import type { Item } from '../replica-message.ts';
-import { hash } from './hash.ts';
+import { Digest } from './digest.ts';
 import type { HeldItem } from './large-values.ts';
 import type { ElementRange } from './partition-key.ts';
 import { compareTexts } from './sort-key.ts';
@@ -9,14 +8,13 @@ const FEW_COUNT = 32;
 
 /** The sorted keys of one partition, and the size of its content. */
 export class PartitionIndex {
-  /** Of the items that have a value. */
+  /** Of the items that have a value. `ItemTable` updates it together with the slot's digest, to hash each item once. */
   readonly digest = new Digest();
   readonly #partition: string;
   #sorted: string[] = [];
   /** Keys added since the keys were last sorted; `#gone` are the deleted ones. */
   readonly #added = new Set<string>();
   readonly #gone = new Set<string>();
-  #liveCount = 0;
   #liveBytes = 0;
 
   constructor(partition: string) {
@@ -29,7 +27,7 @@ export class PartitionIndex {
 
   /** The number of items that have a value, and the bytes of their elements and values. */
   get live(): { readonly count: number; readonly bytes: number } {
-    return { count: this.#liveCount, bytes: this.#liveBytes };
+    return { count: this.digest.count, bytes: this.#liveBytes };
   }
 
   add(key: string): void {
@@ -40,10 +38,9 @@ export class PartitionIndex {
     if (!this.#added.delete(key)) this.#gone.add(key);
   }
 
-  /** Counts an item that was added (1) or removed (-1). */
-  count({ key, value }: HeldItem, sign: 1 | -1): void {
+  /** Counts the bytes of an item that was added (1) or removed (-1). */
+  countBytes({ key, value }: HeldItem, sign: 1 | -1): void {
     if (value === null) return;
-    this.#liveCount += sign;
     this.#liveBytes += sign * (key.length - this.#partition.length + value.length);
   }
 
@@ -80,41 +77,4 @@ export class PartitionIndex {
     } else for (const key of this.#added) this.#sorted.splice(this.#placeOf(key), 0, key);
     this.#added.clear();
   }
-}
-
-/** The digest of a set of items: equal for the same versions of the same keys. */
-export class Digest {
-  count = 0;
-  high = 0;
-  low = 0;
-
-  /** Adds (1) or removes (-1) an item, here and in `also`. A second XOR removes its hash. */
-  change(key: string, version: Item['version'], sign: 1 | -1, also?: Digest | null): void {
-    const text = textOfItem(key, version);
-    const high = hash(text, 0x811c9dc5);
-    const low = hash(text, 0x01000193);
-    this.#mix(sign, high, low);
-    if (also) also.#mix(sign, high, low);
-  }
-
-  #mix(sign: number, high: number, low: number): void {
-    this.count += sign;
-    this.high ^= high;
-    this.low ^= low;
-  }
-}
-
-export function textOfDigest({ count, high, low }: Pick<Digest, 'count' | 'high' | 'low'>): string {
-  return `${count}.${(high >>> 0).toString(36)}.${(low >>> 0).toString(36)}`;
-}
-
-export function digestOfItems(items: Iterable<Pick<Item, 'key' | 'version'>>): string {
-  const digest = new Digest();
-  for (const { key, version } of items) digest.change(key, version, 1);
-  return textOfDigest(digest);
-}
-
-/** Names one version of one item. */
-function textOfItem(key: string, { counter, writer, incarnation }: Item['version']): string {
-  return `${key}\u0000${counter}.${writer}.${incarnation}`;
 }

@@ -2,7 +2,7 @@ import { TabringError } from '../../kernel/errors.ts';
 import { utf8Length } from '../../kernel/bytes.ts';
 import { pushTo } from '../../kernel/machine.ts';
 import { LARGE_RANGES_MAX, type ReadRange } from '../locks/plan.ts';
-import { digestOfItems } from './partition-index.ts';
+import { digestOfItems } from './digest.ts';
 import type { ElementRange } from './partition-key.ts';
 import type { RangeQuery, RangeResult } from './partition-reader.ts';
 import {

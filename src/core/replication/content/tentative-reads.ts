@@ -5,7 +5,7 @@ import type { ReplicaParts } from '../replica-parts.ts';
 import { replicasOf } from '../views/view.ts';
 import { CopyTrust } from './copy-trust.ts';
 import type { HolderReads } from './holder-reads.ts';
-import { digestOfItems } from './partition-index.ts';
+import { digestOfItems } from './digest.ts';
 import { partitionOf } from './partition-key.ts';
 import type { RangeQuery, RangeResult, RangeRow } from './partition-reader.ts';
 import { RecentItems } from './recent-items.ts';
