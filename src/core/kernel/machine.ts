@@ -102,6 +102,20 @@ export function isSameList<T>(
   return a.length === b.length && a.every((one, i) => isSame(one, b[i] as T));
 }
 
+/** Counts by binary search the items that meet a condition. These must come before all others. */
+export function countLeading<T>(
+  items: ArrayLike<T>,
+  isMet: (item: T, at: number) => boolean,
+): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isMet(items[middle] as T, middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** Appends the item to the list of this key. */
 export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: V): void {
   const list = map.get(key);

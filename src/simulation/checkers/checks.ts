@@ -1,8 +1,8 @@
 import { distance, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
+import { countLeading } from '../../core/kernel/machine.ts';
 import { SUCCESSOR_COUNT } from '../../core/ring/ring-state.ts';
 import { idealsOf } from '../../core/routing/ideals.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
-import { countBefore } from './sorted.ts';
 
 /** Describes the faults of the ring as a whole; empty when it is perfect. */
 export function ringFaults(sim: Simulation): string[] {
@@ -97,7 +97,7 @@ export class OwnerIndex {
 
   /** The first member at or after `id`, clockwise; null when there is none. */
   of(id: Id): SimulatedPeer | null {
-    const index = countBefore(this.#members, host => positionOf(host) < id);
+    const index = countLeading(this.#members, host => positionOf(host) < id);
     return this.#members[index] ?? this.#members[0] ?? null;
   }
 }

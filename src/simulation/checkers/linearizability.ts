@@ -1,10 +1,9 @@
 import { round } from './list-history.ts';
-import { pushTo } from '../../core/kernel/machine.ts';
+import { countLeading, pushTo } from '../../core/kernel/machine.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { INITIAL, labelled } from './linearization-labels.ts';
 import type { RegisterOperation } from './register-operation.ts';
 import { searchOrder, type SearchOperation } from './linearization-search.ts';
-import { countBefore } from './sorted.ts';
 
 export type LinearizabilityVerdict =
   | { readonly type: 'linearizable' }
@@ -253,7 +252,7 @@ function firstClash(clusters: readonly Cluster[]): Finding | null {
   }
   for (const cluster of clusters) {
     if (cluster.firstReturnMs < cluster.lastCallMs) continue;
-    const index = countBefore(spans, span => span.firstReturnMs < cluster.lastCallMs) - 1;
+    const index = countLeading(spans, span => span.firstReturnMs < cluster.lastCallMs) - 1;
     const span = longest[index];
     if (span && cluster.firstReturnMs < span.lastCallMs) clashes.push(describeClash(span, cluster));
   }

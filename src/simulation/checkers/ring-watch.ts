@@ -1,9 +1,8 @@
 import { inOpenClosed, inOpenOpen, type Id } from '../../core/kernel/identifier.ts';
-import { isSamePeer, type PeerRef } from '../../core/kernel/machine.ts';
+import { countLeading, isSamePeer, type PeerRef } from '../../core/kernel/machine.ts';
 import type { RingState } from '../../core/ring/ring-state.ts';
 import { cycleFault, liveSuccessorOf, type StateOf } from './cycle.ts';
 import type { SimulatedPeer, Simulation } from '../world/simulation.ts';
-import { countBefore } from './sorted.ts';
 
 /** A violation of an invariant. */
 export type Violation = {
@@ -299,6 +298,6 @@ export class RingWatch {
   /** The first index whose member stands at or after `position`. */
   #firstAt(position: Id): number {
     const positionOf = (host: SimulatedPeer) => this.#seen.get(host)?.self.position ?? Infinity;
-    return countBefore(this.#order, host => positionOf(host) < position);
+    return countLeading(this.#order, host => positionOf(host) < position);
   }
 }

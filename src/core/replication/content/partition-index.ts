@@ -1,3 +1,4 @@
+import { countLeading } from '../../kernel/machine.ts';
 import { Digest } from './digest.ts';
 import type { HeldItem } from './large-values.ts';
 import type { ElementRange } from './partition-key.ts';
@@ -58,13 +59,7 @@ export class PartitionIndex {
 
   /** The number of sorted keys before this one. */
   #placeOf(key: string): number {
-    let [low, high] = [0, this.#sorted.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (compareTexts(this.#sorted[middle] ?? '', key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return countLeading(this.#sorted, other => compareTexts(other, key) < 0);
   }
 
   #tidy(): void {

@@ -1,4 +1,4 @@
-import { countLeading } from '../ring/runs/count-leading.ts';
+import { countLeading } from '../../../kit/sorted.ts';
 import { CollectionError } from '../model/errors.ts';
 import { sourceOf, withFolded } from '../model/folded.ts';
 import {

@@ -1,6 +1,6 @@
 import { TabringError } from '../../../core/kernel/errors.ts';
+import { countLeading } from '../../../core/kernel/machine.ts';
 import { isOrdered, returnOf, round, type Call } from '../../checkers/list-history.ts';
-import { countBefore } from '../../checkers/sorted.ts';
 import type { Random } from '../../world/random.ts';
 
 /** The next transaction of a client of the bank. */
@@ -206,6 +206,6 @@ class SumsByTime {
   }
 
   #sumOf(isIn: (change: Change) => boolean): Sums {
-    return this.#sums[countBefore(this.#changes, isIn)] as Sums;
+    return this.#sums[countLeading(this.#changes, isIn)] as Sums;
   }
 }

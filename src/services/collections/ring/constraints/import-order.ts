@@ -1,3 +1,4 @@
+import { countLeading } from '../../../../kit/sorted.ts';
 import {
   constraintCount,
   referencesOf,
@@ -28,7 +29,6 @@ import { compareKeys, KEY_END } from '../../model/sort-key.ts';
 import { append, groupsOf } from '../../model/values/groups.ts';
 import type { StoreCallOptions } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { countLeading } from '../runs/count-leading.ts';
 import { WHOLE } from '../runs/sorted-map.ts';
 import { otherCollection } from './other-collections.ts';
 import { missingParent, parentOf } from './references.ts';

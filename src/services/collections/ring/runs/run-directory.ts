@@ -1,5 +1,5 @@
 import type { Value } from '../../../../index.ts';
-import { countLeading } from './count-leading.ts';
+import { countLeading } from '../../../../kit/sorted.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { behind, compareKeys, KEY_END, KEY_START } from '../../model/sort-key.ts';
 import {

@@ -1,8 +1,8 @@
+import { countLeading } from '../../../../kit/sorted.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import type { Value } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
-import { countLeading } from './count-leading.ts';
 import { environmentOf } from '../../support/environment.ts';
 import { directoryValue, isWithin, type RunEntry } from './run-directory.ts';
 import type { RunJournal } from './run-journal.ts';

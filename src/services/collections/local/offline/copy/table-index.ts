@@ -1,3 +1,4 @@
+import { countLeading } from '../../../../../kit/sorted.ts';
 import { CollectionError } from '../../../model/errors.ts';
 import { withFolded } from '../../../model/folded.ts';
 import { indexKey, type RowId, type StoredRow } from '../../../model/index-entry.ts';
@@ -60,15 +61,14 @@ export class TableIndex {
     const high = this.#positionOf({ place: span.to, key: '' });
     const entryAt = (at: number): IndexEntry =>
       this.#entries[isReversed ? high - 1 - at : low + at] as IndexEntry;
-    const passedCount = countLeading(high - low, at => isPassed(entryAt(at)));
+    const passedCount = countLeading({ length: high - low }, (_, at) => isPassed(entryAt(at)));
     let at = passedCount;
     while (at > 0 && entryAt(at - 1).place === entryAt(passedCount - 1).place) at -= 1;
     for (; at < high - low; at++) yield entryAt(at);
   }
 
   #positionOf(entry: IndexEntry): number {
-    const entries = this.#entries;
-    return countLeading(entries.length, at => compareEntries(entries[at] as IndexEntry, entry) < 0);
+    return countLeading(this.#entries, other => compareEntries(other, entry) < 0);
   }
 
   #entryOf(key: string, row: StoredRow | undefined): IndexEntry | undefined {
@@ -89,15 +89,4 @@ export class TableIndex {
 
 function compareEntries(a: IndexEntry, b: IndexEntry): number {
   return compareKeys(a.place, b.place) || compareKeys(a.key, b.key);
-}
-
-/** A binary search for the first of `count` positions that fails the test. */
-function countLeading(count: number, passes: (at: number) => boolean): number {
-  let [low, high] = [0, count];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (passes(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
