@@ -5,6 +5,12 @@ export { checkNesting } from '../api/data/nesting.ts';
 export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';
 export { isInTransaction, Scope } from '../api/data/transaction-scope.ts';
 
+/**
+ * A service halves a batch only after this many attempts of its transaction. The first attempt can conflict at any
+ * size, on a busy key or an outdated copy, and the second one has its turn.
+ */
+export const WHOLE_ATTEMPT_COUNT = 2;
+
 type Method = 'transaction' | 'commit';
 type Begin = (work: unknown, options: TransactionOptions & { [BY_LIBRARY]?: true }) => unknown;
 

@@ -1,3 +1,4 @@
+import { WHOLE_ATTEMPT_COUNT } from '../../../kit/transactions.ts';
 import { checkAwaited } from '../../../kit/unawaited.ts';
 import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
 import { sleep } from '../../../kit/waiting.ts';
@@ -23,8 +24,6 @@ const COMMITS_PER_BATCH = 16;
 const SLICE_MS = 100;
 /** The lane's share of a transaction's 256 keys. */
 const BATCH_ROWS_MAX = 64;
-/** On a busy key the first run conflicts at any size, and the second one has its turn. Later runs halve the batch. */
-const WHOLE_RUN_COUNT = 2;
 /** After a batch has exceeded a limit of transactions, this many do not grow. */
 const STEADY_COUNT = 16;
 /** Failed commits in a row after which the application is told. */
@@ -102,7 +101,7 @@ export class TransactRunner {
     const runs: Run[] = [];
     const work = (tx: Transaction): Promise<Plan> => {
       const before = runs.at(-1);
-      if (before && runs.length >= WHOLE_RUN_COUNT) this.#size = Math.ceil(before.count / 2);
+      if (before && runs.length >= WHOLE_ATTEMPT_COUNT) this.#size = Math.ceil(before.count / 2);
       const plan = lane.newPlan(BATCH_ROWS_MAX);
       for (const item of batch.slice(0, this.#size)) {
         if (plan.hasRoom) plan.add(item, { type: 'done' });
@@ -128,7 +127,7 @@ export class TransactRunner {
     }
     this.#failureCount = 0;
     const [first] = runs;
-    const isSmooth = runs.length <= WHOLE_RUN_COUNT;
+    const isSmooth = runs.length <= WHOLE_ATTEMPT_COUNT;
     if (first && isSmooth) this.#resize(first, (environment.now() - startMs) / runs.length);
   }
 

@@ -1,6 +1,6 @@
 import type { Transaction, Value } from '../../../../../index.ts';
 import { isVaultFull } from '../../../../../kit/errors.ts';
-import { asService } from '../../../../../kit/transactions.ts';
+import { asService, WHOLE_ATTEMPT_COUNT } from '../../../../../kit/transactions.ts';
 import { sizeOf } from '../../../model/values/value-size.ts';
 import { environmentOf } from '../../../support/environment.ts';
 import type { PartitionStore, StorePage } from '../../../support/store.ts';
@@ -14,8 +14,6 @@ import { checkedAtEnd } from '../../../support/last-checks.ts';
 const TIMEOUT_MS = 30_000;
 /** A transaction that takes longer conflicts too often, so it begins no further action. */
 export const SLOW_MS = 3_000;
-/** A first attempt may have read an outdated copy, and the second one has its turn. Later ones halve the batch. */
-const WHOLE_ATTEMPT_COUNT = 2;
 
 /** Where the receipts of an outbox are. */
 export interface ReceiptsPlace {
