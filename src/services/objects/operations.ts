@@ -1,3 +1,4 @@
+import { Turns } from '../../kit/turns.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { sharedDeadline, sleep, withSignals } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
@@ -12,7 +13,6 @@ import { Assembly } from './store/components.ts';
 import { isOfMethod } from './store/counted-transaction.ts';
 import { checkReaches, reaches, readObject, rowsOf } from './store/directory.ts';
 import { Execution, type Invocation } from './store/execution.ts';
-import { CallChain } from './store/nested.ts';
 import { transact, Workspace } from './store/workspace.ts';
 import { reportUnexpected, type Tab } from './tab.ts';
 import type { Placement, Ref } from './types.ts';
@@ -49,7 +49,7 @@ export function editHead(
 
 const workspaces = new WeakMap<
   Transaction,
-  { readonly workspace: Workspace; readonly calls: CallChain }
+  { readonly workspace: Workspace; readonly calls: Turns }
 >();
 
 /** Implements `Space.in`. All calls in one transaction share a workspace, and run one at a time. */
@@ -62,12 +62,12 @@ export function inTransaction(tab: Tab, tx: Transaction, ref: Ref): object {
   if (isOfMethod(tx)) throw invalid('inside a method, use this.in(ref) instead of space.in');
   const { workspace, calls } = workspaces.get(tx) ?? {
     workspace: new Workspace(tab, tx),
-    calls: new CallChain(),
+    calls: new Turns(),
   };
   workspaces.set(tx, { workspace, calls });
   const call = async (method: string, args: unknown[]): Promise<unknown> => {
     const invocation = { ref, method, args: packArguments(method, args).slots };
-    return calls.add(() => runAndFlush(workspace, invocation));
+    return calls.take(() => runAndFlush(workspace, invocation));
   };
   return methodProxy(ref, tab.classes.get(ref.type), (method, args) =>
     tieTo(tx, call(method, args)),

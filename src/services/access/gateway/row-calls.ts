@@ -1,6 +1,7 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
+import { Turns } from '../../../kit/turns.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
-import { isSameValue, Turns, type StoredRow } from '../../collections/remote/client-side.ts';
+import { isSameValue, type StoredRow } from '../../collections/remote/client-side.ts';
 import { rowKey, type RowChange } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import { hashOfRows } from '../protocol/digests.ts';

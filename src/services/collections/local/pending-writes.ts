@@ -1,4 +1,5 @@
 import { inMicrotask } from '../../../kit/microtask.ts';
+import { Turns } from '../../../kit/turns.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../model/queries/row-order.ts';
 import { visible } from '../model/schema/row-validator.ts';
@@ -6,7 +7,6 @@ import { changedFields, type Fields } from '../model/schema/update-fields.ts';
 import type { RowCall, RowContext, RowStep } from '../support/backend.ts';
 import { hasFunction } from '../support/row-steps.ts';
 import { perStore } from '../support/store.ts';
-import { Turns } from '../support/turns.ts';
 
 /** With more pending writes, views are redrawn once for all writes of a task. */
 const SYNCHRONOUS_COUNT_MAX = 100;

@@ -9,7 +9,7 @@ import type {
 import { onLeave } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
-import { Turns } from '../support/turns.ts';
+import { Turns } from '../../../kit/turns.ts';
 import { isMistake } from '../model/errors.ts';
 import { Members } from './members.ts';
 import { PointerSender, readPointer } from './pointer-sender.ts';

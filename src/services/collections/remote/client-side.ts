@@ -36,7 +36,6 @@ export type { QueryOptions } from '../support/query-types.ts';
 export { RowCopy, type RowSource, type SourcePorts } from '../support/row-copy.ts';
 export { hasFunction } from '../support/row-steps.ts';
 export type { StorePage } from '../support/store.ts';
-export { Turns } from '../support/turns.ts';
 export { needsNewPage, outdatedPage } from '../model/errors.ts';
 export type { LatestVersion } from '../model/schema-record.ts';
 export { changedFields, type Fields } from '../model/schema/update-fields.ts';

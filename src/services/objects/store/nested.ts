@@ -1,27 +1,13 @@
 import type { Environment } from '../../../index.ts';
+import { Turns } from '../../../kit/turns.ts';
 import { WatchedCalls } from '../../../kit/unawaited.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { invalid } from '../errors.ts';
 
-/** Calls through `in`. They run one at a time, so that each can be taken back. */
-export class CallChain {
-  #last: Promise<unknown> = Promise.resolve();
-
-  /** Resolves when all calls so far have ended. */
-  get ended(): Promise<unknown> {
-    return this.#last;
-  }
-
-  add<T>(run: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(run);
-    this.#last = result.catch(() => undefined); // The caller gets the error through `result`.
-    return result;
-  }
-}
-
 /** The calls that one method makes through `in`, including those that it does not await. */
 export class Nested {
-  readonly #chain = new CallChain();
+  /** The calls run one at a time, so that each can be taken back. */
+  readonly #turns = new Turns();
   readonly #calls = new WatchedCalls({ isSilent: true });
   #isOver = false;
 
@@ -35,7 +21,7 @@ export class Nested {
     if (this.#isOver) {
       return Promise.reject(invalid('in cannot be used after its method has returned'));
     }
-    const start = async (): Promise<T> => this.#chain.add(prepare());
+    const start = async (): Promise<T> => this.#turns.take(prepare());
     return this.#calls.add(start());
   }
 
@@ -43,7 +29,7 @@ export class Nested {
   async end(timers: Pick<Environment, 'after'>): Promise<void> {
     this.#calls.onReturned();
     while (this.#calls.hasOpen) {
-      await this.#chain.ended;
+      await this.#turns.ended;
       await sleep(timers, 0);
     }
     this.#isOver = true;

@@ -1,10 +1,10 @@
 import { codeOf } from '../../../../kit/errors.ts';
+import { Turns } from '../../../../kit/turns.ts';
 import { checkAttachments } from '../../model/attachment.ts';
 import { constraintCount, type WriteMode } from '../../model/constraints/constraint.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { checkWritable } from '../../model/schema/versions.ts';
 import type { StoreTransaction } from '../../support/store.ts';
-import { Turns } from '../../support/turns.ts';
 import type { OperationContext } from '../operation-context.ts';
 import {
   writeRow,

@@ -1,6 +1,7 @@
 import type { Value } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { asService } from '../../../../kit/transactions.ts';
+import { Turns } from '../../../../kit/turns.ts';
 import { findConstraint, type Referrer } from '../../model/constraints/constraint.ts';
 import { isSpanIndex } from '../../model/constraints/span-index.ts';
 import { CollectionError } from '../../model/errors.ts';
@@ -9,7 +10,6 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import { reportLasting } from '../../support/environment.ts';
 import { declaredChildren } from '../../support/opened-collections.ts';
 import { BACKGROUND } from '../../support/store.ts';
-import { Turns } from '../../support/turns.ts';
 import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
 import { recordBreach } from '../merges/row-conflicts.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';

@@ -1,6 +1,6 @@
 import { hasSimulatedPageEnded, simulatedStorage } from '../../../../../kit/simulated-storage.ts';
+import { Turns } from '../../../../../kit/turns.ts';
 import type { Device, DiskTransaction } from './device.ts';
-import { Turns } from '../../../support/turns.ts';
 
 /** Records in memory. A transaction that throws writes nothing. */
 export class MemoryRecords {

@@ -1,10 +1,10 @@
 import type { Environment } from '../../../../../index.ts';
 import { randomHex } from '../../../../../kit/bytes.ts';
 import { codeOf } from '../../../../../kit/errors.ts';
+import { Turns } from '../../../../../kit/turns.ts';
 import { withTimeout, type WaitOptions } from '../../../../../kit/waiting.ts';
 import { beginWrite } from '../../../../../kit/writes.ts';
 import { CollectionError } from '../../../model/errors.ts';
-import { Turns } from '../../../support/turns.ts';
 import { unlessAborted } from '../../../support/waiting.ts';
 import type { Remote } from '../../remote.ts';
 import { retriesOf, toRetry } from './dependencies.ts';

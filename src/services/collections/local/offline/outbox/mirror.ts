@@ -1,8 +1,8 @@
 import type { Environment, Value } from '../../../../../index.ts';
 import { randomHex } from '../../../../../kit/bytes.ts';
+import { Turns } from '../../../../../kit/turns.ts';
 import { CollectionError } from '../../../model/errors.ts';
 import { isSameValue } from '../../../model/values/same-value.ts';
-import { Turns } from '../../../support/turns.ts';
 import type { Catalog } from './catalog.ts';
 import type { Copy } from '../copy/copy.ts';
 import type { Disk, News, Settlement } from '../disk/disk.ts';

@@ -8,6 +8,11 @@ export class Turns {
     return this.#openCount > 0;
   }
 
+  /** Resolves when all jobs so far have ended. Never rejects. */
+  get ended(): Promise<unknown> {
+    return this.#last;
+  }
+
   take<T>(job: () => T | Promise<T>): Promise<T> {
     const result = this.#last.then(job);
     const end = (): void => void (this.#openCount -= 1);
