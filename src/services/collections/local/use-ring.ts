@@ -1,20 +1,16 @@
-import { throwImportFailure } from '../../../kit/errors.ts';
 import { afterFirstRows } from '../../../kit/first-rows.ts';
 import type { RingBackend } from '../ring/ring-backend.ts';
 import type { RowContext, Use } from '../support/backend.ts';
+import { onDemand } from '../support/on-demand.ts';
 import { perStore } from '../support/store.ts';
 
-const load = () =>
-  afterFirstRows().then(() => import('../ring/ring-backend.ts').catch(throwImportFailure));
+const load = () => afterFirstRows().then(() => import('../ring/ring-backend.ts'));
+const loadBackend = /* @__PURE__ */ onDemand(load);
 
 type Module = Awaited<ReturnType<typeof load>>;
 
 /** The calls of all collections of a store share one order. */
-const loadings = /* @__PURE__ */ perStore<{
-  done?: Promise<Module>;
-  module?: Module;
-  waitingCount: number;
-}>();
+const loadings = /* @__PURE__ */ perStore<{ module?: Module; waitingCount: number }>();
 
 /** The backend of a peer. Its code is a file of its own, which a client never loads. */
 export function useRing(context: RowContext): Use<RingBackend> {
@@ -25,10 +21,7 @@ export function useRing(context: RowContext): Use<RingBackend> {
     if (!loading.module || loading.waitingCount > 0) {
       loading.waitingCount += 1;
       try {
-        loading.module = await (loading.done ??= context.environment.external(load()));
-      } catch (error) {
-        delete loading.done; // The next call tries again.
-        throw error;
+        loading.module = await loadBackend(context.store);
       } finally {
         loading.waitingCount -= 1;
       }

@@ -22,7 +22,7 @@ export { checkReadable, fieldsOf, fieldsOfQuery } from '../model/schema/versions
 export { RingQuery } from '../ring/queries/ring-query.ts';
 export { unlessOutdated } from '../support/latest-version.ts';
 export { rowOrderOf } from '../support/query-steps.ts';
-export { onDemand } from '../ring/attachments/on-demand.ts';
+export { onDemand } from '../support/on-demand.ts';
 export { attachers, type Attacher } from '../support/attachments.ts';
 export { hintOf, limitOf } from '../model/errors.ts';
 export { TRANSACTION_LIMITS } from '../ring/writes/row-limit.ts';

@@ -16,6 +16,7 @@ import {
   type TransactionRows,
 } from '../support/backend.ts';
 import { environmentOf, reportLasting } from '../support/environment.ts';
+import { onDemand } from '../support/on-demand.ts';
 import { readWhere } from '../support/query-steps.ts';
 import type { QueryOptions, ReadOptions } from '../support/query-types.ts';
 import type { RowCopy, SourcePorts } from '../support/row-copy.ts';
@@ -30,7 +31,6 @@ import {
   type StoreTransaction,
 } from '../support/store.ts';
 import { inTime, unlessAborted } from '../support/waiting.ts';
-import { onDemand } from './attachments/on-demand.ts';
 import { ConstraintUpkeep } from './constraints/constraint-upkeep.ts';
 import { findViolations, type Violation } from './constraints/violations.ts';
 import { otherCollection } from './constraints/other-collections.ts';

@@ -1,5 +1,4 @@
 import type { Environment } from '../../../../index.ts';
-import { throwImportFailure } from '../../../../kit/errors.ts';
 import { noteFirstRows } from '../../../../kit/first-rows.ts';
 import { outboxFlushes } from '../../../../kit/outboxes.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
@@ -7,11 +6,13 @@ import { isInTransaction } from '../../../../kit/transactions.ts';
 import { CollectionError } from '../../model/errors.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf, reportLasting } from '../../support/environment.ts';
+import { onDemand } from '../../support/on-demand.ts';
 import type { PartitionStore } from '../../support/store.ts';
 import { isInDraft, isReopened } from './copy/drafting.ts';
 import type { Engine } from './engine.ts';
 import type { OfflineCollection } from './offline-collection.ts';
 
+const loadEngine = /* @__PURE__ */ onDemand(() => import('./engine.ts'));
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
 const loaded = new WeakMap<PartitionStore, Engine>();
 
@@ -35,13 +36,11 @@ export function withEngine<T>(
 ): Promise<T> {
   let engine = engines.get(store);
   if (!engine) {
-    engine = environmentOf(store)
-      .external(import('./engine.ts').catch(throwImportFailure))
-      .then(({ Engine }) => {
-        const created = new Engine(store, error => reportOffline(store, error));
-        loaded.set(store, created);
-        return created;
-      });
+    engine = loadEngine(store).then(({ Engine }) => {
+      const created = new Engine(store, error => reportOffline(store, error));
+      loaded.set(store, created);
+      return created;
+    });
     engines.set(store, engine);
     outboxFlushes.set(store, signal => withEngine(store, one => one.flush(signal)));
     testHook()?.onOutbox(store, () => reportOutbox(store));
