@@ -5,10 +5,7 @@ import type { RingSnapshot } from '../monitoring/snapshot.ts';
 const LOST = 'data that no other tab holds is lost when it closes';
 
 /** A text for the page's user: that the peer keeps nothing on disk, and why. Null if it does. */
-export function describeMemoryOnly({
-  storage,
-  hasWebLocks,
-}: RingSnapshot['platform']): string | null {
+function describeMemoryOnly({ storage, hasWebLocks }: RingSnapshot['platform']): string | null {
   if (storage !== 'memory') return null;
   return hasWebLocks
     ? `This tab keeps data in memory only: ${LOST}.`

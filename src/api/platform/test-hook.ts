@@ -4,7 +4,7 @@ import type { JoinOptions } from '../options.ts';
  * Where `tabring/testing` puts its `TestHook` on the page's global object. The page bundles its own copy of the library,
  * possibly of another release, so the name and the types below must stay compatible.
  */
-export const TEST_HOOK = Symbol.for('tabring/testing');
+const TEST_HOOK = Symbol.for('tabring/testing');
 
 /** What a test needs to know of a tab's ring, as plain data. */
 export type PeerReport = {

@@ -30,7 +30,7 @@ function portable(name: string, number: number): string {
 }
 
 /** Maps paths to portable ones that differ also on a disk that ignores case and Unicode form. */
-export class ZipPaths {
+class ZipPaths {
   readonly #folders = new Map<string, string>();
   readonly #taken = new Set<string>();
 

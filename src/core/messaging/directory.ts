@@ -19,7 +19,7 @@ export type DirectoryConfig = {
   readonly recordCountMax: number;
 };
 
-export const DIRECTORY_CONFIG: DirectoryConfig = {
+const DIRECTORY_CONFIG: DirectoryConfig = {
   publishMs: 30_000,
   recordMs: 100_000,
   requestMs: 4_000,

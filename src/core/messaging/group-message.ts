@@ -16,7 +16,7 @@ export const groupJoin = v.object({
 });
 
 /** `isFull`: the group, or this peer, has as many members as it can keep; you are not one. */
-export const groupJoinOk = v.object({ type: v.literal('group.joinOk'), isFull: v.boolean() });
+const groupJoinOk = v.object({ type: v.literal('group.joinOk'), isFull: v.boolean() });
 
 /** I am not a member any more. */
 export const groupLeave = v.object({
@@ -25,7 +25,7 @@ export const groupLeave = v.object({
   number: count,
   incarnation: count,
 });
-export const groupLeaveOk = v.object({ type: v.literal('group.leaveOk') });
+const groupLeaveOk = v.object({ type: v.literal('group.leaveOk') });
 
 /** Give this to every member but its origin. */
 export const groupPublish = v.object({
@@ -39,7 +39,7 @@ export const groupPublish = v.object({
 });
 
 /** How many members have the publication, and which ones do not. */
-export const groupPublished = v.object({
+const groupPublished = v.object({
   type: v.literal('group.published'),
   delivered: count,
   undelivered: v.pipe(v.array(peerId), v.maxLength(GROUP_MEMBERS_MAX)),
@@ -52,13 +52,13 @@ export const groupMembers = v.object({
   /** The keeper should also check whether they are still there, for later answers. Release 0.2.0 ignores this. */
   wantsCheck: v.exactOptional(v.literal(true)),
 });
-export const groupMembersOk = v.object({
+const groupMembersOk = v.object({
   type: v.literal('group.membersOk'),
   refs: v.pipe(v.array(peerRef), v.maxLength(GROUP_MEMBERS_MAX)),
 });
 
 /** A publication for one member, routed like `mail.send`. With an empty payload it only checks the membership. */
-export const groupDeliver = v.object({
+const groupDeliver = v.object({
   type: v.literal('group.deliver'),
   to: peerId,
   group: key,
@@ -69,7 +69,7 @@ export const groupDeliver = v.object({
 });
 
 /** I have received it, now or before; or I am no member. */
-export const groupDeliverOk = v.object({
+const groupDeliverOk = v.object({
   type: v.literal('group.deliverOk'),
   isMember: v.boolean(),
   /** So many newer publications arrived first that the member cannot tell whether it had this one: it is dropped. */

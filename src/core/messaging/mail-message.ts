@@ -20,7 +20,7 @@ export const handlerName = v.pipe(v.string(), v.minLength(1), v.maxLength(64));
  * message over a link to `to`, or answers that `to` is not there. Its origin is the first of the trail;
  * `incarnation` and `number` tell its repetitions from other messages of that origin.
  */
-export const mailSend = v.object({
+const mailSend = v.object({
   type: v.literal('mail.send'),
   to: peerId,
   incarnation: count,
@@ -29,13 +29,13 @@ export const mailSend = v.object({
 });
 
 /** I have received it, now or before. */
-export const mailSendOk = v.object({ type: v.literal('mail.sendOk') });
+const mailSendOk = v.object({ type: v.literal('mail.sendOk') });
 
 /** The peer that this was for is not at the position where it was expected. */
-export const mailNotHere = v.object({ type: v.literal('mail.notHere') });
+const mailNotHere = v.object({ type: v.literal('mail.notHere') });
 
 /** Run your handler with this, at most once; only if you are still the run `toIncarnation`. */
-export const mailRequest = v.object({
+const mailRequest = v.object({
   type: v.literal('mail.request'),
   to: peerId,
   toIncarnation: count,
@@ -51,13 +51,13 @@ export const mailRequest = v.object({
 });
 
 /** The handler's reply. */
-export const mailReply = v.object({ type: v.literal('mail.reply'), payload: payloadBytes });
+const mailReply = v.object({ type: v.literal('mail.reply'), payload: payloadBytes });
 
 /** The handler is still at work; the reply goes to the latest repetition. */
-export const mailRunning = v.object({ type: v.literal('mail.running') });
+const mailRunning = v.object({ type: v.literal('mail.running') });
 
 /** I am another run of this peer than the one you asked: the request was not executed. */
-export const mailOtherRun = v.object({
+const mailOtherRun = v.object({
   type: v.literal('mail.otherRun'),
   incarnation: count,
 });

@@ -6,24 +6,24 @@ import { groupRecords, groupRoutedSchemas } from './group-message.ts';
 import { mailRoutedSchemas } from './mail-message.ts';
 
 /** Record my position. Routed to the identifier of the peer's id and its symmetric points. */
-export const directoryPublish = v.object({
+const directoryPublish = v.object({
   type: v.literal('directory.publish'),
   ref: peerRef,
 });
-export const directoryPublishOk = v.object({ type: v.literal('directory.publishOk') });
+const directoryPublishOk = v.object({ type: v.literal('directory.publishOk') });
 
 /** Where is this peer? */
-export const directoryResolve = v.object({
+const directoryResolve = v.object({
   type: v.literal('directory.resolve'),
   peer: peerId,
 });
-export const directoryResolveOk = v.object({
+const directoryResolveOk = v.object({
   type: v.literal('directory.resolveOk'),
   ref: v.nullable(peerRef),
 });
 
 /** Records of peers whose ids now fall into your range. */
-export const directoryRecords = v.object({
+const directoryRecords = v.object({
   type: v.literal('directory.records'),
   refs: peerRefs,
 });
@@ -47,7 +47,7 @@ const member = v.object({
 });
 
 /** Goes from successor to successor, all the way round, and back to where it began. */
-export const surveyVisit = v.object({
+const surveyVisit = v.object({
   type: v.literal('survey.visit'),
   origin: peerRef,
   survey: count,

@@ -44,7 +44,7 @@ const slotsOfView = v.object({ slots: slotRuns, view });
 // Views: answers are per slot; slots with equal answers are grouped.
 
 /** What do you know of these slots? */
-export const viewAsk = v.object({
+const viewAsk = v.object({
   type: v.literal('view.ask'),
   slots: slotRuns,
   /** Also asks for the views before them: a new owner needs these to know from which peers to learn. */
@@ -52,7 +52,7 @@ export const viewAsk = v.object({
 });
 
 /** The newest views known here, and the replicas whose data this peer has. */
-export const viewAskOk = v.object({
+const viewAskOk = v.object({
   type: v.literal('view.askOk'),
   groups: groups(
     v.object({ slots: slotRuns, view, holding: replicas, before: v.exactOptional(view) }),
@@ -62,7 +62,7 @@ export const viewAskOk = v.object({
 });
 
 /** Take these replicas in the epoch after each view, and renew those. Answered like `view.ask` for `slots`. */
-export const viewOffer = v.object({
+const viewOffer = v.object({
   type: v.literal('view.offer'),
   slots: slotRuns,
   groups: groups(
@@ -78,7 +78,7 @@ export const viewOffer = v.object({
 });
 
 /** Phase 1: promise not to accept anything lower than the ballot in these epochs. */
-export const viewPrepare = v.object({
+const viewPrepare = v.object({
   type: v.literal('view.prepare'),
   ballot,
   groups: groups(slotsOfView),
@@ -90,7 +90,7 @@ export const viewPrepare = v.object({
   turnMs: v.exactOptional(count),
 });
 
-export const viewPrepareOk = v.object({
+const viewPrepareOk = v.object({
   type: v.literal('view.prepareOk'),
   groups: groups(v.object({ slots: slotRuns, replicas, accepted: v.nullable(accepted) })),
   refused: groups(v.object({ slots: slotRuns, promised: ballot })),
@@ -100,13 +100,13 @@ export const viewPrepareOk = v.object({
 });
 
 /** Phase 2: accept these owners for the next epoch, and freeze the slots in this one. */
-export const viewAccept = v.object({
+const viewAccept = v.object({
   type: v.literal('view.accept'),
   ballot,
   groups: groups(v.object({ slots: slotRuns, view, proposal })),
 });
 
-export const viewAcceptOk = v.object({
+const viewAcceptOk = v.object({
   type: v.literal('view.acceptOk'),
   groups: groups(v.object({ slots: slotRuns, replicas })),
   refused: groups(v.object({ slots: slotRuns, promised: ballot })),
@@ -114,22 +114,22 @@ export const viewAcceptOk = v.object({
 });
 
 /** These views are chosen. `before`: the views before them, if the sender knows them. */
-export const viewChosen = v.object({
+const viewChosen = v.object({
   type: v.literal('view.chosen'),
   groups: groups(v.object({ slots: slotRuns, view, before: v.nullable(view) })),
 });
 
-export const viewChosenOk = v.object({ type: v.literal('view.chosenOk') });
+const viewChosenOk = v.object({ type: v.literal('view.chosenOk') });
 
 /** New owners have the data: a former owner that retains it may ask whether all of them have. */
-export const viewActive = v.object({ type: v.literal('view.active'), slots: slotRuns });
+const viewActive = v.object({ type: v.literal('view.active'), slots: slotRuns });
 
 /**
  * Is all that you have written durable? A peer only asks itself: the answer waits for the disk, as every promise does.
  */
-export const viewKeep = v.object({ type: v.literal('view.keep') });
+const viewKeep = v.object({ type: v.literal('view.keep') });
 
-export const viewKept = v.object({ type: v.literal('view.kept') });
+const viewKept = v.object({ type: v.literal('view.kept') });
 
 // Content.
 
@@ -140,7 +140,7 @@ export const BRIEF_COUNT_MAX = 64;
  * What do you have of these slots that I do not have? Slots with equal digests are skipped. `after`: continue the first
  * slot after this key.
  */
-export const replicaPull = v.object({
+const replicaPull = v.object({
   type: v.literal('replica.pull'),
   groups: groups(slotsOfView),
   /** The digests of all slots, in the order of the groups. */
@@ -168,7 +168,7 @@ export const replicaPull = v.object({
   ),
 });
 
-export const replicaPullOk = v.object({
+const replicaPullOk = v.object({
   type: v.literal('replica.pullOk'),
   newer: groups(slotsOfView),
   /** Slots that have data here, with its epoch and replicas. */
@@ -209,10 +209,10 @@ export const replicaPullOk = v.object({
   ends: v.exactOptional(settledRuns),
 });
 
-export const replicaFetch = v.object({ type: v.literal('replica.fetch'), keys });
+const replicaFetch = v.object({ type: v.literal('replica.fetch'), keys });
 
 /** The items found here, as many as fit, in the order of the request. `asked`: how many of the keys were looked up. */
-export const replicaFetchOk = v.object({
+const replicaFetchOk = v.object({
   type: v.literal('replica.fetchOk'),
   items,
   asked: count,
@@ -221,7 +221,7 @@ export const replicaFetchOk = v.object({
 // Items.
 
 /** What do these replicas hold for the key? */
-export const replicaRead = v.object({
+const replicaRead = v.object({
   type: v.literal('replica.read'),
   key,
   view,
@@ -233,7 +233,7 @@ export const replicaRead = v.object({
 /** The mark of a slot of which the network has no whole copy: see `unknown-slots.ts`. */
 const unknown = v.exactOptional(valueBytes);
 
-export const replicaReadOk = v.object({
+const replicaReadOk = v.object({
   type: v.literal('replica.readOk'),
   unknown,
   slot,
@@ -252,7 +252,7 @@ export const replicaReadOk = v.object({
 const element = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
 
 /** What do these replicas hold of the set, after this element? In the order of the digests. */
-export const replicaReadSet = v.object({
+const replicaReadSet = v.object({
   type: v.literal('replica.readSet'),
   set: key,
   after: v.nullable(element),
@@ -261,7 +261,7 @@ export const replicaReadSet = v.object({
   wantsValues: v.boolean(),
 });
 
-export const replicaReadSetOk = v.object({
+const replicaReadSetOk = v.object({
   type: v.literal('replica.readSetOk'),
   unknown,
   slot,
@@ -280,7 +280,7 @@ export const replicaReadSetOk = v.object({
  * What do these replicas hold of this range of the partition, from its end on if `isReverse`? Sets are asked
  * for by `replica.readSet`, which earlier releases know.
  */
-export const replicaReadRange = v.object({
+const replicaReadRange = v.object({
   type: v.literal('replica.readRange'),
   partition: key,
   range: elementRange,
@@ -298,7 +298,7 @@ export const replicaReadRange = v.object({
   wantsDigest: v.exactOptional(v.literal(true)),
 });
 
-export const replicaReadRangeOk = v.object({
+const replicaReadRangeOk = v.object({
   type: v.literal('replica.readRangeOk'),
   unknown,
   slot,
@@ -324,7 +324,7 @@ export const replicaReadRangeOk = v.object({
  * This version is committed: store it, unless you have a newer one. Repairs replicas with older versions; new values
  * arrive with `transaction.prepare`.
  */
-export const replicaWrite = v.object({
+const replicaWrite = v.object({
   type: v.literal('replica.write'),
   view,
   replicas,
@@ -332,7 +332,7 @@ export const replicaWrite = v.object({
 });
 
 /** The version, or a newer one, is durable here. */
-export const replicaWriteOk = v.object({
+const replicaWriteOk = v.object({
   type: v.literal('replica.writeOk'),
   slot,
   epoch: count,
@@ -343,7 +343,7 @@ export const replicaWriteOk = v.object({
  * The replicas cannot answer. `busy`: a view is being changed, or its data is on its way. `moved`: the view is the
  * newest known here. `tooLow`: the version may be one that was deleted and forgotten.
  */
-export const replicaNo = v.object({
+const replicaNo = v.object({
   type: v.literal('replica.no'),
   reason: v.picklist(['busy', 'moved', 'tooLow', 'otherLineage']),
   view: v.nullable(view),
@@ -363,7 +363,7 @@ const comparisons = v.object({
 });
 
 /** Many reads at once. */
-export const replicaReadMany = v.object({
+const replicaReadMany = v.object({
   type: v.literal('replica.readMany'),
   groups: v.pipe(
     v.array(
@@ -381,7 +381,7 @@ export const replicaReadMany = v.object({
 });
 
 /** In the order of the keys; null for a key that has to be requested separately. */
-export const replicaReadManyOk = v.object({
+const replicaReadManyOk = v.object({
   type: v.literal('replica.readManyOk'),
   answers: v.array(v.nullable(v.variant('type', [replicaReadOk, replicaNo]))),
   /** In the order of the ranges: whether all these replicas have that content. Other ranges are requested separately. */
@@ -389,7 +389,7 @@ export const replicaReadManyOk = v.object({
 });
 
 /** What does this replica hold for the key? For inspection; routed to the cell's anchor. */
-export const replicaInspect = v.object({ type: v.literal('replica.inspect'), cell, key });
+const replicaInspect = v.object({ type: v.literal('replica.inspect'), cell, key });
 
 export const replicaInspectOk = v.object({
   type: v.literal('replica.inspectOk'),
@@ -403,32 +403,32 @@ export const replicaInspectOk = v.object({
 // Collection: deletions are forgotten in two steps, by all owners or none.
 
 /** Accept no new keys up to these counters from now on. Which content do you have? */
-export const collectRaise = v.object({
+const collectRaise = v.object({
   type: v.literal('collect.raise'),
   groups: groups(v.object({ slots: slotRuns, view, floor: count })),
 });
 
-export const collectRaiseOk = v.object({
+const collectRaiseOk = v.object({
   type: v.literal('collect.raiseOk'),
   /** For the slots for which this peer answers; `replicas` are all its own. */
   groups: groups(v.object({ slots: slotRuns, digest, replicas })),
 });
 
 /** All replicas have this content: forget its deletions up to these counters if you still have it. */
-export const collectDrop = v.object({
+const collectDrop = v.object({
   type: v.literal('collect.drop'),
   groups: groups(v.object({ slots: slotRuns, view, floor: count, digest })),
 });
 
-export const collectDropOk = v.object({ type: v.literal('collect.dropOk') });
+const collectDropOk = v.object({ type: v.literal('collect.dropOk') });
 
 /** For slots that are always being written: copy them from their first owner, and confirm those that are sealed. */
-export const collectSync = v.object({
+const collectSync = v.object({
   type: v.literal('collect.sync'),
   groups: groups(v.object({ slots: slotRuns, view, floor: count })),
 });
 
-export const collectSyncOk = v.object({ type: v.literal('collect.syncOk'), slots: slotRuns });
+const collectSyncOk = v.object({ type: v.literal('collect.syncOk'), slots: slotRuns });
 
 /** All these messages are routed: to an anchor, or to an owner by its name. */
 const replicaRequests = [

@@ -25,7 +25,7 @@ export const linkSignal = v.object({
 });
 
 /** The offer of this session did not reach `from`: no peer knew a way. */
-export const linkUnreachable = v.object({
+const linkUnreachable = v.object({
   type: v.literal('link.unreachable'),
   from: peerId,
   to: peerId,
@@ -34,13 +34,13 @@ export const linkUnreachable = v.object({
 });
 
 /** The sender's page is going away for certain; it says so on every link and does not wait for answers. */
-export const linkGoodbye = v.object({ type: v.literal('link.goodbye') });
+const linkGoodbye = v.object({ type: v.literal('link.goodbye') });
 
 /** Are you alive? The answer returns `sentMs` unchanged. */
-export const detectorPing = v.object({ type: v.literal('detector.ping'), sentMs: quantity });
+const detectorPing = v.object({ type: v.literal('detector.ping'), sentMs: quantity });
 
 /** I am alive; `sentMs` is that of the ping. */
-export const detectorPong = v.object({ type: v.literal('detector.pong'), sentMs: quantity });
+const detectorPong = v.object({ type: v.literal('detector.pong'), sentMs: quantity });
 
 export type LinkSignal = v.InferOutput<typeof linkSignal>;
 export type LinkUnreachable = v.InferOutput<typeof linkUnreachable>;

@@ -2,7 +2,7 @@ import type { Outbox, PeerId } from '../kernel/machine.ts';
 import { joinedMsOf, type Card, type Profile, type Tenure, type Traits } from './traits.ts';
 
 /** Most visits to a public page are shorter than this. */
-export const PROBATION_MS = 60_000;
+const PROBATION_MS = 60_000;
 
 /** The interval at which served time is recorded; a closing tab loses less than this. */
 const STEP_MS = 5_000;

@@ -17,7 +17,7 @@ const onLink = { ...ends, link: count };
 const run = { incarnation: count, version: v.exactOptional(versionName) };
 
 /** This run can be reached through the relay. `way`: a relay without a link to `to` is asked to make one. */
-export const relayHello = v.object({
+const relayHello = v.object({
   type: v.literal('relay.hello'),
   ...ends,
   ...run,
@@ -25,7 +25,7 @@ export const relayHello = v.object({
 });
 
 /** The peer with the smaller id opens a link to the run `toIncarnation`, which has said hello. */
-export const relayOpen = v.object({
+const relayOpen = v.object({
   type: v.literal('relay.open'),
   ...onLink,
   ...run,
@@ -33,7 +33,7 @@ export const relayOpen = v.object({
 });
 
 /** A part of a message. `offset`: the bytes that were sent before it on its channel. */
-export const relayFrame = v.object({
+const relayFrame = v.object({
   type: v.literal('relay.frame'),
   ...onLink,
   isBulk: v.boolean(),
@@ -45,7 +45,7 @@ export const relayFrame = v.object({
 });
 
 /** The bytes of a channel have arrived up to `offset`. */
-export const relayAck = v.object({
+const relayAck = v.object({
   type: v.literal('relay.ack'),
   ...onLink,
   isBulk: v.boolean(),
@@ -53,7 +53,7 @@ export const relayAck = v.object({
 });
 
 /** The link has ended. `isBroken`: neither end has hung up, so another relay is wanted. */
-export const relayEnd = v.object({
+const relayEnd = v.object({
   type: v.literal('relay.end'),
   ...onLink,
   isBroken: v.boolean(),

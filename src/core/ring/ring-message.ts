@@ -55,7 +55,7 @@ export const ringTerms = v.object({
 });
 
 /** May I have a place on the ring? Routed to the peer responsible for the wished position. */
-export const ringJoin = v.object({
+const ringJoin = v.object({
   type: v.literal('ring.join'),
   peer: peerId,
   incarnation: count,
@@ -70,14 +70,14 @@ export const ringJoin = v.object({
 });
 
 /** Your store belongs to another network, which must be settled before you can join ours. */
-export const ringOtherLineage = v.object({
+const ringOtherLineage = v.object({
   type: v.literal('ring.otherLineage'),
   nonce: count,
   terms: ringTerms,
 });
 
 /** You are my predecessor now; your range begins at `pred`. */
-export const ringJoinOk = v.object({
+const ringJoinOk = v.object({
   type: v.literal('ring.joinOk'),
   nonce: count,
   joined: peerRef,
@@ -91,20 +91,20 @@ export const ringJoinOk = v.object({
  * Not now: a neighbour is joining or leaving. Or, with `retryMs` 0: the range is narrower than you saw it,
  * because another joiner has been given a part.
  */
-export const ringJoinLater = v.object({
+const ringJoinLater = v.object({
   type: v.literal('ring.joinLater'),
   nonce: count,
   retryMs: quantity,
 });
 
 /** Another peer has the position that you wished for. */
-export const ringPositionTaken = v.object({
+const ringPositionTaken = v.object({
   type: v.literal('ring.positionTaken'),
   nonce: count,
 });
 
 /** I have joined right behind you: make me your successor. */
-export const ringNewSucc = v.object({
+const ringNewSucc = v.object({
   type: v.literal('ring.newSucc'),
   src: peerRef,
   net,
@@ -112,23 +112,23 @@ export const ringNewSucc = v.object({
 });
 
 /** You are my successor, or I have a closer one: `succ`. */
-export const ringNewSuccAck = v.object({
+const ringNewSuccAck = v.object({
   type: v.literal('ring.newSuccAck'),
   isAccepted: v.boolean(),
   succ: peerRef,
 });
 
 /** You are no longer my successor. */
-export const ringPredNoMore = v.object({ type: v.literal('ring.predNoMore') });
+const ringPredNoMore = v.object({ type: v.literal('ring.predNoMore') });
 
 /** The place that you gave me in this answer is yours again: I have another, or have given up. */
-export const ringPlaceRefused = v.object({
+const ringPlaceRefused = v.object({
   type: v.literal('ring.placeRefused'),
   nonce: count,
 });
 
 /** You are my successor as far as I know. Sent at every change, and periodically. */
-export const ringFix = v.object({
+const ringFix = v.object({
   type: v.literal('ring.fix'),
   src: peerRef,
   net,
@@ -141,7 +141,7 @@ export const ringFix = v.object({
 });
 
 /** Noted. `closer` is the nearest peer between us that I know of, and a better successor. */
-export const ringFixOk = v.object({
+const ringFixOk = v.object({
   type: v.literal('ring.fixOk'),
   src: peerRef,
   closer: v.nullable(peerRef),
@@ -149,7 +149,7 @@ export const ringFixOk = v.object({
 });
 
 /** The peers after me, nearest first, for those before me. */
-export const ringSuccessors = v.object({
+const ringSuccessors = v.object({
   type: v.literal('ring.successors'),
   src: peerRef,
   successors: peerRefs,
@@ -158,7 +158,7 @@ export const ringSuccessors = v.object({
 });
 
 /** Our common neighbour `dead` seems gone: if I come next after you, send me `ring.fix`. */
-export const ringPredQuery = v.object({
+const ringPredQuery = v.object({
   type: v.literal('ring.predQuery'),
   src: peerRef,
   net,
@@ -169,7 +169,7 @@ export const ringPredQuery = v.object({
  * The predecessor that you lost is my successor, and alive: keep your range as it is. (An indirect
  * probe, as in SWIM: what one peer cannot reach another may.)
  */
-export const ringPredAlive = v.object({
+const ringPredAlive = v.object({
   type: v.literal('ring.predAlive'),
   pred: peerRef,
 });
@@ -178,7 +178,7 @@ export const ringPredAlive = v.object({
  * `pred` seems to stand in the range that you claim: ask it whether that is so. It may be a follower of mine,
  * or myself. It may have no link to you, nor to the peer before you, and no other peer to tell.
  */
-export const ringPredHint = v.object({
+const ringPredHint = v.object({
   type: v.literal('ring.predHint'),
   pred: peerRef,
   /** The peer that `pred` follows, having no link to you: you may come before that peer. */
@@ -186,10 +186,10 @@ export const ringPredHint = v.object({
 });
 
 /** Which ranges are there? Routed to the peer responsible for any identifier. */
-export const ringSample = v.object({ type: v.literal('ring.sample') });
+const ringSample = v.object({ type: v.literal('ring.sample') });
 
 /** Mine is `(from, src.position]`; those of the peers after me follow it, as far as I know. */
-export const ringSampleOk = v.object({
+const ringSampleOk = v.object({
   type: v.literal('ring.sampleOk'),
   src: peerRef,
   from: id,
@@ -197,17 +197,17 @@ export const ringSampleOk = v.object({
 });
 
 /** Are you alive? Routed to the position of a peer, for that peer only: others may reach it. */
-export const ringAreYou = v.object({ type: v.literal('ring.areYou') });
+const ringAreYou = v.object({ type: v.literal('ring.areYou') });
 
 /** I am alive, and this is my position, if I have a place at all. */
-export const ringIAm = v.object({
+const ringIAm = v.object({
   type: v.literal('ring.iAm'),
   src: peerRef,
   isPlaced: v.boolean(),
 });
 
 /** At a first contact of two peers that have a place: this is where I stand, and in which network. */
-export const ringHello = v.object({
+const ringHello = v.object({
   type: v.literal('ring.hello'),
   src: peerRef,
   terms: ringTerms,
@@ -218,7 +218,7 @@ export const ringHello = v.object({
  * Which peer comes right before `target` on this ring? That peer makes `target` its successor, if it is not
  * yet. Goes through `via` first, then greedily by position. (Shafaat, Ghodsi and Haridi 2007, there `mlookup`.)
  */
-export const ringMergeLookup = v.object({
+const ringMergeLookup = v.object({
   type: v.literal('ring.mergeLookup'),
   target: peerRef,
   via: path,
@@ -232,7 +232,7 @@ export const ringMergeLookup = v.object({
  * You stand between `cpred` and `csucc` on my ring: let them know each other on yours. (There
  * `trymerge`; the receiver changes nothing by hearsay, see `Merger`.)
  */
-export const ringTryMerge = v.object({
+const ringTryMerge = v.object({
   type: v.literal('ring.tryMerge'),
   cpred: peerRef,
   csucc: peerRef,
@@ -240,7 +240,7 @@ export const ringTryMerge = v.object({
 });
 
 /** Start a merge with `target` from where you stand, too, and tell others while rounds are left. */
-export const ringMergeHint = v.object({
+const ringMergeHint = v.object({
   type: v.literal('ring.mergeHint'),
   target: peerRef,
   /** The way to `target`, which is its last stop. */
@@ -249,7 +249,7 @@ export const ringMergeHint = v.object({
 });
 
 /** I leave; my range is yours from now on if I am your predecessor. Routed to the next position. */
-export const ringLeave = v.object({
+const ringLeave = v.object({
   type: v.literal('ring.leave'),
   /** Number of the request, repeated in a refusal. */
   number: count,
@@ -258,10 +258,10 @@ export const ringLeave = v.object({
 });
 
 /** I have taken over your range. */
-export const ringLeaveOk = v.object({ type: v.literal('ring.leaveOk'), src: peerRef });
+const ringLeaveOk = v.object({ type: v.literal('ring.leaveOk'), src: peerRef });
 
 /** Not now: a neighbour is joining or leaving. */
-export const ringLeaveLater = v.object({
+const ringLeaveLater = v.object({
   type: v.literal('ring.leaveLater'),
   number: count,
   /** The range would fall to me, but I am leaving myself. */
@@ -270,7 +270,7 @@ export const ringLeaveLater = v.object({
 });
 
 /** I leave: `succ` comes after you from now on. */
-export const ringSuccLeaving = v.object({
+const ringSuccLeaving = v.object({
   type: v.literal('ring.succLeaving'),
   succ: peerRef,
 });

@@ -6,7 +6,7 @@ import { BRANCH_HEIGHT_MAX, type RingTerms } from './ring-message.ts';
 export const SUCCESSOR_COUNT = 8;
 
 /** Predecessors' predecessors kept: the peers to ask when the predecessor is gone. */
-export const CHAIN_COUNT = 4;
+const CHAIN_COUNT = 4;
 
 /** After this many rounds of stabilization without a follower, a peer assumes that it has none. */
 const LONELY_ROUNDS = 2;

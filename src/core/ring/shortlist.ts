@@ -2,7 +2,7 @@ import type { PeerId } from '../kernel/machine.ts';
 import { CANDIDATES_MAX, compareAges, isEligible, type Card } from './traits.ts';
 
 /** The number of the oldest member browsers that every peer knows of. */
-export const ELDER_COUNT = 16;
+const ELDER_COUNT = 16;
 
 /**
  * The cards that a peer passes on to its predecessor: those that could be the best owner of a cell, and one of each

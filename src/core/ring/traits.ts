@@ -65,7 +65,7 @@ export const card = v.object({ ref: peerRef, traits });
 const tally = v.object({ oldest: peerId, memberCount: count, loadSteps: count });
 
 /** Sent on every link, and again after each change. Only peers that follow the sender get its `candidates` and its `tally`. */
-export const rosterTell = v.object({
+const rosterTell = v.object({
   type: v.literal('roster.tell'),
   card,
   candidates: v.exactOptional(v.pipe(v.array(card), v.maxLength(CANDIDATES_MAX))),

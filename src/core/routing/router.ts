@@ -49,7 +49,7 @@ export type RouterConfig = {
   readonly prefersNear: boolean;
 };
 
-export const ROUTER_CONFIG: RouterConfig = {
+const ROUTER_CONFIG: RouterConfig = {
   answerMs: 600,
   answerMsMin: 250,
   answerMsMax: 3_000,

@@ -3,14 +3,14 @@ import { typeOf, type MessageFamily } from '../kernel/message-family.ts';
 import { count, id, path, peerId, peerRef } from '../kernel/schema.ts';
 
 /** Which peer is responsible for the key of this message? */
-export const routingLookup = v.object({
+const routingLookup = v.object({
   type: v.literal('routing.lookup'),
   /** A peer without a page of its own, which runs no handlers, passes the question to its successor. */
   needsHandlers: v.exactOptional(v.literal(true)),
 });
 
 /** I am responsible for everything in `(from, owner.position]`. */
-export const routingLookupOk = v.object({
+const routingLookupOk = v.object({
   type: v.literal('routing.lookupOk'),
   owner: peerRef,
   from: id,
@@ -19,7 +19,7 @@ export const routingLookupOk = v.object({
 });
 
 /** The request is of a later release than the peer that it has reached. */
-export const routingUnknown = v.object({ type: v.literal('routing.unknown') });
+const routingUnknown = v.object({ type: v.literal('routing.unknown') });
 
 export const MOVING_COUNT_MAX = 4_096;
 
@@ -27,7 +27,7 @@ export const MOVING_COUNT_MAX = 4_096;
 export const MOVING_MS = 3_000;
 
 /** To the origin of large messages: these, or their answers, are on their way. Do not repeat them yet. */
-export const routingMoving = v.object({
+const routingMoving = v.object({
   type: v.literal('routing.moving'),
   requests: v.pipe(v.array(count), v.maxLength(MOVING_COUNT_MAX)),
   /** Prepares have no request number: the counters of their transactions, and their receivers. */
@@ -80,7 +80,7 @@ const answer = v.object({
 });
 
 /** The message did not reach a peer that answers: tells the origin, so that it need not wait for its timeout. */
-export const routeFailed = v.object({
+const routeFailed = v.object({
   type: v.literal('route.failed'),
   request: v.nullable(count),
   trail: path,

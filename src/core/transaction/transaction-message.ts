@@ -24,7 +24,7 @@ const newer = v.pipe(v.array(v.object({ slots: slotRuns, view })), v.maxLength(L
  * Manager to participants: lock these items if they are unchanged since they were read, and vote. `values`: only for
  * items of which the receiver has cells.
  */
-export const transactionPrepare = v.object({
+const transactionPrepare = v.object({
   type: v.literal('transaction.prepare'),
   id: transactionId,
   /** All transactions of this run of the manager below this one are settled. */
@@ -39,28 +39,28 @@ export const transactionPrepare = v.object({
  * Manager to the owners, before a large plan: give no cells to peers of earlier releases until the plan arrives, at most
  * for this time. A time of 0 ends the reservation.
  */
-export const transactionReserve = v.object({
+const transactionReserve = v.object({
   type: v.literal('transaction.reserve'),
   reservation: count,
   forMs: v.pipe(count, v.maxValue(RESERVED_MS_MAX)),
   groups: groups(v.object({ slots: slotRuns, view })),
 });
 
-export const transactionReserveOk = v.object({
+const transactionReserveOk = v.object({
   type: v.literal('transaction.reserveOk'),
   isReserved: v.boolean(),
   newer,
 });
 
 /** Participant to manager: the cells have a newer view, and do not vote in the plan's. */
-export const transactionMoved = v.object({
+const transactionMoved = v.object({
   type: v.literal('transaction.moved'),
   id: transactionId,
   newer,
 });
 
 /** Participant to manager: how its cells have voted. */
-export const transactionVote = v.object({
+const transactionVote = v.object({
   type: v.literal('transaction.vote'),
   id: transactionId,
   votes,
@@ -71,7 +71,7 @@ export const transactionVote = v.object({
 });
 
 /** Manager to a participant that has agreed to an item: refuse it, too, as half of its cells have. */
-export const transactionWithdraw = v.object({
+const transactionWithdraw = v.object({
   type: v.literal('transaction.withdraw'),
   id: transactionId,
   item: v.pipe(count, v.maxValue(LARGE_ITEMS_MAX - 1)),
@@ -81,7 +81,7 @@ export const transactionWithdraw = v.object({
  * From a peer that wants to end the transaction to all current owners of the items: cells that have not voted vote no,
  * for good, and the cells of the home accept no lower ballot any more.
  */
-export const transactionClaim = v.object({
+const transactionClaim = v.object({
   type: v.literal('transaction.claim'),
   id: transactionId,
   plan,
@@ -91,7 +91,7 @@ export const transactionClaim = v.object({
 /** How cells of one epoch have voted on one item. */
 const votedCells = v.object({ epoch: count, votes });
 
-export const transactionClaimOk = v.object({
+const transactionClaimOk = v.object({
   type: v.literal('transaction.claimOk'),
   /** Tells the sender's write gate which record the answer depends on. Receivers ignore it. */
   id: v.exactOptional(transactionId),
@@ -104,14 +104,14 @@ export const transactionClaimOk = v.object({
 });
 
 /** To the cells of the transaction's home: accept this outcome. The manager's ballot is null. */
-export const transactionAccept = v.object({
+const transactionAccept = v.object({
   type: v.literal('transaction.accept'),
   id: transactionId,
   plan,
   end: acceptedEnd,
 });
 
-export const transactionAcceptOk = v.object({
+const transactionAcceptOk = v.object({
   type: v.literal('transaction.acceptOk'),
   /** As in `transaction.claimOk`. */
   id: v.exactOptional(transactionId),
@@ -123,13 +123,13 @@ export const transactionAcceptOk = v.object({
 });
 
 /** The transaction is decided, but not settled. */
-export const transactionEnded = v.object({
+const transactionEnded = v.object({
   type: v.literal('transaction.ended'),
   outcome,
 });
 
 /** For transactions of earlier releases: phase 1 of the peer that wants to end one. */
-export const transactionLead = v.object({
+const transactionLead = v.object({
   type: v.literal('transaction.lead'),
   id: transactionId,
   plan,
@@ -142,7 +142,7 @@ const acceptedVotes = v.pipe(
   v.maxLength(64),
 );
 
-export const transactionLeadOk = v.object({
+const transactionLeadOk = v.object({
   type: v.literal('transaction.leadOk'),
   /** The highest ballot promised here: the one asked for, or a higher one. */
   promised: ballot,
@@ -152,7 +152,7 @@ export const transactionLeadOk = v.object({
 });
 
 /** Phase 2 of `transaction.lead`. */
-export const transactionPropose = v.object({
+const transactionPropose = v.object({
   type: v.literal('transaction.propose'),
   id: transactionId,
   plan,
@@ -160,7 +160,7 @@ export const transactionPropose = v.object({
   votes,
 });
 
-export const transactionProposeOk = v.object({
+const transactionProposeOk = v.object({
   type: v.literal('transaction.proposeOk'),
   /** Equal to the ballot of the request if the proposal was accepted. */
   promised: ballot,
@@ -168,13 +168,13 @@ export const transactionProposeOk = v.object({
 });
 
 /** The transaction is settled, and forgotten here: the asker was asleep, or only wants to know the outcome. */
-export const transactionSettled = v.object({
+const transactionSettled = v.object({
   type: v.literal('transaction.settled'),
   wasCommitted: v.exactOptional(v.boolean()),
 });
 
 /** To all participants and the current owners of the items: the outcome. */
-export const transactionDecide = v.object({
+const transactionDecide = v.object({
   type: v.literal('transaction.decide'),
   id: transactionId,
   outcome,
@@ -189,14 +189,14 @@ export const AGREED_ITEMS_MIN = 6;
  * The short form of `transaction.decide`, after all cells have voted yes: the counter on which they agree for each
  * item. The receiver has the plan, and derives the keys and versions from it.
  */
-export const transactionAgreed = v.object({
+const transactionAgreed = v.object({
   type: v.literal('transaction.agreed'),
   id: transactionId,
   counters: v.pipe(v.array(count), v.maxLength(LARGE_ITEMS_MAX)),
 });
 
 /** These replicas have applied the outcome, in these epochs. */
-export const transactionDecideOk = v.object({
+const transactionDecideOk = v.object({
   type: v.literal('transaction.decideOk'),
   done: v.pipe(
     v.array(v.object({ item: count, epoch: count, replicas: v.array(count) })),
@@ -208,21 +208,21 @@ export const transactionDecideOk = v.object({
  * Participant to the manager, or to a peer that decides in its place: my locks are old. What is the outcome? End the
  * transaction if there is none.
  */
-export const transactionResolve = v.object({
+const transactionResolve = v.object({
   type: v.literal('transaction.resolve'),
   id: transactionId,
   plan,
 });
 
 /** To an owner of an item: have your cells agreed to this transaction? */
-export const transactionKnown = v.object({
+const transactionKnown = v.object({
   type: v.literal('transaction.known'),
   id: transactionId,
   item: v.pipe(count, v.maxValue(LARGE_ITEMS_MAX - 1)),
   key,
 });
 
-export const transactionKnownOk = v.object({
+const transactionKnownOk = v.object({
   type: v.literal('transaction.knownOk'),
   epoch: count,
   /** The replicas that are active in that epoch; empty if this peer cannot answer. */
@@ -237,12 +237,12 @@ export const transactionKnownOk = v.object({
 });
 
 /** To a replicated manager: what is the outcome? Does not make it end the transaction. */
-export const transactionAsk = v.object({
+const transactionAsk = v.object({
   type: v.literal('transaction.ask'),
   id: transactionId,
 });
 
-export const transactionResolveOk = v.object({
+const transactionResolveOk = v.object({
   type: v.literal('transaction.resolveOk'),
   outcome: v.nullable(outcome),
   /** In answer to `transaction.ask`. A unit has no `outcome` of its own, only this. */
@@ -250,26 +250,26 @@ export const transactionResolveOk = v.object({
 });
 
 /** These transactions are settled: forget them. */
-export const transactionForget = v.object({
+const transactionForget = v.object({
   type: v.literal('transaction.forget'),
   of: settledOf,
 });
 
 /** To an owner whose cells' data was copied: which transactions do you know to be settled? */
-export const transactionRuns = v.object({
+const transactionRuns = v.object({
   type: v.literal('transaction.runs'),
   /** Only runs after this one, in order. */
   after: v.nullable(v.pipe(v.string(), v.maxLength(256))),
 });
 
-export const transactionRunsOk = v.object({
+const transactionRunsOk = v.object({
   type: v.literal('transaction.runsOk'),
   runs: settledRuns,
   /** Where the next page starts; null at the end. */
   next: v.nullable(v.pipe(v.string(), v.maxLength(256))),
 });
 
-export const transactionForgetOk = v.object({ type: v.literal('transaction.forgetOk') });
+const transactionForgetOk = v.object({ type: v.literal('transaction.forgetOk') });
 
 const transactionRequests = [
   transactionReserve,
@@ -317,7 +317,6 @@ export type TransactionWithdraw = v.InferOutput<typeof transactionWithdraw>;
 export type TransactionClaim = v.InferOutput<typeof transactionClaim>;
 export type TransactionClaimOk = v.InferOutput<typeof transactionClaimOk>;
 export type TransactionAccept = v.InferOutput<typeof transactionAccept>;
-export type TransactionAcceptOk = v.InferOutput<typeof transactionAcceptOk>;
 export type TransactionLead = v.InferOutput<typeof transactionLead>;
 export type TransactionLeadOk = v.InferOutput<typeof transactionLeadOk>;
 export type TransactionPropose = v.InferOutput<typeof transactionPropose>;

@@ -58,7 +58,7 @@ const DOT_PX_MAX = 7;
 const EVENNESS = 0.5;
 
 /** Fits the drawing into a width: it is as high as it is wide. */
-export function crowdStage(widthPx: number, peerCount: number): CrowdStage {
+function crowdStage(widthPx: number, peerCount: number): CrowdStage {
   const sizePx = Math.min(SIZE_PX_MAX, Math.max(SIZE_PX_MIN, Math.floor(widthPx)));
   const branchPx = sizePx < 420 ? 11 : 16;
   const radiusPx = sizePx / 2 - 2 * branchPx - 14;

@@ -137,7 +137,7 @@ function renderLabel(
 }
 
 /** Describes a peer: its name, its relation to this peer, and its problems. */
-export function describePeer(peer: PeerModel): string {
+function describePeer(peer: PeerModel): string {
   return [
     peer.isSelf ? `You, peer ${peer.name}` : `Peer ${peer.name}`,
     ...rolesOf(peer),

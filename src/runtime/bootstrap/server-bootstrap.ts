@@ -29,7 +29,7 @@ export type ServerBootstrapConfig = ServerConnectionConfig & {
   readonly foundingMsMax: number;
 };
 
-export const SERVER_BOOTSTRAP_CONFIG: ServerBootstrapConfig = {
+const SERVER_BOOTSTRAP_CONFIG: ServerBootstrapConfig = {
   ...SERVER_CONNECTION_CONFIG,
   requestMs: 3_500,
   requestTimeoutMs: 200,

@@ -2,7 +2,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import { runningClock } from '../running-clock.ts';
 
 /** Timeout for the browser's storage, which answers within milliseconds or, with a faulty disk, perhaps never. */
-export const STORAGE_MS_MAX = 20_000;
+const STORAGE_MS_MAX = 20_000;
 
 /**
  * Waits for an answer of the browser's storage: rejects with `TabringError` `store-failed` at the timeout. `late`

@@ -8,7 +8,7 @@ export type StateOf = (peer: PeerId) => RingState | null;
 export type NextOf = (state: RingState) => PeerId;
 
 /** The successor, whether or not it is alive. */
-export const successorOf: NextOf = ({ succ }) => succ.peer;
+const successorOf: NextOf = ({ succ }) => succ.peer;
 
 /** The first live successor, as after a repair; the first one of the list if none is alive. */
 export function liveSuccessorOf(stateOf: StateOf): NextOf {

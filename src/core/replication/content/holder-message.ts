@@ -13,7 +13,7 @@ const timeoutMs = v.pipe(count, v.maxValue(2 ** 31 - 1));
 const ageMs = v.exactOptional(quantity);
 
 /** Asks the holder of the sender's browser to read a key as it does for its own tab. */
-export const holderRead = v.object({
+const holderRead = v.object({
   type: v.literal('holder.read'),
   key,
   timeoutMs,
@@ -23,7 +23,7 @@ export const holderRead = v.object({
   lineage: v.exactOptional(lineage),
 });
 
-export const holderReadOk = v.object({
+const holderReadOk = v.object({
   type: v.literal('holder.readOk'),
   /** Null if the holder cannot read the key in this way. */
   found: v.nullable(
@@ -38,7 +38,7 @@ export const holderReadOk = v.object({
 });
 
 /** Asks the holder for a local read of a range. */
-export const holderReadRange = v.object({
+const holderReadRange = v.object({
   type: v.literal('holder.readRange'),
   partition: key,
   range: elementRange,
@@ -49,7 +49,7 @@ export const holderReadRange = v.object({
   willConfirm: v.exactOptional(v.literal(true)),
 });
 
-export const holderReadRangeOk = v.object({
+const holderReadRangeOk = v.object({
   type: v.literal('holder.readRangeOk'),
   found: v.nullable(
     v.object({

@@ -2,7 +2,7 @@ import { utf8Length } from '../../kernel/bytes.ts';
 import type { HeldItem } from './large-values.ts';
 
 /** The approximate size of an item without its key and value. */
-export const ITEM_OVERHEAD_BYTES = 64;
+const ITEM_OVERHEAD_BYTES = 64;
 
 /** The approximate size of an item in messages and on disk. */
 export function itemBytes(item: HeldItem): number {

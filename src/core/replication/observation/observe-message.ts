@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import type { MessageOf } from '../../kernel/message-family.ts';
 import { count, key, peerRef, valueBytes } from '../../kernel/schema.ts';
 import { elementRange } from '../content/partition-key.ts';
 import { version } from '../content/version.ts';
@@ -14,7 +13,7 @@ const ids = v.pipe(v.array(count), v.maxLength(KEYS_MAX));
  * Report changes of these keys to me, and go on reporting those that I asked for before. `stream` numbers the
  * observer's attempts; `token` is the owner's name for this one, null until the observer knows it.
  */
-export const observeSubscribe = v.object({
+const observeSubscribe = v.object({
   type: v.literal('observe.subscribe'),
   observer: peerRef,
   stream: count,
@@ -47,13 +46,13 @@ export const observeSubscribe = v.object({
   dropped: ids,
 });
 
-export const observeSubscribeOk = v.object({
+const observeSubscribeOk = v.object({
   type: v.literal('observe.subscribeOk'),
   token: count,
 });
 
 /** The stream does not exist, or there are too many. */
-export const observeGone = v.object({ type: v.literal('observe.gone') });
+const observeGone = v.object({ type: v.literal('observe.gone') });
 
 /** The replica has this version now; or it has a newer one, and has learned that this one was committed. */
 const change = v.object({
@@ -95,7 +94,7 @@ const commit = v.object({
 });
 
 /** Changes of observed keys at an owner; those of one key are in order. */
-export const observeChanges = v.object({
+const observeChanges = v.object({
   type: v.literal('observe.changes'),
   changes: v.pipe(
     v.array(v.variant('type', [change, moved, reached, commit])),
@@ -104,18 +103,18 @@ export const observeChanges = v.object({
 });
 
 /** `unknown`: ids that the observer does not have, or not any more. */
-export const observeChangesOk = v.object({
+const observeChangesOk = v.object({
   type: v.literal('observe.changesOk'),
   unknown: ids,
 });
 
 /** Which recent versions between these counters do you have? */
-export const observeRecall = v.object({
+const observeRecall = v.object({
   type: v.literal('observe.recall'),
   holes: v.pipe(v.array(v.object({ key, after: count, before: count })), v.maxLength(KEYS_MAX)),
 });
 
-export const observeRecallOk = v.object({
+const observeRecallOk = v.object({
   type: v.literal('observe.recallOk'),
   found: v.array(v.object({ key, version, value: v.nullable(valueBytes) })),
   /** Keys that may have more versions: they are being written, or the message was full. */
@@ -139,5 +138,3 @@ export type ObserveVersion = v.InferOutput<typeof change>;
 export type ObserveCommit = v.InferOutput<typeof commit>;
 export type ObserveChange = ObserveChanges['changes'][number];
 export type Hole = ObserveRecall['holes'][number];
-
-export type ObserveRequest = MessageOf<typeof observeRequests>;

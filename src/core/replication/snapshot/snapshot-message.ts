@@ -5,17 +5,17 @@ import { groups, slotRuns } from '../views/slot-runs.ts';
 import { view } from '../views/view.ts';
 
 /** Refuse new writes, and capture each slot when it has no write lock left. `fence` is a random number. */
-export const snapshotFence = v.object({ type: v.literal('snapshot.fence'), fence: count });
+const snapshotFence = v.object({ type: v.literal('snapshot.fence'), fence: count });
 
 /** Accept writes again. Keep the capture only if it is the one named here. */
-export const snapshotRelease = v.object({
+const snapshotRelease = v.object({
   type: v.literal('snapshot.release'),
   fence: count,
   capture: v.nullable(count),
 });
 
 /** The captured cells. In the answer to a release: those that have stayed fenced, and active in the same epoch. */
-export const snapshotCells = v.object({
+const snapshotCells = v.object({
   type: v.literal('snapshot.cells'),
   /** A random number, so that a capture is never taken for that of another run. */
   capture: count,
@@ -27,7 +27,7 @@ export const snapshotCells = v.object({
 });
 
 /** Send a page of these slots, the first one from behind `after`. Free all slots that are not `kept`. */
-export const snapshotRead = v.object({
+const snapshotRead = v.object({
   type: v.literal('snapshot.read'),
   capture: count,
   kept: slotRuns,
@@ -35,7 +35,7 @@ export const snapshotRead = v.object({
   after: v.nullable(key),
 });
 
-export const snapshotReadOk = v.object({
+const snapshotReadOk = v.object({
   type: v.literal('snapshot.readOk'),
   /** In the order of slots and keys, with deletions. Null if the capture has been dropped. */
   items: v.nullable(v.array(v.tuple([count, key, version, v.nullable(valueBytes)]))),

@@ -33,7 +33,7 @@ const loggedCommit = v.object({
 const stuck = v.object({ id: transactionId, writes: v.array(v.strictTuple([key, count])) });
 
 /** Send the commits from the cursor on, once the transactions that hold locks now have ended. */
-export const standbyFollow = v.object({
+const standbyFollow = v.object({
   type: v.literal('standby.follow'),
   cursor: v.nullable(cursor),
   wantsValues: v.boolean(),
@@ -42,7 +42,7 @@ export const standbyFollow = v.object({
   again: v.array(count),
 });
 
-export const standbyFollowOk = v.object({
+const standbyFollowOk = v.object({
   type: v.literal('standby.followOk'),
   lineage,
   cursor,
@@ -59,9 +59,9 @@ export const standbyFollowOk = v.object({
 });
 
 /** How old are your standby copy and your replicas? */
-export const standbyAsk = v.object({ type: v.literal('standby.ask') });
+const standbyAsk = v.object({ type: v.literal('standby.ask') });
 
-export const standbyAskOk = v.object({
+const standbyAskOk = v.object({
   type: v.literal('standby.askOk'),
   lineage,
   copyAgeMs: v.nullable(quantity),
@@ -69,9 +69,9 @@ export const standbyAskOk = v.object({
 });
 
 /** Send a page of your standby copy, from the item with this number in this slot. */
-export const standbyRead = v.object({ type: v.literal('standby.read'), slot: count, from: count });
+const standbyRead = v.object({ type: v.literal('standby.read'), slot: count, from: count });
 
-export const standbyReadOk = v.object({
+const standbyReadOk = v.object({
   type: v.literal('standby.readOk'),
   /** Pages fit together only if this is equal. Null without a copy. */
   stamp: v.nullable(count),

@@ -22,7 +22,7 @@ import {
   type Term,
 } from './terms.ts';
 
-export const SQL_LENGTH_MAX = 2_000;
+const SQL_LENGTH_MAX = 2_000;
 
 /** One tab's columns, by their names in lower case. */
 export type Row = ReadonlyMap<string, Attribute>;

@@ -7,7 +7,7 @@ import { NEW_WATCHDOG, watchdogSchema } from './watchdog.ts';
 const TEXT_LENGTH_MAX = 240;
 
 /** What an action does. A setting is absolute, so that applying it twice is harmless. */
-export const effectSchema = v.variant('type', [
+const effectSchema = v.variant('type', [
   v.object({ type: v.literal('set'), setting: finiteSchema }),
   v.object({ type: v.literal('command'), command: decodedSchema, tab: v.nullable(peerSchema) }),
   v.object({ type: v.literal('restore') }),

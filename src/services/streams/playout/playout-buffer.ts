@@ -1,7 +1,7 @@
 import { WindowMinimum } from '../window-minimum.ts';
 
 export const BUFFER_MS_MIN = 150;
-export const BUFFER_MS_MAX = 1_000;
+const BUFFER_MS_MAX = 1_000;
 /** The limit on a line that exceeds the usual one again and again: there each key frame holds up the sound. */
 const SLOW_LINE_MS_MAX = 3_000;
 /** A delay that grows in smaller steps shows a line that has become slow, not a stall. */

@@ -16,7 +16,7 @@ export const PART_BYTES = 10 * 1024;
  * The parts of a key frame fill two network packets. When a line becomes slow, the burst of a key
  * frame loses packets. A larger part would then take so long that the child asks its spare to send too.
  */
-export const KEY_PART_BYTES = 2_300;
+const KEY_PART_BYTES = 2_300;
 /** The largest picture, with room for the audio that travels with it. */
 const MESSAGE_BYTES_MAX = VIDEO_BYTES_MAX + 512 * 1024;
 
