@@ -18,7 +18,7 @@ const FILE_TIMEOUT_MS = (isLong ? 60 : 10) * 60_000;
 
 /** Files that open many tabs at once, each of which takes all of two cores for a while. */
 const CROWDED =
-  /^test\/system\/(monkey\/monkey\.node|tabs\/(adoption|bank|lifecycle|merge|mixed-releases|nine-tabs|ring))\.test\.ts$/;
+  /^test\/system\/(monkey\/monkey\.node|tabs\/\w+\/(adoption|bank|lifecycle|merge|mixed-releases|nine-tabs|ring))\.test\.ts$/;
 
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
 const FLOODING = /^test\/system\/signaling\/server\.test\.ts$/;

@@ -103,7 +103,7 @@ describe('the core runner', () => {
 
 describe('test files', () => {
   it('have the runner that their name or folder says', () => {
-    expect(runnerOf('test/system/tabs/ring.test.ts')).to.equal('node');
+    expect(runnerOf('test/system/tabs/ring/ring.test.ts')).to.equal('node');
     expect(runnerOf('test/system/signaling/server.test.ts')).to.equal('node');
     expect(runnerOf('test/project/build/build.node.test.ts')).to.equal('node');
     expect(runnerOf('test/core/ring/ring.sim.test.ts')).to.equal('core');
@@ -111,7 +111,7 @@ describe('test files', () => {
   });
 
   it('that drive whole browsers are system tests', () => {
-    const files = ['test/system/tabs/ring.test.ts', 'test/api/store.test.ts'];
+    const files = ['test/system/tabs/ring/ring.test.ts', 'test/api/store.test.ts'];
     expect(files.map(isSystemTest)).to.deep.equal([true, false]);
   });
 

@@ -8,7 +8,7 @@ import { DIST } from '../../support/runner/package.ts';
 import { long } from '../../support/scale.ts';
 import { WITH_FIREFOX } from '../tabs/firefox-browser.ts';
 import { Lab, type TabBrowser } from '../tabs/harness.ts';
-import { inChromium, withFirefox, type InTab } from '../tabs/served/world.ts';
+import { inChromium, withFirefox, type InTab } from '../tabs/files/served/world.ts';
 import { createProject } from './install-package.ts';
 
 /*

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { serveFolder } from '../../../../scripts/lab/web-server.ts';
+import { MANUAL } from '../../../project/documentation/pages.ts';
+import { DIST } from '../../../support/runner/package.ts';
+import { assertAccessible, LAPTOP } from '../accessible.ts';
+import { TabBrowser } from '../harness.ts';
+
+const SITE = join(DIST, 'manual');
+const skip = !existsSync(SITE) && 'needs "npm run manual"';
+const read = (path: string): string => readFileSync(join(DIST, path), 'utf8');
+const valuesOf = (html: string, pattern: RegExp): string[] =>
+  Array.from(html.matchAll(pattern), ([, value = '']) => value);
+
+describe('the documentation site', { skip }, () => {
+  it('has every page in its navigation', () => {
+    const [, navigation = ''] =
+      /<aside class="VPSidebar"(.*?)<\/aside>/s.exec(read('manual/index.html')) ?? [];
+    const pages = MANUAL.map(path => path.slice('docs/'.length, -'.md'.length));
+    assert.deepEqual(
+      pages.filter(page => !navigation.includes(`/manual/${page}.html`)),
+      ['README'],
+    );
+  });
+
+  it('has no broken link', () => {
+    const names = readdirSync(SITE, { recursive: true, encoding: 'utf8' });
+    const pages = names.filter(name => name.endsWith('.html')).map(name => `/manual/${name}`);
+    const ids = new Map(pages.map(page => [page, new Set(valuesOf(read(page), / id="([^"]+)"/g))]));
+    const broken = pages.flatMap(page =>
+      valuesOf(read(page), /<\w[^<>]* (?:href|src)="(?!https?:|data:)([^"]+)"/g)
+        .filter(target => {
+          const { pathname, hash } = new URL(target, `http://site${page}`);
+          const path = pathname.replace(/\/$/, '/index.html');
+          if (hash === '') return !existsSync(join(DIST, path));
+          return !ids.get(path)?.has(decodeURIComponent(hash.slice(1)));
+        })
+        .map(target => `${page}: ${target}`),
+    );
+    assert.deepEqual(broken, []);
+  });
+
+  it('finds a term in the reference, passes axe-core, and contacts no other host', async () => {
+    const server = await serveFolder(DIST, '127.0.0.1');
+    const browser = await TabBrowser.launch(server.url);
+    try {
+      const requests: string[] = [];
+      browser.context.on('request', request => void requests.push(request.url()));
+      const { page } = await browser.openTab('/manual/');
+      await page.setViewportSize(LAPTOP);
+      await page.waitForFunction(() => '__vue_app__' in document.querySelector('#app')!);
+      await assertAccessible(page, 'the index');
+      await page.getByRole('link', { name: 'Tutorial' }).first().click();
+      await page.locator('main pre').first().waitFor();
+      await assertAccessible(page, 'the tutorial');
+      await page.getByRole('button', { name: 'Search' }).click();
+      await page.getByRole('searchbox').fill('DescribeAction');
+      await page.locator('a.result[href*="/api/"][href$="#describeaction"]').click();
+      await page.getByRole('heading', { name: /^DescribeAction/ }).waitFor();
+      assert.match(await page.locator('main').innerText(), /Describes an action to the user/);
+      await assertAccessible(page, 'the reference');
+      for (const name of ['benchmarks.html', '404.html']) {
+        await page.goto(new URL(`/manual/${name}`, server.url).href);
+        await page.waitForFunction(() => '__vue_app__' in document.querySelector('#app')!);
+        await assertAccessible(page, name);
+      }
+      assert.deepEqual(
+        requests.filter(url => !url.startsWith(server.url)),
+        [],
+      );
+    } finally {
+      await browser.close();
+      await server.close();
+    }
+  });
+});

@@ -1,0 +1,169 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { sleep } from '../../../support/promises.ts';
+import { long } from '../../../support/scale.ts';
+import { withBrowser, type Tab } from '../harness.ts';
+import { get, openPeer, put, runOf, untilPerfect, withServer } from '../rings.ts';
+
+/**
+ * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. Resolves to a
+ * function that wakes it up.
+ */
+async function suspend(tab: Tab, stop = betweenTransactions): Promise<() => Promise<void>> {
+  // The debugger stops the page alone, so its workers are silenced.
+  for (const worker of tab.page.workers()) {
+    await worker.evaluate(() => void (BroadcastChannel.prototype.postMessage = () => {}));
+  }
+  return block(tab, stop);
+}
+
+/**
+ * Stops the page's own thread, as a long task does. `stop` runs in the page, and chooses the moment. Resolves to a
+ * function that lets the page continue.
+ */
+async function block(tab: Tab, stop = betweenTransactions): Promise<() => Promise<void>> {
+  const session = await tab.page.context().newCDPSession(tab.page);
+  await session.send('Debugger.enable');
+  const paused = new Promise(resolve => session.once('Debugger.paused', resolve));
+  await tab.evaluate(stop);
+  await paused;
+  return async () => void (await session.send('Debugger.resume'));
+}
+
+function betweenTransactions(): void {
+  let openCount = 0;
+  let quietCount = 0;
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function (...args) {
+    const begun = transaction.apply(this, args);
+    openCount += 1;
+    for (const end of ['complete', 'abort']) begun.addEventListener(end, () => (openCount -= 1));
+    return begun;
+  };
+  const timer = setInterval(() => {
+    quietCount = openCount === 0 ? quietCount + 1 : 0;
+    if (quietCount < 10) return;
+    clearInterval(timer);
+    // oxlint-disable-next-line no-debugger -- This is what suspends the page.
+    debugger;
+  }, 20);
+}
+
+/** Stops the page when it has begun its first write after more than a second without one. */
+function inWriteAfterPause(): void {
+  let lastMs = Date.now();
+  let isDue = false;
+  const { transaction } = IDBDatabase.prototype;
+  IDBDatabase.prototype.transaction = function (...args) {
+    lastMs = Date.now();
+    if (isDue && args[1] === 'readwrite') {
+      isDue = false;
+      queueMicrotask(() => {
+        // oxlint-disable-next-line no-debugger -- This is what suspends the page.
+        debugger;
+      });
+    }
+    return transaction.apply(this, args);
+  };
+  const timer = setInterval(() => {
+    if (Date.now() - lastMs < 1_100) return;
+    clearInterval(timer);
+    isDue = true;
+    window.ring!.put('draft', 1).catch(() => {}); // The adoption leaves its outcome unknown.
+  }, 20);
+}
+
+function untilServing(tab: Tab, peer: string): Promise<unknown> {
+  return tab.waitFor(
+    id => window.ring?.snapshot().hosted.some(one => one.id === id && one.status === 'serving'),
+    { arg: peer, timeoutMs: 60_000, what: `${tab.name} has adopted the suspended tab's peer` },
+  );
+}
+
+describe('a tab in a long task', () => {
+  long(it)('keeps its peer, although a sibling needs it', () =>
+    withBrowser({ profile: true }, async browser => {
+      const busy = await openPeer(browser); // The first tab is the holder.
+      const front = await openPeer(browser);
+      await untilPerfect([front, busy]);
+      await put(busy, 'greeting', 'old');
+      const before = await runOf(busy);
+
+      const end = await block(busy);
+      const written = front.evaluate(() =>
+        window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+      );
+      await sleep(8_000); // A suspended tab is adopted by then.
+      await end();
+      await written;
+      assert.equal(await get(busy, 'greeting'), 'new');
+      assert.deepEqual(await runOf(busy), before);
+    }),
+  );
+});
+
+describe('a suspended tab that keeps its locks', () => {
+  for (const [when, stop, placement] of [
+    ['between two writes', betweenTransactions, 'auto'],
+    ['during a write', inWriteAfterPause, 'auto'],
+    // An adopted peer that is not the holder would leave, unless its tab is awaited.
+    ['in spread placement', betweenTransactions, 'spread'],
+  ] as const) {
+    it(`is adopted by its sibling ${when}, and gets its peer back when it wakes up`, () =>
+      withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
+        const back = await openPeer(browser, { ...withServer(lab), placement });
+        const front = await openPeer(browser, { ...withServer(lab), placement });
+        await untilPerfect([front, back]);
+        await put(back, 'greeting', 'old');
+        const before = await runOf(back);
+
+        const wake = await suspend(back, stop);
+        const written = front.evaluate(() =>
+          window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+        );
+        await untilServing(front, before.id);
+        await written;
+
+        await wake();
+        assert.equal(await get(back, 'greeting'), 'new');
+        const after = await runOf(back);
+        assert.equal(after.id, before.id);
+        assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
+        await untilPerfect([front, back]);
+        assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
+        assert.deepEqual(await back.evaluate(() => window.problems), []);
+      }));
+  }
+
+  long(it)('does not keep a new tab from its data', () =>
+    withBrowser({ profile: true }, async browser => {
+      const first = await openPeer(browser);
+      await put(first, 'greeting', 'old');
+      const wake = await suspend(first);
+
+      const second = await openPeer(browser);
+      assert.equal(await get(second, 'greeting'), 'old');
+      await put(second, 'greeting', 'new');
+      await wake();
+      assert.equal(await get(first, 'greeting'), 'new');
+    }),
+  );
+
+  long(it)('keeps its run and its links if no sibling has adopted it', () =>
+    withBrowser({ signaling: true }, async (browser, lab) => {
+      const one = await openPeer(browser, withServer(lab));
+      const two = await openPeer(browser, withServer(lab), await browser.newContext());
+      await untilPerfect([one, two]);
+      const before = await runOf(two);
+      await lab.stopSignaling();
+
+      const wake = await suspend(two);
+      await sleep(6_000); // The length of the suspension.
+      await wake();
+      await untilPerfect([one, two]);
+      await put(two, 'greeting', 'awake');
+      assert.equal(await get(one, 'greeting'), 'awake');
+      assert.deepEqual(await runOf(two), before);
+    }),
+  );
+});

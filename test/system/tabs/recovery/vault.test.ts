@@ -1,0 +1,312 @@
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
+import { serveFolder } from '../../../../scripts/lab/web-server.ts';
+import { ROOT } from '../../../../scripts/root.ts';
+import { startSignaling } from '../../../../signaling/server.ts';
+import { packedPackage } from '../../../support/runner/package.ts';
+import { OLD, releasedPage } from '../../releases/page.ts';
+import { Firefox, WITH_FIREFOX } from '../firefox-browser.ts';
+import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { Operator } from '../operator.ts';
+import type {} from '../pages/ring.ts';
+
+/* Goal: people who are never online together share data through the real server's vault. Each context is a device. */
+
+const PAGE = '/test/system/tabs/pages/vault.html';
+const SECRET = 'the secret of this family';
+
+class Family {
+  readonly browser: TabBrowser;
+  readonly lab: Lab;
+  readonly #signaling: string;
+
+  constructor(browser: TabBrowser, lab: Lab) {
+    [this.browser, this.lab, this.#signaling] = [browser, lab, lab.signaling.url];
+  }
+
+  options(more: object = {}): string {
+    return JSON.stringify({
+      network: 'home',
+      secret: SECRET,
+      signaling: this.#signaling,
+      vault: true,
+      ...more,
+    });
+  }
+
+  /** Without a device, on a new one. */
+  async load(device?: BrowserContext, page = PAGE): Promise<Tab> {
+    return this.browser.openTab(page, device ?? (await this.browser.newContext()));
+  }
+
+  async join(tab: Tab, more: object = {}): Promise<Tab> {
+    await run(tab, `Tabring.join(${this.options(more)}).then(ring => void (window.ring = ring))`);
+    return tab;
+  }
+
+  async open(device?: BrowserContext, more: object = {}): Promise<Tab> {
+    return this.join(await this.load(device), more);
+  }
+
+  async readAlone(...keys: string[]): Promise<unknown> {
+    const tab = await this.open(undefined, { vault: false });
+    const values = await read(tab, keys);
+    await tab.close();
+    return values;
+  }
+
+  files(): string[] {
+    const entries = readdirSync(this.lab.vaultsFolder, { recursive: true, withFileTypes: true });
+    return entries
+      .filter(entry => entry.isFile())
+      .map(({ parentPath, name }) => join(parentPath, name));
+  }
+
+  async whileStopped(work: () => void): Promise<void> {
+    await this.lab.stopSignaling();
+    work();
+    await this.lab.startSignaling();
+  }
+}
+
+const run = (tab: Tab, expression: string): Promise<unknown> => tab.page.evaluate(expression);
+const read = (tab: Tab, keys: string[]) =>
+  run(tab, `Promise.all(${JSON.stringify(keys)}.map(key => ring.get(key)))`);
+
+const shows = (tab: Tab, status: string) =>
+  tab.waitFor(given => window.ring?.snapshot().vault?.status === given, {
+    arg: status,
+    state: () => window.ring?.snapshot().vault,
+  });
+
+/** Waits until the vault has three cells of every slot in the tab's lineage. */
+const untilKept = (tab: Tab) =>
+  tab.waitFor(
+    async () => {
+      const members = (await window.ring?.survey().catch(() => null)) ?? [];
+      const vault = members.find(({ ref }) => ref.peer === window.ring?.snapshot().vault?.peer);
+      return (vault?.cells ?? 0) >= 3 * 1_024;
+    },
+    { state: () => window.ring?.snapshot().vault },
+  );
+
+const inFamily = (test: (family: Family) => Promise<void>) => () =>
+  withBrowser({ ...NO_GRACE, pages: { [OLD]: releasedPage('56a692f7') } }, (browser, lab) =>
+    test(new Family(browser, lab)),
+  );
+
+describe('a vault', () => {
+  it(
+    'serves rows, objects and queues to lone new devices, and stores nothing readable',
+    inFamily(async family => {
+      const ann = await family.load();
+      await run(ann, `visit(${family.options()}, 'Annabelle')`);
+      await ann.close();
+      await family.whileStopped(() => {});
+      const bob = await family.load();
+      assert.deepEqual(await run(bob, `visit(${family.options()}, 'Bob')`), {
+        names: ['Annabelle', 'Bob'],
+        count: 2,
+        message: 'from Annabelle',
+      });
+      const stored = family
+        .files()
+        .map(file => file.slice(family.lab.vaultsFolder.length) + readFileSync(file, 'latin1'))
+        .join('');
+      assert.ok(stored.length > 2_000);
+      for (const text of ['Annabelle', 'guest book', SECRET]) {
+        assert.ok(!stored.includes(text), text);
+      }
+
+      const names = `indexedDB.databases().then(all => [...all.map(one => one.name), ...Object.keys(localStorage)].filter(name => name.endsWith('vault')).length)`;
+      assert.equal(await run(bob, names), 2);
+      await run(bob, `Tabring.forget({ network: 'home', secret: '${SECRET}' })`);
+      assert.equal(await run(bob, names), 0);
+    }),
+  );
+
+  it(
+    'does the same in Firefox',
+    WITH_FIREFOX,
+    inFamily(async family => {
+      const ann = await family.load();
+      await run(ann, `visit(${family.options()}, 'Ann')`);
+      await ann.close();
+      await Firefox.run(async firefox => {
+        const bob = await firefox.openTab(new URL(PAGE, family.lab.url).href);
+        assert.deepEqual(await bob.evaluate(`visit(${family.options()}, 'Bob')`), {
+          names: ['Ann', 'Bob'],
+          count: 2,
+          message: 'from Ann',
+        });
+      });
+      assert.deepEqual(await run(await family.load(), `visit(${family.options()}, 'Cy')`), {
+        names: ['Ann', 'Bob', 'Cy'],
+        count: 3,
+        message: 'from Bob',
+      });
+    }),
+  );
+
+  it('moves to another person of a test network when its runner goes offline', () =>
+    withLab(NO_GRACE, async lab => {
+      const net = await lab.network();
+      const options = new Family(lab.browsers[0]!, lab).options();
+      const [ann, bob] = [await net.person(), await net.person()];
+      const [anns, bobs] = [await ann.open(PAGE), await bob.open(PAGE)];
+      await anns.evaluate(`visit(${options}, 'Ann')`);
+      await bobs.evaluate(`visit(${options}, 'Bob')`);
+      await net.settled();
+      await ann.offline();
+      await net.settled();
+      await bobs.evaluate(`ring.put('k', 1)`);
+      await ann.online();
+      await net.settled();
+      assert.equal(await anns.evaluate(`ring.get('k')`), 1);
+    }));
+
+  it(
+    'takes the data of a network of release 0.5.0, and gives it back',
+    inFamily(async family => {
+      const device = await family.browser.newContext();
+      const openOld = async (on?: BrowserContext) =>
+        family.join(await family.load(on, `${OLD}?wait`), { vault: undefined });
+      const before = await openOld(device);
+      await run(before, `ring.put('old', 1)`);
+      await before.close();
+      const upgraded = await family.open(device);
+      const beside = await openOld();
+      await run(beside, `ring.put('beside', 2)`);
+      await Promise.all([beside.close(), upgraded.close()]);
+      assert.deepEqual(await family.readAlone('old', 'beside'), [1, 2]);
+      const last = await family.open(device);
+      await run(last, `ring.put('new', 3).then(() => ring.removeVault())`);
+      await last.close();
+      assert.deepEqual(
+        family.files().filter(file => file.endsWith('.log')),
+        [],
+      );
+      assert.deepEqual(await read(await openOld(device), ['old', 'beside', 'new']), [1, 2, 3]);
+    }),
+  );
+
+  it(
+    'names a flipped bit, an older folder and a deleted one, and continuing for good works',
+    inFamily(async family => {
+      const folder = family.lab.vaultsFolder;
+      const newest = (): string =>
+        family
+          .files()
+          .filter(file => file.endsWith('.log'))
+          .sort()
+          .at(-1)!;
+      const harms: [RegExp, () => void][] = [
+        [
+          /checksum|damaged/,
+          () =>
+            writeFileSync(
+              newest(),
+              readFileSync(newest()).map((byte, at) => byte ^ Number(at === 99)),
+            ),
+        ],
+        [/older log/, () => cpSync(join(folder, 'copy'), newest())],
+        [/no longer has its log/, () => rmSync(folder, { recursive: true })],
+      ];
+      const ann = await family.open();
+      for (const [i, [cause, harm]] of harms.entries()) {
+        cpSync(newest(), join(folder, 'copy'));
+        await run(ann, `ring.put('k${i}', ${i})`);
+        await family.whileStopped(harm);
+        await shows(ann, 'unusable');
+        assert.match(String(await run(ann, 'ring.snapshot().vault.cause')), cause);
+        await ann.waitFor(() => window.ring?.missing?.canContinue);
+        await run(ann, 'ring.continueWithout({ forGood: true })');
+        await untilKept(ann);
+        await run(ann, `ring.put('after', ${i})`);
+      }
+      await ann.close();
+      assert.deepEqual(await family.readAlone('k0', 'k1', 'k2', 'after'), [0, 1, 2, 2]);
+    }),
+  );
+
+  it(
+    'is backed up by the command while nobody is online, and replaced by a restore',
+    inFamily(async family => {
+      const device = await family.browser.newContext();
+      const write = async (value: string): Promise<void> => {
+        const tab = await family.open(device);
+        await run(tab, `ring.put('k', '${value}')`);
+        await tab.close();
+      };
+      await write('in the backup');
+      const operator = new Operator(family.lab.signaling.url, SECRET);
+      try {
+        await operator.run('backup --network home --out home.tabring').ends(0);
+      } finally {
+        await operator.stopAll();
+      }
+      await write('later');
+      const bytes = `Uint8Array.of(${readFileSync(operator.path('home.tabring')).join()})`;
+      const restorer = await family.load();
+      await run(
+        restorer,
+        `restore(new Blob([${bytes}]), { network: 'home', secret: '${SECRET}', replace: true })`,
+      );
+      await untilKept(await family.join(restorer));
+      await run(restorer, `ring.put('after', 1)`);
+      await restorer.close();
+      assert.deepEqual(await family.readAlone('k', 'after'), ['in the backup', 1]);
+      assert.deepEqual(await read(await family.open(device), ['k']), ['in the backup']);
+      assert.equal(
+        family.files().filter(file => file.endsWith('.log')).length,
+        2,
+        'the replaced log stays',
+      );
+    }),
+  );
+
+  it(
+    "gives each link of the guide's page a network of its own",
+    inFamily(async ({ browser, lab }) => {
+      const guide = readFileSync(join(ROOT, 'docs/operate/vault.md'), 'utf8');
+      const html = /```html\n([^]*?)```/
+        .exec(guide)![1]!
+        .replace('./node_modules/tabring', '')
+        .replace('http://127.0.0.1:9000/signaling', lab.signaling.url);
+      const site = await serveFolder(packedPackage(), '127.0.0.1', {
+        pages: { '/likes.html': html },
+      });
+      const like = async (link: string, count: string): Promise<string> => {
+        const tab = await browser.openTab(link, await browser.newContext());
+        await tab.page.getByRole('button', { name: 'Like' }).click();
+        await tab.waitFor(text => document.querySelector('output')?.value === text, { arg: count });
+        const address = tab.page.url();
+        await tab.close();
+        return address;
+      };
+      try {
+        const link = await like(`${site.url}likes.html`, '1');
+        await like(`${site.url}likes.html`, '1');
+        await like(link, '2');
+      } finally {
+        await site.close();
+      }
+    }),
+  );
+
+  it(
+    'makes join fail at a server that offers none',
+    inFamily(async family => {
+      const server = await startSignaling({ port: 0, rendezvous: { graceMs: 0 } });
+      try {
+        const joined = family.open(undefined, { signaling: server.url });
+        await assert.rejects(joined, /offers no vaults: start it with --vaults/);
+      } finally {
+        await server.close();
+      }
+    }),
+  );
+});
