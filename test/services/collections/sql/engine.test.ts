@@ -7,7 +7,7 @@ import {
   type StandardSchema,
 } from '../../../../src/services/collections/index.ts';
 
-/** All that a query uses of a collection. sql.test.ts and sqlite.node.test.ts use real ones. */
+/** All that a query uses of a collection. sql.test.ts and sqlite.test.ts use real ones. */
 function table(name: string, row: StandardSchema, rows: readonly object[]) {
   return { name, key: 'id', row, localRows: async () => rows };
 }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { before, describe, it } from 'node:test';
 import { allow } from '../../../src/services/access/gateway/index.ts';
 import {
   collection,
@@ -105,7 +104,8 @@ const COMPARES_RUNS = new Set(['offline peer: update', 'offline client: update']
 describe('the counts of everyday operations (simulated)', () => {
   const all: Map<string, Counts>[] = [];
 
-  before(async () => {
+  before(async function () {
+    this.timeout(600_000);
     for (const size of SIZES) all.push(await countAmong(size));
   });
 

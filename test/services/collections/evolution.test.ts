@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { describe, it } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
 import * as v from 'valibot';

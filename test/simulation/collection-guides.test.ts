@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import * as v from 'valibot';
 import type { Tabring } from '../../src/index.ts';
 import { actions, collection, outbox, UndoManager } from '../../src/services/collections/index.ts';

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import initSqlite, { type Database } from '@sqlite.org/sqlite-wasm';
 import * as v from 'valibot';
 import { collection, CollectionError, sql } from '../../../../src/services/collections/index.ts';

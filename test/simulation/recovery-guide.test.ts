@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
 import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
