@@ -25,7 +25,7 @@ describe('a simulation under jsdom and fake timers', () => {
   after(() => window.close());
 
   it('runs peers, collections and a client', async () => {
-    mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'setImmediate', 'Date'] });
+    enableMockTimers({ apis: ['setTimeout', 'setInterval', 'setImmediate', 'Date'] });
     const microtasks = mock.method(globalThis, 'queueMicrotask', () => {});
     try {
       const { Simulation } = await import('../../src/simulation/index.ts');

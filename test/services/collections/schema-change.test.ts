@@ -5,6 +5,7 @@ import { Random } from '../../../src/simulation/world/random.ts';
 import { describeInLabs } from './labs.ts';
 import { codeOf, messageOf, task, TASK, until } from './tasks.ts';
 import { withRings } from '../../support/world.ts';
+import { expectWarning } from '../../support/warnings.ts';
 
 /** The page as it was yesterday, and as it is today. */
 const yesterdays = (ring: PartitionStore) => collection(ring, 'tasks', { row: TASK });
@@ -67,51 +68,55 @@ describeInLabs('a new index', (it, lab) => {
     stop();
   });
 
-  it('says which rows share a value that is to be unique', async () => {
-    const former = yesterdays(await lab.openTab());
-    for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
-    const tasks = todays(await lab.openTab());
-    expect(await messageOf(tasks.ready())).to.equal(
-      'slug "same" must be unique, but the row "a" already has it',
-    );
-    await former.update('b', { slug: 'other' });
-    await tasks.ready();
-    expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
-    expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
-  });
+  it('says which rows share a value that is to be unique', () =>
+    expectWarning(/rows of tasks cannot be indexed: slug "same"/, async () => {
+      const former = yesterdays(await lab.openTab());
+      for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
+      const tasks = todays(await lab.openTab());
+      expect(await messageOf(tasks.ready())).to.equal(
+        'slug "same" must be unique, but the row "a" already has it',
+      );
+      await former.update('b', { slug: 'other' });
+      await tasks.ready();
+      expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
+      expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
+    }));
 });
 
 describe("a row whose upgrade would take another row's unique value", () => {
   it('is found by its new value, in each kind of query', () =>
-    withRings({ count: 1 }, async ([ring], sim) => {
-      const row = v.object({ id: v.string(), slug: v.string() });
-      const options = { row, unique: { slug: ['slug'] } } as const;
-      const slugs = { a: 'x', b: 'X', c: 'Y', d: 'w' };
-      await collection(ring, 'pages', options).insertAll(
-        Object.entries(slugs).map(([id, slug]) => ({ id, slug })),
-      );
-      const pages = collection(ring, 'pages', {
-        ...{ ...options, version: 1 },
-        upgrade: old => ({ ...old, slug: String(old['slug']).toLowerCase() }),
-      });
-      const idsOf = (rows: readonly { id: string }[]): string => rows.map(({ id }) => id).join('');
-      const [sorted, twins] = [pages.where({}).orderBy('slug'), pages.where({ slug: 'x' })];
-      const first = await sorted.page({ size: 2 });
-      const second = await sorted.page({ after: first.end });
-      let shown = '';
-      const stop = twins.observe(rows => (shown = idsOf(rows)));
-      const inside = await ring.transaction(async tx => {
-        const query = pages.in(tx).where({ slug: 'x' });
-        return [idsOf(await query.all()), await query.count()];
-      });
-      await sim.sleep(2_000);
-      stop();
-      expect([idsOf(first.rows), idsOf(second.rows), idsOf(await sorted.all())]).to.deep.equal([
-        'da',
-        'bc',
-        'dabc',
-      ]);
-      expect([await twins.count(), shown, ...inside]).to.deep.equal([2, 'ab', 'ab', 2]);
-      expect(await twins.delete()).to.equal(2);
-    }));
+    expectWarning(/rows of pages cannot be indexed: slug "x"/, () =>
+      withRings({ count: 1 }, async ([ring], sim) => {
+        const row = v.object({ id: v.string(), slug: v.string() });
+        const options = { row, unique: { slug: ['slug'] } } as const;
+        const slugs = { a: 'x', b: 'X', c: 'Y', d: 'w' };
+        await collection(ring, 'pages', options).insertAll(
+          Object.entries(slugs).map(([id, slug]) => ({ id, slug })),
+        );
+        const pages = collection(ring, 'pages', {
+          ...{ ...options, version: 1 },
+          upgrade: old => ({ ...old, slug: String(old['slug']).toLowerCase() }),
+        });
+        const idsOf = (rows: readonly { id: string }[]): string =>
+          rows.map(({ id }) => id).join('');
+        const [sorted, twins] = [pages.where({}).orderBy('slug'), pages.where({ slug: 'x' })];
+        const first = await sorted.page({ size: 2 });
+        const second = await sorted.page({ after: first.end });
+        let shown = '';
+        const stop = twins.observe(rows => (shown = idsOf(rows)));
+        const inside = await ring.transaction(async tx => {
+          const query = pages.in(tx).where({ slug: 'x' });
+          return [idsOf(await query.all()), await query.count()];
+        });
+        await sim.sleep(2_000);
+        stop();
+        expect([idsOf(first.rows), idsOf(second.rows), idsOf(await sorted.all())]).to.deep.equal([
+          'da',
+          'bc',
+          'dabc',
+        ]);
+        expect([await twins.count(), shown, ...inside]).to.deep.equal([2, 'ab', 'ab', 2]);
+        expect(await twins.delete()).to.equal(2);
+      }),
+    ));
 });

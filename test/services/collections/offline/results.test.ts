@@ -11,6 +11,7 @@ import { withIds } from '../../../../src/services/collections/local/offline/outb
 import type { Meta } from '../../../../src/services/collections/local/offline/disk/records.ts';
 import { errorOf } from '../../../support/errors.ts';
 import { Club, type ServeChoices } from '../../access/club.ts';
+import { expectWarning } from '../../../support/warnings.ts';
 import { drawings, Household } from './household.ts';
 
 function open(store: PartitionStore) {
@@ -87,12 +88,14 @@ describe('the result of an action', () => {
     }));
 
   it('is undefined on a peer if it cannot be stored, and the action commits', () =>
-    Household.withHost(async (_, host) => {
-      const { calls } = open(host);
-      expect(await calls.echo('x'.repeat(17_000)).committed).to.equal(undefined);
-      const large = Array.from({ length: 80 }, (_, at) => String(at).padEnd(16_000));
-      expect(await Promise.all(large.map(one => calls.echo(one).committed))).to.deep.equal(large);
-    }));
+    expectWarning(/committed resolves to undefined/, () =>
+      Household.withHost(async (_, host) => {
+        const { calls } = open(host);
+        expect(await calls.echo('x'.repeat(17_000)).committed).to.equal(undefined);
+        const large = Array.from({ length: 80 }, (_, at) => String(at).padEnd(16_000));
+        expect(await Promise.all(large.map(one => calls.echo(one).committed))).to.deep.equal(large);
+      }),
+    ));
 
   it('reaches a client only with returns, also if the answer was lost', () =>
     Club.run(async (club, post) => {

@@ -7,6 +7,7 @@ import { describeInLabs, inVirtualTime } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { codeOf, untilEqual } from '../tasks.ts';
 import { MovingTab, putBack } from '../two-networks.ts';
+import { expectWarning } from '../../../support/warnings.ts';
 import { breachesOf, OK, slot, SLOT } from './bookings.ts';
 
 const OPEN = { slot: { ...SLOT.slot, openEnd: true } };
@@ -123,40 +124,41 @@ describeInLabs('noOverlap', (it, lab) => {
     expect(await breachesOf(slots)).to.eql(['odd from invalid-row']);
   });
 
-  it('follows a renamed end, and names the rows that an upgrade makes break a rule', async () => {
-    const [store, other] = [await lab.openTab(), await lab.openTab()];
-    const open = (tab: PartitionStore, to: string, more: object = {}) =>
-      collection(tab, 'slots', {
-        noOverlap: { slot: { ...OPEN.slot, to } },
-        unique: { code: ['code'] },
-        references: { room: collection(tab, 'rooms') },
-        ...more,
+  it('follows a renamed end, and names the rows that an upgrade makes break a rule', () =>
+    expectWarning(/rows of slots cannot be indexed: code "x"/, async () => {
+      const [store, other] = [await lab.openTab(), await lab.openTab()];
+      const open = (tab: PartitionStore, to: string, more: object = {}) =>
+        collection(tab, 'slots', {
+          noOverlap: { slot: { ...OPEN.slot, to } },
+          unique: { code: ['code'] },
+          references: { room: collection(tab, 'rooms') },
+          ...more,
+        });
+      await collection(other, 'rooms').insertAll([{ id: 'hall' }, { id: 'Hall' }, { id: 'Attic' }]);
+      const old = open(other, 'to');
+      await old.insertAll([
+        { ...slot('a', 1, 5), code: 'x' },
+        { ...slot('b', 2, 3, 'Hall'), code: 'y' },
+        { ...slot('c', 1, 2, 'Attic'), code: 'z' },
+        { ...slot('d', 7, 8), code: 'X' },
+      ]);
+      const upgrade = ({ to, room, code, ...rest }: Record<string, string>) => ({
+        ...rest,
+        until: to,
+        room: room!.toLowerCase(),
+        code: code!.toLowerCase(),
       });
-    await collection(other, 'rooms').insertAll([{ id: 'hall' }, { id: 'Hall' }, { id: 'Attic' }]);
-    const old = open(other, 'to');
-    await old.insertAll([
-      { ...slot('a', 1, 5), code: 'x' },
-      { ...slot('b', 2, 3, 'Hall'), code: 'y' },
-      { ...slot('c', 1, 2, 'Attic'), code: 'z' },
-      { ...slot('d', 7, 8), code: 'X' },
-    ]);
-    const upgrade = ({ to, room, code, ...rest }: Record<string, string>) => ({
-      ...rest,
-      until: to,
-      room: room!.toLowerCase(),
-      code: code!.toLowerCase(),
-    });
-    const slots = open(store, 'until', { version: 1, upgrade });
-    expect(await breachesOf(slots)).to.eql([
-      'b from overlap a',
-      'c room not-found',
-      'd code duplicate a',
-    ]);
-    await slots.insert({ id: 'e', room: 'hall', from: 20, until: 21 });
-    expect(await codeOf(slots.insert({ id: 'f', room: 'hall', from: 7, until: 9 }))).to.equal(
-      'overlap',
-    );
-  });
+      const slots = open(store, 'until', { version: 1, upgrade });
+      expect(await breachesOf(slots)).to.eql([
+        'b from overlap a',
+        'c room not-found',
+        'd code duplicate a',
+      ]);
+      await slots.insert({ id: 'e', room: 'hall', from: 20, until: 21 });
+      expect(await codeOf(slots.insert({ id: 'f', room: 'hall', from: 7, until: 9 }))).to.equal(
+        'overlap',
+      );
+    }));
 });
 
 describeInLabs('a new unique index', (it, lab) => {

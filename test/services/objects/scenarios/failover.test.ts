@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { isLong, seedsTo } from '../../../support/scale.ts';
+import { expectWarning } from '../../../support/warnings.ts';
 import { hostOf, LOG, loseReplyTo, scenario, type Tab } from './world.ts';
 
 /*
@@ -78,24 +79,26 @@ describe('a host that is killed', () => {
 describe('a host that stops inside a method, is replaced, and continues', () => {
   for (const fault of ['pause', 'freeze'] as const) {
     it(`commits nothing stale, and its own call takes effect once (${fault})`, () =>
-      scenario(async world => {
-        const { sim } = world;
-        const [host, caller] = await world.openFour();
-        let own: Promise<number> | undefined;
-        host.inMethod = async () => {
-          host.inMethod = undefined;
-          own = host.log.add('own');
-          sim[fault](host.ring, 12_000);
-          await new Promise<void>(resolve => host.ring.after(100, resolve));
-        };
-        const startMs = sim.nowMs;
-        expect(await addAll(caller, ['a', 'b'])).to.deep.equal([2, 3]);
-        expect(sim.nowMs - startMs, 'the caller did not wait for the host').to.be.below(12_000);
-        expect(await own).to.equal(4);
-        await sim.sleep(2_000);
-        expect(await host.log.words()).to.deep.equal(['first', 'a', 'b', 'own']);
-        expect(host.space.hosted()).to.deep.equal([]);
-      }));
+      expectWarning(/log\.add is not part of the enclosing transaction/, () =>
+        scenario(async world => {
+          const { sim } = world;
+          const [host, caller] = await world.openFour();
+          let own: Promise<number> | undefined;
+          host.inMethod = async () => {
+            host.inMethod = undefined;
+            own = host.log.add('own');
+            sim[fault](host.ring, 12_000);
+            await new Promise<void>(resolve => host.ring.after(100, resolve));
+          };
+          const startMs = sim.nowMs;
+          expect(await addAll(caller, ['a', 'b'])).to.deep.equal([2, 3]);
+          expect(sim.nowMs - startMs, 'the caller did not wait for the host').to.be.below(12_000);
+          expect(await own).to.equal(4);
+          await sim.sleep(2_000);
+          expect(await host.log.words()).to.deep.equal(['first', 'a', 'b', 'own']);
+          expect(host.space.hosted()).to.deep.equal([]);
+        }),
+      ));
   }
 });
 
