@@ -107,20 +107,21 @@ describe('transactions in one page', function () {
 
   it('ends by its deadline, however long its function takes, and has written nothing', async () => {
     const ring = await join();
+    let goOn = (): void => undefined;
+    const held = new Promise<void>(resolve => (goOn = resolve));
     const slow = ring.transaction(
       async tx => {
         tx.put('a', 1);
-        await sleep(700);
+        await held;
       },
       { timeoutMs: 100 },
     );
-    const sinceMs = performance.now();
     const never = ring.transaction(() => new Promise(() => undefined), { timeoutMs: 100 });
     expect(await Promise.all([tabringCodeOf(slow), tabringCodeOf(never)])).to.deep.equal([
       'timeout',
       'timeout',
     ]);
-    expect(performance.now() - sinceMs, 'before the function was done').to.be.below(700);
+    goOn();
     await sleep(700);
     expect(await ring.get('a')).to.equal(undefined);
   });

@@ -145,12 +145,12 @@ describe('The bootstrap of a page', () => {
       assert.equal((await hidden.join()).role, 'founder');
       const newcomer = await scene.open(options, context);
       await hidden.tab.waitFor(() => document.visibilityState === 'hidden');
-      const took = await newcomer.tab.evaluate(async () => {
-        const startedAt = performance.now();
-        await pageLab.findMembers();
-        return performance.now() - startedAt;
-      });
-      assert.ok(took < 250, `${took} ms`);
+      // Without timers, the hidden tab cannot delay its answer, and the newcomer cannot give up waiting for it.
+      const holds = await Promise.all(
+        [hidden, newcomer].map(({ tab }) => tab.page.evaluateHandle(holdTimers)),
+      );
+      assert.equal((await newcomer.findMembers()).length, 1);
+      for (const hold of holds) await hold.evaluate(release => release());
       assert.equal((await newcomer.join()).role, 'joiner');
     }));
 
@@ -165,3 +165,20 @@ describe('The bootstrap of a page', () => {
       assert.equal((await told(scene)).networks, 0);
     }));
 });
+
+/** Runs in a page. Holds back its new timers, and those of the clock's worker, until the result is called. */
+function holdTimers(): () => void {
+  const held: (() => void)[] = [];
+  const setters = [
+    [window, 'setTimeout'],
+    [Worker.prototype, 'postMessage'],
+  ] as const;
+  for (const [target, name] of setters) {
+    const real = Reflect.get(target, name) as (...args: unknown[]) => void;
+    held.push(() => Reflect.set(target, name, real));
+    Reflect.set(target, name, function (this: unknown, ...args: unknown[]) {
+      held.push(() => real.apply(this, args));
+    });
+  }
+  return () => held.forEach(release => release());
+}

@@ -133,9 +133,8 @@ describe('ServerBootstrap', () => {
       assert.equal((await b!.introduce()).role, 'joiner');
       await a!.close();
       await untilTold(scene, ({ pages }) => pages === 1);
-      const startedAt = performance.now();
-      await assert.rejects(b!.connect(), /code unreachable/);
-      assert.ok(performance.now() - startedAt < 3_000, 'it waited for a time-out');
+      // A timeout would give another reason.
+      await assert.rejects(b!.connect(), /code unreachable: .*no longer connected/);
       assert.equal((await b!.introduce()).role, 'founder');
     }));
 

@@ -143,7 +143,8 @@ async function coded<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise;
   } catch (error) {
-    if (error instanceof TabringError) throw new Error(`code ${error.code}`, { cause: error });
+    if (error instanceof TabringError)
+      throw new Error(`code ${error.code}: ${error.message}`, { cause: error });
     throw error;
   }
 }

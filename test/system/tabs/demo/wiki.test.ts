@@ -342,11 +342,16 @@ describe('texts of the wiki', () => {
     }
   });
 
-  it('are read in a moment, whatever is in them', () => {
-    const sinceMs = performance.now();
+  it('are read with a bounded search for each closing mark, whatever is in them', () => {
     for (const part of ['*', '**a ', '*a ', '[[', '[[a', '`', 'https://', '# ', '- ', '\n\n a']) {
       assert.ok(parseMarkup(part.repeat(20_000)).length > 0);
     }
-    assert.ok(performance.now() - sinceMs < 5_000);
+    // Without the bound, a text of opening marks would take quadratic time.
+    for (const markup of ['*a*', '**a**', '[[a]]', '[[b|a]]', '`a`']) {
+      const text = markup.replace('a', 'a'.repeat(501));
+      assert.deepEqual(parseMarkup(text), [
+        { type: 'paragraph', content: [{ type: 'text', text }] },
+      ]);
+    }
   });
 });

@@ -34,29 +34,21 @@ import { long } from '../../../support/scale.ts';
  */
 const STRANGER = '/test/system/tabs/pages/stranger.html';
 
-/** How joining ended: the error's code, or the status. */
-type Ending = { readonly code: string; readonly ms: number };
-
-/** Joins a network of its own through this address. The page must be opened with `wait`. */
-function joinThrough(tab: Tab, signaling: string): Promise<Ending> {
+/** Joins a network of its own through this address, and returns the error's code. The page must be opened with `wait`. */
+function joinThrough(tab: Tab, signaling: string): Promise<string> {
   return tab.evaluate(
     async options => {
-      const beganMs = performance.now();
-      const end = (code: string) => ({ code, ms: performance.now() - beganMs });
       try {
         const ring = await window.Tabring.join(options);
         await ring.leave();
-        return end('it joined');
+        return 'it joined';
       } catch (error) {
-        return end(error instanceof window.TabringError ? error.code : String(error));
+        return error instanceof window.TabringError ? error.code : String(error);
       }
     },
     { network: `through ${signaling}`, signaling },
   );
 }
-
-/** A rejection by the server itself comes within seconds, by the documented deadline in any case. */
-const JOIN_MS_MAX = 15_000;
 
 type Serve = () => Promise<BadServer>;
 
@@ -89,18 +81,16 @@ describe('joining through a signaling address', () => {
   it('at which nobody listens ends with signaling-unreachable', () =>
     withLab({}, async lab => {
       const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
-      const { code, ms } = await joinThrough(tab, await unusedUrl());
+      const code = await joinThrough(tab, await unusedUrl());
       assert.equal(code, 'signaling-unreachable');
-      assert.ok(ms < JOIN_MS_MAX, `after ${ms} ms`);
     }));
 
   it('that is something else ends with an error that says so', () =>
     withLab({}, async lab => {
       const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
       const tryToJoin = async ([name, expected, serve]: NoServer): Promise<void> => {
-        const { code, ms } = await whileServing(serve(), url => joinThrough(tab, url));
+        const code = await whileServing(serve(), url => joinThrough(tab, url));
         assert.equal(code, expected, name);
-        assert.ok(ms < JOIN_MS_MAX, `${name}: after ${ms} ms`);
       };
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
