@@ -4,18 +4,21 @@ import { whenParentEnds } from '../member/parent.ts';
 import { parseArguments, UsageError } from '../scripts/arguments.ts';
 import { temporaryFolder } from './support/runner/built.ts';
 import { describeSlowest, saveDurations } from './support/runner/durations.ts';
-import { isSystemTest, ROOT, testFiles, type RunnerName } from './support/runner/files.ts';
+import { hasPart, ROOT, testFiles, type RunnerName } from './support/runner/files.ts';
+import type { Part } from './support/runner/parts.ts';
+import { SHORT_CASES } from './support/runner/slow-files.ts';
 import { inWords, readResults, sum, type Results } from './support/runner/summary.ts';
 import { watchFolders } from './support/runner/watch.ts';
 
 const USAGE = `npm test -- [--only core|page|node] [--system] [--long] [--watch] [--save-durations] [FILTER …]
 
-Runs the tests that need no page, those that run inside one, then those that run in Node, and adds up.
+Runs the tests of the three runners, and adds up. Of a slow file, it runs only a short case.
   FILTER        only test files with this text in their path, system tests too; several: with any of them
   --only core   only tests that Mocha runs in Node, most of them simulated
   --only page   only tests inside a page
   --only node   only tests that node:test runs
-  --system      the system tests instead: most simulations, several browsers, servers, commands, the package
+  --system      the system tests instead: the rest of the slow files, most simulations, several browsers,
+                servers, commands, the package
   --long        all tests, with all seeds of every scenario and real tabs at full size: 1,000 keys,
                 a bank that is busy for two minutes
   --watch       run the tests again whenever a file in src or test changes; end it with Ctrl+C
@@ -38,7 +41,7 @@ const YOUNG_HEAP = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
-  readonly isSystem: boolean;
+  readonly part: Part;
   readonly isWatching: boolean;
   readonly savesDurations: boolean;
   readonly runners: readonly RunnerName[];
@@ -64,18 +67,18 @@ function parseOptions(args: readonly string[]): Options {
   const savesDurations = values['save-durations'] === true;
   if (savesDurations && isLong) throw new UsageError('--save-durations cannot be used with --long');
   const isWatching = values.watch === true;
-  return { help, isLong, isSystem, isWatching, savesDurations, runners, filters: positionals };
+  const part = isSystem ? 'system' : isLong || positionals.length > 0 ? 'all' : 'short';
+  return { help, isLong, part, isWatching, savesDurations, runners, filters: positionals };
 }
 
-/** The runner that is at work, to be stopped with us. */
-let current: ChildProcess | undefined;
+/** The runners that are at work, to be stopped with us. */
+const running = new Set<ChildProcess>();
+let isAborted = false;
 
-async function main({ isLong, isSystem, runners, filters }: Options): Promise<Results> {
-  const isWanted = (file: string): boolean =>
-    isSystemTest(file) ? isSystem || isLong || filters.length > 0 : !isSystem;
+async function main({ isLong, part, runners, filters }: Options): Promise<Results> {
   const plan = runners.map(runner => ({
     runner,
-    files: testFiles(runner, filters).filter(isWanted),
+    files: testFiles(runner, filters).filter(file => hasPart(file, part)),
   }));
   if (plan.every(({ files }) => files.length === 0)) {
     console.log(
@@ -89,11 +92,18 @@ async function main({ isLong, isSystem, runners, filters }: Options): Promise<Re
     process.env['CHROME_PATH'] = await findChromium();
   }
   if (isLong) process.env['TABRING_LONG'] = '1';
+  process.env['TABRING_PART'] = part;
   const timeoutMs = isLong ? LONG_TIMEOUT_MS : RUNNER_TIMEOUT_MS;
   const results: Results = {};
-  for (const { runner, files } of plan) {
-    if (files.length > 0) Object.assign(results, await runRunner(runner, files, timeoutMs));
-  }
+  const runInTurn = async (names: readonly RunnerName[]): Promise<void> => {
+    for (const { runner, files } of plan) {
+      if (isAborted || files.length === 0 || !names.includes(runner)) continue;
+      Object.assign(results, await runRunner(runner, files, timeoutMs));
+    }
+  };
+  // Pages and servers mostly wait, so they run beside the core tests. System tests need the cores for themselves.
+  if (part === 'short') await Promise.all([runInTurn(['core']), runInTurn(['page', 'node'])]);
+  else await runInTurn(RUNNERS);
   return results;
 }
 
@@ -101,7 +111,13 @@ async function runAndReport(options: Options): Promise<void> {
   const results = await main(options).catch((error: unknown) =>
     failure(error instanceof Error ? error.message : String(error)),
   );
-  if (options.savesDurations) saveDurations(results);
+  if (options.savesDurations) {
+    const isShortCase = (file: string): boolean =>
+      options.part === 'short' && SHORT_CASES.has(file);
+    saveDurations(
+      Object.fromEntries(Object.entries(results).filter(([file]) => !isShortCase(file))),
+    );
+  }
   if (Object.keys(results).length > 1) console.log(`\n${describeSlowest(results)}`);
   const total = sum(Object.values(results));
   process.exitCode = total.failed > 0 || total.passed === 0 ? 1 : 0;
@@ -139,11 +155,12 @@ function runProcess(args: readonly string[], timeoutMs: number): Promise<string>
     env: { ...process.env, ...colours },
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  current = child;
+  running.add(child);
   const timer = setTimeout(() => stop(child), timeoutMs);
   return new Promise(resolve => {
     child.on('error', error => resolve(error.message));
     child.on('close', (code, signal) => {
+      running.delete(child);
       clearTimeout(timer);
       resolve(signal === null ? `code ${code}` : `signal ${signal}`);
     });
@@ -155,11 +172,17 @@ function stop(child: ChildProcess): void {
   setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS).unref();
 }
 
-/** Ends the runner that is at work, and then this process. */
+/** Ends the runners that are at work, and then this process. */
 function abort(code: number): void {
-  if (current === undefined || current.exitCode !== null) process.exit(code);
-  current.once('close', () => process.exit(code));
-  stop(current);
+  isAborted = true;
+  const exitIfIdle = (): void => {
+    if (running.size === 0) process.exit(code);
+  };
+  exitIfIdle();
+  for (const child of running) {
+    child.once('close', exitIfIdle);
+    stop(child);
+  }
 }
 
 process.once('SIGINT', () => abort(130));

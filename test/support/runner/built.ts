@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
 import type { Middleware } from '@web/dev-server-core';
 import type { InlineConfig, Plugin } from 'vite';
-import { ROOT } from './files.ts';
+import { fromRoot, ROOT } from './files.ts';
+import { SHORT_CASES } from './slow-files.ts';
 
 /*
  * A page that loads some hundred source files one by one takes two seconds of processor time, and the
@@ -85,10 +86,11 @@ const SOURCES = [
 export async function servedTests(files: readonly string[]): Promise<Middleware> {
   const input = Object.fromEntries([...files, ...SOURCES].map(file => [file, resolve(ROOT, file)]));
   const folder = await buildForTests({
-    plugins: [RUNNER_IMPORTS],
+    plugins: [RUNNER_IMPORTS, PARTS],
     define: {
       'process.env.NODE_ENV': '"development"', // In React's production build, StrictMode does nothing.
       'process.env.TABRING_LONG': JSON.stringify(process.env['TABRING_LONG'] ?? ''),
+      'process.env.TABRING_PART': JSON.stringify(process.env['TABRING_PART'] ?? 'all'),
     },
     build: {
       sourcemap: true, // The runner finds the lines of a failure by it.
@@ -116,6 +118,18 @@ const RUNNER_IMPORTS: Plugin = {
   name: 'tabring:runner-imports',
   enforce: 'pre',
   resolveId: id => (id.startsWith('/__web-') ? { id, external: true } : undefined),
+};
+
+/** Appends the hook to each slow file that `core-hooks.mjs` adds in the core runner. */
+const PARTS: Plugin = {
+  name: 'tabring:parts',
+  transform(code, id) {
+    const file = fromRoot(id);
+    if (!SHORT_CASES.has(file)) return undefined;
+    const hook = `import { keepPart } from '/test/support/runner/parts.ts';
+      before(function () { keepPart(this.runnable().parent, ${JSON.stringify(file)}); });`;
+    return { code: `${code}\n${hook}`, map: null };
+  },
 };
 
 async function buildForTests(config: InlineConfig): Promise<string> {

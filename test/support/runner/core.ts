@@ -69,7 +69,9 @@ class CoreReporter extends Mocha.reporters.Base {
 const mocha = new Mocha({
   parallel: true,
   jobs: Math.max(2, availableParallelism()), // With one job, Mocha starts no worker.
-  require: [resolve(ROOT, 'test/support/runner/import-tests.mjs')],
+  require: ['import-tests.mjs', 'core-hooks.mjs'].map(name =>
+    resolve(ROOT, 'test/support/runner', name),
+  ),
   timeout: TEST_TIMEOUT_MS,
   reporter: CoreReporter,
 });

@@ -1,11 +1,15 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './files.ts';
+import { PART } from './parts.ts';
+import { SHORT_CASES } from './slow-files.ts';
 import type { Results } from './summary.ts';
 
 /** Seconds by test file. They decide only the order of the files. */
 const STORED = join(ROOT, '.ci/durations.json');
 const SLOWEST_COUNT = 20;
+/** The stored duration of a slow file is that of its system tests. Its short case takes about this long. */
+const SHORT_CASE_SECONDS = 1;
 
 type Durations = Record<string, number>;
 
@@ -16,7 +20,10 @@ function stored(path: string): Durations {
 /** An order that leaves no long file for the end. A file without a duration may be long, so it comes first. */
 export function longestFirst(files: readonly string[], path = STORED): string[] {
   const durations = stored(path);
-  const seconds = (file: string): number => durations[file] ?? Number.MAX_VALUE;
+  const seconds = (file: string): number =>
+    PART === 'short' && SHORT_CASES.has(file)
+      ? SHORT_CASE_SECONDS
+      : (durations[file] ?? Number.MAX_VALUE);
   return files.toSorted((a, b) => seconds(b) - seconds(a));
 }
 

@@ -1,6 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
 import { ROOT } from '../../../scripts/root.ts';
+import type { Part } from './parts.ts';
+import { SHORT_CASES } from './slow-files.ts';
 
 export { ROOT };
 
@@ -12,6 +14,8 @@ const SYSTEM = [
   /^test\/system\/signaling\/(bad-servers|cli|vault-kills|.*-bootstrap)\./,
   /^test\/(simulation\/cli|runtime\/store\/disk|project\/documentation\/commands).*\.node\./,
   /\.sim\.test\.ts$|\/simulated\/|storm|view-explorer|simulation-page/,
+  // Slow files that have no short case.
+  /\/(transaction\/crowded-range|runtime\/lineages\.page|files\/memory|keeping\/month)\.test\.ts$/,
 ];
 
 /** One short simulation for each module stays in `npm test`. Other modules have theirs among their ordinary tests. */
@@ -33,6 +37,11 @@ export const SHORT_SIMULATIONS = [
 /** Whether a test file runs with `npm test -- --system` rather than with `npm test`. */
 export function isSystemTest(file: string): boolean {
   return SYSTEM.some(pattern => pattern.test(file)) && !SHORT_SIMULATIONS.includes(file);
+}
+
+/** Whether a file has tests of this part. A slow file has tests of both. */
+export function hasPart(file: string, part: Part): boolean {
+  return part === 'all' || SHORT_CASES.has(file) || isSystemTest(file) === (part === 'system');
 }
 
 /** The runner of a test file (path from the root, with `/`), by its name. */

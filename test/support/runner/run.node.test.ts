@@ -3,9 +3,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
+import Mocha from 'mocha';
 import { temporaryFolder } from './built.ts';
 import { longestFirst, saveDurations } from './durations.ts';
-import { isSystemTest, ROOT, runnerOf, SHORT_SIMULATIONS, testFiles } from './files.ts';
+import { hasPart, isSystemTest, ROOT, runnerOf, SHORT_SIMULATIONS, testFiles } from './files.ts';
+import { keepPart, type Part } from './parts.ts';
+import { SHORT_CASES } from './slow-files.ts';
 
 /** Runs `npm test -- …` without npm. */
 function runTests(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
@@ -98,6 +101,42 @@ describe('the core runner', () => {
       `it('prints', () => console.log(import.meta.resolve('tabring/objects')));`,
     );
     expect(output).to.include('/src/services/objects/index.ts');
+  });
+});
+
+/** The titles that a part keeps, if this file has a skipped test and three others. */
+function titlesOf(file: string, part: Part): string[] {
+  const root = new Mocha.Suite('');
+  root.addTest(new Mocha.Test('skipped'));
+  const inner = Mocha.Suite.create(root, 'inner');
+  for (const title of ['first', 'agree that a', 'agree that b'])
+    inner.addTest(new Mocha.Test(title, () => {}));
+  keepPart(root, `test/${file}.test.ts`, part);
+  return [...root.tests, ...inner.tests].map(({ title }) => title);
+}
+
+describe('slow files', () => {
+  it('exist, and belong to both parts', () => {
+    const files = [...testFiles('core', []), ...testFiles('page', [])];
+    const divided = files.filter(file => !isSystemTest(file) && hasPart(file, 'system'));
+    expect(divided).to.have.members([...SHORT_CASES.keys()]);
+  });
+
+  it('give each test to exactly one part', () => {
+    expect(titlesOf('api/copy-reads', 'short')).to.eql(['first']);
+    expect(titlesOf('api/copy-reads', 'system')).to.eql([
+      'skipped',
+      'agree that a',
+      'agree that b',
+    ]);
+    const model = 'services/collections/model/model';
+    expect(titlesOf(model, 'short')).to.eql(['agree that a', 'agree that b']);
+    expect(titlesOf(model, 'system')).to.eql(['skipped', 'first']);
+    expect(titlesOf(model, 'all')).to.have.length(4);
+  });
+
+  it('fail if no test has the title of the short case', () => {
+    expect(() => titlesOf('runtime/entry.page', 'short')).to.throw(/must select some tests/);
   });
 });
 

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import { connect, type Socket } from 'node:net';
+import { json as readJson } from 'node:stream/consumers';
 import { within } from '../../../scripts/lab/processes.ts';
 import {
   startSignaling,
@@ -52,9 +55,12 @@ export async function request(url: string, init: RequestInit = {}): Promise<Answ
   return { status: response.status, json: (await response.json()) as Answer['json'] };
 }
 
-export function post(server: SignalingServer, body: unknown): Promise<Answer> {
+/** Uses `node:http`: with `fetch`, a flood costs the test far more processor time than the server. */
+export async function post(server: SignalingServer, body: unknown): Promise<Answer> {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
-  return request(`${server.url}/rendezvous`, { method: 'POST', body: text });
+  const sent = httpRequest(`${server.url}/rendezvous`, { method: 'POST', agent: false }).end(text);
+  const [response] = (await once(sent, 'response')) as [IncomingMessage];
+  return { status: response.statusCode!, json: (await readJson(response)) as Answer['json'] };
 }
 
 /** A page as the server sees it: a websocket and requests. */
