@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import type { JoinOptions, Tabring } from '../../src/index.ts';
+import { collection } from '../../src/services/collections/index.ts';
+import { Simulation } from '../../src/simulation/index.ts';
+import { BLOCKS } from '../project/documentation/pages.ts';
+import { JOIN, until, untilWhole } from '../support/world.ts';
+
+/*
+ * Goal: the examples of the pages on recovery do what they say. In a healthy ring their handlers are never called, so
+ * this test runs them in simulated networks that split and merge.
+ */
+
+const PAGES = ['docs/operate/recovery.md', 'docs/operate/merges.md'];
+const WAIT = { withinMs: 120_000, everyMs: 1_000 };
+const AsyncFunction = (async () => {}).constructor as FunctionConstructor;
+
+/** Runs the example that contains `part`, with these names in scope, and resolves to its `ring`. */
+function run(part: string, names: Record<string, unknown>): Promise<Tabring> {
+  const { code } = BLOCKS.find(block => PAGES.includes(block.page) && block.code.includes(part))!;
+  const scope = { console: { log() {}, warn() {} }, ...names };
+  const example = new AsyncFunction(...Object.keys(scope), `${code}\nreturn ring;`);
+  return example(...Object.values(scope)) as Promise<Tabring>;
+}
+
+describe(`the examples of ${PAGES.join(' and ')}`, () => {
+  it('continue without the missing tabs', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16 });
+    const story = async (): Promise<void> => {
+      await sim.join({ ...JOIN, label: 'Ann' });
+      const ring = await sim.join(JOIN);
+      await untilWhole(sim);
+      sim.partition([[ring.id]]);
+      while (!ring.missing) await sim.sleep(1_000);
+      const questions: string[] = [];
+      await run('continueWithout', { ring, confirm: (text: string) => questions.push(text) });
+      assert.deepEqual(questions, ['Continue without Ann?']);
+      assert.ok(ring.lineage.isContinuation);
+    };
+    return sim.drive(story, { withinMs: 600_000 });
+  });
+
+  it('add up the likes of both sides, and let a person resolve the other conflicts', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16 });
+    const Tabring = { join: (options: JoinOptions) => sim.join({ ...options, ...JOIN }) };
+    const story = async (): Promise<void> => {
+      const warnings: unknown[][] = [];
+      const console = { warn: (...parts: unknown[]) => warnings.push(parts) };
+      const staying = await run('onMerge', { Tabring });
+      const ring = await run('onMerge', { Tabring, console });
+      await staying.put('likes', 10);
+      await untilWhole(sim);
+      sim.partition([[ring.id]]);
+      await until(sim, () => ring.missing?.canContinue, WAIT);
+      await ring.continueWithout();
+      for (const [side, likes, text] of [
+        [staying, 13, 'old'],
+        [ring, 15, 'new'],
+      ] as const) {
+        await side.put('likes', likes);
+        for (const key of ['motto', 'title']) await side.put(key, text);
+      }
+      sim.heal();
+      await until(sim, () => ring.lineage.id === staying.lineage.id, WAIT);
+      await until(sim, async () => (await ring.conflicts()).length === 2, WAIT);
+      assert.equal(await ring.get('likes'), 18);
+      assert.deepEqual(
+        warnings.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)),
+        [
+          ['likes', 15, 18],
+          ['motto', 'new', 'old'],
+          ['title', 'new', 'old'],
+        ],
+      );
+
+      const confirm = (text: string): boolean => text === 'title is old. Use new instead?';
+      await run('ring.resolveConflict', { ring, confirm });
+      assert.deepEqual([await staying.get('motto'), await staying.get('title')], ['old', 'new']);
+      assert.deepEqual(await staying.conflicts(), []);
+    };
+    return sim.drive(story, { withinMs: 600_000 });
+  });
+
+  it('keep both rows that two founders have stored under one key', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
+    const found = async (title: string) => {
+      const ring = await sim.join(JOIN);
+      const tasks = collection<{ id: string; title: string }>(ring, 'tasks');
+      await tasks.insert({ id: '1', title });
+      return { ring, tasks };
+    };
+    const story = async (): Promise<void> => {
+      const { ring: older } = await found('older');
+      sim.close(older);
+      const { ring, tasks } = await found('younger');
+      await run("on('conflict'", { ring, tasks });
+      await sim.reload(older);
+      await sim.sleep(60_000);
+      assert.deepEqual(await tasks.where({}).all(), [
+        { id: '1', title: 'older' },
+        { id: '1-merged', title: 'younger' },
+      ]);
+      assert.deepEqual(await tasks.conflicts(), []);
+    };
+    return sim.drive(story, { withinMs: 600_000 });
+  });
+});
