@@ -93,6 +93,7 @@ export function continuationOf(
     floors,
     items,
     confirmed,
+    running: gathered.running ?? [],
   };
   const puts = [
     ...originsOf(isForGood ? items : confirmed, placement, terms),

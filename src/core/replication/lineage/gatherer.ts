@@ -1,4 +1,4 @@
-import type { PeerId } from '../../kernel/machine.ts';
+import type { PeerId, PeerRef } from '../../kernel/machine.ts';
 import type { Copier, OnCopied } from '../content/copier.ts';
 import type { OnResult, RegisterClient } from '../content/register-client.ts';
 import type { Pending } from '../locks/plan.ts';
@@ -35,6 +35,8 @@ export type Gathered = {
   readonly pending: readonly Pending[];
   /** The managers of open transactions that this peer can reach. */
   readonly managers?: ReadonlySet<PeerId>;
+  /** The present runs of this peer and of its successors. */
+  readonly running?: readonly PeerRef[];
   /** The youngest standby copy. */
   readonly standby?: FoundCopy | null;
   /** The age of the best of these copies; null if it is not known. */
@@ -94,7 +96,16 @@ export class Gatherer {
         this.#jobCount -= 1;
         const [{ copies, pending }, holders] = [job, this.#holders(job, missing)];
         const managers = this.#reachableManagers(pending);
-        const gathered = { type: 'gathered', copies, pending, managers, missing, holders } as const;
+        const running = [this.#parts.ring.self, ...this.#parts.ring.successors];
+        const gathered = {
+          type: 'gathered',
+          copies,
+          pending,
+          managers,
+          running,
+          missing,
+          holders,
+        } as const;
         const { standby } = this.#tools;
         job.onRead = () => {
           if (!standby) return onResult(gathered);

@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import { decode, encode } from '../../../../src/core/kernel/codec.ts';
 import { toldKey } from '../../../../src/core/replication/content/sort-key.ts';
+import { cutOffId } from '../../../../src/core/replication/lineage/changes/cut-off.ts';
 import { mergeKey } from '../../../../src/core/replication/lineage/changes/key-change.ts';
 import {
+  cutOffStep,
   FINAL,
   newStep,
   readTrail,
@@ -53,5 +55,49 @@ describe('a change that passes through a continuation which has its result alrea
     const written = { start: old, current: later, stamp: FINAL };
     const expected = { value: 'latest', conflictCount: 1 };
     expect(viaSibling(old, later, latest, written)).to.deep.equal(expected);
+  });
+});
+
+describe('a write that a continuation has found undecided', () => {
+  const [first, second] = [encode('first'), encode('second')];
+  const cut = (parent: string, hasTabEnded = true, value = first): Step =>
+    cutOffStep(cutOffId(parent, 'name', hasTabEnded), null, value);
+  const ofParent = (value: Bytes): Step => newStep('parent.0', FINAL, null, value);
+  const deletion = newStep('child.0', FINAL, first, null);
+
+  /** Delivers these to the root, one after the other. Returns its value, and the number of conflicts. */
+  function outcomeOf(...deliveries: Step[][]): [unknown, number] {
+    const receiver = { tag: 'root', isContinuation: false, onConflict: null };
+    let [value, trail, count]: [Bytes, Bytes, number] = [null, null, 0];
+    for (const steps of deliveries) {
+      const merged = mergeKey({ key: 'k', steps }, [found(value), found(trail)], receiver)!;
+      ({ value, trail } = merged);
+      count += merged.listed.filter(({ key }) => toldKey(key).includes('/list/')).length;
+    }
+    return [value && decode(value)?.value, count];
+  }
+
+  it('stays deleted, whether the parent delivers it earlier or later', () => {
+    expect(outcomeOf([cut('parent'), deletion], [ofParent(first)])).to.deep.equal([null, 0]);
+    expect(outcomeOf([ofParent(first)], [cut('parent'), deletion])).to.deep.equal([null, 0]);
+  });
+
+  it('is no second addition when the parent delivers the same new number', () => {
+    const one = encode(1);
+    expect(outcomeOf([cut('parent', true, one)], [ofParent(one)])).to.deep.equal([1, 0]);
+  });
+
+  it('conflicts with a deletion by the parent', () => {
+    expect(outcomeOf([cut('parent')], [ofParent(null)])).to.deep.equal(['first', 1]);
+    expect(outcomeOf([ofParent(null)], [cut('parent')])).to.deep.equal([null, 1]);
+  });
+
+  it('conflicts if the continuation has deleted it, and the parent has edited it', () => {
+    expect(outcomeOf([cut('parent'), deletion], [ofParent(second)])).to.deep.equal([null, 1]);
+  });
+
+  it('is listed by its own lineage if it may have been confirmed, and applied otherwise', () => {
+    expect(outcomeOf([cut('root')])).to.deep.equal([null, 1]);
+    expect(outcomeOf([cut('root', false)])).to.deep.equal(['first', 0]);
   });
 });

@@ -1,22 +1,21 @@
 import { encode } from '../../../kernel/codec.ts';
-import { pushTo } from '../../../kernel/machine.ts';
+import { pushTo, type PeerRef } from '../../../kernel/machine.ts';
 import { partitionOf } from '../../content/partition-key.ts';
 import { partitionKey, storedKey } from '../../content/sort-key.ts';
 import type { Item } from '../../replica-message.ts';
 import type { RecoveredState } from '../../standby/recovered-state.ts';
 import type { Placement } from '../../views/placement.ts';
 import { baseKey, copyItems, isBaseKey, keyTrailKey, markedKey, marksKey } from './bases.ts';
+import { cutOffId } from './cut-off.ts';
 import { addLabels, fieldsOf, labelOfRun, type Labels } from './key-kinds.ts';
 import { rowTrailOf, shortDigest, tagOfLineage } from './names.ts';
 import { rowEntries, toPut, type Put, type RowRecord } from './records.ts';
 import { SlotData } from './slot-data.ts';
 import {
-  CUT_OFF,
+  cutOffStep,
   digestOfState,
   encodeTrail,
-  FINAL,
   inherit,
-  newStep,
   readTrail,
   withOwnStep,
 } from './steps.ts';
@@ -33,6 +32,8 @@ export type Heritage = {
   /** The items of the new lineage, and the same without the writes that were cut off. */
   readonly items: readonly Item[];
   readonly confirmed: readonly Item[];
+  /** The runs of the parent's peers that have not ended. */
+  readonly running: readonly PeerRef[];
 };
 
 /**
@@ -143,7 +144,7 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
       after: one.current,
     });
   }
-  for (const [key, step] of isForGood ? [] : unconfirmedSteps(slot)) {
+  for (const [key, step] of isForGood ? [] : unconfirmedSteps(heritage, slot)) {
     const kind = now.kindOf(key);
     if (kind.type === 'row') addRow(kind, key, { ...pick(step), kind: 'unconfirmed' });
     else steps.set(key, [...(steps.get(key) ?? []), step]);
@@ -171,14 +172,16 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
 }
 
 /** Each is named by its version, so that two continuations which find the same write deliver it once. */
-function unconfirmedSteps({ now, before }: Slot): [string, Step][] {
+function unconfirmedSteps({ parent, running }: Heritage, { now, before }: Slot): [string, Step][] {
   const [confirmed, { entries }] = [before.current().entries, now.current()];
   return now.items.flatMap(({ key, version, value }): [string, Step][] => {
     const { counter, state } = confirmed.get(key) ?? { counter: 0, state: null };
     if (!entries.has(key) || counter === version.counter) return [];
     const name = shortDigest(`${version.counter} ${version.writer} ${version.incarnation}`, 12);
-    const id = name + CUT_OFF;
-    return [[key, { ...newStep(id, FINAL, state, value), mayBeKnown: true }]];
+    const isRunning = running.some(
+      ({ peer, incarnation }) => peer === version.writer && incarnation === version.incarnation,
+    );
+    return [[key, cutOffStep(cutOffId(tagOfLineage(parent), name, !isRunning), state, value)]];
   });
 }
 

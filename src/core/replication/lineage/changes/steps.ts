@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { isSameBytes } from '../../../kernel/bytes.ts';
 import { decode, encode } from '../../../kernel/codec.ts';
 import { digestOf } from '../../content/partition-key.ts';
+import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
 
 /*
  * What a key or a row has gone through in continuations, so that a merge applies each change exactly once, by whichever
@@ -20,8 +21,8 @@ const START = '.';
 /** The stamp of a change that its author cannot extend any more. */
 export const FINAL = Number.MAX_SAFE_INTEGER;
 
-/** How the id of a write ends that was cut off before its commit. */
-export const CUT_OFF = '.cut';
+/** The stamp of a cut-off write until its lineage delivers again. With it, the receipt keeps the written value. */
+const UNDECIDED = 1;
 
 /** A longer trail keeps only the digests of its oldest values. */
 const TRAIL_BYTES_MAX = 256 * 1024;
@@ -155,6 +156,18 @@ export function newStep(id: string, stamp: number, before: State, after: State):
   return { id, from: 0, stamp, before, after, own: after, mayBeKnown: false, isRewrite: false };
 }
 
+/** A write that was cut off. One that changes a number is never applied, so its lineage cannot repeat it. */
+export function cutOffStep(id: string, before: State, after: State): Step {
+  return {
+    ...newStep(id, changesNumber(before, after) ? FINAL : UNDECIDED, before, after),
+    mayBeKnown: true,
+  };
+}
+
+function changesNumber(before: State, after: State): boolean {
+  return before !== null && hasNewNumber(valueOfState(before), valueOfState(after));
+}
+
 /** What a lineage has written to a key or a row since it began. */
 export type Written = {
   readonly start: State;
@@ -178,8 +191,31 @@ export function withOwnStep(trail: Trail, author: string, written: Written | nul
 /** Notes steps whose effects the value already has. */
 export function inherit(trail: Trail, steps: readonly Step[]): void {
   for (const { id, stamp, own } of steps) {
-    if (id && stamp > (trail.receipts.get(id)?.stamp ?? 0)) trail.receipts.set(id, { stamp, own });
+    if (!id || stamp <= (trail.receipts.get(id)?.stamp ?? 0)) continue;
+    for (const [cut] of undecidedBefore(id, trail))
+      trail.receipts.set(cut, { stamp: FINAL, own: null });
+    trail.receipts.set(id, { stamp, own });
   }
+}
+
+/** The receipts of the cut-off writes that a new step of their lineage may include. */
+function undecidedBefore(id: string, { receipts }: Trail): [string, Receipt][] {
+  const found: [string, Receipt][] = [];
+  for (const [other, receipt] of isCutOff(id) ? [] : receipts) {
+    const isUndecided = receipt.stamp === UNDECIDED && isCutOff(other);
+    if (isUndecided && authorOf(other) === authorOf(id)) found.push([other, receipt]);
+  }
+  return found;
+}
+
+/** Whether the receiver has a later state of the lineage in which this write was cut off. */
+function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): boolean {
+  if (authorOf(id) === self) return mayBeConfirmed(id);
+  const ofAuthor = [...receipts].filter(([other]) => other.startsWith(`${authorOf(id)}.`));
+  return (
+    ofAuthor.length > 0 &&
+    ofAuthor.every(([, { stamp, own }]) => stamp === FINAL || !isSameState(own, before))
+  );
 }
 
 /** A change to apply, and the steps that it stands for. */
@@ -187,6 +223,8 @@ export type Due = {
   readonly before: State;
   readonly after: Uint8Array | null;
   readonly mayBeKnown: boolean;
+  /** The receiver may have had a part of this change under another id: see cut-off.ts. */
+  readonly mayRepeat: boolean;
   readonly steps: readonly Step[];
 };
 
@@ -196,13 +234,17 @@ export function rewritesDeleted({ steps, after }: Due, theirs: State): boolean {
 }
 
 /**
- * Whether the change is a write that was cut off, and that the receiver may have committed and overwritten since. It is
- * listed, because applying it or giving it to a hook could add an amount twice.
+ * Whether the change has a cut-off write that the receiver may have had, and overwritten since. It is listed, because
+ * applying it or giving it to a hook could add an amount twice, or bring back a deleted value.
  */
-export function isDoubtful({ steps, before, after }: Due, theirs: State): boolean {
-  if (!steps.every(({ id }) => id.endsWith(CUT_OFF)) || isSameState(after, theirs)) return false;
-  const isSum = before !== null && hasNewNumber(valueOfState(before), valueOfState(after));
-  return isSum || !isSameState(before, theirs);
+export function isDoubtful({ steps, before, after, mayRepeat }: Due, theirs: State): boolean {
+  if (isSameState(after, theirs)) return false;
+  // A side that looks unchanged may have taken the write back.
+  if (mayRepeat && (isSameState(before, theirs) || isSameState(before, after))) return true;
+  return (
+    steps.every(({ id }) => isCutOff(id)) &&
+    (changesNumber(before, after) || !isSameState(before, theirs))
+  );
 }
 
 export function valueOfState(known: State): unknown {
@@ -217,9 +259,10 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
   let open: { readonly before: State; readonly steps: Step[] } | null = null;
   for (const one of steps) {
     const receipt = known.receipts.get(one.id);
-    inherit(known, [one]); // It may come by several routes.
     const isOwn = one.id === '' || one.id.startsWith(`${self}.`);
     const isLacking = !isOwn && one.stamp > (receipt?.stamp ?? 0);
+    const undecided = isLacking ? undecidedBefore(one.id, known) : [];
+    inherit(known, [one]); // It may come by several routes.
     // The receiver has another part of this change than the sender had, so the author's values say what is new.
     const isRebased = isLacking && receipt !== undefined && receipt.stamp !== one.from;
     if (isLacking) open ??= { before: isRebased ? receipt.own : one.before, steps: [] };
@@ -228,7 +271,20 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     const after = isRebased && open?.steps.length === 1 ? one.own : one.after;
     // Without its value, a step is applied together with the next one.
     if (!open || typeof after === 'string') continue;
-    due.push({ ...open, after, mayBeKnown: one.mayBeKnown });
+    const wasCutOff = (value: State): boolean =>
+      undecided.some(([, { own }]) => isSameState(own, value));
+    // The author has committed the write that the receiver has already, and has written nothing after it.
+    const isRepeat = open.steps.length === 1 && wasCutOff(one.own);
+    const mayRepeat = isCutOff(one.id)
+      ? isOvertaken(one, known, self)
+      : undecided.length > 0 && !isRepeat && !wasCutOff(open.before);
+    due.push({
+      ...open,
+      ...(isRepeat && { before: after }),
+      after,
+      mayBeKnown: one.mayBeKnown,
+      mayRepeat,
+    });
     open = null;
   }
   return due;

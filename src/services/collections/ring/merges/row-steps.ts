@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Value } from '../../../../index.ts';
 import {
+  cutOffStep,
   DELIVERIES,
   encodeValue,
   FINAL,
@@ -155,10 +156,9 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     return [
       ...withOwnStep(stored, author, change ?? null),
       ...others.map(([before, after], at) => newStep(`${author}.+${at}`, stamp, before, after)),
-      ...netChanges(cutOff).map(([before, after]) => ({
-        ...newStep(cutOff[0]?.author ?? '', FINAL, before, after),
-        mayBeKnown: true,
-      })),
+      ...netChanges(cutOff).map(([before, after]) =>
+        cutOffStep(cutOff[0]?.author ?? '', before, after),
+      ),
       ...ofKind(records, 'whole').map(({ author: id, before, after }) => ({
         ...newStep(id, FINAL, before, after),
         mayBeKnown: true,
