@@ -58,6 +58,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
     standby: async () => (await import('./standby.ts')).measure(),
     continuing: async () => (await import('./continuing.ts')).measure(),
+    'next-day': async () =>
+      (await import('./next-day/measure.ts')).measure(options.seed, countOf('SEEDS') ?? 1),
     'free-riders': async () => (await import('./files/crowd-table.ts')).measureFreeRiders(),
     'relay-tree': async () =>
       (await import('./streams/simulated/crowd-table.ts')).measureRelayTree(options),

@@ -21,6 +21,7 @@ const WITH_WORDS = new Set([
   'audience',
   'snapshots',
   'turnover',
+  'next-day',
   'orders',
   'member',
   'soak',
@@ -94,6 +95,8 @@ Only by name
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
   standby             what standby copies add to a put among twelve simulated browsers
   continuing          what a group stores after a simulated year of continuing, and what a reunion sends
+  next-day [SEEDS]    the share of visits that can write on later days, with each choice; also takes --seed
+                      (default 1 seed; waiting runs four times as many)
   free-riders         a swarm of 200 simulated readers, a quarter of which never upload
   relay-tree          a stream's simulated viewers join, come and go, and half leave; also takes --seed
     --count N           how many seeds (default 1); the exit code is 1 when one misses a target
