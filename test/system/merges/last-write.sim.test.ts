@@ -28,6 +28,9 @@ describe('a row that is inserted just before all tabs of a continuation close (s
       await itemsOf('cem').insert({ id: 'last' });
       await day('cem');
       expect(await itemsOf('cem').delete('last')).to.equal(true);
+      // The deletion arrives first, because the continuation with the insert waits for Ann.
+      await day('bob', 'cem', 'dia');
+      await itemsOf('cem').ready();
       await day('ann', 'bob', 'cem', 'dia');
       expect(await itemsOf('ann').where({}).all()).to.deep.equal([{ id: 'first' }]);
       expect(await rings.get('ann')!.conflicts()).to.deep.equal([]);
