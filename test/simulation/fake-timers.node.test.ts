@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it, mock } from 'node:test';
 import { JSDOM } from 'jsdom';
+import { enableMockTimers } from '../support/mock-timers.ts';
 
 /*
  * Goal: the simulator runs in the setting of an application's unit tests. Method: the globals of jsdom replace those of

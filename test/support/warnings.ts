@@ -25,7 +25,7 @@ export async function expectWarning<T>(pattern: RegExp, work: () => Promise<T>):
   }
 }
 
-/** Keeps a warning out of the output of the suite that calls this. For generated tests, of which only some cause it. */
+/** Keeps a warning out of the output of the suite that calls this. For tests that cause it only in some cases. */
 export function allowWarning(pattern: RegExp): void {
   const stubs = restoredStubs();
   beforeEach(() => void capture(stubs, pattern));

@@ -5,7 +5,7 @@ import { Random } from '../../../src/simulation/world/random.ts';
 import { describeInLabs } from './labs.ts';
 import { codeOf, messageOf, task, TASK, until } from './tasks.ts';
 import { withRings } from '../../support/world.ts';
-import { expectWarning } from '../../support/warnings.ts';
+import { allowWarning, expectWarning } from '../../support/warnings.ts';
 
 /** The page as it was yesterday, and as it is today. */
 const yesterdays = (ring: PartitionStore) => collection(ring, 'tasks', { row: TASK });
@@ -17,6 +17,8 @@ const todays = (ring: PartitionStore) =>
   });
 
 describeInLabs('a new index', (it, lab) => {
+  allowWarning(/rows of tasks cannot be indexed: slug "same"/);
+
   it('gets all rows, also those that tabs with the former page write meanwhile', async () => {
     const random = new Random(11);
     const former = yesterdays(await lab.openTab());
@@ -68,19 +70,18 @@ describeInLabs('a new index', (it, lab) => {
     stop();
   });
 
-  it('says which rows share a value that is to be unique', () =>
-    expectWarning(/rows of tasks cannot be indexed: slug "same"/, async () => {
-      const former = yesterdays(await lab.openTab());
-      for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
-      const tasks = todays(await lab.openTab());
-      expect(await messageOf(tasks.ready())).to.equal(
-        'slug "same" must be unique, but the row "a" already has it',
-      );
-      await former.update('b', { slug: 'other' });
-      await tasks.ready();
-      expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
-      expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
-    }));
+  it('says which rows share a value that is to be unique', async () => {
+    const former = yesterdays(await lab.openTab());
+    for (const id of ['a', 'b']) await former.put(task(id, { slug: 'same' }));
+    const tasks = todays(await lab.openTab());
+    expect(await messageOf(tasks.ready())).to.equal(
+      'slug "same" must be unique, but the row "a" already has it',
+    );
+    await former.update('b', { slug: 'other' });
+    await tasks.ready();
+    expect((await tasks.where({ slug: 'other' }).all()).map(({ id }) => id)).to.deep.equal(['b']);
+    expect(await tasks.where({ slug: 'same' }).count()).to.equal(1);
+  });
 });
 
 describe("a row whose upgrade would take another row's unique value", () => {

@@ -96,6 +96,8 @@ export async function servedTests(files: readonly string[]): Promise<Middleware>
       sourcemap: true, // The runner finds the lines of a failure by it.
       rolldownOptions: {
         input,
+        // Tests import directly what the library loads on demand.
+        checks: { ineffectiveDynamicImport: false },
         // The runner adds a query to a test file's address. A chunk that imported shared code from that file would
         // load a second copy of it.
         preserveEntrySignatures: 'strict',

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { relative, resolve, sep } from 'node:path';
 import { ROOT } from '../../../scripts/root.ts';
 import type { Part } from './parts.ts';
-import { SHORT_CASES } from './slow-files.ts';
+import { SHORT_CASES, WITHOUT_SHORT_CASE } from './slow-files.ts';
 
 export { ROOT };
 
@@ -11,11 +11,9 @@ export type RunnerName = 'core' | 'page' | 'node';
 /** Files that drive whole browsers, servers, commands or packages; simulations, storms and explorers. */
 const SYSTEM = [
   /^test\/(system\/(?!signaling\/)|project\/(bench|browsers|build|mutation)\/)/,
-  /^test\/system\/signaling\/(bad-servers|cli|vault-kills|.*-bootstrap)\./,
+  /^test\/system\/signaling\/(bad-servers|cli|flood|vault-kills|.*-bootstrap)\./,
   /^test\/(simulation\/cli|runtime\/store\/disk|project\/documentation\/commands).*\.node\./,
   /\.sim\.test\.ts$|\/simulated\/|storm|view-explorer|simulation-page/,
-  // Slow files that have no short case.
-  /\/(transaction\/crowded-range|runtime\/lineages\.page|files\/memory|keeping\/month)\.test\.ts$/,
 ];
 
 /** One short simulation for each module stays in `npm test`. Other modules have theirs among their ordinary tests. */
@@ -36,6 +34,7 @@ export const SHORT_SIMULATIONS = [
 
 /** Whether a test file runs with `npm test -- --system` rather than with `npm test`. */
 export function isSystemTest(file: string): boolean {
+  if (WITHOUT_SHORT_CASE.includes(file)) return true;
   return SYSTEM.some(pattern => pattern.test(file)) && !SHORT_SIMULATIONS.includes(file);
 }
 

@@ -21,22 +21,19 @@ const CROWDED =
   /^test\/system\/(monkey\/monkey\.node|tabs\/\w+\/(adoption|bank|lifecycle|merge|mixed-releases|nine-tabs|ring))\.test\.ts$/;
 
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
-const FLOODING = /^test\/system\/signaling\/server\.test\.ts$/;
+const FLOODING = /^test\/system\/signaling\/flood\.test\.ts$/;
 
 /** Files that use the built package. */
 const OF_PACKAGE =
   /\/(application\/|monkey\/|releases\/|(api-report|build|embed|member|offline-page|policy|streams-elements)\.(node\.)?test)/;
 
 // Built once for all files, and before two of them write to dist/ at the same time.
-const hasBrowsers = files.some(isSystemTest);
-if (hasBrowsers) await Promise.all([builtPages(), builtSignaling()]);
+if (files.some(isSystemTest)) await Promise.all([builtPages(), builtSignaling()]);
 if (files.some(file => OF_PACKAGE.test(file))) packedPackage();
 
 const results: Results = {};
 // Crowded files run alone: beside others their tabs stand still for seconds, and count as suspended.
-const alone = files.filter(
-  file => isLong || CROWDED.test(file) || (hasBrowsers && FLOODING.test(file)),
-);
+const alone = files.filter(file => isLong || CROWDED.test(file) || FLOODING.test(file));
 const others = longestFirst(files.filter(file => !alone.includes(file)));
 await runAll(alone);
 await Promise.all([runAll(others), runAll(others)]);

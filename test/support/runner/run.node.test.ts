@@ -8,7 +8,7 @@ import { temporaryFolder } from './built.ts';
 import { longestFirst, saveDurations } from './durations.ts';
 import { hasPart, isSystemTest, ROOT, runnerOf, SHORT_SIMULATIONS, testFiles } from './files.ts';
 import { keepPart, type Part } from './parts.ts';
-import { SHORT_CASES } from './slow-files.ts';
+import { SHORT_CASES, WITHOUT_SHORT_CASE } from './slow-files.ts';
 
 /** Runs `npm test -- …` without npm. */
 function runTests(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
@@ -109,17 +109,19 @@ function titlesOf(file: string, part: Part): string[] {
   const root = new Mocha.Suite('');
   root.addTest(new Mocha.Test('skipped'));
   const inner = Mocha.Suite.create(root, 'inner');
-  for (const title of ['first', 'agree that a', 'agree that b'])
+  for (const title of ['first', 'agree that a', 'agree that b']) {
     inner.addTest(new Mocha.Test(title, () => {}));
+  }
   keepPart(root, `test/${file}.test.ts`, part);
   return [...root.tests, ...inner.tests].map(({ title }) => title);
 }
 
 describe('slow files', () => {
-  it('exist, and belong to both parts', () => {
+  it('exist, and belong to both parts if they have a short case', () => {
     const files = [...testFiles('core', []), ...testFiles('page', [])];
     const divided = files.filter(file => !isSystemTest(file) && hasPart(file, 'system'));
     expect(divided).to.have.members([...SHORT_CASES.keys()]);
+    expect([...files, ...testFiles('node', [])]).to.include.members([...WITHOUT_SHORT_CASE]);
   });
 
   it('give each test to exactly one part', () => {

@@ -1,9 +1,11 @@
 import { expect } from 'chai';
 import { isLong } from '../../support/scale.ts';
+import { allowWarning } from '../../support/warnings.ts';
 import { runStorm } from './storm.ts';
 
 describe('people who work on different days, and continue (simulated)', function () {
   this.timeout(600_000);
+  allowWarning(/rows of cards have lost unique values/);
 
   for (let seed = 1; seed <= (isLong ? 60 : 10); seed++) {
     it(`lose no confirmed change (seed ${seed})`, async () => {

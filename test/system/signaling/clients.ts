@@ -55,7 +55,7 @@ export async function request(url: string, init: RequestInit = {}): Promise<Answ
   return { status: response.status, json: (await response.json()) as Answer['json'] };
 }
 
-/** Uses `node:http`: with `fetch`, a flood costs the test far more processor time than the server. */
+/** Uses `node:http`: with `fetch`, a flood takes more processor time. */
 export async function post(server: SignalingServer, body: unknown): Promise<Answer> {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const sent = httpRequest(`${server.url}/rendezvous`, { method: 'POST', agent: false }).end(text);
@@ -164,4 +164,14 @@ export async function until<T>(
     if (isGood(value)) return value;
     await sleep(10);
   }
+}
+
+/** Waits until the server reports these numbers of itself. */
+export function untilCounts(
+  server: SignalingServer,
+  counts: Record<string, number>,
+): Promise<unknown> {
+  const hasCounts = ({ json }: Answer): boolean =>
+    Object.entries(counts).every(([name, count]) => json[name] === count);
+  return until(() => request(server.url), hasCounts);
 }

@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
-import { openSocket, Page, post, request, until, withServer, type Answer } from './clients.ts';
-
-/** Waits until the server reports these numbers of itself. */
-function untilCounts(server: SignalingServer, counts: Record<string, number>): Promise<unknown> {
-  const hasCounts = ({ json }: Answer): boolean =>
-    Object.entries(counts).every(([name, count]) => json[name] === count);
-  return until(() => request(server.url), hasCounts);
-}
+import { startSignaling } from '../../../signaling/server.ts';
+import {
+  openSocket,
+  Page,
+  post,
+  request,
+  until,
+  untilCounts,
+  withServer,
+  type Answer,
+} from './clients.ts';
+import { checkFlood } from './flood.ts';
 
 function untilFounder(page: Page, holdsStore: boolean): Promise<Answer['json']> {
   return until(
@@ -371,24 +374,5 @@ describe('the signaling server, mistreated,', () => {
     });
   });
 
-  it('stays up and fair in a flood', () =>
-    withServer({}, async server => {
-      const member = await Page.open(server, 'member');
-      await member.ask('register');
-      const flood = Array.from({ length: 200 }, async (_, i) => {
-        const page = Page.connect(server, { id: `p${i}`, token: 't' });
-        await page.received('OPEN');
-        for (let j = 0; j < 50; j++) page.send({ type: 'OFFER', dst: `x${j}`, payload: 'x' });
-        await Promise.all([
-          page.ask('introduce', { holdsStore: i % 2 === 0 }),
-          post(server, randomBytes(100).toString('latin1')),
-          page.ask('register', { network: `net${i}` }),
-        ]);
-        page.socket.terminate();
-      });
-      await Promise.all(flood);
-      await untilCounts(server, { pages: 1, networks: 1 });
-      const newcomer = await Page.open(server, 'newcomer');
-      assert.deepEqual((await newcomer.introduce())['members'], ['member']);
-    }));
+  it('stays up and fair when ten pages flood it', () => checkFlood(10));
 });

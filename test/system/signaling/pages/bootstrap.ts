@@ -143,8 +143,9 @@ async function coded<T>(promise: Promise<T>): Promise<T> {
   try {
     return await promise;
   } catch (error) {
-    if (error instanceof TabringError)
+    if (error instanceof TabringError) {
       throw new Error(`code ${error.code}: ${error.message}`, { cause: error });
+    }
     throw error;
   }
 }
