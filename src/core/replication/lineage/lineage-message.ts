@@ -105,6 +105,8 @@ export const lineageSettle = v.object({
   type: v.literal('lineage.settle'),
   batch: count,
   of: lineage,
+  /** The network for which the sender takes the receiver. Missing from release 0.5.0 and earlier. */
+  to: v.exactOptional(lineage),
   /**
    * `'keys'`: the sender stores the values that lose. `'changes'`: it has delivered its slots by `lineage.exchange`.
    * Missing from release 0.5.0 and earlier.
@@ -177,6 +179,8 @@ export const lineageExchange = v.object({
   type: v.literal('lineage.exchange'),
   batch: count,
   of: lineage,
+  /** The network for which the sender takes the receiver. */
+  to: lineage,
   reads: some(key),
   commits: some(commit),
   conflicts: some(key),

@@ -469,17 +469,20 @@ export class Lineages {
 
   #gate(contact: PeerId, [of, lineage]: readonly [Lineage, Lineage], out: Out): Gate {
     const { continues = [], shape = null } = this.#foreign.get(contact) ?? {};
+    // A job outlasts this call, and a peer of an earlier release does not check `to`.
+    const isThere = (): boolean =>
+      isSameLineage(this.#foreign.get(contact)?.lineage ?? lineage, lineage);
     const send = (request: Request, onDone: OnDone): void =>
-      this.#foreign.isUsable(contact)
+      this.#foreign.isUsable(contact) && isThere()
         ? this.#post.send(contact, request, onDone, out)
         : onDone(null);
     return {
       settle: (items, way, onDone) =>
-        send({ type: 'lineage.settle', of, way, items: [...items] }, answer =>
+        send({ type: 'lineage.settle', of, to: lineage, way, items: [...items] }, answer =>
           onDone(answer?.type === 'lineage.settleOk' ? answer.outcomes : null),
         ),
       exchange: (request, onDone) =>
-        send({ type: 'lineage.exchange', of, ...request }, answer =>
+        send({ type: 'lineage.exchange', of, to: lineage, ...request }, answer =>
           onDone(answer?.type === 'lineage.exchangeOk' ? answer : null),
         ),
       lineage,
@@ -723,6 +726,8 @@ export class Lineages {
     const { own } = this;
     if (!keeper || !own) return out.count('lineage.notMember');
     if (isSameLineage(settle.of, own)) return out.count('lineage.sameNetwork');
+    // This peer has moved to another network since the sender met it. The receipts would name the wrong one.
+    if (settle.to && !isSameLineage(settle.to, own)) return out.count('lineage.otherLineage');
     const { batch } = settle;
     if (settle.type === 'lineage.exchange') {
       keeper.reports.tell({ of: settle.of, conflicts: settle.conflicts, isOver: false }, out);
