@@ -173,8 +173,8 @@ export class Ledger {
           !this.#isDiscarded(other) &&
           isKept(other),
       );
-      const seen = [...change.seen].flatMap(ancestryOf);
-      const edits = token ? [] : held.flatMap(ancestryOf).filter(one => !seen.includes(one));
+      const seen = new Set([...change.seen].flatMap(ancestryOf));
+      const edits = token ? [] : held.flatMap(ancestryOf).filter(one => !seen.has(one));
       return isOverwritten || isElsewhere(change, edits);
     };
     return this.#changes

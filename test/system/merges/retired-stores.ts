@@ -96,8 +96,9 @@ export class RetiredStores {
     const step = older.step.bind(older);
     older.step = input => {
       const message = input.type === 'plainMessage' ? input.message : null;
-      if (message?.type === 'lineage.settle' && !message.way)
+      if (message?.type === 'lineage.settle' && !message.way) {
         this.#amongOlder += textOf(bytesIn(message.items));
+      }
       return step(input);
     };
     return older;

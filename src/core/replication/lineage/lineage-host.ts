@@ -315,8 +315,9 @@ export class LineageHost {
   #settleOrigins({ key, value }: SettleItem, out: ReplicaOut, onOutcome: OnOutcome): void {
     const slot = slotNamedBy(key);
     if (slot === null) return onOutcome({ type: 'failed' });
-    if (key === unknownKey(slot))
+    if (key === unknownKey(slot)) {
       return this.#items.overwrite({ key, value: null }, out, onOutcome);
+    }
     const deadlineMs = out.now + TIMEOUT_MS;
     this.#readOrigins(slot, 0, new Origins(), out, (taken, free) => {
       if (!taken || !free) return onOutcome({ type: 'failed' });

@@ -4,6 +4,7 @@ import { toldKey } from '../../../../src/core/replication/content/sort-key.ts';
 import { cutOffId } from '../../../../src/core/replication/lineage/changes/cut-off.ts';
 import { mergeKey } from '../../../../src/core/replication/lineage/changes/key-change.ts';
 import {
+  copyStep,
   cutOffStep,
   FINAL,
   newStep,
@@ -58,24 +59,24 @@ describe('a change that passes through a continuation which has its result alrea
   });
 });
 
+/** Delivers these to the root, one after the other. Returns its value, and the number of conflicts. */
+function outcomeOf(...deliveries: Step[][]): [unknown, number] {
+  const receiver = { tag: 'root', isContinuation: false, onConflict: null };
+  let [value, trail, count]: [Bytes, Bytes, number] = [null, null, 0];
+  for (const steps of deliveries) {
+    const merged = mergeKey({ key: 'k', steps }, [found(value), found(trail)], receiver)!;
+    ({ value, trail } = merged);
+    count += merged.listed.filter(({ key }) => toldKey(key).includes('/list/')).length;
+  }
+  return [value && decode(value)?.value, count];
+}
+
 describe('a write that a continuation has found undecided', () => {
   const [first, second] = [encode('first'), encode('second')];
   const cut = (parent: string, hasTabEnded = true, value = first): Step =>
     cutOffStep(cutOffId(parent, 'name', hasTabEnded), null, value);
   const ofParent = (value: Bytes): Step => newStep('parent.0', FINAL, null, value);
   const deletion = newStep('child.0', FINAL, first, null);
-
-  /** Delivers these to the root, one after the other. Returns its value, and the number of conflicts. */
-  function outcomeOf(...deliveries: Step[][]): [unknown, number] {
-    const receiver = { tag: 'root', isContinuation: false, onConflict: null };
-    let [value, trail, count]: [Bytes, Bytes, number] = [null, null, 0];
-    for (const steps of deliveries) {
-      const merged = mergeKey({ key: 'k', steps }, [found(value), found(trail)], receiver)!;
-      ({ value, trail } = merged);
-      count += merged.listed.filter(({ key }) => toldKey(key).includes('/list/')).length;
-    }
-    return [value && decode(value)?.value, count];
-  }
 
   it('stays deleted, whether the parent delivers it earlier or later', () => {
     expect(outcomeOf([cut('parent'), deletion], [ofParent(first)])).to.deep.equal([null, 0]);
@@ -99,5 +100,27 @@ describe('a write that a continuation has found undecided', () => {
   it('is listed by its own lineage if it may have been confirmed, and applied otherwise', () => {
     expect(outcomeOf([cut('root')])).to.deep.equal([null, 1]);
     expect(outcomeOf([cut('root', false)])).to.deep.equal(['first', 0]);
+  });
+});
+
+describe('an insertion that also arrives through a former network', () => {
+  const value = encode('first');
+  const direct = newStep('author.0', FINAL, null, value);
+  const copied = copyStep({ author: 'former', name: '5' }, null, value);
+  const deletion = newStep('other.0', FINAL, value, null);
+
+  it('is stored once', () => {
+    expect(outcomeOf([direct], [copied])).to.deep.equal(['first', 0]);
+    expect(outcomeOf([copied], [direct])).to.deep.equal(['first', 0]);
+  });
+
+  it('is listed if the key has been deleted in between', () => {
+    expect(outcomeOf([direct], [deletion], [copied])).to.deep.equal([null, 1]);
+    expect(outcomeOf([copied], [deletion], [direct])).to.deep.equal([null, 1]);
+  });
+
+  it('does not hold back the insertion of another value', () => {
+    const other = newStep('author.0', FINAL, null, encode('second'));
+    expect(outcomeOf([copied], [deletion], [other])).to.deep.equal(['second', 0]);
   });
 });

@@ -83,8 +83,10 @@ export function mergeKey(
   for (const one of due) {
     const before: State = value;
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
+    // The list leaves out the keys of services, so a doubt would drop their changes.
+    const mayRepeat = one.mayRepeat && !isServiceKey(key);
     const outcome: Outcome =
-      typeof before !== 'string' && isDoubtful(one, before) && !isElement(key)
+      typeof before !== 'string' && isDoubtful({ ...one, mayRepeat }, before) && !isElement(key)
         ? { kept: before, loser: { value: one.after } }
         : isOneSided
           ? { kept: one.after }

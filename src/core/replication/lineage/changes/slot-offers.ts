@@ -7,7 +7,7 @@ import { headOfState } from './key-kinds.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import { parseRowRecord, rowEntries, toPut, type Put, type RowRecord } from './records.ts';
 import type { SlotData } from './slot-data.ts';
-import { FINAL, newStep, readTrail, withOwnStep, type Step } from './steps.ts';
+import { copyStep, FINAL, newStep, readTrail, withOwnStep, type Step } from './steps.ts';
 
 const NOTHING: Copy = { floor: 0, entries: new Map() };
 
@@ -56,10 +56,10 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
       addRow(kind, key, { ...part, kind: 'inherited' });
       continue;
     }
-    const step = newStep(`${part.author}.at${counter}`, FINAL, before, after);
+    const step = copyStep({ author: part.author, name: String(counter) }, before, after);
     const head = headOfState(key);
     const heads = head && [inherited.get(head)?.before ?? null, markIn(ofRoot, head).state];
-    add(key, [{ ...step, mayBeKnown: before === null }], heads ? { heads } : {});
+    add(key, [step], heads ? { heads } : {});
   }
   if (sender === root) return { records, changes: [...changes.values()] };
 

@@ -21,8 +21,11 @@ const START = '.';
 /** The stamp of a change that its author cannot extend any more. */
 export const FINAL = Number.MAX_SAFE_INTEGER;
 
-/** The stamp of a cut-off write until its lineage delivers again. With it, the receipt keeps the written value. */
+/** The stamp of a write that may arrive again under another id. With it, the receipt keeps the written value. */
 const UNDECIDED = 1;
+
+/** Part of the id of a `copyStep`. */
+const OF_COPY = '.at';
 
 /** A longer trail keeps only the digests of its oldest values. */
 const TRAIL_BYTES_MAX = 256 * 1024;
@@ -164,6 +167,18 @@ export function cutOffStep(id: string, before: State, after: State): Step {
   };
 }
 
+/** The difference between two copies of an ordinary lineage. `name` tells it from that lineage's other differences. */
+export function copyStep(
+  { author, name }: Record<'author' | 'name', string>,
+  before: State,
+  after: State,
+): Step {
+  const one = newStep(author + OF_COPY + name, FINAL, before, after);
+  return before === null
+    ? { ...one, stamp: UNDECIDED, own: digestOfState(after), mayBeKnown: true }
+    : one;
+}
+
 function changesNumber(before: State, after: State): boolean {
   return before !== null && hasNewNumber(valueOfState(before), valueOfState(after));
 }
@@ -192,8 +207,9 @@ export function withOwnStep(trail: Trail, author: string, written: Written | nul
 export function inherit(trail: Trail, steps: readonly Step[]): void {
   for (const { id, stamp, own } of steps) {
     if (!id || stamp <= (trail.receipts.get(id)?.stamp ?? 0)) continue;
-    for (const [cut] of undecidedBefore(id, trail))
+    for (const [cut] of undecidedBefore(id, trail)) {
       trail.receipts.set(cut, { stamp: FINAL, own: null });
+    }
     trail.receipts.set(id, { stamp, own });
   }
 }
@@ -218,12 +234,25 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
   );
 }
 
+/**
+ * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
+ * that it has taken in, and their authors can deliver those steps too.
+ */
+function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
+  if (before !== null || after === null) return false;
+  return [...receipts].some(([other, { own }]) =>
+    id.includes(OF_COPY)
+      ? !other.includes(OF_COPY)
+      : other.includes(OF_COPY) && isSameState(own, after),
+  );
+}
+
 /** A change to apply, and the steps that it stands for. */
 export type Due = {
   readonly before: State;
   readonly after: Uint8Array | null;
   readonly mayBeKnown: boolean;
-  /** The receiver may have had a part of this change under another id: see cut-off.ts. */
+  /** The receiver may have had a part of this change under another id. */
   readonly mayRepeat: boolean;
   readonly steps: readonly Step[];
 };
@@ -234,7 +263,7 @@ export function rewritesDeleted({ steps, after }: Due, theirs: State): boolean {
 }
 
 /**
- * Whether the change has a cut-off write that the receiver may have had, and overwritten since. It is listed, because
+ * Whether the change has a write that the receiver may have had, and overwritten since. It is listed, because
  * applying it or giving it to a hook could add an amount twice, or bring back a deleted value.
  */
 export function isDoubtful({ steps, before, after, mayRepeat }: Due, theirs: State): boolean {
@@ -283,7 +312,7 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
       ...(isRepeat && { before: after }),
       after,
       mayBeKnown: one.mayBeKnown,
-      mayRepeat,
+      mayRepeat: mayRepeat || (!isRepeat && mayRepeatInsertion(one, trail)),
     });
     open = null;
   }

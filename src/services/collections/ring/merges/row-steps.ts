@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Value } from '../../../../index.ts';
 import {
+  copyStep,
   cutOffStep,
   DELIVERIES,
   encodeValue,
@@ -139,12 +140,11 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     records.filter(one => one.kind === kind);
   const inherited = all.flatMap(records => {
     const parts = ofKind(records, 'inherited');
-    const id = `${parts[0]?.author}.at${sumOf(parts)}`;
+    const author = parts[0]?.author ?? '';
     const changes = netChanges(parts).filter(([before, after]) => !isSameState(before, after));
-    return changes.map(([before, after], at) => ({
-      ...newStep(`${id}+${at}`, FINAL, before, after),
-      mayBeKnown: before === null,
-    }));
+    return changes.map(([before, after], at) =>
+      copyStep({ author, name: `${sumOf(parts)}+${at}` }, before, after),
+    );
   });
   const written = all.flatMap(records => {
     const [[trail], own] = [ofKind(records, 'trail'), ofKind(records, 'own')];
