@@ -136,13 +136,9 @@ export class Ledger {
 
   /**
    * The confirmed changes that are not in the data, were not overwritten by a writer who saw them, and are not listed.
-   * `isElsewhere`: whether a change counts as kept all the same. For a deletion it also gets the edits that have taken
-   * its place, and that its author had not seen.
+   * `isElsewhere`: whether a change counts as kept all the same.
    */
-  lost(
-    outcome: Outcome,
-    isElsewhere: (change: Change, edits: readonly string[]) => boolean,
-  ): string[] {
+  lost(outcome: Outcome, isElsewhere: (change: Change) => boolean): string[] {
     const { cells, listed } = outcome;
     /** The token, and those that it has replaced one after the other. */
     const ancestryOf = (token: string | null): string[] => {
@@ -173,9 +169,7 @@ export class Ledger {
           !this.#isDiscarded(other) &&
           isKept(other),
       );
-      const seen = new Set([...change.seen].flatMap(ancestryOf));
-      const edits = token ? [] : held.flatMap(ancestryOf).filter(one => !seen.has(one));
-      return isOverwritten || isElsewhere(change, edits);
+      return isOverwritten || isElsewhere(change);
     };
     return this.#changes
       .filter(change => this.#counts(change) && !isKept(change))

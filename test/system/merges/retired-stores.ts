@@ -24,8 +24,6 @@ export class RetiredStores {
   readonly #lastLaterMs = new Map<string, number>();
   /** The lineages of which tabs of release 0.5.0 owned all replicas when they merged. */
   readonly #mergedByOlder = new Set<string>();
-  /** The values that one peer of release 0.5.0 has sent to another in a merge, as text. */
-  #amongOlder = '';
 
   constructor(label: string | null) {
     this.#label = label;
@@ -33,7 +31,7 @@ export class RetiredStores {
 
   readonly coreOf: CoreOf = (host, environment) => {
     if (this.#label !== null && host.profile.label === this.#label) {
-      return this.#overheard(olderCores('56a692f7', () => true)(host, environment)!);
+      return olderCores('56a692f7', () => true)(host, environment);
     }
     const atMs = this.#toRetire.get(host);
     if (atMs === undefined) return new Peer({ ...environment, canSetAside: true });
@@ -82,26 +80,6 @@ export class RetiredStores {
   wasUnseen({ token, place: { who, lineage, atMs } }: Change): boolean {
     if (token === null && this.#mergedByOlder.has(lineage)) return true;
     return who === this.#label && (this.#lastLaterMs.get(lineage) ?? 0) < atMs;
-  }
-
-  /**
-   * Whether two peers of release 0.5.0 have merged this value. They let an edit overrule a deletion that has been
-   * forgotten, and the other peers see only the write of a new key.
-   */
-  wasMergedByOlder(token: string): boolean {
-    return this.#amongOlder.includes(token);
-  }
-
-  #overheard(older: Peer): Peer {
-    const step = older.step.bind(older);
-    older.step = input => {
-      const message = input.type === 'plainMessage' ? input.message : null;
-      if (message?.type === 'lineage.settle' && !message.way) {
-        this.#amongOlder += textOf(bytesIn(message.items));
-      }
-      return step(input);
-    };
-    return older;
   }
 
   #ownsAlone({ id, peer, profile }: SimulatedPeer): boolean {

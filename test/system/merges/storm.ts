@@ -224,12 +224,9 @@ export function runStorm(
       exactSeeds: Number(isExact),
       retiredStores: stores.retired.length,
     });
-    const isElsewhere = (change: Change, edits: readonly string[]): boolean => {
+    const isElsewhere = (change: Change): boolean => {
       if (stores.isRetired(change)) return count('onlyInRetiredStores') > 0;
-      if (stores.wasUnseen(change)) return count('lostAmongOlderTabs') > 0;
-      return (
-        edits.some(edit => stores.wasMergedByOlder(edit)) && count('overruledAmongOlderTabs') > 0
-      );
+      return stores.wasUnseen(change) && count('lostAmongOlderTabs') > 0;
     };
     const mayRetire = traits.hasOlder || (counts['continuationsForGood'] ?? 0) > 1;
     return [
