@@ -9,3 +9,4 @@ export {
 } from '../core/replication/lineage/changes/names.ts';
 export { rowRecord, type RowRecord } from '../core/replication/lineage/changes/records.ts';
 export * from '../core/replication/lineage/changes/steps.ts';
+export * from '../core/replication/lineage/changes/due-changes.ts';

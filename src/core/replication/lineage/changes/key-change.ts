@@ -6,23 +6,19 @@ import { conflictEntries } from './conflicts.ts';
 import { toPut, type Put } from './records.ts';
 import {
   closeOwnStep,
-  dueChanges,
   encodeTrail,
   FINAL,
   hasNewNumber,
-  isDoubtful,
   isSameState,
   newStep,
-  noteApplied,
   readTrail,
-  rewritesDeleted,
   UNKNOWN,
   valueOfState,
-  type Due,
   type State,
   type Step,
   type Trail,
 } from './steps.ts';
+import { dueChanges, isDoubtful, noteApplied, rewritesDeleted, type Due } from './due-changes.ts';
 
 type Bytes = Uint8Array | null;
 

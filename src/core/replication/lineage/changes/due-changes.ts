@@ -1,0 +1,150 @@
+import { digestOf } from '../../content/partition-key.ts';
+import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
+import {
+  changesNumber,
+  FINAL,
+  hasNewNumber,
+  inherit,
+  isSameState,
+  OF_COPY,
+  undecidedBefore,
+  UNKNOWN,
+  valueOfState,
+  type State,
+  type Step,
+  type Trail,
+} from './steps.ts';
+
+/*
+ * The receiver's side of a merge: which of the delivered steps it lacks, and which it may have had under another id.
+ */
+
+/** A change to apply, and the steps that it stands for. */
+export type Due = {
+  readonly before: State;
+  readonly after: Uint8Array | null;
+  readonly mayBeKnown: boolean;
+  /** The receiver may have had a part of this change under another id. */
+  readonly mayRepeat: boolean;
+  readonly steps: readonly Step[];
+};
+
+/** Whether the change stores a value again that the receiver has deleted. */
+export function rewritesDeleted({ steps, after }: Due, theirs: State): boolean {
+  return theirs === null && after !== null && steps.some(({ isRewrite }) => isRewrite);
+}
+
+/**
+ * Whether the change has a write that the receiver may have had, and overwritten since. It is listed, because
+ * applying it or giving it to a hook could add an amount twice, or bring back a deleted value.
+ */
+export function isDoubtful({ steps, before, after, mayRepeat }: Due, theirs: State): boolean {
+  if (isSameState(after, theirs)) return false;
+  // A side that looks unchanged may have taken the write back.
+  if (mayRepeat && (isSameState(before, theirs) || isSameState(before, after))) return true;
+  return (
+    steps.every(({ id }) => isCutOff(id)) &&
+    (changesNumber(before, after) || !isSameState(before, theirs))
+  );
+}
+
+/** The changes among these steps that a lineage lacks, in order. `self` is its tag. */
+export function dueChanges(given: readonly Step[], trail: Trail, self: string): Due[] {
+  const steps = withValues(given);
+  const known = { ...trail, receipts: new Map(trail.receipts) };
+  const due: Due[] = [];
+  let open: { readonly before: State; readonly steps: Step[] } | null = null;
+  for (const one of steps) {
+    const receipt = known.receipts.get(one.id);
+    const isOwn = one.id === '' || one.id.startsWith(`${self}.`);
+    const isLacking = !isOwn && one.stamp > (receipt?.stamp ?? 0);
+    const undecided = isLacking ? undecidedBefore(one.id, known) : [];
+    inherit(known, [one]); // It may come by several routes.
+    // The receiver has another part of this change than the sender had, so the author's values say what is new.
+    const isRebased = isLacking && receipt !== undefined && receipt.stamp !== one.from;
+    if (isLacking) open ??= { before: isRebased ? receipt.own : one.before, steps: [] };
+    // A receiver with a part of the change has had the rewritten value.
+    if (isLacking) open?.steps.push(receipt ? { ...one, isRewrite: false } : one);
+    const after = isRebased && open?.steps.length === 1 ? one.own : one.after;
+    // Without its value, a step is applied together with the next one.
+    if (!open || typeof after === 'string') continue;
+    const wasCutOff = (value: State): boolean =>
+      undecided.some(([, { own }]) => isSameState(own, value));
+    // The author has committed the write that the receiver has already, and has written nothing after it.
+    const isRepeat = open.steps.length === 1 && wasCutOff(one.own);
+    const mayRepeat = isCutOff(one.id)
+      ? isOvertaken(one, known, self)
+      : undecided.length > 0 && !isRepeat && !wasCutOff(open.before);
+    due.push({
+      ...open,
+      ...(isRepeat && { before: after }),
+      after,
+      mayBeKnown: one.mayBeKnown,
+      mayRepeat: mayRepeat || (!isRepeat && mayRepeatInsertion(one, trail)),
+    });
+    open = null;
+  }
+  return due;
+}
+
+/** Replaces digests by the values that other steps have. */
+function withValues(steps: readonly Step[]): readonly Step[] {
+  const all = steps.flatMap(({ before, after, own }) => [before, after, own]);
+  if (!all.some(known => typeof known === 'string')) return steps;
+  const values = new Map(
+    all.flatMap(one => (one instanceof Uint8Array ? [[digestOf(one), one]] : [])),
+  );
+  const fill = (known: State): State => (typeof known === 'string' && values.get(known)) || known;
+  return steps.map(one => {
+    return { ...one, before: fill(one.before), after: fill(one.after), own: fill(one.own) };
+  });
+}
+
+/** Whether the receiver has a later state of the lineage in which this write was cut off. */
+function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): boolean {
+  if (authorOf(id) === self) return mayBeConfirmed(id);
+  const ofAuthor = [...receipts].filter(([other]) => other.startsWith(`${authorOf(id)}.`));
+  return (
+    ofAuthor.length > 0 &&
+    ofAuthor.every(([, { stamp, own }]) => stamp === FINAL || !isSameState(own, before))
+  );
+}
+
+/**
+ * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
+ * that it has taken in, and their authors can deliver those steps too.
+ */
+function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
+  if (before !== null || after === null) return false;
+  return [...receipts].some(([other, { own }]) =>
+    id.includes(OF_COPY)
+      ? !other.includes(OF_COPY)
+      : other.includes(OF_COPY) && isSameState(own, after),
+  );
+}
+
+/** Notes that a change has taken the value from `before` to `after`. A continuation keeps the steps, to pass them on. */
+export function noteApplied(
+  trail: Trail,
+  due: Due,
+  values: { readonly before: State; readonly after: State; readonly isContinuation: boolean },
+): void {
+  const { after, isContinuation } = values;
+  const before = wasThereAlready(due, values.before, after) ? due.before : values.before;
+  for (const [at, one] of isContinuation ? due.steps.entries() : []) {
+    const from = trail.receipts.get(one.id)?.stamp ?? 0;
+    trail.steps.push({ ...one, from, before: at === 0 ? before : after, after });
+  }
+  inherit(trail, due.steps);
+}
+
+/**
+ * Whether the change had no effect because its result was there already. That value may come from an older copy than
+ * the author's, which lacks a key that the author has deleted. The ordinary lineage then still needs the change.
+ */
+function wasThereAlready(due: Due, before: State, after: State): boolean {
+  if (due.mayBeKnown || due.before === UNKNOWN) return false;
+  if (!isSameState(before, after) || !isSameState(due.after, after)) return false;
+  // The same new number has gone to a hook, or is listed.
+  return !hasNewNumber(valueOfState(due.before), valueOfState(after));
+}
