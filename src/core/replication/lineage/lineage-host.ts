@@ -6,6 +6,7 @@ import { hasLeftRun } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
 import { deliveryKey } from './changes/records.ts';
 import { isSameState } from './changes/steps.ts';
+import { mayBeTwoCounts } from './equal-counts.ts';
 import { HostItems, TIMEOUT_MS, type OnOutcome } from './host-items.ts';
 import { Inheritance } from './inheritance.ts';
 import {
@@ -22,6 +23,7 @@ import {
   WHOLE,
 } from './lineage-tag.ts';
 import { RETIREMENTS } from './recoveries-key.ts';
+import { isRecovery } from './recovery.ts';
 import { all } from './roll-call.ts';
 import { isOriginsKey, originsKey, slotNamedBy, unknownKey } from './origins-key.ts';
 import { awaitedNote, CLEAN_KEY, cleanNote, LATEST_KEY, mergeNotes } from './reunions.ts';
@@ -246,8 +248,11 @@ export class LineageHost {
     this.#items.read(key, out, found => {
       if (!found) return onOutcome({ type: 'failed' });
       const { value, version, base, unknown } = found;
+      const isShared =
+        isSameState(value, item.value) &&
+        !(version && this.#isFirstOfStranger(offer) && mayBeTwoCounts(item, version));
       // The item is here already, or was here and has been overwritten since.
-      const isHere = isSameState(value, item.value) || (version && isTagOf(of, version));
+      const isHere = isShared || (version && isTagOf(of, version));
       // The deletion of an unknown key has to be recorded.
       if (isHere && !unknown) return onOutcome({ type: 'settled' });
       const writer = tagOf(of, item.version);
@@ -293,6 +298,13 @@ export class LineageHost {
         return later === 'mine' ? write() : onOutcome({ type: 'settled' });
       });
     });
+  }
+
+  /** Whether a network without a common history offers the item, has not decided on it yet, and can ask `onMerge`. */
+  #isFirstOfStranger({ of, item, inherited, way }: Offer): boolean {
+    const line = [of, ...(item.origins ?? []).map(origin => origin.of)];
+    const isRelated = line.some(one => isRecovery(one) || this.#isOwn(one) || this.#continues(one));
+    return way === 'keys' && item.over === null && !inherited && !isRelated;
   }
 
   /** A peer of an earlier release drops the value that loses, so it is stored here before that peer hears of it. */

@@ -35,6 +35,8 @@ export const lineageMet = v.object({
   isOver: v.boolean(),
   isRetired,
   isWhole,
+  /** The sender has just left `of`, and looks for a place in `heir`. A third network that is blocked should refuse it. */
+  seeksHeir: v.exactOptional(v.boolean()),
 });
 
 /** Our network `of` cannot decide anything now, and another one of its name can: new peers are better off there. */
@@ -63,6 +65,8 @@ export const lineageAsk = v.object({
   size: v.pipe(quantity, v.minValue(1)),
   /** The asker has no place, so it cannot give one to other peers of its network. */
   isUnplaced: v.exactOptional(v.literal(true)),
+  /** Keys of `of` wait for peers that are away, so it cannot take the data of another network now. */
+  isBlocked: v.exactOptional(v.boolean()),
   /** The asker knows that the receiver's network has continued its own for good. */
   isReplaced: v.exactOptional(v.literal(true)),
   /** From a continuation: the ordinary network that it continues, `copiedAtMs` of its terms, and its real size. */

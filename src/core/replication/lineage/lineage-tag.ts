@@ -75,9 +75,14 @@ export function tagOf(from: Lineage, version: Version): PeerId {
   return `${TAG}${digest(nameOf(from))}.${digestOfVersion(version)}` as PeerId;
 }
 
+/** Whether a merge has written this version. */
+export function isTag({ writer }: Version): boolean {
+  return writer.startsWith(TAG);
+}
+
 /** Whether `copy` was written by putting back `original`, from any lineage. */
-export function isCopyOf({ writer }: Version, original: Version): boolean {
-  return writer.startsWith(TAG) && writer.endsWith(`.${digestOfVersion(original)}`);
+export function isCopyOf(copy: Version, original: Version): boolean {
+  return isTag(copy) && copy.writer.endsWith(`.${digestOfVersion(original)}`);
 }
 
 function digestOfVersion({ counter, writer, incarnation }: Version): string {

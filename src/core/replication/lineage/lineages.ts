@@ -114,6 +114,7 @@ export class Lineages {
   /** The network that has continued ours for good. */
   #replacement: Lineage | null = null;
   #nextNoticeMs = 0;
+  #firstLinkMs: number | null = null;
   #isTicking = false;
   #isOver = false;
 
@@ -147,6 +148,10 @@ export class Lineages {
     const isOther = ([peer, { lineage }]: [PeerId, { readonly lineage: Lineage }]): boolean =>
       this.#foreign.isUsable(peer) && !continued.some(one => isSameLineage(one, lineage));
     return this.#heir !== null || [...this.#foreign].some(isOther);
+  }
+
+  get #isBlocked(): boolean {
+    return (this.#parts.keeper()?.awaited().share ?? 0) > 0;
   }
 
   /** Whether the link to this peer is wanted. */
@@ -185,7 +190,7 @@ export class Lineages {
   onLinkUp(peer: PeerId, out: Out): void {
     this.#histories.onLinkUp(peer, out);
     const isNew = !this.own && !this.#parts.ring.former;
-    for (const notice of isNew ? this.#parts.endNotices : []) out.send(peer, notice);
+    if (isNew) this.#sendEndNotices(peer, out);
     if (peer === this.#refused?.kin && this.#parts.ring.standing === 'idle') {
       this.#refused = null;
       return this.#parts.join();
@@ -195,6 +200,17 @@ export class Lineages {
     if (peer !== this.#dialed || !terms) return;
     this.#dialed = null;
     this.#sendAsk(peer, lineageOf(terms), out);
+  }
+
+  /** The heir may vanish right after the merge, so this peer looks for it only for a short time. */
+  #sendEndNotices(peer: PeerId, out: Out): void {
+    const { destination, endNotices } = this.#parts;
+    this.#firstLinkMs ??= out.now;
+    const sought = out.now - this.#firstLinkMs < SEND_AWAY_MS ? destination : null;
+    for (const notice of endNotices) {
+      const seeksHeir = sought !== null && isSameLineage(notice.heir.lineage, sought);
+      out.send(peer, { ...notice, ...(seeksHeir && { seeksHeir }) });
+    }
   }
 
   onLinkDown(peer: PeerId): void {
@@ -302,6 +318,7 @@ export class Lineages {
       of,
       size: isYielding ? 1 : size,
       ...(!this.own && { isUnplaced: true }),
+      ...(this.#isBlocked && { isBlocked: true }),
       ...(isReplaced && { isReplaced }),
       ...(copy && { copy: { ...copy, size } }),
       ...(terms && { terms }),
@@ -417,7 +434,7 @@ export class Lineages {
     const isReplaced = this.#replacement && isSameLineage(this.#replacement, heir.lineage);
     // A blocked continuation cannot merge. Its tab has chosen not to wait, so it delivers the changes through another one.
     const isStranded = isReady && hasBases(own);
-    if ((isReplaced || isStranded) && keeper?.awaited().share) this.#onReplaced(own, isReady, out);
+    if ((isReplaced || isStranded) && this.#isBlocked) this.#onReplaced(own, isReady, out);
     if (this.#isOver) return;
     if (contact === null) return this.#seek(own, heir, out);
     this.#ask(contact, own, out);
@@ -429,14 +446,15 @@ export class Lineages {
   #onReplaced(own: Lineage, isReachable: boolean, out: Out): void {
     if (out.now < this.#nextNoticeMs) return;
     this.#nextNoticeMs = out.now + ASK_MS;
-    this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
-    this.#tellAway(own, out);
+    this.#sendAway(own, out);
     if (!isReachable) return;
     if (this.#hasPart()) out.emit({ type: 'lineage.replaced' });
     else this.#restart(own, out);
   }
 
-  #tellAway(of: Lineage, out: Out): void {
+  /** Refuses new peers for a while. A new peer asks whoever is next to its future place, so the neighbours are told. */
+  #sendAway(of: Lineage, out: Out): void {
+    this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
     for (const peer of this.#neighbours()) {
       out.send(peer, { type: 'lineage.away', of, isChecked: true });
     }
@@ -502,8 +520,10 @@ export class Lineages {
   }
 
   #onMet(message: LineageMet, out: Out): void {
-    const { of, heir, isOver } = message;
+    const { of, heir, isOver, seeksHeir } = message;
     const { own } = this;
+    const isAstray = own && seeksHeir && !isSameLineage(heir.lineage, own);
+    if (isAstray && this.#isBlocked) this.#sendAway(own, out);
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
     this.#consider(own, heir, out);
     if (isOver) this.#end(heir.lineage, message, out);
@@ -515,8 +535,7 @@ export class Lineages {
     if (!own || !isSameLineage(of, own)) return out.count('lineage.strangeNews');
     if (isRecovery(own) && !isChecked) return;
     // This peer may have its majority all the same.
-    const keeper = this.#parts.keeper();
-    if (!keeper?.awaited().share) return;
+    if (!this.#isBlocked) return;
     this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
     // A guest cannot continue by itself and has nothing to put back, so it becomes a new peer, too.
     const isGuest = roleOf(this.#parts.roster.own.traits) === 'guest';
@@ -528,7 +547,7 @@ export class Lineages {
   #leaveIfAstray(own: Lineage, out: Out): void {
     const { destination } = this.#parts;
     if (this.#isOver || !destination || isSameLineage(destination, own)) return;
-    if (this.#parts.keeper()?.awaited().share && !this.#hasPart()) this.#restart(destination, out);
+    if (this.#isBlocked && !this.#hasPart()) this.#restart(destination, out);
   }
 
   #onKin(message: LineageKin, out: Out): void {
@@ -578,7 +597,7 @@ export class Lineages {
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
       hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
-      isBlocked: keeper.awaited().share > 0,
+      isBlocked: this.#isBlocked,
       isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !isFixed),
     });
     if (ruling === 'stays') return this.#answerAsStaying(hearing, out);
@@ -625,9 +644,11 @@ export class Lineages {
     );
   }
 
-  #yield(question: Question, out: Out): void {
+  /** A network with an heir takes in no other one, so the heir must be able to take the data. Until then it asks again. */
+  #yield(question: Hearing, out: Out): void {
     const { from, ask, own } = question;
-    if (this.#isFree(out.now) && this.own) {
+    if (ask.isBlocked) return;
+    if (!ask.isUnplaced && this.#isFree(out.now) && this.own) {
       this.#goTo(own, { lineage: ask.of, contact: { peer: from, way: [from] } }, out);
     }
     this.#answer(question, { isOver: null, isStaying: false }, out);
@@ -645,9 +666,7 @@ export class Lineages {
     // After a recovery, the asker is most likely a store of the replaced network, which also sends new peers away.
     const isContinued = this.#foreign.get(from)?.continues.some(one => isSameLineage(one, own));
     if (!isRecovery(own) || isContinued) {
-      this.#parts.ring.sendsAwayUntilMs = out.now + SEND_AWAY_MS;
-      // A new peer asks whoever is next to its future place, and the other network may not have a link to that one.
-      this.#tellAway(own, out);
+      this.#sendAway(own, out);
       this.#leaveIfAstray(own, out);
     }
     // Too few of our peers are present to know: the others may have merged into that network while we were gone.
@@ -689,13 +708,15 @@ export class Lineages {
     if (this.#refused) return this.#seekKin(this.#refused, from, kin, out);
     if (!this.own) return;
     const foreign = this.#foreign.get(from);
-    if (foreign) foreign.isStaying = isStaying;
-    if (foreign) foreign.continues = answer.continues ?? [];
-    if (foreign) foreign.shape = answer.shape ?? null;
+    if (foreign) {
+      foreign.isStaying = isStaying;
+      foreign.continues = answer.continues ?? [];
+      foreign.shape = answer.shape ?? null;
+    }
     if (answer.isReplaced) this.#replacement = theirs;
     // The other network is blocked, too, so it is no heir yet.
     const isWaiting = answer.isReplaced && isStaying === null;
-    if (isWaiting && this.#parts.keeper()?.awaited().share) this.#onReplaced(of, false, out);
+    if (isWaiting && this.#isBlocked) this.#onReplaced(of, false, out);
     if (isStaying === false && this.#heir && isSameLineage(this.#heir.lineage, theirs)) {
       this.#heir = null; // The other network merges into ours.
     }
@@ -703,7 +724,11 @@ export class Lineages {
     if (isStaying && compareLineages(theirs, of) < 0) {
       this.#consider(of, { lineage: theirs, contact: { peer: from, way: [from] } }, out);
     }
-    if (heir && compareLineages(heir.lineage, of) < 0) this.#consider(of, heir, out);
+    if (heir && compareLineages(heir.lineage, of) < 0) {
+      // A blocked network may name another blocked one. As our heir, that one would stop every merge that can succeed.
+      if (isStaying !== null) this.#consider(of, heir, out);
+      else if (this.#foreign.contactOf(heir.lineage, out.now) === null) this.#seek(of, heir, out);
+    }
     const isHeir = this.#heir !== null && isSameLineage(this.#heir.lineage, theirs);
     // A peer without data has nothing to put back.
     if (isHeir && !this.#parts.keeper()) return this.#end(theirs, { isRetired: false }, out);

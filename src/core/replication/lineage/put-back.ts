@@ -1,10 +1,10 @@
-import { isSameBytes } from '../../kernel/bytes.ts';
 import { encode } from '../../kernel/codec.ts';
 import type { Send } from './changes/exchange.ts';
 import { isServiceKey } from './changes/key-kinds.ts';
 import { boundsKeyOf, loserItems } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
 import { deliveryKey } from './changes/records.ts';
+import { isSameState } from './changes/steps.ts';
 import {
   SETTLE_ITEMS_MAX,
   type SettleItem,
@@ -275,9 +275,7 @@ export class PutBack {
     const held = this.#parts.items.get(key)?.value ?? null;
     const mine = isOnDisk(held) ? (job.offered.get(key) ?? null) : held;
     const wanted = this.#resolve(job, key, { mine, theirs, isBlind });
-    const isTheirs =
-      wanted === theirs || (wanted && theirs && isSameBytes(wanted, theirs)) === true;
-    if (isTheirs) return this.#onSettled(job, { key });
+    if (isSameState(wanted, theirs)) return this.#onSettled(job, { key });
     // If it has changed again by then, there is another conflict. Any `over` replaces a forgotten deletion.
     // A merged value must not pass for a copy of the original.
     const named = wanted === mine ? version : { ...version, counter: version.counter + 1 };
@@ -292,7 +290,7 @@ export class PutBack {
     const [fallback, loser] = isBlind ? [mine, theirs] : [theirs, mine];
     const terms = {
       base: null,
-      isReported: mine !== null || isBlind,
+      isReported: (mine !== null || isBlind) && !isSameState(mine, theirs),
       isOfService: isServiceKey(key),
     };
     const { items, placement } = this.#parts;
