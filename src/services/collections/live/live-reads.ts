@@ -51,6 +51,7 @@ export class LiveReads {
   #mustBeFresh = false;
   /** Whether this tab has written since the last fresh snapshot. A new read may then need one of its commits. */
   #isEdited = false;
+  #hasSkipped = false;
   #isPulling = false;
   #isDrawDue = false;
   #isStopped = false;
@@ -180,7 +181,11 @@ export class LiveReads {
     else this.#watch ??= await first?.context.use(rows => rows.watch(onStale, first));
     if (this.#isStopped) return;
     this.#standIn?.update();
-    this.#taken = local ?? (await (this.#watch as Watch).take(entries, isFresh));
+    const snapshot: Snapshot = local ?? (await (this.#watch as Watch).take(entries, isFresh));
+    // The commit has asked for another reading. That one is always shown, so that constant writers cannot freeze a view.
+    this.#hasSkipped = !local && !this.#hasSkipped && mayHaveOvertaken(entries, snapshot);
+    if (this.#hasSkipped) return;
+    this.#taken = snapshot;
     // The function has gone on to further reads, or the link has ended. The last known rows may lack this tab's commits.
     const isLastKnown = (entry: Entry): boolean => {
       const taken = this.#taken.get(entry);
@@ -224,6 +229,13 @@ export class LiveReads {
     this.snapshot = snapshot;
     this.listeners.emit();
   }
+}
+
+function mayHaveOvertaken(entries: readonly Entry[], snapshot: Snapshot): boolean {
+  return entries.some(entry => {
+    const outcome = snapshot.get(entry);
+    return outcome && 'page' in outcome && entry.view.mayHaveOvertaken(outcome.page);
+  });
 }
 
 /** A query of a field that a new version has replaced may have the same rows as before, such as none. */

@@ -4,6 +4,7 @@ import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../model/queries/row-order.ts';
 import { visible } from '../model/schema/row-validator.ts';
 import { changedFields, type Fields } from '../model/schema/update-fields.ts';
+import { isSameValue } from '../model/values/same-value.ts';
 import type { RowCall, RowContext, RowStep } from '../support/backend.ts';
 import { hasFunction } from '../support/row-steps.ts';
 import { perStore } from '../support/store.ts';
@@ -149,6 +150,8 @@ export class PendingView {
   readonly #order: RowOrder;
   readonly #window: RowWindow;
   readonly #committed = new Set<PendingWrite>();
+  /** The writes that were committed since the last reading began, with the keys of their rows. */
+  readonly #late = new Map<PendingWrite, RowId>();
   /** The rows that the writes have changed in the last drawing; null before the first. */
   #affected: ReadonlySet<RowId> | null = null;
 
@@ -168,8 +171,10 @@ export class PendingView {
   }
 
   onCommit(write: PendingWrite): void {
-    const isShown = write.id !== undefined && this.#affected?.has(write.id) !== false;
-    if (!isShown) return void this.writes.delete(write);
+    const { id } = write;
+    if (id === undefined || this.#affected?.has(id) === false)
+      return void this.writes.delete(write);
+    this.#late.set(write, id);
     this.onIncluded(write);
     this.ports.reread?.();
   }
@@ -177,11 +182,32 @@ export class PendingView {
   /** Called before a reading. The result is called when that reading is about to be drawn. */
   beginReading(): () => void {
     const included = [...this.#committed];
+    this.#late.clear();
     return () => {
       for (const write of included) {
         for (const set of [this.#committed, this.writes]) set.delete(write);
       }
     };
+  }
+
+  /**
+   * Whether a write was committed during this reading, and its row has changed in another way too. That change may be
+   * the later one, and the write must then not be drawn on it.
+   */
+  mayHaveOvertaken({ rows }: RowPage): boolean {
+    if (this.#late.size === 0) return false;
+    const drawn = new Map<RowId, StoredRow | undefined>(
+      rows.map(row => [this.#order.idOf(row), row]),
+    );
+    for (const write of this.writes) {
+      const isIncluded = this.#committed.has(write) && !this.#late.has(write);
+      if (write.id !== undefined && !isIncluded)
+        drawn.set(write.id, write.apply(drawn.get(write.id)));
+    }
+    return [...this.#late.values()].some(id => {
+      const [next, shown] = [drawn.get(id), this.shown.get(id)];
+      return next && shown && !isSameValue(visible(next), visible(shown));
+    });
   }
 
   /** The page with the pending writes on top, and then the others. */

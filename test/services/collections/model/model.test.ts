@@ -332,6 +332,26 @@ const KEPT: Record<string, Program> = {
       { type: 'insert', row: { id: 'b', room: 'hall' } },
     ],
   },
+  'a committed patch is not drawn on the row that has replaced its own': {
+    seed: 150,
+    schema: {},
+    modes: ['peer'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 1 } },
+      { type: 'live', query: { by: 'id' } },
+      { type: 'put', row: { id: 'd', parent: 'd' } },
+      {
+        type: 'burst',
+        writes: [
+          { type: 'update', row: { id: 'd' } },
+          { type: 'update', row: { id: 'd', code: 'x' } },
+        ],
+      },
+      { type: 'disconnect' },
+      { type: 'insert', row: { id: 'd' } },
+      { tab: 0, type: 'delete', id: 'd' },
+    ],
+  },
 };
 
 describe('Collections and their model', () => {
