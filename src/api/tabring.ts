@@ -278,13 +278,15 @@ export class Tabring extends RingMessaging {
     const { reason = null, missing = [], share = 0 } = this.#parts.supervisor.awaited ?? {};
     const canContinue = share > 0 && this.role !== 'guest';
     const copy = share > 0 && this.#parts.supervisor.reachableCopy;
-    return reason && { reason, peers: missing, canContinue, ...(copy && { copy }) };
+    const willContinue = canContinue && this.#parts.options.continueAfterMs !== null;
+    const more = { ...(copy && { copy }), ...(willContinue && { willContinue }) };
+    return reason && { reason, peers: missing, canContinue, ...more };
   }
 
   /**
    * Stops waiting for the peers of `waitingFor`: copies all data that this tab can reach, and continues with it in a
    * network of its own. Resolves when that network serves calls; does nothing if no key is blocked. When the others
-   * return, the two networks are merged key by key.
+   * return, the two networks are merged.
    *
    * Values may be outdated, and both sides may confirm writes of the same key. A key of which no reachable peer has a
    * copy can be written or deleted, but until then reading it rejects with `no-majority`. Objects are read-only and

@@ -140,6 +140,27 @@ describe('<ring-status>', () => {
     expect(all(element, '[part=waiting]')).to.have.length(0);
   });
 
+  it('says whether the page continues by itself', async () => {
+    const ring = new FakeRing(randomRing(1));
+    const said = async () => textOf(one(await statusOf(ring), '[part=waiting]'));
+    const peers = [{ id: ring.id, label: 'Ann', sinceMs: 0 }];
+    ring.missing = { reason: 'majority', peers, canContinue: true };
+    expect(await said()).not.to.include('this page continues');
+    ring.missing = { ...ring.missing, willContinue: true };
+    expect(await said()).to.include('this page continues');
+  });
+
+  it('asks for a reload when the tab has left', async () => {
+    const ring = new FakeRing(randomRing(1));
+    const said = async () =>
+      all(await statusOf(ring), '[part=caveat]')
+        .map(textOf)
+        .join();
+    expect(await said()).not.to.include('Reload');
+    ring.change({ ...ring.state, status: 'left' });
+    expect(await said()).to.include('Reload');
+  });
+
   it('says which missing browsers were seen for less than a minute', async () => {
     const ring = new FakeRing(randomRing(1));
     const peer = { id: ring.id, sinceMs: 0 };

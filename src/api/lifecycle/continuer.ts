@@ -32,6 +32,8 @@ export type MissingTabs = {
   readonly peers: readonly MissingPeer[];
   /** Whether `continueWithout` would end the wait. */
   readonly canContinue: boolean;
+  /** Set if this tab continues by itself after `continueAfterMs`. */
+  readonly willContinue?: true;
   /** The data from which `continueWithout` would start. Missing if it would not end the wait, even in a member. */
   readonly copy?: ReachableCopy;
 };

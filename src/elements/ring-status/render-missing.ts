@@ -36,6 +36,7 @@ export function renderMissing(view: MissingView): TemplateResult {
   return html`<div class="waiting" part="waiting">
     <p role="status">
       <strong>${cause}</strong> ${words.text(count === 0 ? 'missing.damaged' : effect)}
+      ${missing.willContinue && count > 0 ? words.text('missing.willContinue') : nothing}
     </p>
     ${
       isOfflineEnabled

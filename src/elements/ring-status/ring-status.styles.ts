@@ -117,7 +117,7 @@ export const styles = css`
     cursor: pointer;
   }
 
-  .for-good {
+  details {
     margin-block-start: 0.5em;
   }
 

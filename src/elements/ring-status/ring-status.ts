@@ -39,7 +39,7 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart vault - The message that the vault is starting, out of reach, full or unusable.
  * @csspart risk - The risk of continuing without them.
  * @csspart continue - The button that calls `continueWithout`.
- * @csspart continuation - The message that some features are paused in a continuation.
+ * @csspart continuation - The message that this tab works in a continuation.
  * @csspart continue-for-good - The button that calls `continueWithout({ forGood: true })`.
  * @csspart conflicts - The number of conflicts, and their list.
  * @csspart conflict - One conflict.
@@ -116,6 +116,7 @@ export class RingStatusElement extends BaseElement {
       >
         <span class="mark" aria-hidden="true"></span>${text}
       </p>
+      ${status === 'left' ? html`<p class="caveat" part="caveat">${this.#words.text('status.leftAdvice')}</p>` : nothing}
       ${this.#renderWaiting()} ${renderConflicts(this.#conflictsView)}
       ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
       ${this.#platform ? renderCaveats(this.#platform, isInVault, this.#words) : nothing}`;

@@ -13,6 +13,7 @@ export const OUTBOX_TEXTS = {
   'outbox.lastContact': 'Last contact: {time}.',
   'outbox.durable': 'Changes are kept in this browser and sent later.',
   'outbox.notDurable': 'Changes are lost if this tab closes.',
+  'outbox.left': 'This page cannot save changes any more. Reload it.',
   'outbox.pending': 'Waiting changes',
   /** An action without `describe`. Its name is your own, or that of a call such as `tasks.update`. */
   'outbox.action': '{name}',

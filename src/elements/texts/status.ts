@@ -8,6 +8,7 @@ export const STATUS_TEXTS = {
   'status.isolated': 'Disconnected from the others',
   'status.paused': 'Paused',
   'status.left': 'Disconnected',
+  'status.leftAdvice': 'What you see may be outdated. Reload the page to connect again.',
   'status.waiting': 'Waiting for the device that keeps the data…',
   'status.retry': 'Try again',
   'status.more': 'and {count} more',
@@ -33,6 +34,7 @@ export const STATUS_TEXTS = {
   'missing.no-copy': 'Only they have some of the data. It cannot be read until they return.',
   'missing.offline':
     'Meanwhile, this page has only the data that is already stored in this browser.',
+  'missing.willContinue': 'If they do not return soon, this page continues without them.',
   'missing.damagedTitle': 'Some stored data is damaged.',
   'missing.damaged': 'It cannot be read or changed, because too few intact copies are left.',
   'missing.who': 'Who is missing',
@@ -50,12 +52,12 @@ export const STATUS_TEXTS = {
   'copy.age': 'The data here is from {time}. Later changes may be missing.',
 
   'continue.risk':
-    'If you continue without them, the changes of both sides are combined when you meet again. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait.',
+    'If you continue without them, the changes of both sides are combined when you meet again. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'continue.button': 'Continue without them',
   'continue.busy': 'Continuing…',
-  'continue.pausedTitle': 'Some features are paused.',
+  'continue.pausedTitle': 'Working on a separate copy.',
   'continue.paused':
-    'Until the missing browsers return, shared objects are read-only and queued jobs wait. The changes of both sides are then combined.',
+    'When the missing browsers return, the changes of both sides are combined. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'continue.forGoodTitle': 'If they will never return',
   'continue.forGoodRisk':
     'If you continue for good, everything works again at once, but without the data that only they have. If they return after all, their changes are still combined with yours. Where both sides changed the same thing, your side’s value stays, and theirs is listed. This cannot be undone.',
@@ -72,10 +74,10 @@ export const STATUS_TEXTS = {
     'Nothing can be added. Delete some data, or ask the operator of this site for more space.',
   'vault.choices': 'If you cannot wait',
   'vault.risk':
-    'If you continue without the server, your changes are combined with those of others when it is back. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait.',
+    'If you continue without the server, your changes are combined with those of others when it is back. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'vault.button': 'Continue without the server',
   'vault.paused':
-    'Until the missing data is back, shared objects are read-only and queued jobs wait. Your changes are then combined with it.',
+    'When the missing data is back, your changes are combined with it. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'vault.forGoodTitle': 'If the missing data will never be back',
   'vault.forGoodRisk':
     'If you continue for good, everything works again at once, but only with the data that is here. This cannot be undone.',

@@ -53,7 +53,9 @@ export class RingOutbox extends BaseElement {
     this.#words.text('outbox.action', { name });
 
   readonly #words = new Translator(this, OUTBOX_TEXTS);
-  readonly #rings = new RingController(this);
+  readonly #rings = new RingController(this, {
+    listeners: { statuschange: () => this.requestUpdate() },
+  });
   #followed: PartitionStore | undefined;
   #outbox: Outbox | undefined;
   #stop: (() => void) | undefined;
@@ -87,12 +89,15 @@ export class RingOutbox extends BaseElement {
     // A blocked outbox has a notice of its own, which waits for another tab to send the action.
     const isBlocker = own.state.isBlocked && codeOf(state.error) === 'outdated';
     const error = this.#failure ?? (isBlocker ? null : state.error);
+    const hasLeft = !this.client && this.#rings.ring?.status === 'left';
     const look = state.rejected.length > 0 ? 'rejected' : state.status;
     return html`<p class="line">
         <span class="status ${look}" part="status" role="status" tabindex="-1"
           >${headline(state, this.#words)}</span
         >
-        <span class="muted">${explanation(state, this.#words)}</span>
+        <span class="muted"
+          >${hasLeft ? this.#words.text('outbox.left') : explanation(state, this.#words)}</span
+        >
       </p>
       ${this.#renderPending(state)}
       ${error === null ? nothing : html`<p class="notice" part="notice" role="alert">${describeProblem(error, this.#words)}</p>`}
