@@ -3,7 +3,7 @@ import { mutantsOf, type Area } from './mutant.ts';
 const mutants = mutantsOf({
   'src/core/replication/lineage/lineages.ts': {
     'serves-the-former-network-no-more': {
-      source: `isBlocked: keeper.awaited().share > 0,`,
+      source: `isBlocked: this.#isBlocked,`,
       replacement: `isBlocked: false,`,
       why: 'The new network closes its slots for one that cannot take them: nobody serves them.',
     },

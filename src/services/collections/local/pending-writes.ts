@@ -172,8 +172,9 @@ export class PendingView {
 
   onCommit(write: PendingWrite): void {
     const { id } = write;
-    if (id === undefined || this.#affected?.has(id) === false)
+    if (id === undefined || this.#affected?.has(id) === false) {
       return void this.writes.delete(write);
+    }
     this.#late.set(write, id);
     this.onIncluded(write);
     this.ports.reread?.();
@@ -201,8 +202,9 @@ export class PendingView {
     );
     for (const write of this.writes) {
       const isIncluded = this.#committed.has(write) && !this.#late.has(write);
-      if (write.id !== undefined && !isIncluded)
+      if (write.id !== undefined && !isIncluded) {
         drawn.set(write.id, write.apply(drawn.get(write.id)));
+      }
     }
     return [...this.#late.values()].some(id => {
       const [next, shown] = [drawn.get(id), this.shown.get(id)];
