@@ -4,7 +4,7 @@ import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
-import { continuationArea } from './continuation.ts';
+import { continuationArea, keyByKeyArea, restoresArea } from './continuation.ts';
 import { copiesArea } from './copies.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
@@ -50,6 +50,8 @@ export const AREAS: readonly Area[] = [
   lastWordsArea,
   seniorsHalfArea,
   continuationArea,
+  keyByKeyArea,
+  restoresArea,
   standbyArea,
   registersArea,
   readsArea,

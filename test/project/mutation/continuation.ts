@@ -13,13 +13,6 @@ const mutants = mutantsOf({
       why: 'The former network gives way, and what was changed since counts as a conflict.',
     },
   },
-  'src/core/replication/lineage/ancestry.ts': {
-    'retires-only-known-lineages': {
-      source: `return hasRetired(own, loser) || own.restoredAtMs > other.restoredAtMs;`,
-      replacement: `return hasRetired(own, loser);`,
-      why: 'A browser of an earlier restore returns, and undoes the latest one.',
-    },
-  },
   'src/core/peer/continuation.ts': {
     'forgets-what-it-took-over': {
       source: `...(hasBases(terms) ? firstRecords(heritage) : []),`,
@@ -44,27 +37,6 @@ const mutants = mutantsOf({
       why: 'A merge that is repeated applies its changes again.',
     },
   },
-  'src/core/replication/lineage/inheritance.ts': {
-    'recovery-takes-old-values-again': {
-      source: `return isOlder || this.#isTaken(version);`,
-      replacement: `return false;`,
-      why: 'Every key that changed after a recovery is a conflict when the former network returns.',
-    },
-  },
-  'src/core/replication/lineage/put-back.ts': {
-    'keeps-deletions-to-itself': {
-      source: `if (own === null || (latest === null && !item?.value && !isBlind)) return [];`,
-      replacement: `if (own === null || !item?.value) return [];`,
-      why: 'What was deleted while the others were away comes back with them.',
-    },
-  },
-  'src/core/replication/lineage/origins.ts': {
-    'later-change-does-not-count': {
-      source: `if (isUnchanged(mine) && order <= 0) return 'theirs';`,
-      replacement: `if (order <= 0) return 'theirs';`,
-      why: 'What was written while the others were away is lost.',
-    },
-  },
 });
 
 /** Goes on without a majority, and becomes one with the others again. */
@@ -76,7 +48,49 @@ export const continuationArea: Area = {
     'test/api/continue-for-good.sim.test.ts',
     'test/api/conflicts.test.ts',
     'test/system/merges/days.sim.test.ts',
-    'test/system/merges/restores.sim.test.ts',
   ],
   mutants,
+};
+
+/** Merges with tabs of earlier releases, which know versions but no bases. */
+export const keyByKeyArea: Area = {
+  name: 'key-by-key',
+  tests: ['test/system/merges/key-by-key.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/core/replication/lineage/inheritance.ts': {
+      'recovery-takes-old-values-again': {
+        source: `return isOlder || this.#isTaken(version);`,
+        replacement: `return false;`,
+        why: 'Every key that changed after a recovery is a conflict when the former network returns.',
+      },
+    },
+    'src/core/replication/lineage/put-back.ts': {
+      'keeps-deletions-to-itself': {
+        source: `if (own === null || (latest === null && !item?.value && !isBlind)) return [];`,
+        replacement: `if (own === null || !item?.value) return [];`,
+        why: 'What was deleted while the others were away comes back with them.',
+      },
+    },
+    'src/core/replication/lineage/origins.ts': {
+      'later-change-does-not-count': {
+        source: `if (isUnchanged(mine) && order <= 0) return 'theirs';`,
+        replacement: `if (order <= 0) return 'theirs';`,
+        why: 'What was written while the others were away is lost.',
+      },
+    },
+  }),
+};
+
+export const restoresArea: Area = {
+  name: 'restores',
+  tests: ['test/system/merges/restores.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/core/replication/lineage/ancestry.ts': {
+      'retires-only-known-lineages': {
+        source: `return hasRetired(own, loser) || own.restoredAtMs > other.restoredAtMs;`,
+        replacement: `return hasRetired(own, loser);`,
+        why: 'A browser of an earlier restore returns, and undoes the latest one.',
+      },
+    },
+  }),
 };
