@@ -93,11 +93,10 @@ export function mergeRows({
   );
   const moved = theirs.parent === base?.parent ? mine : theirs;
   if (moved.removed ?? moved.parent === PURGE) return { ...moved, versions };
-  return placed(
-    { ...theirs, versions },
-    moved.parent,
-    (theirs.name === base?.name ? mine : theirs).name,
-  );
+  const { name } = theirs.name === base?.name ? mine : theirs;
+  // The row may have lost this place to another one. If it claimed the place again, the whole change would be refused.
+  if (moved.parent === theirs.parent && name === theirs.name) return { ...theirs, versions };
+  return placed({ ...theirs, versions }, moved.parent, name);
 }
 
 export function toEntry({ id, name, versions: [current] }: Row, folder: readonly string[]): Entry {

@@ -104,10 +104,13 @@ export class Upkeep {
   async #placeLosers(): Promise<void> {
     const conflicts = await this.#tree.rows.conflicts(this.#call);
     const losers = conflicts.filter(({ field, kept }) => field === 'place' && !kept);
-    for (const { id } of losers) {
-      await adopt(this.#tree, id as string, this.#call);
-      const isOnlyOne = conflicts.every(one => one.id !== id || losers.includes(one));
-      if (isOnlyOne) await this.#tree.rows.resolveConflict(id, this.#call);
+    for (const { id } of losers) await adopt(this.#tree, id as string, this.#call);
+    if (losers.length === 0) return;
+    // The collection would resolve all conflicts of a row, also one that a further merge has listed meanwhile.
+    const placed = new Set(losers.map(({ id }) => id));
+    for (const { id, collection, key, fields } of await this.#ring.conflicts(this.#call)) {
+      const isOfPlace = collection === this.#tree.rows.name && fields.join() === 'place';
+      if (isOfPlace && placed.has(key)) await this.#ring.resolveConflict(id, 'kept', this.#call);
     }
   }
 
