@@ -44,8 +44,10 @@ function groupModules(graph: ChunkGraph): Map<string, string> {
   const noPeer = graph.mayLoad([client, collections], ofPeers);
   const noRows = graph.mayLoad([index, elements, queues, objects, files], [LAYERS.peer]);
   const noCopies = graph.mayLoad([client, collections], [LAYERS.offline]);
+  // A page may have its ring from `tabring-elements.js`. Its collections must not load a second one.
+  const ofBackend = graph.imports(LAYERS['ring-backend']);
   const sharedNames: Readonly<Record<Layer, (chunk: Chunk) => string | false>> = {
-    ring: chunk => noPeer.has(chunk) && 'base',
+    ring: chunk => (noPeer.has(chunk) || ofBackend.has(chunk)) && 'base',
     collections: chunk => noRows.has(chunk) && 'kit',
     offline: chunk => (noRows.has(chunk) ? 'kit' : noCopies.has(chunk) && 'offline-shared'),
     peer: () => false,
