@@ -148,7 +148,7 @@ describe('the build', () => {
     const backend = readdirSync(join(DIST, 'chunks')).find(name =>
       name.startsWith('ring-backend-'),
     );
-    expect(packagesOf(`chunks/${backend}`)).to.have.members(packagesOf('index.js'));
+    expect(packagesOf(`chunks/${backend}`)).to.deep.equal(['valibot']);
   });
 
   it('loads the library for cron expressions only on demand', () => {
