@@ -20,6 +20,10 @@ const FILE_TIMEOUT_MS = (isLong ? 60 : 10) * 60_000;
 const CROWDED =
   /^test\/system\/(monkey\/monkey\.node|tabs\/\w+\/(adoption|bank|lifecycle|merge|mixed-releases|nine-tabs|ring))\.test\.ts$/;
 
+/** Files whose long tests open many tabs, play video or move much data. */
+const CROWDED_IF_LONG =
+  /^test\/system\/tabs\/\w+\/(drive-layers|slow-lines|streams|streams-elements|wiki-crowd)\.test\.ts$/;
+
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
 const FLOODING = /^test\/system\/signaling\/flood\.test\.ts$/;
 
@@ -33,7 +37,9 @@ if (files.some(file => OF_PACKAGE.test(file))) packedPackage();
 
 const results: Results = {};
 // Crowded files run alone: beside others their tabs stand still for seconds, and count as suspended.
-const alone = files.filter(file => isLong || CROWDED.test(file) || FLOODING.test(file));
+const alone = files.filter(
+  file => CROWDED.test(file) || FLOODING.test(file) || (isLong && CROWDED_IF_LONG.test(file)),
+);
 const others = longestFirst(files.filter(file => !alone.includes(file)));
 await runAll(alone);
 await Promise.all([runAll(others), runAll(others)]);
