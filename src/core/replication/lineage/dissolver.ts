@@ -373,10 +373,13 @@ export class Dissolver {
    * because it has no marks.
    */
   #isWhole(kinship: Kinship | null, { lineage, isReplacement }: Gate): boolean {
-    if (!kinship && this.#parts.ring.terms?.continues) return false;
+    const { terms } = this.#parts.ring;
+    if (!kinship && terms?.continues) return false;
     const { of, areWhole } = this.#notes;
     const lacksMarks = isReplacement && !kinship;
-    return areWhole && !(isRecovery(lineage) && (isRecovery(of) || lacksMarks));
+    // A restore is a recovery too, but it takes no former network in. Its replacement knows all that it has had.
+    const lacksBases = isRecovery(of) && (terms?.replaces !== undefined || !isReplacement);
+    return areWhole && !(isRecovery(lineage) && (lacksBases || lacksMarks));
   }
 
   #isSettled(slot: number): boolean {
