@@ -2,6 +2,7 @@ export { decodeValue, encodeValue } from '../api/arguments.ts';
 export { VALUE_BYTES_MAX } from '../core/kernel/schema.ts';
 export {
   DELIVERIES,
+  LOSSY_DELIVERY,
   rowTrailOf,
   senderOf,
   tagOfLineage,

@@ -4,7 +4,7 @@ import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
-import { continuationArea, keyByKeyArea, restoresArea } from './continuation.ts';
+import { continuationArea, keyByKeyArea, twoWaysArea, restoresArea } from './continuation.ts';
 import { copiesArea } from './copies.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
@@ -51,6 +51,7 @@ export const AREAS: readonly Area[] = [
   seniorsHalfArea,
   continuationArea,
   keyByKeyArea,
+  twoWaysArea,
   restoresArea,
   standbyArea,
   registersArea,

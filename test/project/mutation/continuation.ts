@@ -81,6 +81,47 @@ export const keyByKeyArea: Area = {
   }),
 };
 
+/** Merges in which some slots go key by key, and others deliver their changes. */
+export const twoWaysArea: Area = {
+  name: 'two-ways',
+  tests: ['test/system/merges/two-ways.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/core/replication/lineage/changes/withheld.ts': {
+      'withholds-runs-silently': {
+        source: `return withheldRun(value);`,
+        replacement: `return [];`,
+        why: 'Rows arrive in a run that no directory names.',
+      },
+    },
+    'src/core/replication/lineage/changes/losers.ts': {
+      'drops-losing-run': {
+        source: `if (run.length > 0) return run;`,
+        replacement: ``,
+        why: 'Both sides have split a run at the same key, and the upper rows of one vanish.',
+      },
+    },
+    'src/services/collections/ring/merges/withheld.ts': {
+      'schema-without-directory': {
+        source: `if (first === undefined) map.create(`,
+        replacement: `if (false) map.create(`,
+        why: 'Every call of the collection fails after the merge.',
+      },
+      'directory-without-schema': {
+        source: `own.put(part, indexes);`,
+        replacement: `;`,
+        why: 'Rows arrive in a map that the collection does not know.',
+      },
+    },
+    'src/services/collections/ring/merges/row-steps.ts': {
+      'half-a-move-deletes': {
+        source: `return isLossy ? records.filter(hasNewPlace) : records;`,
+        replacement: `return records;`,
+        why: 'The rows that a split has moved are deleted.',
+      },
+    },
+  }),
+};
+
 export const restoresArea: Area = {
   name: 'restores',
   tests: ['test/system/merges/restores.sim.test.ts'],

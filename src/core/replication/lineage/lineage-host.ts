@@ -4,7 +4,7 @@ import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message
 import { namesRun } from './changes/key-kinds.ts';
 import { hasLeftRun } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
-import { deliveryKey } from './changes/records.ts';
+import { deliveryNote, type Put } from './changes/records.ts';
 import { isSameState } from './changes/steps.ts';
 import { mayBeTwoCounts } from './equal-counts.ts';
 import { HostItems, TIMEOUT_MS, type OnOutcome } from './host-items.ts';
@@ -217,18 +217,19 @@ export class LineageHost {
       item.origins !== undefined ||
       this.#continues(of) ||
       this.#isRecovered;
-    const notes = mergeNotes(of, isRelated === true);
+    const notes: Put[] = mergeNotes(of, isRelated === true);
     const continued = item.origins?.map(origin => origin.of) ?? [];
     const isStranger =
       continued.length > 0 && !continued.some(one => this.#isOwn(one) || this.#continues(one));
     if (isStranger && !this.#isRecovered) notes.unshift(awaitedNote(continued));
     const own = this.#parts.ring.terms && nameOf(lineageOf(this.#parts.ring.terms));
-    notes.unshift({ key: deliveryKey(deliveryName(nameOf(of), own ?? '')), value: encode(true) });
+    const isWhole = item.value?.[0] === WHOLE;
+    notes.unshift(deliveryNote(deliveryName(nameOf(of), own ?? ''), isWhole));
     const end = (): void =>
       this.#items.overwriteAll(notes, out, onOutcome, () =>
         this.#settleItem(offer, out, onOutcome),
       );
-    if (offer.way !== 'changes' || item.value?.[0] !== WHOLE) return end();
+    if (offer.way !== 'changes' || !isWhole) return end();
     this.#items.read(LATEST_KEY, out, latest => {
       this.#items.read(CLEAN_KEY, out, clean => {
         if (!latest || !clean) return onOutcome({ type: 'failed' });

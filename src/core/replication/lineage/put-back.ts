@@ -1,9 +1,8 @@
-import { encode } from '../../kernel/codec.ts';
 import type { Send } from './changes/exchange.ts';
 import { isServiceKey } from './changes/key-kinds.ts';
 import { boundsKeyOf, loserItems } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
-import { deliveryKey } from './changes/records.ts';
+import { deliveryNote } from './changes/records.ts';
 import { isSameState } from './changes/steps.ts';
 import {
   SETTLE_ITEMS_MAX,
@@ -210,7 +209,7 @@ export class PutBack {
     if (gate.shape !== null) return end();
     // A peer of an earlier release does not note the delivery. Rows that went through another peer wait for that note.
     const delivery = deliveryName(nameOf(this.#of), nameOf(gate.lineage));
-    gate.settle([{ ...item, key: deliveryKey(delivery), value: encode(true) }], way, outcomes =>
+    gate.settle([{ ...item, ...deliveryNote(delivery, isWhole) }], way, outcomes =>
       (outcomes?.[0]?.type ?? 'failed') === 'failed' ? onEnd() : end(),
     );
   }

@@ -6,6 +6,7 @@ import { listingOf } from './key-change.ts';
 import { addLabels, fieldsOf, kindOf } from './key-kinds.ts';
 import { toPut, wholeRow, type Put } from './records.ts';
 import { UNKNOWN } from './steps.ts';
+import { withheldRun } from './withheld.ts';
 
 /** The key that has the bounds, if this key is in a run of a collection. */
 export function boundsKeyOf(key: string): string {
@@ -21,6 +22,8 @@ export function hasLeftRun(key: string, bounds: unknown): boolean {
 /** The items that keep a value which has lost in a merge key by key. `bounds`: the value of `boundsKeyOf(key)`. */
 export function loserItems(from: Lineage, loser: Put, bounds: unknown): Put[] {
   const { key, value: after } = loser;
+  const run = partitionOf(key) === null ? [] : withheldRun(after);
+  if (run.length > 0) return run;
   const kind = kindOf(key, addLabels(new Map(), [loser, { key: boundsKeyOf(key), value: bounds }]));
   if (kind.type !== 'row') return kind.type === 'plain' ? listingOf(key, after, nameOf(from)) : [];
   return wholeRow(kind.collection, kind.row, { from: nameOf(from), before: UNKNOWN, after }).map(

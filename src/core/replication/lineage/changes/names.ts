@@ -6,6 +6,12 @@ import { digestOf } from '../../content/partition-key.ts';
 /** The partition whose sort keys are the deliveries that are complete. */
 export const DELIVERIES = 'tabring/deliveries';
 
+/** Its value for a delivery that may have dropped changes. Others have the value true. */
+export const LOSSY_DELIVERY = 'lossy';
+
+/** Beside a collection's schema, the sort keys that name withheld runs and maps begin like this. */
+export const WITHHELD_PREFIX = 'withheld/';
+
 const DIGITS = ['0', '1', '2', '3', '4', '5', '6', '7'];
 
 /** The partitions that list the conflicts. */

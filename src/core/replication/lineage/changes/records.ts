@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { decode, encode } from '../../../kernel/codec.ts';
 import { storedKey } from '../../content/sort-key.ts';
 import type { Entry } from './conflicts.ts';
-import { DELIVERIES, inboxOf, shortDigest, VALUE_SUFFIX } from './names.ts';
+import { DELIVERIES, inboxOf, LOSSY_DELIVERY, shortDigest, VALUE_SUFFIX } from './names.ts';
 import { digestOfState, state, type State } from './steps.ts';
 
 /* The records that a merge leaves in the lineage that stays for the changes of rows. */
@@ -35,6 +35,8 @@ export const rowRecord = v.object({
   stamp: v.number(),
   before: state,
   after: state,
+  /** The part deletes the row from a run that has been split below it, so the row may only have moved. */
+  hasLeftRun: v.exactOptional(v.literal(true)),
 });
 
 export type RowRecord = v.InferOutput<typeof rowRecord>;
@@ -48,6 +50,10 @@ export function toPut([partition, sortKey, value]: Entry): Put {
 /** Present when this delivery is complete. */
 export function deliveryKey(delivery: string): string {
   return storedKey(DELIVERIES, delivery);
+}
+
+export function deliveryNote(delivery: string, isWhole: boolean): Put {
+  return { key: deliveryKey(delivery), value: encode(isWhole || LOSSY_DELIVERY) };
 }
 
 export function parseRowRecord(bytes: Uint8Array | null): RowRecord | null {

@@ -4,10 +4,12 @@ import { toElement, toSortKey } from '../../content/sort-key.ts';
 import { markIn, type Copy } from './bases.ts';
 import type { KeyChange } from './key-change.ts';
 import { headOfState } from './key-kinds.ts';
+import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import { parseRowRecord, rowEntries, toPut, type Put, type RowRecord } from './records.ts';
 import type { SlotData } from './slot-data.ts';
 import { copyStep, FINAL, newStep, readTrail, withOwnStep, type Step } from './steps.ts';
+import { withheldIn } from './withheld.ts';
 
 const NOTHING: Copy = { floor: 0, entries: new Map() };
 
@@ -32,7 +34,7 @@ export type Offers = { readonly records: Put[]; readonly changes: KeyChange[] };
 export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Offers {
   const { sender, root, delivery } = kinship;
   const author = tagOfLineage(sender);
-  const records = forwardedRecords(data, kinship);
+  const records = [...forwardedRecords(data, kinship), ...withheldIn(data, root)];
   const changes = new Map<string, KeyChange>();
   const add = (key: string, steps: readonly Step[], more: Partial<KeyChange> = {}): void => {
     const known = changes.get(key);
@@ -44,7 +46,13 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     part: Pick<RowRecord, 'kind' | 'author' | 'stamp' | 'before' | 'after'>,
   ): void => {
     const record = { row, from: sender, hops: [delivery], isApplied: false, ...part };
-    records.push(...rowEntries(collection, source, record).map(toPut));
+    const hasLeft = part.after === null && hasLeftRun(source, data.values.get(boundsKeyOf(source)));
+    const entries = rowEntries(
+      collection,
+      source,
+      hasLeft ? { ...record, hasLeftRun: true } : record,
+    );
+    records.push(...entries.map(toPut));
   };
   const ofRoot = sender === root ? data.current() : data.copies.marksOf(root);
   const ofCommon = kinship.common === root ? ofRoot : data.copies.marksOf(kinship.common);

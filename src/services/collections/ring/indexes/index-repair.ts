@@ -13,6 +13,7 @@ import { mergedRuns, replayJournal } from '../runs/journal-replay.ts';
 import type { IndexRecord, Layout } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { RowConflicts } from '../merges/row-conflicts.ts';
+import { restoreWithheld } from '../merges/withheld.ts';
 import { writeRow } from '../writes/row-writer.ts';
 import { repairRuns } from '../runs/run-repair.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
@@ -40,10 +41,12 @@ export async function repairCollection(
   mergedLineage: string,
 ): Promise<void> {
   const { layout } = context;
+  const withheld = await restoreWithheld(layout);
   const { indexes } = await layout.readSchema();
   const journaled = await mergedRuns(layout.store, layout.rows, mergedLineage);
   await repairRuns(layout.store, layout.rows, {
     journaled,
+    withheld,
     onLoss(tx, key, rows) {
       const id = decodeKey(key)[0] as RowId;
       listConflict(tx, { kind: 'row', key, collection: context.name, id, fields: [] }, rows);

@@ -239,11 +239,11 @@ export class MergeBarrier {
     // A merge that repeats its end restores an earlier value of `merged`, and so hides a choice that was made since.
     if (!needsRepair && taken === taskOf(known)) return void (await this.#applyChanges());
     if (latest !== null) await this.#salvage();
-    const foundings = latest === null ? known : await layout.otherFoundings();
     if (needsRepair) {
       await repairCollection(this.#context, this.#conflicts, torn as string);
       await this.#writeNote(repairedKey, torn);
     }
+    const foundings = latest === null ? known : await layout.otherFoundings();
     for (const founding of foundings) await this.#takeOver.moveRows(founding);
     if (await this.#applyChanges()) await this.#writeNote(takenKey, taskOf(foundings));
   }

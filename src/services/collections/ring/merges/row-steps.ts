@@ -7,6 +7,7 @@ import {
   encodeValue,
   FINAL,
   isSameState,
+  LOSSY_DELIVERY,
   newStep,
   readTrail,
   rowRecord,
@@ -30,6 +31,8 @@ export interface RecordGroup {
   readonly records: RowRecord[];
   /** Their delivery has broken off, and their lineage has merged by another route. */
   isObsolete: boolean;
+  /** Other slots of their lineage may have merged key by key. */
+  readonly isLossy: boolean;
 }
 
 /** The changes that wait for one row. */
@@ -61,6 +64,7 @@ export async function readPending(
         sortKeys: [],
         records: [],
         isObsolete: verdict === 'obsolete',
+        isLossy: verdict === 'lossy',
       };
       group.sortKeys.push(
         sortKey,
@@ -105,7 +109,7 @@ function inCausalOrder({ records: [a] }: RecordGroup, { records: [b] }: RecordGr
   );
 }
 
-type Verdict = 'complete' | 'open' | 'obsolete';
+type Verdict = 'complete' | 'lossy' | 'open' | 'obsolete';
 
 /** The last delivery is checked first: when it is complete, the notes of the earlier ones have arrived with it. */
 function deliveryVerdicts(store: PartitionStore): (hops: readonly string[]) => Promise<Verdict> {
@@ -114,28 +118,32 @@ function deliveryVerdicts(store: PartitionStore): (hops: readonly string[]) => P
     // In this order, because the note is written before the lineage counts as merged.
     const [notes, sender] = [store.partition(DELIVERIES), senderOf(delivery)];
     const isOver = await store.lineage?.hasMerged(sender);
-    if (await notes.get(delivery)) return 'complete';
+    const ended = (note: Value): Verdict => (note === LOSSY_DELIVERY ? 'lossy' : 'complete');
+    const note = await notes.get(delivery);
+    if (note) return ended(note);
     if (!isOver) return 'open';
     // A lineage that was continued for good counts as merged before it delivers. Only a note shows another route.
     const routes = await entriesOf(notes, { from: `${sender} `, to: behindAll(`${sender} `) });
-    if (routes.some(([name]) => name === delivery)) return 'complete';
+    const late = routes.find(([name]) => name === delivery);
+    if (late) return ended(late[1]);
     return routes.length > 0 ? 'obsolete' : 'open';
   };
   return async hops => {
+    let verdict: Verdict = 'complete';
     for (const delivery of hops.toReversed()) {
       if (!known.has(delivery)) {
         known.set(delivery, unlessWithoutCopy(store, ask(delivery), 'open'));
       }
-      const verdict = await known.get(delivery);
-      if (verdict !== 'complete') return verdict ?? 'open';
+      verdict = (await known.get(delivery)) ?? 'open';
+      if (verdict === 'open' || verdict === 'obsolete') break;
     }
-    return 'complete';
+    return verdict;
   };
 }
 
 /** The steps that these groups stand for, in order. */
 export function stepsOf(groups: readonly RecordGroup[]): Step[] {
-  const all = groups.filter(({ isObsolete }) => !isObsolete).map(({ records }) => records);
+  const all = groups.filter(({ isObsolete }) => !isObsolete).map(withoutHalfMoves);
   const ofKind = (records: readonly RowRecord[], kind: RowRecord['kind']): RowRecord[] =>
     records.filter(one => one.kind === kind);
   const inherited = all.flatMap(records => {
@@ -166,6 +174,13 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     ];
   });
   return [...inherited, ...written];
+}
+
+/** If the row's new run has gone key by key, a move has only the part that deletes. That part must not count. */
+function withoutHalfMoves({ records, isLossy }: RecordGroup): RowRecord[] {
+  const hasNewPlace = ({ kind }: RowRecord): boolean =>
+    records.some(other => other.kind === kind && !other.hasLeftRun);
+  return isLossy ? records.filter(hasNewPlace) : records;
 }
 
 /** A continuation forgets no deletion, so the sum of a row's counters in all runs grows with each write. */

@@ -3,6 +3,7 @@ import { asService } from '../../../../kit/transactions.ts';
 import { directoryValue, readDirectoryEntry } from './run-directory.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
+import { sizeOf } from '../../model/values/value-size.ts';
 import { asBase, baseKey, type Base } from './run-journal.ts';
 import { asBounds, BOUNDS, type JournaledRun } from './run-upkeep.ts';
 import { behind, KEY_END, KEY_START } from '../../model/sort-key.ts';
@@ -18,6 +19,8 @@ import {
 /** What the repair of a map of rows needs. Entries of indexes are restored from the rows instead. */
 export interface RowRepair {
   readonly journaled: readonly JournaledRun[];
+  /** Runs that may have arrived without their entry in a directory. */
+  readonly withheld: readonly string[];
   /** Lists a row that has lost against another version of it. */
   onLoss(tx: StoreTransaction, key: string, rows: Record<'kept' | 'other', Value>): void;
 }
@@ -37,7 +40,7 @@ interface Source {
 export async function repairRuns(
   store: PartitionStore,
   map: SortedMap,
-  { journaled = [], onLoss }: Partial<RowRepair> = {},
+  { journaled = [], withheld = [], onLoss }: Partial<RowRepair> = {},
 ): Promise<void> {
   const listed = await entriesOf(store.partition(map.name), {});
   const runs = listed.map(entry => readDirectoryEntry(...entry));
@@ -51,7 +54,7 @@ export async function repairRuns(
   );
   const names = new Set(runs.map(({ name }) => name));
   const lineages = new Set(journaled.map(({ lineage }) => lineage));
-  for (const name of new Set([...names, ...journaled.map(({ run }) => run)])) {
+  for (const name of new Set([...names, ...journaled.map(({ run }) => run), ...withheld])) {
     const run = store.partition(name);
     const bounds = asBounds(await run.get(BOUNDS));
     // The directory lacks a run if the other network has dropped it, or has put a run of its own in its place.
@@ -65,6 +68,9 @@ export async function repairRuns(
     const isCopy =
       isOrphan || (bounds?.origin !== undefined && lineages.has(bounds.origin.lineage));
     for await (const strays of pagesOf(run, { from, to: KEY_END, ...BACKGROUND })) {
+      // Orphans come last, so a split takes no strays along.
+      if (isOrphan)
+        await map.makeRoom(strays.map(([key, row]) => ({ key, byteCount: sizeOf(row) })));
       for (const [key] of strays) {
         await asService(store).transaction(
           tx => moveStray(tx, map, { name, isCopy, bases, onLoss }, key),
