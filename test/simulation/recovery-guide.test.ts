@@ -80,7 +80,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
     return sim.drive(story, { withinMs: 600_000 });
   });
 
-  it('keep both rows that two founders have stored under one key', () => {
+  it('keep all rows that three founders have stored under one key', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16, hasManyFounders: true });
     const found = async (title: string) => {
       const ring = await sim.join(JOIN);
@@ -91,14 +91,15 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
     const story = async (): Promise<void> => {
       const { ring: older } = await found('older');
       sim.close(older);
+      const { ring: middle } = await found('middle');
+      sim.close(middle);
       const { ring, tasks } = await found('younger');
-      await run("on('conflict'", { ring, tasks });
-      await sim.reload(older);
+      await run('ring.observeConflicts', { ring, tasks });
+      for (const closed of [older, middle]) await sim.reload(closed);
       await sim.sleep(60_000);
-      assert.deepEqual(await tasks.where({}).all(), [
-        { id: '1', title: 'older' },
-        { id: '1-merged', title: 'younger' },
-      ]);
+      const titles = (await tasks.where({}).all()).map(({ title }) => title);
+      assert.deepEqual(titles.sort(), ['middle', 'older', 'younger']);
+      assert.deepEqual(await tasks.get('1'), { id: '1', title: 'older' });
       assert.deepEqual(await tasks.conflicts(), []);
     };
     return sim.drive(story, { withinMs: 600_000 });
