@@ -3,6 +3,7 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { BLOCKS } from '../project/documentation/pages.ts';
+import { allowWarning } from '../support/warnings.ts';
 import { JOIN, until, untilWhole } from '../support/world.ts';
 
 /*
@@ -23,6 +24,8 @@ function run(part: string, names: Record<string, unknown>): Promise<Tabring> {
 }
 
 describe(`the examples of ${PAGES.join(' and ')}`, () => {
+  allowWarning(/rows of tasks have lost unique values/);
+
   it('continue without the missing tabs', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {

@@ -69,8 +69,9 @@ export async function repairRuns(
       isOrphan || (bounds?.origin !== undefined && lineages.has(bounds.origin.lineage));
     for await (const strays of pagesOf(run, { from, to: KEY_END, ...BACKGROUND })) {
       // Orphans come last, so a split takes no strays along.
-      if (isOrphan)
+      if (isOrphan) {
         await map.makeRoom(strays.map(([key, row]) => ({ key, byteCount: sizeOf(row) })));
+      }
       for (const [key] of strays) {
         await asService(store).transaction(
           tx => moveStray(tx, map, { name, isCopy, bases, onLoss }, key),
