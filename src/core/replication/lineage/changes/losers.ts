@@ -22,7 +22,8 @@ export function hasLeftRun(key: string, bounds: unknown): boolean {
 /** The items that keep a value which has lost in a merge key by key. `bounds`: the value of `boundsKeyOf(key)`. */
 export function loserItems(from: Lineage, loser: Put, bounds: unknown): Put[] {
   const { key, value: after } = loser;
-  const run = partitionOf(key) === null ? [] : withheldRun(after);
+  // A directory has no bounds, so a row that looks like one of its entries stays a row.
+  const run = bounds || partitionOf(key) === null ? [] : withheldRun(after);
   if (run.length > 0) return run;
   const kind = kindOf(key, addLabels(new Map(), [loser, { key: boundsKeyOf(key), value: bounds }]));
   if (kind.type !== 'row') return kind.type === 'plain' ? listingOf(key, after, nameOf(from)) : [];

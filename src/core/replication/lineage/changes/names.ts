@@ -6,7 +6,7 @@ import { digestOf } from '../../content/partition-key.ts';
 /** The partition whose sort keys are the deliveries that are complete. */
 export const DELIVERIES = 'tabring/deliveries';
 
-/** Its value for a delivery that may have dropped changes. Others have the value true. */
+/** The value in `DELIVERIES` of a delivery that may have dropped changes. Others have the value true. */
 export const LOSSY_DELIVERY = 'lossy';
 
 /** Beside a collection's schema, the sort keys that name withheld runs and maps begin like this. */

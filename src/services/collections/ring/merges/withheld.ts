@@ -6,7 +6,7 @@ import type { Layout } from '../layout.ts';
 
 /**
  * A merge that goes partly key by key brings only some parts of the maps that its lineage has made. This gives each map
- * of the schema a directory, and lists the other maps as foundings. It returns the runs that no directory may name.
+ * of the schema a directory, and lists the other maps as foundings. It returns the runs whose entries were withheld.
  */
 export async function restoreWithheld(layout: Layout): Promise<string[]> {
   const { store, name } = layout;
