@@ -199,6 +199,7 @@ const largePlans = mutantsOf({
 export const bulkArea: Area = {
   name: 'bulk',
   tests: [
+    'test/core/transaction/tally.test.ts',
     'test/core/transaction/shared-plans.test.ts',
     'test/core/transaction/batches.test.ts',
     'test/core/transaction/presence.test.ts',

@@ -4,6 +4,7 @@ import { mutantsOf, type Area } from './mutant.ts';
 export const copiesArea: Area = {
   name: 'copies',
   tests: [
+    'test/services/collections/whole-commits.test.ts',
     'test/core/replication/observation/catch-up.sim.test.ts',
     'test/services/collections/offline/whole-commits.sim.test.ts',
     'test/services/access/copies/resuming.test.ts',
