@@ -38,8 +38,12 @@ export class Inheritance {
   mayReplace(here: Version | null): boolean {
     const { version, origins } = this.#item;
     const isOwnChange = origins?.every(one => !isUnchanged({ version, origin: one.version }));
-    const isCurrent = this.#pairs.some(({ source, taken }) => source.counter >= taken.counter);
-    return isOwnChange === true && isCurrent && this.#isTaken(here);
+    // The recovery may have taken the key from several networks. The item has seen only the value of its own ancestor.
+    const hasSeen = this.#pairs.some(
+      ({ source, taken }) =>
+        source.counter >= taken.counter && isUnchanged({ version: here, origin: taken }),
+    );
+    return isOwnChange === true && hasSeen;
   }
 
   #isTaken(version: Version | null): boolean {

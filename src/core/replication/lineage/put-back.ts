@@ -16,6 +16,7 @@ import { itemBytes } from '../content/item-bytes.ts';
 import { isOnDisk, type HeldItem } from '../content/large-values.ts';
 import { isOriginsKey, isVersionsKey, unknownKey } from './origins-key.ts';
 import { isUnchanged, readOrigins } from './origins.ts';
+import { isRecovery } from './recovery.ts';
 import { isReunionKey } from './reunions.ts';
 import { isUnknownSlot } from './unknown-slots.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
@@ -150,7 +151,7 @@ export class PutBack {
    * The items of a slot to put back. If one of the networks continues another, that includes deletions; if this one
    * continues the target network itself, it leaves out items that have not changed since.
    */
-  #changed(slot: number, { lineage: to, continues }: Gate): HeldOffer[] {
+  #changed(slot: number, { lineage: to, continues, shape }: Gate): HeldOffer[] {
     const { items } = this.#parts;
     const continued = this.#continued;
     const isOwn = (key: string): boolean => !isOriginsKey(key) && !isReunionKey(key);
@@ -177,7 +178,11 @@ export class PutBack {
       const isCopy = origin !== null && isUnchanged({ version: own, origin });
       if (isCopy && common && isSameLineage(common.of, to)) return [];
       const version = isCopy ? origin : own;
-      return [{ key, version, value: item?.value ?? null, over: null, origins, isBlind }];
+      const offer = { key, version, value: item?.value ?? null, over: null, isBlind };
+      // In a recovery, a peer of an earlier release lets our change replace that of another continuation. Without
+      // origins, it reports the conflict.
+      const isOwnChange = origins.every(one => !isUnchanged({ version, origin: one.version }));
+      return [shape === null && isRecovery(to) && isOwnChange ? offer : { ...offer, origins }];
     });
   }
 
