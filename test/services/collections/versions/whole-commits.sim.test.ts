@@ -6,6 +6,8 @@ import {
   sql,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
+import { withRings } from '../../../support/world.ts';
+import { delayReports } from '../late-reports.ts';
 import { MODES, Site } from './site.ts';
 
 /*
@@ -70,3 +72,22 @@ for (const mode of MODES) {
       }));
   });
 }
+
+describe('SQL on copies whose reports are late', () => {
+  it('joins whole commits', () =>
+    withRings({ count: 2 }, async ([writer, reader], sim) => {
+      delayReports(reader);
+      const [own, { accounts, till }] = [open(writer), open(reader)];
+      for (const cents of [0, 1, 2]) {
+        await writer.transaction(async tx => {
+          for (const each of Object.values(own)) await each.in(tx).put({ id: 0, cents, rank: 0 });
+        });
+        for (let round = 0; round < 12; round++) {
+          const found = await sql`
+            SELECT a.cents - t.cents AS gap FROM ${accounts} a JOIN ${till} t ON t.id = a.id`;
+          expect(found).to.deep.equal([{ gap: 0 }]);
+          await sim.sleep(50);
+        }
+      }
+    }));
+});
