@@ -66,10 +66,10 @@ const OUTSIDE: Readonly<Record<string, readonly string[]>> = {
   bench: ['src', 'signaling', 'member', 'scripts'],
 };
 
-/** The simulator runs the server's side of a vault too, so that side is in `src`. The signaling server imports no more. */
-const VAULT_PROTOCOL = inFolder(
+/** All that the signaling server imports: the frames, and its side of a vault, which the simulator runs too. */
+const SERVER_PROTOCOLS = inFolder(
   '',
-  'core/kernel/codec.ts runtime/vault/frames.ts runtime/vault/vault-server.ts',
+  'core/kernel/codec.ts runtime/tunnel/frames.ts runtime/vault/frames.ts runtime/vault/vault-server.ts',
 );
 
 /** A relative path after `from`, `import` or `import(`: values, types and dynamic imports alike. */
@@ -87,7 +87,7 @@ function rankOf(file: string): number {
 /** Why the import is not allowed; null if it is. */
 function objection(file: string, target: string): string | null {
   const [[from = ''], [to = '']] = [file.split('/'), target.split('/')];
-  if (from === 'signaling' && VAULT_PROTOCOL.includes(target)) return null;
+  if (from === 'signaling' && SERVER_PROTOCOLS.includes(target)) return null;
   if (from !== 'src') {
     const isAllowed = to === from || to === target || OUTSIDE[from]?.includes(to);
     return isAllowed ? null : `${from} must not import from ${to}`;

@@ -25,4 +25,11 @@ export class Budget {
     this.#left -= amount;
     return true;
   }
+
+  /** Takes that much even if it is not left. Returns the milliseconds until the debt is paid. */
+  borrow(amount: number, now: number): number {
+    this.has(amount, now);
+    this.#left -= amount;
+    return Math.max(0, -this.#left / this.#perMs);
+  }
 }

@@ -17,6 +17,7 @@ Runs the signaling server, through which tabs of different browsers find each ot
                  marks a network as having an always-on peer: a new device waits for a member instead
                  of founding an empty network; may be repeated
   --marks FILE   keeps the marks that peers set with the token across restarts
+  --no-tunnels   does not carry the links of tabs between which WebRTC finds no route
   --vaults DIR   keeps an encrypted log in this folder for each network that asks for a vault
   --vault-size SIZE
                  limit of one vault's data, in bytes or with KiB, MiB or GiB (default 64MiB)
@@ -29,7 +30,7 @@ Runs the signaling server, through which tabs of different browsers find each ot
 Environment, for closed networks, whose names the server does not know:
   TABRING_SIGNALING_TOKEN          an always-on peer that presents this token marks its network;
                                    16 to 256 characters; needs --marks
-Environment, for links across networks (by default tabs get no STUN or TURN server):
+Environment, for direct links across networks (by default tabs get no STUN or TURN server):
   STUN_URLS, TURN_URLS             addresses, separated by commas
   TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
   TURN_TTL_SECONDS                 lifetime of these credentials (default 86400)
@@ -58,6 +59,7 @@ function parseOptions(args: readonly string[]): SignalingOptions | null {
     alwaysOn,
     operatorToken,
     marksFile,
+    tunnels: flags['no-tunnels'] !== true,
     ...vaultOptions(flags),
     port: integer('--port', port, 65_535),
     ...(host === undefined ? {} : { host }),
@@ -99,6 +101,7 @@ function parse(args: readonly string[]) {
         'grace-ms': { type: 'string' },
         'always-on': { type: 'string', multiple: true },
         marks: { type: 'string' },
+        'no-tunnels': { type: 'boolean' },
         vaults: { type: 'string' },
         'vault-size': { type: 'string' },
         'vaults-size': { type: 'string' },

@@ -57,6 +57,8 @@ export type PeerServerOptions = {
   readonly onHeard: (id: string) => void;
   /** A page has sent `LEAVE` to the server itself. */
   readonly onLeave: (id: string) => void;
+  /** A page has sent `LISTEN`, with a payload that is not validated yet. */
+  readonly onListen: (id: string, payload: unknown) => void;
   /** A websocket is gone; `isGoodbye` if its page wanted that. */
   readonly onGone: (id: string, isGoodbye: boolean) => void;
 };
@@ -122,6 +124,11 @@ export class PeerServer {
     if (page === undefined || page.probedAt !== null) return;
     page.probedAt = this.#options.now();
     page.socket.ping();
+  }
+
+  /** Sends a message of the server to a page, if it is connected. */
+  send(id: string, message: { readonly type: string; readonly payload: object }): void {
+    this.#pages.get(id)?.socket.send(JSON.stringify(message));
   }
 
   /** Accepts a websocket of the PeerServer protocol, and refuses any other. */
@@ -229,6 +236,7 @@ export class PeerServer {
     if (target && isKnownType) relay(message, target.socket);
     else if (type === 'OFFER' && isAddressed) client.send({ type: 'EXPIRE', src: dst });
     else if (type === 'LEAVE' && dst === undefined) this.#options.onLeave(client.getId());
+    else if (type === 'LISTEN' && page) this.#options.onListen(client.getId(), message.payload);
     Object.assign(message, { type: 'DROPPED' });
   }
 

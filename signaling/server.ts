@@ -1,5 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import * as v from 'valibot';
+import { listening, TUNNEL_PATH } from '../src/runtime/tunnel/frames.ts';
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
@@ -18,6 +20,7 @@ import {
   type RendezvousRequest,
 } from './protocol.ts';
 import { Rendezvous, type RendezvousConfig } from './rendezvous.ts';
+import { Tunnels } from './tunnels/tunnels.ts';
 import type { VaultLimits } from './vaults/ledger.ts';
 import { VaultSockets } from './vaults/sockets.ts';
 import { Vaults } from './vaults/vaults.ts';
@@ -42,6 +45,8 @@ type ServerOptions = {
   readonly probeMs?: number;
   /** Timeouts and limits of the rendezvous. */
   readonly rendezvous?: Partial<RendezvousConfig>;
+  /** Whether the server carries the links of pages between which WebRTC finds no route. Default true. */
+  readonly tunnels?: boolean;
   /** The folder in which the server keeps vaults. Without it, the server offers none. */
   readonly vaults?: string | undefined;
   /** Called with internal errors of the server. */
@@ -105,6 +110,7 @@ class Signaling {
   readonly #marks: Marks;
   readonly #rendezvous: Rendezvous;
   readonly #pages: PeerServer;
+  readonly #tunnels: Tunnels | null;
   readonly #vaults: Vaults | null;
   readonly #vaultSockets: VaultSockets;
   readonly #startedAt = performance.now();
@@ -125,21 +131,32 @@ class Signaling {
       isMarked: network => this.#marks.has(network) || vaults?.has(network) === true,
     });
     this.#pages = this.#createPages();
+    const { clientCountMax = DEFAULTS.clientCountMax, tunnels = true } = options;
+    this.#tunnels = tunnels
+      ? new Tunnels({
+          socketCountMax: clientCountMax,
+          announce: (page, payload) => this.#pages.send(page, { type: 'CALL', payload }),
+        })
+      : null;
     this.#vaultSockets = new VaultSockets({
       vaults,
-      connectionCountMax: options.clientCountMax ?? DEFAULTS.clientCountMax,
+      connectionCountMax: clientCountMax,
       onError: error => options.onError?.(error),
     });
     this.#tidyTimer = setInterval(() => {
       this.#rendezvous.tidy(performance.now());
       this.#vaultSockets.sweep(performance.now());
+      this.#tunnels?.sweep(performance.now());
     }, SWEEP_MS);
     server.requestTimeout = REQUEST_TIMEOUT_MS;
     server.headersTimeout = REQUEST_TIMEOUT_MS;
     server.on('request', (request, response) => void this.#onRequest(request, response));
     server.on('upgrade', (request, stream, head) => {
-      const isVault = request.url?.split('?')[0] === this.#path + VAULT_PATH;
-      (isVault ? this.#vaultSockets : this.#pages).upgrade(request, stream, head);
+      const path = request.url?.split('?')[0];
+      if (path === this.#path + VAULT_PATH) this.#vaultSockets.upgrade(request, stream, head);
+      else if (path === this.#path + TUNNEL_PATH && this.#tunnels) {
+        this.#tunnels.upgrade(request, stream, head);
+      } else this.#pages.upgrade(request, stream, head);
     });
     // A failed `accept` must not end the process. Errors before that reject `startSignaling`.
     server.once('listening', () => server.on('error', error => options.onError?.(error)));
@@ -149,6 +166,7 @@ class Signaling {
     clearInterval(this.#tidyTimer);
     this.#pages.close();
     this.#vaultSockets.close();
+    this.#tunnels?.close();
     const closed = new Promise<void>(resolve => this.#server.close(() => resolve()));
     this.#server.closeAllConnections();
     await closed;
@@ -166,7 +184,12 @@ class Signaling {
       now: () => performance.now(),
       onHeard: id => this.#rendezvous.hear(id, performance.now()),
       onLeave: id => this.#rendezvous.renounce(id, performance.now()),
+      onListen: (id, payload) => {
+        const { success, output } = v.safeParse(listening, payload, { abortEarly: true });
+        if (success) this.#tunnels?.names.set(id, output);
+      },
       onGone: (id, isGoodbye) => {
+        this.#tunnels?.names.delete(id);
         if (isGoodbye) this.#rendezvous.close(id, performance.now());
         else this.#rendezvous.lose(id, performance.now());
       },
@@ -212,7 +235,8 @@ class Signaling {
     requireMethod(request, response, ['GET', 'POST', 'OPTIONS']);
     if (request.method === 'OPTIONS') return sendPreflight(response, 'GET, POST');
     if (request.method === 'GET') {
-      return sendJson(response, 200, { protocol: PROTOCOL, ...this.#issueIce(Date.now()) });
+      const offers = { ...this.#issueIce(Date.now()), ...(this.#tunnels && { hasTunnels: true }) };
+      return sendJson(response, 200, { protocol: PROTOCOL, ...offers });
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
     const asked = parseRequest(body);
@@ -278,6 +302,7 @@ class Signaling {
       pages: this.#pages.pageCount,
       members: this.#rendezvous.memberCount,
       networks: this.#rendezvous.networkCount,
+      ...this.#tunnels?.status,
       ...this.#vaults?.status,
     };
   }

@@ -22,15 +22,15 @@ export type EntryName =
 
 /**
  * Brotli bytes that an entry point may have. Of these, peerjs takes 9 kB, simple-peer 5, MessagePack, valibot, SHA-256
- * and idb 12, and Lit 7. Find the cause before you raise a budget.
+ * and idb 12, the cryptography of tunnels 11, and Lit 7. Find the cause before you raise a budget.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 266_000,
-  joined: 215_000,
-  joinedOthers: 222_000,
-  joinedSignaling: 236_500,
+  library: 284_000,
+  joined: 216_000,
+  joinedOthers: 223_500,
+  joinedSignaling: 239_000,
   offlineRows: 146_000,
-  elements: 307_000,
+  elements: 326_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

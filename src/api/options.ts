@@ -154,8 +154,8 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   readonly version?: string | undefined;
   /**
    * Called while the tab is still trying to join, with the reason why it has to wait: tabs of another release of
-   * tabring, which have to be closed or reloaded first (`other-release`); tabs to which there is no route without
-   * a TURN server (`unreachable`); or an always-on peer that is not online (`always-on-away`).
+   * tabring, which have to be closed or reloaded first (`other-release`); tabs to which there is neither a
+   * route nor a tunnel (`unreachable`); or an always-on peer that is not online (`always-on-away`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
   /**

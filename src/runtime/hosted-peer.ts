@@ -7,6 +7,7 @@ import type { RingTerms } from '../core/ring/ring-message.ts';
 import { pageLocks } from './page-locks.ts';
 import { PeerDriver, type DriverOptions } from './driver.ts';
 import { LifeLocks } from './lifecycle/life-locks.ts';
+import type { Link } from './link/link.ts';
 import { LocalLinks } from './link/local-links.ts';
 import type { PagePeers } from './page-peers.ts';
 import { noteRollback } from './store/rollback-notes.ts';
@@ -35,6 +36,7 @@ export class HostedPeer {
     const { network, clock, image, page } = options;
     this.#life = new LifeLocks(pageLocks(), network);
     void this.#life.hold(image);
+    const onLink = (link: Link): void => void this.driver.addLink(link).catch(() => link.close());
     this.#local = new LocalLinks({
       network,
       name: image.peer,
@@ -43,7 +45,7 @@ export class HostedPeer {
       mayAccept: () => true,
       isLocalFirst: () => this.#hasLocalLink(),
       isHere: peer => (pageLocks() ? this.#life.isHere(peer as PeerId) : null),
-      onLink: link => void this.driver.addLink(link).catch(() => link.close()),
+      onLink,
     });
     this.driver = new PeerDriver({
       ...options,
@@ -66,6 +68,11 @@ export class HostedPeer {
     });
     page.add(this);
     const { signal } = this.#stopped;
+    void page.tunnels?.then(tunnels => {
+      if (!tunnels) return;
+      tunnels.listen(image, onLink, signal);
+      this.driver.useTunnels(tunnels, peer => page.has(peer));
+    });
     globalThis.addEventListener?.('offline', () => this.#relinkAll(), { signal });
     const { profile, election } = options;
     (election ?? profile)?.watch(() => this.#setProfile(), signal);

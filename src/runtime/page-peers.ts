@@ -4,6 +4,7 @@ import { Switchboard } from './link/switchboard.ts';
 import type { PeerDriver } from './driver.ts';
 import type { LinkNegotiation, LinkNegotiationOptions } from './link/link.ts';
 import type { LocalLinks, LocalLinksChoice } from './link/local-links.ts';
+import type { PeerTunnels } from './tunnel/tunnel-calls.ts';
 
 type PagePeer = { readonly id: PeerId; readonly driver: PeerDriver };
 
@@ -18,9 +19,12 @@ export class PagePeers {
   readonly #negotiations = new Map<LinkNegotiation, PeerId>();
   /** When links to peers of other pages of this browser need no WebRTC. */
   readonly localLinks: LocalLinksChoice;
+  /** Missing without a signaling server. */
+  readonly tunnels: Promise<PeerTunnels | null> | undefined;
 
-  constructor(localLinks: LocalLinksChoice = 'fallback') {
+  constructor(localLinks: LocalLinksChoice = 'fallback', tunnels?: PagePeers['tunnels']) {
     this.localLinks = localLinks;
+    this.tunnels = tunnels;
   }
 
   has(peer: PeerId): boolean {

@@ -11,13 +11,16 @@ import type {
   Channel,
   IceServers,
   Link,
+  LinkEnd,
   LinkNegotiation,
   LinkNegotiationOptions,
 } from './link/link.ts';
+import { LinkChoice, type Candidate } from './link-choice.ts';
 import { refusePipe, type PipeLink } from './link/pipe-link.ts';
 import type { LifeLocks } from './lifecycle/life-locks.ts';
 import { Outgoing } from './outgoing.ts';
 import { noTraffic, type LinkTraffic, type Traffic } from './traffic.ts';
+import { TunnelCalls, type PeerTunnels } from './tunnel/tunnel-calls.ts';
 
 /** How long a replaced link stays open to deliver messages that were on their way. */
 const RETIRED_LINK_MS = 3_000;
@@ -39,6 +42,9 @@ const BULK_CHANNEL = 'bulk';
 
 /** The feature that shows support for pipes. */
 const PIPES = 'pipes';
+
+/** Two messages of one byte, with which no encoded message begins. They test a link for which a tunnel stands in. */
+const [PROBE, PROBE_ANSWER] = [0xf0, 0xf1];
 
 /** Minimum interval between the steps that fragments cause. */
 const HEARD_MS = 100;
@@ -63,19 +69,17 @@ export type PeerLinksOptions = {
   count(name: string): void;
 };
 
-/**
- * `rank`: of two links to a peer the one with the higher rank is kept. Both sides must choose the same link, so the
- * rank is the number that the peer with the smaller id has given the link.
- */
-type LinkEntry = {
+type LinkEntry = Candidate & {
   readonly link: Link;
-  readonly rank: number;
+  readonly other: Greeting;
   /** Whether the other side supports channels. */
   readonly hasChannels: boolean;
   readonly bulk: BulkQueue;
   readonly traffic: Traffic;
   readonly pipes: { -readonly [K in keyof PipeLink]: PipeLink[K] };
-} & Pick<Greeting, 'incarnation' | 'page'>;
+  /** Whether a lock has reported the end of the other side's run. */
+  isOver: boolean;
+};
 
 /**
  * The links of one peer: open ones, by the peer at the other end, and those under negotiation. Their events become
@@ -84,11 +88,14 @@ type LinkEntry = {
 export class PeerLinks {
   readonly traffic = noTraffic();
   readonly #options: PeerLinksOptions;
-  readonly #links = new Map<PeerId, LinkEntry>();
+  readonly #choice = new LinkChoice<LinkEntry>();
+  readonly #links = this.#choice.current;
   readonly #outgoing = new Outgoing((to, bytes, count) => this.#sendNow(to, bytes, count));
   readonly #retired = new Set<Link>();
   readonly #greeting = new Set<Link>();
   readonly #negotiations = new Map<SessionId, LinkNegotiation>();
+  /** Null until the page can have tunnels. */
+  #calls: TunnelCalls | null = null;
   /** Number of links on which this peer has said hello so far. */
   #linkCount = 0;
   /** Malformed frames and messages of links that this peer no longer has. */
@@ -114,6 +121,17 @@ export class PeerLinks {
     return this.#greet(link, null, null);
   }
 
+  /** From now on, a tunnel is tried for each peer that `isMissing`. */
+  useTunnels(tunnels: PeerTunnels, isMissing: (peer: PeerId) => boolean): void {
+    const add = (link: Link, peer: PeerId): Promise<PeerId> => this.#greet(link, null, peer);
+    this.#calls = new TunnelCalls({ tunnels, clock: this.#options.clock, isMissing, add });
+  }
+
+  /** The peer is silent, but its route may be all that has failed. */
+  onSuspect(peer: PeerId): void {
+    void this.#calls?.call(peer);
+  }
+
   /** Null without an open link to the peer. */
   trafficOf(peer: PeerId): LinkTraffic | null {
     const entry = this.#links.get(peer);
@@ -129,7 +147,7 @@ export class PeerLinks {
 
   /** The linked peer in the page with this bootstrap id; null if there is none. */
   peerIn(page: string): PeerId | null {
-    for (const [peer, entry] of this.#links) if (entry.page === page) return peer;
+    for (const [peer, entry] of this.#links) if (entry.other.page === page) return peer;
     return null;
   }
 
@@ -170,6 +188,7 @@ export class PeerLinks {
 
   dial(peer: PeerId, session: SessionId): void {
     this.#negotiation(peer, session, true);
+    this.#calls?.callAfterHeadStart(peer);
   }
 
   signal(peer: PeerId, session: SessionId, data: string): void {
@@ -184,12 +203,11 @@ export class PeerLinks {
 
   hangUp(peer: PeerId): void {
     this.#outgoing.flush(peer);
-    const entry = this.#links.get(peer);
-    if (!entry) return;
-    this.#links.delete(peer);
-    this.#options.life.unwatch(peer);
-    this.#malformedOnEnded += entry.link.malformedCount;
-    entry.link.close();
+    if (this.#links.has(peer)) this.#options.life.unwatch(peer);
+    for (const { link } of this.#choice.take(peer)) {
+      this.#malformedOnEnded += link.malformedCount;
+      link.close();
+    }
   }
 
   /** Closes all links, open or not, without another step. */
@@ -198,8 +216,9 @@ export class PeerLinks {
     this.#isClosed = true;
     for (const negotiation of this.#negotiations.values()) negotiation.cancel();
     this.#negotiations.clear();
-    const links = [...this.#links.values()].map(entry => entry.link);
-    this.#links.clear();
+    this.#calls?.stop();
+    const entries = [...this.#links.keys()].flatMap(peer => this.#choice.take(peer));
+    const links = entries.map(entry => entry.link);
     for (const link of [...links, ...this.#retired, ...this.#greeting]) link.close();
   }
 
@@ -225,7 +244,9 @@ export class PeerLinks {
   ): Promise<void> {
     try {
       await this.#greet(await negotiation.link, session, peer);
-    } catch {
+    } catch (error) {
+      const isCancelled = error instanceof TabringError && error.code === 'aborted';
+      if (this.#calls && !isCancelled) await this.#calls.callInstead(peer);
       // Cancelled, timed out or refused: the peer decides what that means.
       this.#options.step({ type: 'linkFailed', peer, session });
     } finally {
@@ -260,86 +281,111 @@ export class PeerLinks {
   }
 
   #adopt(link: Link, other: Greeting, session: SessionId | null, rank: number): void {
-    const { clock, life, step } = this.#options;
-    const { peer, incarnation, page, version, features = [] } = other;
-    const hasChannels = features.includes(CHANNELS);
-    const known = this.#links.get(peer);
-    const isLess = known?.incarnation === incarnation && known.rank > rank;
+    const { clock, step } = this.#options;
+    const { peer, incarnation, features = [] } = other;
     const bulk = new BulkQueue(report => step({ type: 'bulk', ...report }));
     if (features.includes(BULK_CHANNEL)) link.separateBulk();
     link.onBulkProgress = count => bulk.onProgress(count, clock.now());
-    const pipes = pipeLinkOf(link, other);
-    const entry = { link, incarnation, page, rank, hasChannels, bulk, traffic: noTraffic(), pipes };
-    if (!isLess) this.#links.set(peer, entry);
-    const former = isLess ? entry : known;
-    if (former) {
-      this.#malformedOnEnded += former.link.malformedCount;
-      this.#retire(former);
-    }
-    const tell = (evidence: Evidence): void =>
-      step({ type: 'evidence', peer, incarnation, evidence });
-    let isOver = false;
-    link.onEnd = () => {
-      pipes.isOpen = false;
-      pipes.onEnd?.();
-      this.#retired.delete(link);
-      if (this.#links.get(peer)?.link !== link) return;
-      if (isOver) tell('lockReleased'); // No further messages are on their way.
-      this.#links.delete(peer);
-      life.unwatch(peer);
-      this.#malformedOnEnded += link.malformedCount;
-      step({ type: 'linkDown', peer });
+    const entry: LinkEntry = {
+      ...{ link, other, incarnation, rank, bulk },
+      isTunnel: link.kind === 'tunnel',
+      hasChannels: features.includes(CHANNELS),
+      traffic: noTraffic(),
+      pipes: pipeLinkOf(link, other),
+      isOver: false,
     };
-    step({
-      type: 'linkUp',
-      peer,
-      session,
-      incarnation,
-      kind: link.kind,
-      ...(version && { version }),
-    });
-    const onOver = (): void => {
-      isOver = true;
-      clock.after(LAST_WORD_MS, () => {
-        // The link to a peer that said goodbye is closed by now.
-        if (this.#links.get(peer)?.link === link) tell('lockReleased');
-      });
-    };
-    life.watch({ peer, incarnation }, onOver, () => tell('lockHeld'));
+    const { replaced, probed } = this.#choice.add(peer, entry);
+    for (const former of replaced) this.#retire(former);
+    probed?.link.send(Uint8Array.of(PROBE));
+    link.onEnd = end => this.#onEnd(entry, end);
+    this.#announce(peer, session);
     let heardMs = -Infinity;
     link.onHeard = () => {
-      if (clock.now() - heardMs < HEARD_MS || this.#links.get(peer)?.link !== link) return;
+      if (clock.now() - heardMs < HEARD_MS || this.#links.get(peer) !== entry) return;
       heardMs = clock.now();
       step({ type: 'linkHeard', peer });
     };
-    link.onDisconnected = () => {
-      if (this.#links.get(peer)?.link !== link) return;
-      tell('disconnected');
+    link.onDisconnected = () => this.#tell(entry, 'disconnected');
+    link.onMessage = (bytes, channel) => this.#onMessage(entry, bytes, channel);
+  }
+
+  /** Tells the peer of its current link to another one. */
+  #announce(peer: PeerId, session: SessionId | null): void {
+    const { clock, life, step } = this.#options;
+    const entry = this.#links.get(peer);
+    if (!entry) return;
+    const { incarnation, version } = entry.other;
+    const { kind } = entry.link;
+    this.#calls?.stop(peer);
+    step({ type: 'linkUp', peer, session, incarnation, kind, ...(version && { version }) });
+    const onOver = (): void => {
+      entry.isOver = true;
+      // The link to a peer that said goodbye is closed by now.
+      clock.after(LAST_WORD_MS, () => this.#tell(entry, 'lockReleased'));
     };
-    link.onMessage = (bytes, channel) => {
-      if (channel === 'media') return this.#options.onMedia?.(peer, bytes);
-      // A replaced link still delivers messages that were on their way, but those of a former run are ignored.
-      if ((this.#links.get(peer)?.incarnation ?? 0) > incarnation) {
-        return this.#options.count('link.formerRun');
-      }
-      if (channel === 'pipe') return (this.#options.onPipeFrame ?? refusePipe)(pipes, bytes);
-      const parts = unbundle(bytes) ?? [bytes]; // The peer counts what it cannot read.
-      for (const traffic of [this.traffic, entry.traffic]) {
-        traffic.framesIn += 1;
-        traffic.messagesIn += parts.length;
-        traffic.bytesIn += bytes.length;
-      }
-      step({ type: 'messages', from: peer, parts });
-    };
+    life.watch({ peer, incarnation }, onOver, () => this.#tell(entry, 'lockHeld'));
+  }
+
+  #tell(entry: LinkEntry, evidence: Evidence): void {
+    const { peer, incarnation } = entry.other;
+    if (this.#links.get(peer) !== entry) return;
+    this.#options.step({ type: 'evidence', peer, incarnation, evidence });
+  }
+
+  #onEnd(entry: LinkEntry, end: LinkEnd): void {
+    const { link, pipes, other } = entry;
+    const { peer } = other;
+    pipes.isOpen = false;
+    pipes.onEnd?.();
+    this.#retired.delete(link);
+    if (this.#links.get(peer) !== entry) return this.#choice.remove(peer, entry);
+    if (entry.isOver) this.#tell(entry, 'lockReleased'); // No further messages are on their way.
+    this.#choice.remove(peer, entry);
+    this.#options.life.unwatch(peer);
+    this.#malformedOnEnded += link.malformedCount;
+    this.#options.step({ type: 'linkDown', peer });
+    this.#announce(peer, null);
+    if (end === 'failed') void this.#calls?.call(peer);
+  }
+
+  #onMessage(entry: LinkEntry, bytes: Uint8Array, channel: Channel): void {
+    const { peer, incarnation } = entry.other;
+    if (channel === 'media') return this.#options.onMedia?.(peer, bytes);
+    // A replaced link still delivers messages that were on their way, but those of a former run are ignored.
+    if ((this.#links.get(peer)?.incarnation ?? 0) > incarnation) {
+      return this.#options.count('link.formerRun');
+    }
+    if (channel === 'pipe') return (this.#options.onPipeFrame ?? refusePipe)(entry.pipes, bytes);
+    if (bytes[0] === PROBE) return void entry.link.send(Uint8Array.of(PROBE_ANSWER));
+    if (bytes[0] === PROBE_ANSWER) return this.#resume(entry);
+    const parts = unbundle(bytes) ?? [bytes]; // The peer counts what it cannot read.
+    for (const traffic of [this.traffic, entry.traffic]) {
+      traffic.framesIn += 1;
+      traffic.messagesIn += parts.length;
+      traffic.bytesIn += bytes.length;
+    }
+    this.#options.step({ type: 'messages', from: peer, parts });
+  }
+
+  #resume(entry: LinkEntry): void {
+    const tunnel = this.#choice.resume(entry.other.peer, entry);
+    if (!tunnel) return;
+    this.#retire(tunnel);
+    this.#announce(entry.other.peer, null);
   }
 
   /** Closes a replaced link once it has had no pipes for a while. */
   #retire(entry: LinkEntry): void {
+    this.#malformedOnEnded += entry.link.malformedCount;
+    this.#closeSoon(entry);
+  }
+
+  #closeSoon(entry: LinkEntry): void {
     const { link, pipes } = entry;
     const wasPinned = pipes.isPinned;
     this.#retired.add(link);
     this.#options.clock.after(RETIRED_LINK_MS, () => {
-      if (pipes.isOpen && (wasPinned || pipes.isPinned)) return this.#retire(entry);
+      if (pipes.isOpen && (wasPinned || pipes.isPinned)) return this.#closeSoon(entry);
       this.#retired.delete(link);
       link.close();
     });
@@ -355,6 +401,7 @@ function pipeLinkOf(
     incarnation,
     hasPipes: features.includes(PIPES),
     isLocal: link.kind === 'local' || link.kind === 'memory',
+    isTunnel: link.kind === 'tunnel',
     connection: link.connection,
     isOpen: true,
     isPinned: false,

@@ -18,28 +18,26 @@ export function checkBrowser(): void {
   );
 }
 
+export function hasWebRtc(): boolean {
+  return typeof RTCPeerConnection !== 'undefined';
+}
+
 /**
  * Throws `unsupported` where a peer could join, but others could not link to it: they would take it for a member, and
- * wait for it in vain. Without WebRTC only tabs of this browser can be linked, by local links; that is enough only if
- * the network has no other members.
+ * wait for it in vain. A page without WebRTC needs the tunnels of a signaling server, or local links.
  */
 export function checkPlatform(options: {
   readonly localLinks: LocalLinksChoice;
   readonly hasSignaling: boolean;
 }): void {
-  if (typeof RTCPeerConnection !== 'undefined') return;
+  if (hasWebRtc()) return;
   if (typeof document === 'undefined') {
     throw new TabringError(
       'unsupported',
       'tabring must run in a page: workers and Node have no WebRTC. Join in the page, or use tabring/simulation in tests',
     );
   }
-  if (options.hasSignaling) {
-    throw new TabringError(
-      'unsupported',
-      'this browser has no WebRTC, or it is switched off: without `signaling` its own tabs can still form a network',
-    );
-  }
+  if (options.hasSignaling) return;
   if (options.localLinks === 'never' || typeof BroadcastChannel === 'undefined') {
     throw new TabringError(
       'unsupported',

@@ -16,13 +16,17 @@ export interface Person {
   /** Opens a tab, and waits until its page has loaded. `Tabring.join` and `connect` in it use the test's signaling server. */
   open(url: string): Promise<Page>;
   /**
-   * Cuts WebRTC and signaling in all tabs, also in those that are opened or reloaded later. `navigator.onLine` becomes
+   * Cuts WebRTC, tunnels and signaling in all tabs, also in those that are opened or reloaded later. `navigator.onLine` becomes
    * false. The person's tabs still reach each other, and the web server.
    */
   offline(): Promise<void>;
   /** Ends `offline`. */
   online(): Promise<void>;
-  /** Delays all that the person sends and receives over data channels and signaling, by `ms` in each direction. 0 ends it. */
+  /** Blocks only WebRTC, as a firewall does. The person's links to the others become tunnels. */
+  blockWebRtc(): Promise<void>;
+  /** Ends `blockWebRtc`. */
+  unblockWebRtc(): Promise<void>;
+  /** Delays all that the person sends and receives over data channels, tunnels and signaling, by `ms` in each direction. 0 ends it. */
   delay(ms: number): Promise<void>;
   /** Ends all tabs without a goodbye. The storage stays for the next `open`. Needs Chromium. */
   crash(): Promise<void>;
@@ -42,7 +46,7 @@ export class BrowserPerson implements Person {
   readonly context: BrowserContext;
   readonly #relay: Relay;
   readonly #crashed = new WeakSet<Page>();
-  #line: Line = { revision: 0, isOnline: true, delayMs: 0 };
+  #line: Line = { revision: 0, isOnline: true, hasWebRtc: true, delayMs: 0 };
 
   private constructor(name: string, context: BrowserContext, relay: Relay) {
     this.name = name;
@@ -89,6 +93,14 @@ export class BrowserPerson implements Person {
 
   online(): Promise<void> {
     return this.#change({ isOnline: true });
+  }
+
+  blockWebRtc(): Promise<void> {
+    return this.#change({ hasWebRtc: false });
+  }
+
+  unblockWebRtc(): Promise<void> {
+    return this.#change({ hasWebRtc: true });
   }
 
   async delay(ms: number): Promise<void> {

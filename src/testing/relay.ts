@@ -7,7 +7,7 @@ export class Relay {
   readonly #server = createServer({ noDelay: true }, socket => this.#accept(socket));
   readonly #target: URL;
   readonly #sockets = new Set<Socket>();
-  #line: Omit<Line, 'revision'> = { isOnline: true, delayMs: 0 };
+  #line: Pick<Line, 'isOnline' | 'delayMs'> = { isOnline: true, delayMs: 0 };
 
   private constructor(target: string) {
     this.#target = new URL(target);
@@ -25,7 +25,7 @@ export class Relay {
     return `http://127.0.0.1:${port}${this.#target.pathname}`;
   }
 
-  apply(line: Omit<Line, 'revision'>): void {
+  apply(line: Pick<Line, 'isOnline' | 'delayMs'>): void {
     this.#line = line;
     if (!line.isOnline) for (const socket of this.#sockets) socket.destroy();
   }

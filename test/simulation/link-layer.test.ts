@@ -13,6 +13,7 @@ function world(options: SimulatedNetwork = {}) {
   const network = new Network(options, 1);
   const heard: string[] = [];
   const links = new LinkLayer(network, {
+    needsTunnel: () => false,
     now,
     at,
     bandwidth: new Bandwidth({ now, at, isLocal: () => false }),

@@ -2,6 +2,7 @@ import type { Id } from '../../core/kernel/identifier.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { SenderMetrics } from '../../core/messaging/budgets.ts';
 import type { Priority, QueueLoad } from '../../core/peer/call-lanes.ts';
+import type { LinkSnapshot } from './snapshot.ts';
 
 /** Messages and their encoded size, in both directions. */
 export interface TrafficMetrics {
@@ -14,6 +15,8 @@ export interface TrafficMetrics {
 /** One open link. Its traffic counts from the moment it opened. */
 export interface LinkMetrics extends TrafficMetrics {
   readonly peer: PeerId;
+  /** The transport, as in a snapshot. */
+  readonly kind: LinkSnapshot['kind'];
   /** The peer that relays the link; missing for a direct one. Its traffic is also part of the link to that peer. */
   readonly relay?: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */

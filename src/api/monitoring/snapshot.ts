@@ -40,9 +40,10 @@ export interface LinkSnapshot {
   readonly state: 'opening' | 'open';
   /**
    * The transport: WebRTC (`peerjs` for a first contact through the signaling server, else `simple-peer`), the
-   * browser itself between two of its tabs (`local`), this page (`memory`), or another peer (`relayed`).
+   * browser itself between two of its tabs (`local`), this page (`memory`), the signaling server (`tunnel`), or
+   * another peer (`relayed`).
    */
-  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'relayed';
+  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'tunnel' | 'relayed';
   /** The peer that relays the link; missing for a direct one. */
   readonly relay?: PeerId;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */

@@ -4,6 +4,7 @@ import type { PeerEvent } from '../../core/peer/contract.ts';
 import type { PipeLink } from '../../runtime/link/pipe-link.ts';
 import { Deferred, pause } from '../../runtime/wait.ts';
 import type { GivingUp } from '../calls/give-up.ts';
+import type { PipePriority } from './pipe.ts';
 import type { PipePorts } from './ports.ts';
 
 /** A peer that has just joined or moved may not be found at the first attempt. */
@@ -18,14 +19,14 @@ const NO_ROUTE_COUNT_MAX = 1_024;
 
 type Waiter = { readonly peer: PeerId; readonly linked: Deferred<void> };
 
-/** Makes direct links for pipes. */
+/** Makes links for pipes. A `live` pipe needs a direct one; a `bulk` pipe also takes a tunnel. */
 export class Dialer {
   readonly #ports: PipePorts;
   readonly #waiters = new Set<Waiter>();
-  /** Runs of peers that answered an offer, but could not be linked. */
+  /** Runs of peers that answered an offer, but could not be linked directly. */
   readonly #noRoutes = new Map<
     PeerId,
-    { readonly incarnation: number; readonly untilMs: number }
+    { readonly incarnation: number; readonly untilMs: number; readonly hasTunnel: boolean }
   >();
 
   constructor(ports: PipePorts) {
@@ -33,18 +34,19 @@ export class Dialer {
   }
 
   /** Resolves to an open link to a peer that is not suspected. Rejects with `unreachable`, or as `patience` does. */
-  async link(peer: PeerId, patience: GivingUp): Promise<PipeLink> {
+  async link(peer: PeerId, priority: PipePriority, patience: GivingUp): Promise<PipeLink> {
     const { environment } = this.#ports;
     let dialCount = 0;
     for (;;) {
       const { driver } = await Promise.race([this.#ports.ready(), patience.givenUp]);
       const link = driver?.pipeLink(peer);
-      if (link?.isOpen && !driver?.peer.detector.isSuspected(peer)) return link;
+      const isFit = link?.isOpen && !(link.isTunnel && priority === 'live');
+      if (isFit && !driver?.peer.detector.isSuspected(peer)) return link;
       // Dialing during a negotiation repeats its signals, at intervals that the link table chooses.
       const isNew = !driver?.peer.links.dialingPeers.includes(peer);
       if (isNew) dialCount += 1;
       const dial = async (): Promise<void> => {
-        await this.#checkRoute(peer, patience);
+        await this.#checkRoute(peer, priority, patience);
         if (dialCount > DIAL_COUNT_MAX) {
           throw new TabringError('unreachable', 'the peer is not on the ring, or does not answer');
         }
@@ -59,7 +61,8 @@ export class Dialer {
     const hasFailed = event.type === 'link.failed' || event.type === 'link.noRoute';
     if (hasFailed && event.answeredBy !== undefined) {
       const untilMs = this.#ports.environment.now() + NO_ROUTE_MS;
-      const noRoute = { incarnation: event.answeredBy, untilMs };
+      const hasTunnel = this.#ports.driver()?.pipeLink(event.peer)?.isTunnel === true;
+      const noRoute = { incarnation: event.answeredBy, untilMs, hasTunnel };
       remember(this.#noRoutes, event.peer, noRoute, NO_ROUTE_COUNT_MAX);
     } else if (event.type === 'link.up' || event.type === 'detector.alive') {
       if (this.#ports.driver()?.peer.links.isRelayed(event.peer)) return; // It carries no pipes.
@@ -69,13 +72,15 @@ export class Dialer {
   }
 
   /** Throws `unreachable` if a link to the peer's current run has failed recently. */
-  async #checkRoute(peer: PeerId, patience: GivingUp): Promise<void> {
+  async #checkRoute(peer: PeerId, priority: PipePriority, patience: GivingUp): Promise<void> {
     const noRoute = this.#noRoutes.get(peer);
     if (!noRoute || noRoute.untilMs <= this.#ports.environment.now()) return;
+    if (noRoute.hasTunnel && priority === 'bulk') return; // A new tunnel may open.
     const result = await this.#ports.call({ type: 'resolve', peer }, patience);
     const ref = result.type === 'resolved' ? result.ref : null;
     if (ref && ref.incarnation > noRoute.incarnation) return;
-    const text = 'no direct link to the peer could be opened; the network may need a TURN server';
+    const text =
+      'no direct link to the peer could be opened; the network may need a STUN or TURN server';
     throw new TabringError('unreachable', text);
   }
 

@@ -51,7 +51,7 @@ export class PipeHub {
   async connect(request: Request, patience: GivingUp): Promise<Pipe> {
     for (let attempt = 0; attempt < OPEN_COUNT_MAX; attempt++) {
       this.#checkRoom();
-      const link = await this.#linkTo(request.peer, patience);
+      const link = await this.#linkTo(request, patience);
       const pipe = link.isOpen ? await this.#open(link, request, patience) : null;
       if (pipe) return pipe;
       await Promise.race([pause(this.#ports.environment, REOPEN_MS), patience.givenUp]);
@@ -90,9 +90,9 @@ export class PipeHub {
     throw new TabringError('busy', `a tab can have at most ${PIPE_COUNT_MAX} pipes`);
   }
 
-  async #linkTo(peer: PeerId, patience: GivingUp): Promise<PipeLink> {
+  async #linkTo({ peer, priority }: Request, patience: GivingUp): Promise<PipeLink> {
     await Promise.race([this.#ports.ready(), patience.givenUp]);
-    if (peer !== this.#self()) return this.#dialer.link(peer, patience);
+    if (peer !== this.#self()) return this.#dialer.link(peer, priority, patience);
     return loopback(peer, this.#ports.environment, (link, frame) => this.onFrame(link, frame));
   }
 

@@ -157,6 +157,7 @@ export class Peer {
         return this.#onCommand(input.command);
       case 'linkUp':
         this.relays.onDirect(input.peer, input.incarnation);
+        if (input.kind === 'tunnel') this.relays.onTunnel(input.peer);
         return this.links.onUp(input.peer, input.session, input, out);
       case 'linkDown':
         if (this.links.isRelayed(input.peer)) return;

@@ -15,6 +15,9 @@ import { RelayedLink } from './relayed-link.ts';
 const DIRECT_MS = 15_000;
 const DIRECT_MS_MAX = 600_000;
 
+/** A tunnel may have opened without any attempt at WebRTC, so its first attempt comes this early. */
+const AFTER_TUNNEL_MS = 2_000;
+
 /** Maximum number of such attempts at a time. */
 const DIRECT_COUNT_MAX = 2;
 
@@ -36,7 +39,9 @@ type Parts = {
 };
 
 /** `directMs`: when a direct link is tried next, after a pause of `pauseMs`. */
-type Entry = { readonly link: RelayedLink; directMs: number; pauseMs: number };
+type Schedule = { directMs: number; pauseMs: number };
+
+type Entry = Schedule & { readonly link: RelayedLink };
 
 /**
  * Links two peers that cannot link directly, through a third one that has a link to both: its two legs. To the other
@@ -53,6 +58,8 @@ export class Relays {
   readonly #out: PeerOutbox;
   readonly #search: RelaySearch;
   readonly #entries = new Map<PeerId, Entry>();
+  /** The peers whose link is a tunnel. Direct links to them are tried on the same schedule. */
+  readonly #tunnels = new Map<PeerId, Schedule>();
   /** When each link of other peers last had a frame. */
   readonly #carried = new Map<string, number>();
   #carriedBytes = 0;
@@ -112,6 +119,13 @@ export class Relays {
     this.#search.stop(peer);
   }
 
+  /** The driver's new link is a tunnel. */
+  onTunnel(peer: PeerId): void {
+    if (!this.#isOpener(peer)) return;
+    this.#tunnels.set(peer, { directMs: this.#out.now, pauseMs: DIRECT_MS / 2 });
+    this.#out.setTimer('relay.direct', AFTER_TUNNEL_MS);
+  }
+
   onLegLost(relay: PeerId): void {
     for (const { link } of this.#entries.values()) if (link.relay === relay) this.#end(link, true);
   }
@@ -131,7 +145,10 @@ export class Relays {
     if (name === 'relay.search') return this.#search.onTimer();
     const out = this.#out;
     for (const { link } of this.#entries.values()) if (link.isStalled(out.now)) this.#break(link);
-    const due = [...this.#entries]
+    for (const peer of this.#tunnels.keys()) {
+      if (!this.#parts.links.isTunnel(peer)) this.#tunnels.delete(peer);
+    }
+    const due = [...this.#entries, ...this.#tunnels]
       .filter(([peer, { directMs }]) => this.#isOpener(peer) && directMs <= out.now)
       .sort(([, a], [, b]) => a.directMs - b.directMs);
     for (const [peer, entry] of due.slice(0, DIRECT_COUNT_MAX)) {
@@ -140,7 +157,7 @@ export class Relays {
       const whereabouts = { path: [], position: null, incarnation: null };
       this.#parts.links.connect(peer, whereabouts, out, 'direct');
     }
-    if (this.#entries.size > 0) out.setTimer('relay.direct', DIRECT_MS);
+    if (this.#entries.size + this.#tunnels.size > 0) out.setTimer('relay.direct', DIRECT_MS);
   }
 
   /** `sender`: the other end of the leg over which the message came. */

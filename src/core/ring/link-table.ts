@@ -23,7 +23,7 @@ export type LinkEvent =
       readonly peer: PeerId;
       readonly incarnation: number;
       readonly isFirstContact: boolean;
-      /** It replaces a relayed link, whose last messages may be lost. */
+      /** It replaces a link whose last messages may be lost: a relayed one, or a silent one. */
       readonly isReplacement?: true;
     }
   /** `isCertain`: the peer itself said goodbye. */
@@ -36,7 +36,7 @@ export type LinkEvent =
     }
   /** A negotiation that this peer asked for has failed. `answeredBy`: this run of the peer took part in it. */
   | { readonly type: 'link.failed'; readonly peer: PeerId; readonly answeredBy?: number }
-  /** The same while a relayed link is open, which stays. */
+  /** The same while a relayed link or a tunnel is open, which stays. */
   | { readonly type: 'link.noRoute'; readonly peer: PeerId; readonly answeredBy: number }
   | LinkSlow;
 
@@ -79,10 +79,17 @@ const SLOW_MS_MAX = 4_000;
 /** Maximum number of peers in `unopened`. */
 const UNOPENED_COUNT_MAX = 8;
 
-/** How a link was made: by the driver, or through another peer. */
-export type LinkKind = 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'relayed';
+/** How a link was made: by the driver, or through another peer. The signaling server carries a `tunnel`. */
+export type LinkKind =
+  | 'peerjs'
+  | 'simple-peer'
+  | 'local'
+  | 'memory'
+  | 'simulated'
+  | 'tunnel'
+  | 'relayed';
 
-/** `direct`: a relayed link will not do. `leg`: the link is for relaying, so no further link is made for its sake. */
+/** `direct`: a relayed link or a tunnel will not do. `leg`: the link is for relaying, so no further link is made for its sake. */
 type Purpose = 'any' | 'direct' | 'leg';
 
 type OpenLink = {
@@ -175,6 +182,10 @@ export class LinkTable {
     return this.#open.get(peer)?.kind === 'relayed';
   }
 
+  isTunnel(peer: PeerId): boolean {
+    return this.#open.get(peer)?.kind === 'tunnel';
+  }
+
   isOpen(peer: PeerId): boolean {
     return this.#open.has(peer);
   }
@@ -207,7 +218,8 @@ export class LinkTable {
    * no event follows when the link is open.
    */
   connect(peer: PeerId, whereabouts: Whereabouts, out: Out, purpose: Purpose = 'any'): void {
-    const isThere = this.#open.has(peer) && !(purpose === 'direct' && this.isRelayed(peer));
+    const isIndirect = this.isRelayed(peer) || this.isTunnel(peer);
+    const isThere = this.#open.has(peer) && !(purpose === 'direct' && isIndirect);
     if (peer === this.#self().peer || isThere) return;
     const state = this.#dialing.get(peer);
     if (state && purpose === 'leg') return;
@@ -234,8 +246,8 @@ export class LinkTable {
   }
 
   /**
-   * A link is open to a peer that has identified itself; a direct one without a session is a first contact. A relayed
-   * link leaves the negotiation to go on: the direct link then replaces it.
+   * A link is open to a peer that has identified itself; one that the driver made without a session is a first
+   * contact. A relayed link or a tunnel leaves the negotiation to go on: the direct link then replaces it.
    */
   onUp(peer: PeerId, session: SessionId | null, link: OpenLink, out: Out): void {
     const known = this.#open.get(peer);
@@ -244,14 +256,15 @@ export class LinkTable {
       return;
     }
     const state = this.#dialing.get(peer);
-    const isDirect = link.kind !== 'relayed';
+    const isDirect = link.kind !== 'relayed' && link.kind !== 'tunnel';
     if (isDirect && state?.session === session) this.#dialing.delete(peer);
     else if (isDirect) this.#cancelDialing(peer, out);
-    const replacing = this.isRelayed(peer) && ({ isReplacement: true } as const);
+    const isStandIn = link.kind === 'tunnel' && known !== undefined;
+    const replacing = (this.isRelayed(peer) || isStandIn) && ({ isReplacement: true } as const);
     this.#open.set(peer, { ...link, session });
     this.#unopened.delete(peer);
     const { incarnation } = link;
-    const isFirstContact = isDirect && session === null;
+    const isFirstContact = link.kind !== 'relayed' && session === null;
     out.emit({ type: 'link.up', peer, incarnation, isFirstContact, ...replacing });
   }
 
@@ -524,8 +537,13 @@ export class LinkTable {
 
   #fail(peer: PeerId, { isAnswered, incarnation }: Dialing, out: Out): void {
     const answer = isAnswered && incarnation !== null && { answeredBy: incarnation };
-    if (!this.#open.has(peer)) out.emit({ type: 'link.failed', peer, ...answer });
+    const open = this.#open.get(peer);
+    if (!open) out.emit({ type: 'link.failed', peer, ...answer });
     else if (answer) out.emit({ type: 'link.noRoute', peer, ...answer });
+    // The offer has certainly arrived through the tunnel, but a page without WebRTC cannot answer it.
+    else if (open.kind === 'tunnel') {
+      out.emit({ type: 'link.noRoute', peer, answeredBy: open.incarnation });
+    }
   }
 
   #cancelDialing(peer: PeerId, out: Out): void {

@@ -10,6 +10,7 @@ const LINK_TEXTS: Readonly<Record<Transport, string>> = {
   local: 'local link (inside this browser)',
   memory: 'link inside this page',
   simulated: 'simulated link',
+  tunnel: 'tunnel (through the signaling server)',
   relayed: 'relayed link (through another peer)',
 };
 
@@ -43,7 +44,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
     ...Object.entries(LINK_TEXTS).map(([transport, text]): LegendEntry => [
       others.some(({ link }) => link?.state === 'open' && transportOf(link) === transport),
       text,
-      line(transport === 'local' || transport === 'relayed' ? `chord ${transport}` : 'chord'),
+      line(['local', 'tunnel', 'relayed'].includes(transport) ? `chord ${transport}` : 'chord'),
     ]),
     [others.some(peer => peer.link?.state === 'opening'), 'link opening', line('chord opening')],
     [peers.some(peer => peer.isBranch), 'on a branch', dot('branch')],

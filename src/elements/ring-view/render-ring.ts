@@ -69,6 +69,7 @@ function renderChord(
     merging: to.isMergedWith,
     unlinked: to.link === null,
     local: to.link !== null && transportOf(to.link) === 'local',
+    tunnel: to.link?.kind === 'tunnel',
     relayed: to.link?.kind === 'relayed',
     opening: to.link?.state === 'opening',
     suspected: to.isSuspected,

@@ -114,6 +114,10 @@ export const drawing = css`
     stroke-dasharray: 8 3 1 3;
   }
 
+  .chord.tunnel .line {
+    stroke-dasharray: 10 4 2 4;
+  }
+
   .chord.relayed .line {
     stroke-dasharray: 14 5;
   }

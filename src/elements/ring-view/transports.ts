@@ -5,8 +5,11 @@ import { boxAround, overlaps, touches, type Box, type Disc } from './labels.ts';
 import type { PeerModel } from './model.ts';
 import type { Stage } from './stage.ts';
 
-/** What carries a link. `local`: the browser itself, between two of its tabs. `relayed`: another peer. */
-export type Transport = 'WebRTC' | 'local' | 'memory' | 'simulated' | 'relayed';
+/**
+ * What carries a link. `local`: the browser itself, between two of its tabs. `tunnel`: the signaling server.
+ * `relayed`: another peer.
+ */
+export type Transport = 'WebRTC' | 'local' | 'memory' | 'simulated' | 'tunnel' | 'relayed';
 
 export function transportOf({ kind }: LinkSnapshot): Transport {
   return kind === 'peerjs' || kind === 'simple-peer' ? 'WebRTC' : kind;

@@ -1,4 +1,5 @@
 import type { Link } from '../link/link.ts';
+import type { PeerTunnels } from '../tunnel/tunnel-calls.ts';
 
 export type ConnectOptions = {
   readonly signal: AbortSignal;
@@ -48,8 +49,12 @@ export interface Bootstrap {
   /** The id by which other pages know this page. */
   readonly page: string;
 
+  /** Resolves when the client of the signaling server is loaded; missing without a server. Never rejects. */
+  readonly tunnels?: Promise<PeerTunnels | null> | undefined;
+
   /**
-   * Called with each newcomer's link while this page is a member. The link is open, and has carried no messages yet.
+   * Called with each newcomer's link while this page is a member, and with a direct link to a contact that was first
+   * reached by a tunnel. The link is open, and has carried no messages yet.
    */
   onLink: ((link: Link) => void) | null;
 

@@ -23,6 +23,7 @@ const SERVER_PATIENCE_MS = 500;
  */
 export class CombinedBootstrap implements PageBootstrap {
   readonly page: string;
+  readonly tunnels: PageBootstrap['tunnels'];
   onLink: ((link: Link) => void) | null = null;
 
   readonly #tabs: TabsBootstrap;
@@ -36,6 +37,7 @@ export class CombinedBootstrap implements PageBootstrap {
   }) {
     this.#clock = parts.clock ?? runningClock;
     this.page = parts.tabs.page;
+    this.tunnels = parts.server.tunnels;
     this.#tabs = parts.tabs;
     this.#server = parts.server;
     const onLink = (link: Link): void => {

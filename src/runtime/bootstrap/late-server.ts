@@ -14,6 +14,7 @@ export const signalingPart = new Part(() => import('./server-bootstrap.ts'));
  */
 export class LateServer implements PageBootstrap {
   readonly page: string;
+  readonly tunnels: PageBootstrap['tunnels'];
   onLink: ((link: Link) => void) | null = null;
   readonly #loaded: Promise<ServerBootstrap>;
   #server: ServerBootstrap | null = null;
@@ -23,7 +24,10 @@ export class LateServer implements PageBootstrap {
   constructor(options: ServerBootstrapOptions & { readonly page: string }) {
     this.page = options.page;
     this.#loaded = this.#load(options);
-    this.#loaded.catch(() => {}); // Reported by each call.
+    this.tunnels = this.#loaded.then(
+      server => server.tunnels,
+      () => null, // Reported by each call.
+    );
   }
 
   async introduce(options: IntroduceOptions): Promise<Introduction> {

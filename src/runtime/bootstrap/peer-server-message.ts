@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { SIGNAL_CHARS_MAX } from '../link/link.ts';
+import { incomingCall } from '../tunnel/frames.ts';
 import { PAGE_ID_PATTERN } from './page-id.ts';
 
 /** An ICE candidate is a line of some hundred characters. */
@@ -28,6 +29,7 @@ const messageSchema = v.variant('type', [
   v.object({ type: v.literal('ERROR'), payload: v.object({ msg: v.optional(shortText, '') }) }),
   v.object({ type: v.literal('LEAVE'), src }),
   v.object({ type: v.literal('EXPIRE'), src }),
+  v.object({ type: v.literal('CALL'), payload: incomingCall }),
   v.object({
     type: v.literal('OFFER'),
     src,

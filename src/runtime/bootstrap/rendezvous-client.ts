@@ -1,8 +1,14 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
-import type { IceLease } from './ice-cache.ts';
+import { hasWebRtc } from '../platform.ts';
 import type { SignalingAddress } from './signaling-address.ts';
-import { invalid, parseAnswer, parseHello, type SignalingAnswer } from './signaling-answer.ts';
+import {
+  invalid,
+  parseAnswer,
+  parseHello,
+  type Hello,
+  type SignalingAnswer,
+} from './signaling-answer.ts';
 import { aborted, deadline, throwIfAborted } from '../wait.ts';
 
 /** Maximum size of an answer, which names only a few members. */
@@ -25,7 +31,7 @@ export type RendezvousClientOptions = {
 
 /**
  * Client for the rendezvous of a signaling server. Every call ends within its timeout, and rejects with
- * `TabringError` `signaling-unreachable`, `signaling-invalid` or `aborted`.
+ * `TabringError` `signaling-unreachable`, `signaling-invalid`, `unsupported` or `aborted`.
  */
 export class RendezvousClient {
   readonly #options: RendezvousClientOptions;
@@ -37,18 +43,26 @@ export class RendezvousClient {
   }
 
   /**
-   * Checks that this is a signaling server, and returns its ICE servers. If no answer can be read, `isThorough` makes
+   * Checks that this is a signaling server, and returns what it offers. If no answer can be read, `isThorough` makes
    * a second request to find out whether any server is there.
    */
   async hello(
     signal: AbortSignal,
     { isThorough }: { readonly isThorough: boolean },
-  ): Promise<IceLease> {
+  ): Promise<Hello> {
     const { status, body } = await this.#fetch({ method: 'GET' }, signal).catch(async error => {
       if (!isThorough || !(await this.#isAnythingThere(signal))) throw error;
       throw invalid('this page is not allowed to read its responses');
     });
-    return parseHello(status, body);
+    const hello = parseHello(status, body);
+    // Other pages would take this one for a member, and wait for it in vain.
+    if (!hello.hasTunnels && !hasWebRtc()) {
+      throw new TabringError(
+        'unsupported',
+        'this browser has no WebRTC, or it is switched off, and the signaling server offers no tunnels',
+      );
+    }
+    return hello;
   }
 
   /** Sends a request. Rejects with `NotConnected`, too. */

@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { pageClock, type Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
+import { PageTunnels, tunnelPart } from '../tunnel/page-tunnels.ts';
 import type { ConnectOptions, IntroduceOptions, Introduction } from './bootstrap.ts';
 import { IceCache, type IceLease } from './ice-cache.ts';
 import type { PageBootstrap, PageContact } from './page-bootstrap.ts';
@@ -11,6 +12,7 @@ import {
   ServerConnection,
   type ServerConnectionConfig,
 } from './server-connection.ts';
+import { ServerTunnels } from './server-tunnels.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
 import { invalid, NotConnected, type SignalingAnswer } from './signaling-answer.ts';
 import { deadline, pause, throwIfAborted } from '../wait.ts';
@@ -74,13 +76,14 @@ type Standing = 'none' | 'founding' | 'member';
 
 /**
  * First contact through a signaling server: its rendezvous names members, its PeerServer carries the offer and the
- * answer of one link. Contacts the server only at the first call.
+ * answer of one link, and a tunnel carries that link if WebRTC is late. Contacts the server only at the first call.
  *
- * A member keeps its websocket open. After a loss of the network or of the server it reconnects by itself and
+ * A page that runs a peer keeps its websocket open. After a loss of the network or of the server it reconnects by itself and
  * registers again; without a server it keeps trying, and reports no errors.
  */
 export class ServerBootstrap implements PageBootstrap {
   readonly page: string;
+  readonly tunnels: Promise<ServerTunnels>;
   onLink: ((link: Link) => void) | null = null;
 
   readonly #config: ServerBootstrapConfig;
@@ -90,6 +93,9 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #alwaysOn: AlwaysOnOptions | null;
   readonly #client: RendezvousClient;
   readonly #connection: ServerConnection;
+  readonly #network: string;
+  readonly #pageTunnels: PageTunnels;
+  readonly #tunnels: ServerTunnels;
   readonly #closed = new AbortController();
   readonly #failed = new Set<string>();
   /** The last members that this page has reached. Each registration names them, also for a restarted server. */
@@ -126,6 +132,18 @@ export class ServerBootstrap implements PageBootstrap {
     this.#alwaysOn = options.alwaysOn ?? null;
     const operatorToken = this.#alwaysOn?.token ?? undefined;
     this.#client = new RendezvousClient({ address, network, operatorToken, clock, timeoutMs });
+    this.#network = network;
+    this.#pageTunnels = new PageTunnels({
+      url: address.url,
+      network,
+      clock,
+      onSilent: () => this.#connection.reopen(),
+    });
+    this.#tunnels = new ServerTunnels(this.#pageTunnels, {
+      isConnected: () => this.#connection.isOpen,
+      onChange: () => this.#listen(),
+    });
+    this.tunnels = Promise.resolve(this.#tunnels);
     this.#connection = new ServerConnection({
       address,
       page,
@@ -138,6 +156,7 @@ export class ServerBootstrap implements PageBootstrap {
       onOpen: () => this.#onOpen(),
       onLost: () => this.#onTrace('lost the connection to the signaling server'),
       onLink: link => this.#onNewcomer(link),
+      onCall: call => this.#tunnels.accept(call, link => this.#onNewcomer(link)),
     });
   }
 
@@ -201,6 +220,7 @@ export class ServerBootstrap implements PageBootstrap {
     this.#stand('none');
     this.#closed.abort();
     this.#cancelRenewal();
+    this.#pageTunnels.release();
     this.#connection.close(); // The server stops listing this page.
     this.onLink = null;
   }
@@ -208,6 +228,7 @@ export class ServerBootstrap implements PageBootstrap {
   async #hello(signal: AbortSignal, isThorough = false): Promise<IceLease> {
     const lease = await this.#client.hello(signal, { isThorough });
     this.#issued.set(lease);
+    this.#pageTunnels.isOffered = lease.hasTunnels;
     // Renewed even while no link needs them: the server may be away when one does.
     this.#cancelRenewal();
     if (this.#ice === this.#issued && lease.renewMs < Infinity && !this.#closed.signal.aborted) {
@@ -258,13 +279,25 @@ export class ServerBootstrap implements PageBootstrap {
 
   #stand(standing: Standing): void {
     this.#standing = standing;
-    this.#connection.keep(standing !== 'none');
+    this.#keepConnection();
     this.#standingEnd.abort();
     this.#standingEnd = new AbortController();
   }
 
+  #keepConnection(): void {
+    this.#connection.keep(this.#standing !== 'none' || this.#tunnels.peers.length > 0);
+  }
+
+  /** A peer takes calls even before it has a place, and while it is isolated. */
+  #listen(): void {
+    this.#keepConnection();
+    if (!this.#tunnels.isOffered) return;
+    this.#connection.sayListen({ network: this.#network, peers: this.#tunnels.peers });
+  }
+
   #onOpen(): void {
     this.#onTrace('connected to the signaling server');
+    this.#listen();
     if (this.#standing === 'member') void this.#register();
   }
 
@@ -277,6 +310,8 @@ export class ServerBootstrap implements PageBootstrap {
         const answer = await this.#askOnce({ action: 'register', ...claims }, signal);
         const isAccepted = answer.type === 'registered' && answer.isTokenAccepted;
         if (this.#alwaysOn?.token && !isAccepted) this.#alwaysOn.onTokenRefused(tokenRefused());
+        // A deploy may remove this file, and a forgotten tab without it would lock others out. A call tries again.
+        if (this.#tunnels.isOffered) tunnelPart.load().catch(() => {});
         return;
       } catch (error) {
         if (error instanceof NotConnected) return this.#connection.reopen();
@@ -315,7 +350,10 @@ export class ServerBootstrap implements PageBootstrap {
     const label = `${shortId(id)}, through the signaling server`;
     const connect = async ({ signal, onAlive }: ConnectOptions): Promise<Link> => {
       try {
-        const link = await this.#connection.connect(id, signal, onAlive);
+        const direct = this.#connection.connect(id, signal, onAlive);
+        const link = await this.#tunnels.meet(id, direct, signal);
+        // The peer tries WebRTC again later if this attempt fails.
+        if (link.kind === 'tunnel') direct.then(late => this.#pass(late)).catch(() => {});
         this.#reached = [id, ...this.#reached].slice(0, FAILED_COUNT_MAX);
         return link;
       } catch (error) {
@@ -331,8 +369,13 @@ export class ServerBootstrap implements PageBootstrap {
   }
 
   #onNewcomer(link: Link): void {
-    if (this.#standing === 'member' && this.onLink !== null) this.onLink(link);
+    if (this.#standing === 'member') this.#pass(link);
     else link.close();
+  }
+
+  #pass(link: Link): void {
+    if (this.onLink === null) link.close();
+    else this.onLink(link);
   }
 }
 

@@ -4,6 +4,8 @@ import type { Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import { linkFromDataConnection, PEERJS_LINK_OPTIONS } from '../link/peerjs-link.ts';
 import { throwImportFailure } from '../part.ts';
+import { hasWebRtc } from '../platform.ts';
+import type { IncomingCall, Listening } from '../tunnel/frames.ts';
 import { newPageId } from './page-id.ts';
 import { parsePeerServerMessage, type PeerServerMessage } from './peer-server-message.ts';
 import { RouteWatch } from './route-watch.ts';
@@ -58,6 +60,8 @@ export type ServerConnectionOptions = {
   readonly onLost: () => void;
   /** A newcomer's link is open. */
   readonly onLink: (link: Link) => void;
+  /** Another page asks for a tunnel. */
+  readonly onCall: (call: IncomingCall) => void;
 };
 
 /** Disables peerjs' own heartbeat, which is throttled in hidden pages, and does not check for answers. */
@@ -163,6 +167,7 @@ export class ServerConnection {
   async connect(page: string, signal: AbortSignal, onAnswer?: () => void): Promise<Link> {
     const both = AbortSignal.any([signal, this.#closed.signal]);
     await this.open(both);
+    if (!hasWebRtc()) throw new TabringError('unreachable', 'this browser has no WebRTC');
     await unlessAborted(this.#renewIceServers(), both);
     const call = new AbortController();
     const calls = this.#calls.get(page) ?? new Set();
@@ -188,6 +193,11 @@ export class ServerConnection {
       calls.delete(call);
       if (calls.size === 0) this.#calls.delete(page);
     }
+  }
+
+  /** Tells the server under which names this page takes calls for tunnels, until the websocket closes. */
+  sayListen(payload: Listening): void {
+    if (this.isOpen) this.#peer?.socket.send({ type: 'LISTEN', payload });
   }
 
   /** Uses the websocket, because a request could arrive after that has closed. */
@@ -276,7 +286,7 @@ export class ServerConnection {
       await hello(signal, this.#waiting.size > 0);
       const module = await import('./peerjs-peer.ts').catch(throwImportFailure);
       throwIfAborted(signal);
-      await unlessAborted(this.#startAttempt(module.Peer), signal);
+      await unlessAborted(this.#startAttempt(module.peerClass()), signal);
       this.#lost = new Deferred();
       return null;
     } catch (error) {
@@ -344,6 +354,7 @@ export class ServerConnection {
     const take = (message: PeerServerMessage | null): void => {
       if (message === null || !this.#isExpected(peer, message)) this.#malformedCount++;
       else if (message.type === 'HEARTBEAT') this.#unansweredBeats = 0;
+      else if (message.type === 'CALL') this.#options.onCall(message.payload);
       else if (message.type === 'LEAVE' || message.type === 'EXPIRE') this.#onAbsent(message.src);
       else for (const listener of listeners) listener.call(peer.socket, message);
     };
@@ -366,7 +377,8 @@ export class ServerConnection {
     switch (message.type) {
       case 'OFFER': {
         const { mayAccept, config } = this.#options;
-        if (!mayAccept() || this.#incomingCount >= config.incomingCountMax) return false;
+        if (!mayAccept() || !hasWebRtc()) return false;
+        if (this.#incomingCount >= config.incomingCountMax) return false;
         // peerjs would close the connection that has this id.
         return peer.getConnection(message.src, message.payload.connectionId) === null;
       }

@@ -35,6 +35,7 @@ const helloSchema = v.object({
   protocol: v.literal(PROTOCOL),
   iceServers: v.pipe(v.array(iceServer), v.maxLength(ICE_SERVERS_MAX)),
   ttlSeconds: v.exactOptional(v.pipe(v.number(), v.minValue(1))),
+  hasTunnels: v.exactOptional(v.boolean()),
 });
 
 function answer<Type extends string, Fields extends v.ObjectEntries>(type: Type, fields: Fields) {
@@ -59,14 +60,21 @@ const refusalSchema = v.object({ error: v.object({ code: text, message: text }) 
 
 export type SignalingAnswer = v.InferOutput<typeof answerSchema>;
 
+/** What the server offers: its ICE servers, and perhaps tunnels. */
+export type Hello = IceLease & { readonly hasTunnels: boolean };
+
 /** Thrown when the server does not know this page's websocket (any more). */
 export class NotConnected extends Error {}
 
 /** Parses the server's description of itself. Throws `TabringError`. */
-export function parseHello(status: number, body: string): IceLease {
-  const { iceServers, ttlSeconds = Infinity } = parse(helloSchema, status, body);
+export function parseHello(status: number, body: string): Hello {
+  const {
+    iceServers,
+    ttlSeconds = Infinity,
+    hasTunnels = false,
+  } = parse(helloSchema, status, body);
   // The last tenth is a margin for the link to open, and for the relay's clock.
-  return { iceServers, renewMs: ttlSeconds * 500, validMs: ttlSeconds * 900 };
+  return { iceServers, renewMs: ttlSeconds * 500, validMs: ttlSeconds * 900, hasTunnels };
 }
 
 /** Parses the answer to a request. Throws `NotConnected` or `TabringError`. */

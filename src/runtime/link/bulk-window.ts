@@ -19,10 +19,20 @@ type Stamp = { readonly bytes: number; readonly atMs: number };
 export class BulkWindow {
   readonly #sent: Stamp[] = [];
   readonly #delivered: Stamp[] = [];
+  readonly #windowBytesMax: number;
   #sentBytes = 0;
   #deliveredBytes = 0;
   #windowBytes = WINDOW_BYTES_MIN;
   #roundTripMs = Infinity;
+
+  constructor(windowBytesMax = Infinity) {
+    this.#windowBytesMax = windowBytesMax;
+  }
+
+  /** The bytes without a receipt that do not fit into the window. */
+  get excessBytes(): number {
+    return Math.max(0, this.#sentBytes - this.#windowBytes);
+  }
 
   /** Whether a whole frame fits. */
   get hasRoom(): boolean {
@@ -48,6 +58,7 @@ export class BulkWindow {
       this.#deliveredBytes -= this.#delivered.shift()?.bytes ?? 0;
     }
     if (atMs < sinceMs) this.#windowBytes -= SHRINK_RATIO * bytes;
-    this.#windowBytes = Math.max(this.#windowBytes, this.#deliveredBytes, WINDOW_BYTES_MIN);
+    const fittingBytes = Math.max(this.#windowBytes, this.#deliveredBytes, WINDOW_BYTES_MIN);
+    this.#windowBytes = Math.min(fittingBytes, this.#windowBytesMax);
   }
 }

@@ -25,6 +25,9 @@ export interface FramePort {
   /** Bytes given to `send` that have not left this page yet. */
   readonly bufferedAmount: number;
 
+  /** While true, only `usual` frames may be sent. `onDrain` is called when that may have changed. */
+  readonly isCongested?: boolean;
+
   /** The WebRTC connection of the channel, if there is one. */
   readonly connection?: RTCPeerConnection | null;
 
@@ -239,13 +242,14 @@ export class FramedLink implements Link {
     const hasRoom = (port: BulkPort): boolean => port.bufferedAmount < this.#bufferBytes;
     const { usual, bulk, pipe } = this.#queues;
     const isFree = hasRoom(this.#port);
+    const isIdle = isFree && !this.#port.isCongested;
     const isBulkFree = this.#bulkPort
       ? this.#hasReceipt && this.#window.hasRoom && hasRoom(this.#bulkPort)
-      : isFree;
+      : isIdle;
     return (
       (isFree ? usual.shift() : null) ??
       (isBulkFree ? bulk.shift() : null) ??
-      (isFree ? pipe.shift() : null)
+      (isIdle ? pipe.shift() : null)
     );
   }
 

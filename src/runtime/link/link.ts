@@ -14,10 +14,10 @@ export type LinkEnd = 'closed-by-peer' | 'closed' | 'failed';
  * inside, and users need not know which kind of connection carries it.
  */
 export interface Link {
-  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory';
+  readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'tunnel';
 
   /**
-   * Fingerprints of the certificates by which the two ends identify each other; null where no network is between
+   * Fingerprints of the certificates or keys by which the two ends identify each other; null where no network is between
    * them. An attacker who relays offers could replace the certificates by its own, and sit in the middle.
    */
   readonly fingerprints: { readonly own: string; readonly other: string } | null;

@@ -8,6 +8,8 @@ export interface PipeLink {
   readonly hasPipes: boolean;
   /** Whether the link stays inside this browser. */
   readonly isLocal: boolean;
+  /** Whether the signaling server carries the link. */
+  readonly isTunnel?: boolean;
   /** The WebRTC connection, on which each pipe gets a data channel. Null for other links. */
   readonly connection: RTCPeerConnection | null;
   readonly isOpen: boolean;

@@ -26,6 +26,8 @@ export interface DialingWorld {
   now(): number;
   after(delayMs: number, happening: () => void): void;
   step(run: PeerRun, input: PeerInput): void;
+  /** Whether WebRTC between the two is blocked. */
+  needsTunnel(a: PeerRun, b: PeerRun): boolean;
   open(a: PeerRun, b: PeerRun, session: SessionId): void;
 }
 
@@ -79,7 +81,7 @@ export class Dialings {
     const { from, answer } = dialing;
     const isPointless = dialing.isOver || !answer || from.isOver || answer.isOver;
     if (isPointless || this.#world.now() > untilMs) return void this.#sessions.delete(session);
-    if (!this.#network.canOpen(from, answer)) {
+    if (!this.#network.canOpen(from, answer) || this.#world.needsTunnel(from, answer)) {
       return this.#world.after(DIAL_RETRY_MS, () => this.#tryToOpen(session, dialing, untilMs));
     }
     this.#sessions.delete(session);

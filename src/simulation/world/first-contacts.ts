@@ -45,6 +45,8 @@ export interface ContactWorld {
   after(delayMs: number, happening: () => void): void;
   command(run: PeerRun, command: PeerCommand): void;
   open(a: PeerRun, b: PeerRun): void;
+  /** Whether WebRTC between the two is blocked. */
+  needsTunnel(a: PeerRun, b: PeerRun): boolean;
   restart(run: PeerRun): void;
 }
 
@@ -94,10 +96,13 @@ export class FirstContacts {
   }
 
   /** Like a real tab, asks the bootstrap for members, and restarts as after a crash. */
-  onIsolated(run: PeerRun): void {
+  onIsolated(run: PeerRun, hasCalled = false): void {
     this.#world.after(ISOLATED_MS, () => {
       if (run.isOver || run.peer.ring.state.standing !== 'isolated') return;
-      if (this.#findMembers(run, 1).length === 0) this.#world.command(run, { type: 'actAlone' });
+      const [member] = this.#findMembers(run, 1);
+      if (!member) this.#world.command(run, { type: 'actAlone' });
+      // A tab restarts only when the member has answered, and by a tunnel that takes about a second.
+      else if (!hasCalled && this.#world.needsTunnel(run, member)) this.onIsolated(run, true);
       else if (run.peer.keeper?.isAboutToContinue) this.onIsolated(run);
       else this.#world.restart(run);
     });

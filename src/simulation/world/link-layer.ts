@@ -49,6 +49,11 @@ export type Link = {
   readonly b: LinkEnd;
   readonly toA: Lane;
   readonly toB: Lane;
+  readonly isTunnel: boolean;
+  /** The direct link for which this tunnel stands in. */
+  readonly standby: Link | undefined;
+  /** A tunnel that a direct link has replaced still delivers the messages on their way. */
+  isReplaced: boolean;
   /** Whether the link is permanently dead, but neither end has noticed. */
   isLost: boolean;
   isOver: boolean;
@@ -67,6 +72,8 @@ export interface LinkWorld {
   readonly bandwidth: Bandwidth;
   at(atMs: number, happening: () => void): void;
   step(end: LinkEnd, input: PeerInput): void;
+  /** Whether WebRTC between the two is blocked. */
+  needsTunnel(a: LinkEnd, b: LinkEnd): boolean;
   /** A link has failed: neither end has hung up. */
   onLinkFailed(): void;
 }
@@ -91,15 +98,21 @@ export class LinkLayer {
     this.#world = world;
   }
 
-  /** Opens a link between two ends, unless they have a live one. */
+  /** Opens a link between two ends, unless they have a live one of the kind that they need. */
   open(a: LinkEnd, b: LinkEnd): void {
     const known = a.links.get(b.id);
-    if (known && !known.isOver && known === b.links.get(a.id) && !known.isLost) return;
+    const isTunnel = this.#world.needsTunnel(a, b);
+    const isLive = known && !known.isOver && known === b.links.get(a.id) && !known.isLost;
+    if (isLive && known.isTunnel === isTunnel) return;
+    if (isLive) known.isReplaced = known.isTunnel;
     const link: Link = {
       a,
       b,
       toA: { to: a, lastArrivalMs: 0, lastBulkMs: 0, isCut: false, isStalled: false, held: [] },
       toB: { to: b, lastArrivalMs: 0, lastBulkMs: 0, isCut: false, isStalled: false, held: [] },
+      isTunnel,
+      standby: isLive && isTunnel ? known : undefined,
+      isReplaced: false,
       isLost: false,
       isOver: false,
       cutCount: 0,
@@ -109,12 +122,25 @@ export class LinkLayer {
       [b, b.links.get(a.id)],
     ] as const) {
       if (!old) continue;
-      old.isOver = true;
+      old.isOver = !isLive;
       laneFrom(old, end).pipes?.end();
     }
     a.links.set(b.id, link);
     b.links.set(a.id, link);
     this.#refresh(link);
+  }
+
+  /** Replaces a tunnel by the direct link for which it stands in. Returns false if that link has failed. */
+  resume(a: LinkEnd, b: LinkEnd): boolean {
+    const tunnel = a.links.get(b.id);
+    const direct = tunnel?.standby;
+    if (!direct || direct.isOver || b.links.get(a.id) !== tunnel) return false;
+    tunnel.isReplaced = true;
+    for (const end of [a, b]) laneFrom(tunnel, end).pipes?.end();
+    a.links.set(b.id, direct);
+    b.links.set(a.id, direct);
+    this.#refresh(direct);
+    return true;
   }
 
   /**
@@ -235,8 +261,9 @@ export class LinkLayer {
   #refresh(link: Link): void {
     const wasCut = link.toA.isCut || link.toB.isCut;
     const [a, b] = [addressOf(link.a), addressOf(link.b)];
-    link.toA.isCut = link.isLost || this.#network.isCut(b, a);
-    link.toB.isCut = link.isLost || this.#network.isCut(a, b);
+    const isDead = link.isLost || (!link.isTunnel && this.#world.needsTunnel(link.a, link.b));
+    link.toA.isCut = isDead || this.#network.isCut(b, a);
+    link.toB.isCut = isDead || this.#network.isCut(a, b);
     this.#flush(link, link.toA);
     this.#flush(link, link.toB);
     const isCut = link.toA.isCut || link.toB.isCut;
@@ -273,7 +300,7 @@ export class LinkLayer {
   #launch(link: Link, from: LinkEnd, lane: Lane, { input, isBulk }: Held): void {
     const arrive = (): void => {
       // A link that this end has replaced or closed delivers no more messages.
-      if (lane.to.isOver || lane.to.links.get(from.id) !== link) return;
+      if (lane.to.isOver || (lane.to.links.get(from.id) !== link && !link.isReplaced)) return;
       this.#world.step(lane.to, input);
     };
     if (!isBulk) return this.#whenArrived(link, from, input, arrive);

@@ -23,7 +23,7 @@ export type SimulatedNetwork = {
    * reports `failed` some 15 s after the last response.
    */
   readonly linkFailureMs?: number;
-  /** Pairs that can never have a direct link (two symmetric NATs and no TURN server). Must be symmetric. */
+  /** Pairs that can never have a direct link, nor a tunnel. Must be symmetric. */
   readonly canLink?: (a: PeerId, b: PeerId) => boolean;
   /** The share of pairs, 0 to 1, that can never have a direct link: drawn from the seed. */
   readonly unlinkableShare?: number;

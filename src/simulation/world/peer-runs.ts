@@ -36,7 +36,7 @@ export class PeerRuns {
   constructor(parts: WorldParts) {
     const { sim, options, time, network, signaling, tabs, pages } = parts;
     this.#parts = parts;
-    this.steps = new Stepper(parts, (run, event) => this.#onEvent(run, event));
+    this.steps = new Stepper(parts, this.byId, (run, event) => this.#onEvent(run, event));
     this.holders = new Holders(parts, this);
     this.contacts = new FirstContacts({
       now: time.now,
@@ -54,6 +54,7 @@ export class PeerRuns {
       isPlaceKept: () => tabs.isPlaceKept,
       command: (run, command) => this.steps.step(run, { type: 'command', command }),
       open: (a, b) => this.steps.open(a, b, null),
+      needsTunnel: (a, b) => this.steps.tunnels.areNeeded(a, b),
       restart: run => this.#restartRun(run, 'no peer of the ring answers'),
     });
   }

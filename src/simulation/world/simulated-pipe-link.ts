@@ -25,6 +25,7 @@ class SimulatedPipeLink implements PipeLink, PipeLane {
   readonly incarnation: number;
   readonly hasPipes = true;
   readonly isLocal: boolean;
+  readonly isTunnel: boolean;
   readonly connection = null;
   isPinned = false;
   onEnd: (() => void) | null = null;
@@ -39,6 +40,7 @@ class SimulatedPipeLink implements PipeLink, PipeLane {
     this.#world = world;
     this.#run = run;
     this.#link = link;
+    this.isTunnel = link.isTunnel;
     this.#other = laneFrom(link, run).to as PeerRun; // The simulation has created all link ends.
     this.peer = this.#other.id;
     this.incarnation = this.#other.peer.ring.state.self.incarnation;

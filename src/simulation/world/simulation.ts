@@ -427,9 +427,27 @@ export class Simulation {
     this.#refreshLinksOf(from, to);
   }
 
-  /** Stops the signaling server. Links stay, but tabs of different browsers make no first contact, and a vault stops. */
+  /** Blocks WebRTC between a browser, given by a tab or its name, and all others. Its links become tunnels. */
+  blockWebRtc(browser: TabRef | string): void {
+    this.#runs.steps.tunnels.setBlocked(this.#nameOfBrowser(browser), true);
+  }
+
+  /** Ends `blockWebRtc`. Direct links replace the tunnels at their next attempt. */
+  unblockWebRtc(browser: TabRef | string): void {
+    this.#runs.steps.tunnels.setBlocked(this.#nameOfBrowser(browser), false);
+  }
+
+  #nameOfBrowser(browser: TabRef | string): string {
+    return typeof browser === 'string' ? browser : this.tabOf(browser).profile.browser;
+  }
+
+  /**
+   * Stops the signaling server. Direct links stay, but tunnels end, tabs of different browsers make no first contact,
+   * and a vault stops.
+   */
   stopSignaling(): void {
     this.#signaling.stop();
+    this.#runs.steps.tunnels.onServerStopped();
   }
 
   /** Starts the signaling server again, with its marks. It lists members after 1.5 s, and names founders after 3 s. */

@@ -13,6 +13,7 @@ import { Dialings } from './dialing.ts';
 import { IndexedSet } from './indexed-set.ts';
 import { LinkLayer } from './link-layer.ts';
 import type { PeerRun } from './peer-run.ts';
+import { SimulatedTunnels } from './simulated-tunnels.ts';
 import type { Timeline } from './timeline.ts';
 import { TraceHash } from './trace-hash.ts';
 import { TrafficMeter } from './traffic-meter.ts';
@@ -21,6 +22,7 @@ import type { WorldParts } from './world-parts.ts';
 /** Passes inputs to running peers, and carries out the effects of their steps. */
 export class Stepper {
   readonly links: LinkLayer;
+  readonly tunnels: SimulatedTunnels;
   /** Null if processors are infinitely fast. */
   readonly busy: BusyPages | null;
   /** The runs that had a place on a ring after their last step. */
@@ -33,7 +35,11 @@ export class Stepper {
   readonly #onEvent: (run: PeerRun, event: PeerEvent) => void;
   #nextTimer = 1;
 
-  constructor(parts: WorldParts, onEvent: (run: PeerRun, event: PeerEvent) => void) {
+  constructor(
+    parts: WorldParts,
+    runs: ReadonlyMap<PeerId, PeerRun>,
+    onEvent: (run: PeerRun, event: PeerEvent) => void,
+  ) {
     const { sim, options, time, network, bandwidth } = parts;
     const { now, at, after } = time;
     this.#parts = parts;
@@ -45,7 +51,14 @@ export class Stepper {
       bandwidth,
       // All link ends are `PeerRun`s, because this simulation has created them.
       step: (end, input) => this.step(end as PeerRun, input),
+      needsTunnel: (a, b) => this.tunnels.areNeeded(a as PeerRun, b as PeerRun),
       onLinkFailed: () => sim.onLinkFailed.forEach(listener => listener()),
+    });
+    this.tunnels = new SimulatedTunnels(parts, {
+      runs,
+      links: this.links,
+      open: (a, b) => this.open(a, b, null),
+      announce: (a, b) => this.#announce(a, b, null),
     });
     this.busy = options.processors
       ? new BusyPages(options.processors, {
@@ -60,6 +73,7 @@ export class Stepper {
       now,
       after,
       step: (run, input) => this.step(run, input),
+      needsTunnel: (a, b) => this.tunnels.areNeeded(a, b),
       open: (a, b, session) => this.open(a, b, session),
     });
   }
@@ -140,8 +154,10 @@ export class Stepper {
       case 'read':
         return run.disk.readValue(effect.of, bytes => this.step(run, { ...effect, bytes }));
       case 'emit':
+        if (effect.event.type === 'detector.suspect') this.tunnels.call(run, effect.event.peer);
         return run.onEvent ? run.onEvent(effect.event) : this.#onEvent(run, effect.event);
       case 'dial':
+        this.tunnels.call(run, effect.peer, { hasHeadStart: true });
         return this.#dialings.dial(run, effect.peer, effect.session);
       case 'signal':
         return this.#dialings.signal(run, effect.peer, effect.session, effect.data);
@@ -204,6 +220,10 @@ export class Stepper {
 
   open(a: PeerRun, b: PeerRun, session: SessionId | null): void {
     this.links.open(a, b);
+    this.#announce(a, b, session);
+  }
+
+  #announce(a: PeerRun, b: PeerRun, session: SessionId | null): void {
     this.#up(a, b, session);
     this.#up(b, a, session);
   }
@@ -214,7 +234,7 @@ export class Stepper {
       peer: other.host.id,
       session,
       incarnation: other.host.incarnation,
-      kind: 'simulated',
+      kind: this.tunnels.areNeeded(run, other) ? 'tunnel' : 'simulated',
       ...(other.owner?.version && { version: other.owner.version }),
     });
     if (!this.#parts.options.isOneBrowser) return;

@@ -3,6 +3,7 @@ export type Line = {
   /** Grows with each change. A new document gets all states so far, in no certain order. */
   readonly revision: number;
   readonly isOnline: boolean;
+  readonly hasWebRtc: boolean;
   readonly delayMs: number;
 };
 
@@ -98,7 +99,7 @@ export function applyLine(next: Line): void {
     constructor(configuration?: RTCConfiguration) {
       // With relays only, and none of them, a connection has no candidate.
       const unreachable = { iceServers: [], iceTransportPolicy: 'relay' as const };
-      super(line.isOnline ? configuration : { ...configuration, ...unreachable });
+      super(line.isOnline && line.hasWebRtc ? configuration : { ...configuration, ...unreachable });
       const queue = new Set<() => void>();
       connections.add(this);
       queues.set(this, queue);
@@ -130,13 +131,14 @@ export function applyLine(next: Line): void {
   Reflect.set(globalThis, key, (given: Line): void => {
     if (given.revision <= line.revision) return;
     const hasChanged = given.isOnline !== line.isOnline;
+    const hasRouteChanged = hasChanged || given.hasWebRtc !== line.hasWebRtc;
     line = given;
-    if (!hasChanged) return;
+    if (!hasRouteChanged) return;
     // Also on the way back: the connections that were made while offline can never open.
     for (const connection of connections) {
       queues.get(connection)?.clear();
       connection.close();
     }
-    dispatchEvent(new Event(line.isOnline ? 'online' : 'offline'));
+    if (hasChanged) dispatchEvent(new Event(line.isOnline ? 'online' : 'offline'));
   });
 }

@@ -20,6 +20,10 @@ export interface Person {
   offline(): Promise<void>;
   /** Ends `offline`. */
   online(): Promise<void>;
+  /** Blocks only WebRTC, as a firewall does. The person's links to the others become tunnels. */
+  blockWebRtc(): Promise<void>;
+  /** Ends `blockWebRtc`. */
+  unblockWebRtc(): Promise<void>;
   /** Stops all rings and the client without a goodbye: their calls never settle. The disk stays. */
   crash(): Promise<void>;
 }
@@ -88,6 +92,14 @@ export class PagePerson implements Person {
   async online(): Promise<void> {
     this.device.online();
     this.#world.onChange();
+  }
+
+  async blockWebRtc(): Promise<void> {
+    this.#world.simulation.blockWebRtc(this.browser);
+  }
+
+  async unblockWebRtc(): Promise<void> {
+    this.#world.simulation.unblockWebRtc(this.browser);
   }
 
   async crash(): Promise<void> {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { PAGE_ID_PATTERN } from '../../../runtime/bootstrap/page-id.ts';
+import { incomingCall, type IncomingCall } from '../../../runtime/tunnel/frames.ts';
 
 /** A description of one data channel has about 500 characters, and a candidate about 200. */
 const SDP_CHARS_MAX = 16 * 1024;
@@ -24,6 +25,7 @@ const messageSchema = v.variant('type', [
   v.object({ type: v.picklist(['OFFER', 'ANSWER']), src, payload: v.object({ sdp }) }),
   v.object({ type: v.literal('CANDIDATE'), src, payload: candidate }),
   v.object({ type: v.picklist(['LEAVE', 'EXPIRE']), src }),
+  v.object({ type: v.literal('CALL'), payload: incomingCall }),
 ]);
 
 /** What two pages tell each other through the signaling server. `LEAVE` refuses an offer; the server sends `EXPIRE`. */
@@ -37,6 +39,7 @@ export type Signal =
 
 export type ServerMessage =
   | { readonly type: 'OPEN' | 'HEARTBEAT' }
+  | { readonly type: 'CALL'; readonly payload: IncomingCall }
   | (Signal & { readonly src: string });
 
 /** Parses a message of the signaling server's websocket; null for anything else. */

@@ -7,6 +7,9 @@ import { RendezvousClient } from '../../../runtime/bootstrap/rendezvous-client.t
 import { parseSignalingAddress } from '../../../runtime/bootstrap/signaling-address.ts';
 import { NotConnected } from '../../../runtime/bootstrap/signaling-answer.ts';
 import { pageClock } from '../../../runtime/clock.ts';
+import { hasWebRtc } from '../../../runtime/platform.ts';
+import type { IncomingCall } from '../../../runtime/tunnel/frames.ts';
+import { PageTunnels } from '../../../runtime/tunnel/page-tunnels.ts';
 import { Deferred, onAbort, unlessAborted } from '../../../kit/waiting.ts';
 import { parseServerMessage, type Signal } from './signal.ts';
 
@@ -33,8 +36,8 @@ export type SignalingSession = {
   /** Resolves when the websocket has closed. */
   readonly closed: Promise<void>;
   send(to: string, signal: Signal): void;
-  /** Lists this page as a gateway, until the websocket closes. */
-  register(): Promise<void>;
+  /** Lists this page as a gateway, until the websocket closes. `onCall` takes the calls for tunnels. */
+  register(onCall: (call: IncomingCall) => void): Promise<void>;
   /** Up to four gateways. The server ranks those lower that are reported in `failed`. */
   find(failed: readonly string[]): Promise<readonly string[]>;
   close(): void;
@@ -45,14 +48,16 @@ export type SignalingSession = {
  * a derived name, so the server needs no knowledge of them.
  */
 export class SignalingServer {
+  readonly tunnels: PageTunnels;
   readonly #url: string;
+  readonly #network: string;
   readonly #rendezvous: RendezvousClient;
   readonly #offered: IceCache;
   readonly #ice: readonly RTCIceServer[] | IceCache;
 
   /** Throws `invalid-argument` or `unsupported`. */
   constructor({ signaling, iceServers, address, onError }: SignalingOptions) {
-    if (typeof RTCPeerConnection === 'undefined') {
+    if (!hasWebRtc() && typeof document === 'undefined') {
       const text =
         'WebRTC is not available here. In Node and in workers, connect with the url of an always-on peer';
       throw new TabringError('unsupported', text);
@@ -61,9 +66,11 @@ export class SignalingServer {
     const server = parseSignalingAddress(signaling);
     const clock = pageClock();
     this.#url = server.url;
+    const network = (this.#network = `tabring/gateways/${address}`);
+    this.tunnels = new PageTunnels({ url: server.url, network, clock });
     this.#rendezvous = new RendezvousClient({
       address: server,
-      network: `tabring/gateways/${address}`,
+      network,
       clock,
       timeoutMs: REQUEST_TIMEOUT_MS,
     });
@@ -85,7 +92,9 @@ export class SignalingServer {
     onSignal: (from: string, signal: Signal) => void,
     signal: AbortSignal,
   ): Promise<SignalingSession> {
-    this.#offered.set(await this.#rendezvous.hello(signal, { isThorough: true }));
+    const hello = await this.#rendezvous.hello(signal, { isThorough: true });
+    this.#offered.set(hello);
+    this.tunnels.isOffered = hello.hasTunnels;
     const page = { id: newPageId(), token: newPageId() };
     const query = `key=peerjs&id=${page.id}&token=${page.token}`;
     const socket = new WebSocket(`${this.#url.replace(/^http/, 'ws')}/peerjs?${query}`);
@@ -95,6 +104,7 @@ export class SignalingServer {
     const write = (message: object): void => {
       if (socket.readyState === WebSocket.OPEN) socket.send(JSON.stringify(message));
     };
+    let onCall: ((call: IncomingCall) => void) | undefined;
     let missedCount = 0;
     const beat = (): void => {
       if (missedCount++ >= MISSED_COUNT_MAX) return close();
@@ -113,6 +123,7 @@ export class SignalingServer {
       const message = parseServerMessage(data);
       missedCount = 0;
       if (message?.type === 'OPEN') opened.reach();
+      else if (message?.type === 'CALL') onCall?.(message.payload);
       else if (message && 'src' in message) onSignal(message.src, message);
     });
     const ready = unlessAborted(opened.reached, signal);
@@ -126,7 +137,10 @@ export class SignalingServer {
     return {
       closed: closed.reached,
       send: (dst, message) => write({ ...message, dst }),
-      async register() {
+      register: async listener => {
+        onCall = listener;
+        if (hello.hasTunnels)
+          write({ type: 'LISTEN', payload: { network: this.#network, peers: [] } });
         const answer = await ask('register', []);
         if (answer.type !== 'registered' || !answer.isListed) {
           throw lost('has no room to list this gateway');

@@ -1,8 +1,12 @@
 import { pageClock } from '../../../runtime/clock.ts';
+import { hasWebRtc } from '../../../runtime/platform.ts';
+import type { IncomingCall } from '../../../runtime/tunnel/frames.ts';
+import { tunnelPart } from '../../../runtime/tunnel/page-tunnels.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { Acceptor, Channel } from './channel.ts';
 import type { Signal } from './signal.ts';
 import { SignalingServer, type SignalingOptions } from './signaling-server.ts';
+import { TunnelChannel } from './tunnel-channel.ts';
 import { WebRtcChannel } from './webrtc-channel.ts';
 
 /** Chromium allows about 500 connections in a page, including closed ones that it has not collected yet. */
@@ -38,6 +42,7 @@ class Registration {
     this.#signal = signal;
     signal.addEventListener('abort', () => {
       for (const channel of this.#opening.values()) channel.close();
+      server.tunnels.release();
     });
   }
 
@@ -47,11 +52,15 @@ class Registration {
       try {
         const session = await this.#server.open((from, what) => this.#take(from, what), signal);
         this.#send = (to, what) => session.send(to, what);
-        await session.register().catch((error: unknown) => {
-          session.close();
-          throw error;
-        });
+        await session
+          .register(call => this.#onCall(call))
+          .catch((error: unknown) => {
+            session.close();
+            throw error;
+          });
         failureCount = 0;
+        // A deploy may remove this file while the gateway runs. A call tries again.
+        if (this.#server.tunnels.isOffered) tunnelPart.load().catch(() => {});
         await session.closed;
       } catch (error) {
         if (failureCount++ === 0 && !signal.aborted) onError(error);
@@ -62,10 +71,19 @@ class Registration {
 
   #take(from: string, signal: Signal): void {
     if (signal.type === 'OFFER' && !this.#opening.has(from)) {
-      if (this.#takeTurn()) this.#accept(from);
+      if (hasWebRtc() && this.#takeTurn()) this.#accept(from);
       else this.#send(from, { type: 'LEAVE' });
     }
     this.#opening.get(from)?.onSignal(signal);
+  }
+
+  #onCall(call: IncomingCall): void {
+    this.#server.tunnels.accept(call, port => {
+      if (this.#signal.aborted) return port.close();
+      const iceServers = (): Promise<readonly RTCIceServer[]> => this.#server.iceServers();
+      const mayConnect = (): boolean => this.#takeTurn();
+      this.#onChannel(new TunnelChannel(port, { side: 'gateway', iceServers, mayConnect }));
+    });
   }
 
   #takeTurn(): boolean {

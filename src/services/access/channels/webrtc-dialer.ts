@@ -1,7 +1,9 @@
 import { messageOf, TabringError } from '../../../kit/errors.ts';
 import { unlessAborted, withSignals } from '../../../kit/waiting.ts';
+import { nameOf } from '../../../runtime/tunnel/frames.ts';
 import type { Channel, Dialer } from './channel.ts';
 import { SignalingServer, type SignalingOptions } from './signaling-server.ts';
+import { TunnelChannel } from './tunnel-channel.ts';
 import { WebRtcChannel } from './webrtc-channel.ts';
 
 /** The signaling server takes this many failed contacts in one request. */
@@ -9,7 +11,7 @@ const FAILED_COUNT_MAX = 8;
 const TRIED_COUNT_MAX = 256;
 
 /**
- * Dials the gateways that are registered under an address. `dial` rejects with `unreachable`, `signaling-unreachable`,
+ * Dials the gateways that are registered under an address, by WebRTC or a tunnel. `dial` rejects with `unreachable`, `signaling-unreachable`,
  * `signaling-invalid` or `aborted`. Closing leaves the open channels open. Throws `invalid-argument` or `unsupported`.
  */
 export function webRtcDialer(options: SignalingOptions): Dialer {
@@ -37,6 +39,7 @@ class WebRtcDialer implements Dialer {
 
   close(): void {
     this.#closing.abort();
+    this.#server.tunnels.release();
   }
 
   async #dial(signal: AbortSignal): Promise<Channel> {
@@ -51,17 +54,20 @@ class WebRtcDialer implements Dialer {
       const reasons = new Set<string>();
       for (const gateway of this.#inTurn(gateways)) {
         this.#noteTried(gateway);
-        const channel = new WebRtcChannel({
+        const direct = new WebRtcChannel({
           side: 'client',
           iceServers: this.#server.iceServers(),
           tell: what => session.send(gateway, what),
         });
-        channels.set(gateway, channel);
+        channels.set(gateway, direct);
         try {
-          await unlessAborted(channel.opened, signal);
+          const opened = unlessAborted(direct.opened, signal).then(() => direct);
+          const call = (either: AbortSignal): Promise<Channel> => this.#call(gateway, either);
+          const channel = await this.#server.tunnels.race(opened, call, signal);
+          if (channel !== direct) direct.close(); // The tunnel negotiates its own successor.
           return channel;
         } catch (error) {
-          channel.close();
+          direct.close();
           if (signal.aborted) throw error;
           reasons.add(messageOf(error));
         }
@@ -74,6 +80,15 @@ class WebRtcDialer implements Dialer {
     } finally {
       session.close();
     }
+  }
+
+  #call(gateway: string, signal: AbortSignal): Promise<Channel> {
+    const iceServers = (): Promise<readonly RTCIceServer[]> => this.#server.iceServers();
+    return this.#server.tunnels.call(
+      nameOf('page', gateway),
+      port => new TunnelChannel(port, { side: 'client', iceServers }),
+      signal,
+    );
   }
 
   #inTurn(gateways: readonly string[]): string[] {

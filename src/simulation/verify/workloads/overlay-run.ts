@@ -78,6 +78,8 @@ export type OverlayRunOptions = {
   readonly tamper?: SimulationOptions['tamper'];
   /** Runs other cores in some peers, see `SimulationOptions`. */
   readonly coreOf?: SimulationOptions['coreOf'];
+  /** Called when the storm begins, to schedule further faults. */
+  readonly onStorm?: (sim: Simulation) => void;
   /** Called with the current activity, and the share of the run that is done. */
   readonly onProgress?: (text: string, share: number) => void;
 };
@@ -312,6 +314,7 @@ class OverlayRun {
     this.#stormMs = sim.nowMs;
     this.#player = new FaultPlayer(sim, hosts, this.#guard);
     this.#player.play(this.#plan);
+    this.#options.onStorm?.(sim);
     const messages = sim.messageCount;
     const intervalMs = 1_000 / (this.#work?.perSecond ?? 5);
     const untilMs = sim.nowMs + durationMs;

@@ -41,9 +41,9 @@ function untilRelayed(tab: Tab, hub: string, count: number) {
   );
 }
 
-describe('browsers that reach only one member', () => {
+describe('browsers that reach only one member, and a server without tunnels', () => {
   it('form a closed ring through it, and link directly once they can', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
+    withBrowser({ signaling: [...NO_GRACE.signaling, '--no-tunnels'] }, async (browser, lab) => {
       const options = { ...withServer(lab), role: 'member', secret: 'only the family' };
       const hub = await openPeer(browser, options);
       const homes: Tab[] = [];

@@ -46,6 +46,14 @@ const access = {
       });
     return (await client.accept(secret, { timeoutMs: 30_000 })).id ?? '';
   },
+  /** Why a client does not get online. */
+  async refusal(signaling: string, address: string) {
+    client = await connect({ network: 'access', address, signaling });
+    while (!client.error && client.status !== 'online') {
+      await new Promise(resolve => setTimeout(resolve, 50));
+    }
+    return client.error?.message ?? client.status;
+  },
   insert: (id: string, who: string, size: number) =>
     notes.insert({ id, who, bytes: new Uint8Array(size) }).then(
       () => 'committed',

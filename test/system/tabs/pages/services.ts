@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { Tabring } from '../../../../src/index.ts';
+import { Tabring, type JoinOptions } from '../../../../src/index.ts';
 import { collection } from '../../../../src/services/collections/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 import * as streams from '../../../../src/services/streams/index.ts';
@@ -18,8 +18,8 @@ const problems: string[] = [];
 addEventListener('error', ({ message }) => problems.push(message));
 addEventListener('unhandledrejection', ({ reason }) => problems.push(String(reason)));
 
-async function start(network: string): Promise<void> {
-  const ring = await Tabring.join({ network });
+async function start(network: string, options: Partial<JoinOptions> = {}): Promise<void> {
+  const ring = await Tabring.join({ network, ...options });
   ring.on('problem', ({ error }) => problems.push(`${error.code}: ${error.message}`));
   const tasks = collection(ring, 'tasks', {
     row,

@@ -25,6 +25,7 @@ const TRANSPORTS: Readonly<Record<LinkSnapshot['kind'], string>> = {
   local: 'local',
   memory: 'memory',
   simulated: 'simulated',
+  tunnel: 'tunnel',
   relayed: 'relayed',
 };
 

@@ -1,0 +1,206 @@
+import { randomUUID } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { WebSocketServer, type WebSocket } from 'ws';
+import {
+  FRAME_COST_BYTES,
+  parsePageFrame,
+  SOCKET_FRAME_BYTES_MAX,
+  TUNNEL_ID_BYTES,
+  type IncomingCall,
+  type PageFrame,
+} from '../../src/runtime/tunnel/frames.ts';
+import { Budget } from '../budget.ts';
+import { Names } from './names.ts';
+import { PageSocket } from './page-socket.ts';
+
+/** The tunnels and calls of one websocket. A gateway has one for each of its clients. */
+const TUNNEL_COUNT_MAX = 512;
+
+/** The unanswered calls to one page. Each costs that page a key exchange. */
+const CALL_COUNT_MAX = 128;
+const CALL_MS = 10_000;
+
+/** What is kept for one direction of a tunnel. A page's credit stays below it. */
+const TUNNEL_BYTES_MAX = 2 ** 20;
+
+/** Above this sum for all websockets, the one for which the most is kept is closed. */
+const TOTAL_BYTES_MAX = 64 * 2 ** 20;
+
+const NETWORK_BYTES = { burst: 2 ** 20, perSecond: 8 * 2 ** 20 };
+const TOTAL_BYTES = { burst: 4 * 2 ** 20, perSecond: 32 * 2 ** 20 };
+
+export type TunnelsOptions = {
+  readonly socketCountMax: number;
+  /** Announces a call on the PeerServer websocket of this page. */
+  announce(page: string, call: IncomingCall): void;
+};
+
+type Page = { readonly socket: PageSocket; readonly ends: Map<number, End> };
+
+/** One end of a tunnel. `queuedBytes`: what its page has not taken yet. */
+type End = {
+  readonly page: Page;
+  readonly id: number;
+  readonly network: string;
+  queuedBytes: number;
+  /** The ticket of the call, until it is accepted. */
+  other: End | string;
+};
+
+type Call = { readonly caller: End; readonly called: string; readonly endMs: number };
+
+/** Passes sealed frames between pages that have no direct link. It cannot read them, and logs nothing. */
+export class Tunnels {
+  readonly names = new Names();
+  readonly #options: TunnelsOptions;
+  readonly #server = new WebSocketServer({
+    noServer: true,
+    clientTracking: false,
+    maxPayload: SOCKET_FRAME_BYTES_MAX,
+    autoPong: false, // Pages cannot ping, and unread pongs would bypass the limit of memory.
+  });
+  readonly #pages = new Set<Page>();
+  readonly #calls = new Map<string, Call>();
+  readonly #callCounts = new Map<string, number>();
+  /** Only the networks that have used a part of their burst. */
+  readonly #budgets = new Map<string, Budget>();
+  readonly #budget = new Budget(TOTAL_BYTES, performance.now());
+  #tunnelCount = 0;
+  #carriedBytes = 0;
+  #queuedBytes = 0;
+
+  constructor(options: TunnelsOptions) {
+    this.#options = options;
+  }
+
+  /** The open tunnels, and the bytes that all tunnels have carried since the start. */
+  get status(): { readonly tunnels: number; readonly tunnelBytes: number } {
+    return { tunnels: this.#tunnelCount, tunnelBytes: this.#carriedBytes };
+  }
+
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    if (this.#pages.size >= this.#options.socketCountMax) return void stream.destroy();
+    this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket));
+  }
+
+  /** Ends the calls and websockets whose time is up. */
+  sweep(nowMs: number): void {
+    for (const { caller, endMs } of this.#calls.values()) if (endMs < nowMs) this.#break(caller);
+    for (const { socket } of this.#pages) socket.checkTime(nowMs);
+    for (const [network, budget] of this.#budgets) {
+      if (budget.has(NETWORK_BYTES.burst, nowMs)) this.#budgets.delete(network);
+    }
+  }
+
+  close(): void {
+    this.#server.close();
+    for (const { socket } of this.#pages) socket.destroy();
+  }
+
+  #add(socket: WebSocket): void {
+    const onQueued = (bytes: number): void => this.#onQueued(bytes);
+    const page: Page = { socket: new PageSocket(socket, onQueued), ends: new Map() };
+    this.#pages.add(page);
+    socket.on('message', (data: Buffer, isBinary) => {
+      if (isBinary && data.length > TUNNEL_ID_BYTES) return this.#carry(page, data);
+      const frame = isBinary ? null : parsePageFrame(data.toString());
+      if (frame) this.#onFrame(page, frame);
+      else page.socket.destroy();
+    });
+    socket.on('close', () => {
+      this.#pages.delete(page);
+      for (const end of page.ends.values()) this.#break(end);
+    });
+  }
+
+  #carry(page: Page, data: Buffer): void {
+    const from = page.ends.get(data.readUInt32BE(0));
+    const to = from?.other;
+    // The page may not know yet that the tunnel has ended.
+    if (typeof to !== 'object') return page.socket.chargeOther();
+    const bytes = data.length + FRAME_COST_BYTES;
+    page.socket.charge(bytes, [this.#budgetOf(to.network), this.#budget]);
+    to.queuedBytes += bytes;
+    if (to.queuedBytes > TUNNEL_BYTES_MAX) return this.#break(to);
+    // A copy, because a waiting frame would keep all that was read with it in memory.
+    const frame = new Uint8Array(data);
+    new DataView(frame.buffer).setUint32(0, to.id);
+    this.#carriedBytes += frame.length;
+    to.page.socket.send(frame, () => (to.queuedBytes -= bytes));
+  }
+
+  #onFrame(page: Page, frame: PageFrame): void {
+    page.socket.chargeOther();
+    if (frame.type === 'ping') return page.socket.say({ type: 'pong' });
+    const known = page.ends.get(frame.id);
+    if (frame.type === 'end') return known && this.#end(known, false);
+    if (known) return page.socket.destroy();
+    const hasRoom = page.ends.size < TUNNEL_COUNT_MAX;
+    const isBegun =
+      hasRoom && (frame.type === 'call' ? this.#call(page, frame) : this.#accept(page, frame));
+    if (!isBegun) page.socket.say({ type: 'end', id: frame.id, isBroken: true });
+  }
+
+  #call(page: Page, { id, network, to, key }: PageFrame & { type: 'call' }): boolean {
+    const called = this.names.pageOf(network, to);
+    if (called === undefined) return false;
+    const count = this.#callCounts.get(called) ?? 0;
+    if (count >= CALL_COUNT_MAX) return false;
+    const ticket = randomUUID();
+    const caller = { page, id, network, queuedBytes: 0, other: ticket };
+    page.ends.set(id, caller);
+    this.#calls.set(ticket, { caller, called, endMs: performance.now() + CALL_MS });
+    this.#callCounts.set(called, count + 1);
+    this.#options.announce(called, { to, ticket, key });
+    return true;
+  }
+
+  #accept(page: Page, { id, ticket, key }: PageFrame & { type: 'accept' }): boolean {
+    const caller = this.#takeCall(ticket);
+    if (!caller) return false;
+    caller.other = { page, id, network: caller.network, queuedBytes: 0, other: caller };
+    page.ends.set(id, caller.other);
+    this.#tunnelCount += 1;
+    caller.page.socket.say({ type: 'accept', id: caller.id, key });
+    return true;
+  }
+
+  #takeCall(ticket: string): End | null {
+    const call = this.#calls.get(ticket);
+    if (!call) return null;
+    this.#calls.delete(ticket);
+    const count = (this.#callCounts.get(call.called) ?? 0) - 1;
+    if (count > 0) this.#callCounts.set(call.called, count);
+    else this.#callCounts.delete(call.called);
+    return call.caller;
+  }
+
+  /** Ends a tunnel or a call, and tells the other end. */
+  #end({ page, id, other }: End, isBroken: boolean): void {
+    page.ends.delete(id);
+    if (typeof other === 'string') return void this.#takeCall(other);
+    other.page.ends.delete(other.id);
+    this.#tunnelCount -= 1;
+    other.page.socket.say({ type: 'end', id: other.id, isBroken });
+  }
+
+  /** Ends a tunnel or a call, and tells both ends. */
+  #break(end: End): void {
+    this.#end(end, true);
+    end.page.socket.say({ type: 'end', id: end.id, isBroken: true });
+  }
+
+  #budgetOf(network: string): Budget {
+    const budget = this.#budgets.get(network) ?? new Budget(NETWORK_BYTES, performance.now());
+    this.#budgets.set(network, budget);
+    return budget;
+  }
+
+  #onQueued(bytes: number): void {
+    this.#queuedBytes += bytes;
+    if (bytes <= 0 || this.#queuedBytes <= TOTAL_BYTES_MAX) return;
+    const sockets = [...this.#pages].map(({ socket }) => socket);
+    sockets.reduce((a, b) => (b.queuedBytes > a.queuedBytes ? b : a)).destroy();
+  }
+}

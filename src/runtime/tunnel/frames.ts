@@ -1,0 +1,83 @@
+import * as v from 'valibot';
+
+/** The route of the tunnels' websocket, below the base path of the signaling server. */
+export const TUNNEL_PATH = '/tunnel';
+
+/** A binary frame begins with the number that its page has given the tunnel, big-endian. The rest is sealed. */
+export const TUNNEL_ID_BYTES = 4;
+
+/** The largest frame of the websocket: a frame of a link, with the tunnel's number and the seal. */
+export const SOCKET_FRAME_BYTES_MAX = 17 * 1024;
+
+/** Even a tiny frame takes some objects and a system call, so each counts this much more in all limits. */
+export const FRAME_COST_BYTES = 256;
+
+/** Maximum number of peers under whose ids one page listens. */
+export const NAME_COUNT_MAX = 128;
+
+const text = (charsMax: number) => v.pipe(v.string(), v.minLength(1), v.maxLength(charsMax));
+const id = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(2 ** 32 - 1));
+const network = text(128);
+
+/** `page/ID` or `peer/ID`. */
+const name = text(80);
+
+/** An X25519 public key. */
+const key = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
+
+/** The secret with which the called page accepts a call. */
+const ticket = text(64);
+
+const pageFrame = v.variant('type', [
+  v.object({ type: v.literal('call'), id, network, to: name, key }),
+  v.object({ type: v.literal('accept'), id, ticket, key }),
+  v.object({ type: v.literal('end'), id }),
+  v.object({ type: v.literal('ping') }),
+]);
+
+const serverFrame = v.variant('type', [
+  v.object({ type: v.literal('accept'), id, key }),
+  /** `isBroken`: the other page has not asked for the end. */
+  v.object({ type: v.literal('end'), id, isBroken: v.boolean() }),
+  v.object({ type: v.literal('pong') }),
+]);
+
+/** The payload of `LISTEN` on the page's PeerServer websocket: all peers that it runs, with their incarnations. */
+export const listening = v.object({
+  network,
+  peers: v.pipe(
+    v.array(v.tuple([text(64), v.pipe(v.number(), v.safeInteger())])),
+    v.maxLength(NAME_COUNT_MAX),
+  ),
+});
+
+/** The payload of `CALL` on that websocket. */
+export const incomingCall = v.object({ to: name, ticket, key });
+
+export type PageFrame = v.InferOutput<typeof pageFrame>;
+export type ServerFrame = v.InferOutput<typeof serverFrame>;
+export type Listening = v.InferOutput<typeof listening>;
+export type IncomingCall = v.InferOutput<typeof incomingCall>;
+
+/** The name under which a page, or a peer, is called. */
+export function nameOf(kind: 'page' | 'peer', its: string): string {
+  return `${kind}/${its}`;
+}
+
+/** Parses a text frame of a page; null for anything else. */
+export function parsePageFrame(json: string): PageFrame | null {
+  return parse(pageFrame, json);
+}
+
+/** Parses a text frame of the server; null for anything else. */
+export function parseServerFrame(json: string): ServerFrame | null {
+  return parse(serverFrame, json);
+}
+
+function parse<Frame>(schema: v.GenericSchema<Frame>, json: string): Frame | null {
+  try {
+    return v.parse(schema, JSON.parse(json));
+  } catch {
+    return null; // Not JSON, or not such a frame.
+  }
+}
