@@ -37,11 +37,11 @@ export class TunnelClient {
     this.socket.send(JSON.stringify(frame));
   }
 
-  /** Resolves when the frame has left this process, or the websocket has closed. */
+  /** Resolves when the frame has left this process, and answers have been read. */
   write(id: number, body: string): Promise<unknown> {
     const frame = Buffer.from(`    ${body}`, 'latin1');
     frame.writeUInt32BE(id);
-    return new Promise(resolve => this.socket.send(frame, resolve));
+    return new Promise(resolve => this.socket.send(frame, () => setImmediate(resolve)));
   }
 
   async next(): Promise<Record<string, unknown>> {

@@ -9,12 +9,6 @@ export class TunnelSpy {
   readCount = 0;
   /** Replaces the next sealed frame that the browser sends, once. */
   onNextFrame: ((frame: Buffer) => Buffer[]) | null = null;
-  readonly #open = new Set<number>();
-
-  /** The number of open tunnels. */
-  get openCount(): number {
-    return this.#open.size;
-  }
 
   /** `swapsKeys`: it makes its own key exchange with both ends of each call, and seals their frames anew. */
   static async on(context: BrowserContext, { swapsKeys = false } = {}): Promise<TunnelSpy> {
@@ -34,8 +28,6 @@ export class TunnelSpy {
         spy.carried.push(Buffer.from(data));
         if (typeof data !== 'string') return reseal(data, from);
         const frame = JSON.parse(data) as { type: string; id: number; key: string };
-        if (frame.type === 'accept') spy.#open.add(frame.id);
-        if (frame.type === 'end') spy.#open.delete(frame.id);
         if (swapsKeys && frame.type === 'call') {
           const exchange = new KeyExchange();
           calls.set(frame.id, { exchange, caller: exchange.finish(frame.key, 'called')! });

@@ -62,10 +62,10 @@ async function statusOf(lab: Lab): Promise<Status> {
   return (await fetch(lab.signaling.url)).json() as Promise<Status>;
 }
 
-async function untilNoTunnel(lab: Lab): Promise<Status> {
-  const isOver = ({ tunnels }: Status): boolean => tunnels === 0;
-  const status = await untilTrue(() => statusOf(lab), isOver, WAIT_MS);
-  assert.equal(status.tunnels, 0);
+async function untilTunnels(lab: Lab, count: number): Promise<Status> {
+  const isRight = ({ tunnels }: Status): boolean => tunnels === count;
+  const status = await untilTrue(() => statusOf(lab), isRight, WAIT_MS);
+  assert.equal(status.tunnels, count);
   return status;
 }
 
@@ -112,7 +112,7 @@ describe('peers without a route', () => {
 
       await bob.unblockWebRtc();
       await untilLinked(pages, 'direct');
-      const status = await untilNoTunnel(lab);
+      const status = await untilTunnels(lab, 0);
       await share(pages[0], pages[1], 'direct');
       assert.equal((await statusOf(lab)).tunnelBytes, status.tunnelBytes);
     }));
@@ -123,7 +123,7 @@ describe('peers without a route', () => {
       await bob.context.addInitScript(holdData);
       const pages = [await join(ann), await join(bob)] as const;
       await untilLinked(pages, 'direct');
-      await untilNoTunnel(lab);
+      await untilTunnels(lab, 0);
       // Only the old link can return: no new one opens.
       for (const page of pages) await page.evaluate('delete window.RTCPeerConnection');
       await pages[1].evaluate('window.isSilent = true');
@@ -131,7 +131,7 @@ describe('peers without a route', () => {
       await share(pages[1], pages[0], 'through the server');
       await pages[1].evaluate('window.isSilent = false');
       await untilLinked(pages, 'direct');
-      await untilNoTunnel(lab);
+      await untilTunnels(lab, 0);
       await share(pages[0], pages[1], 'direct again');
     }));
 
@@ -152,7 +152,7 @@ describe('peers without a route', () => {
     }));
 
   it('lose the link, and no data, if the server changes, drops or repeats a frame', () =>
-    withPair(async (ann, bob) => {
+    withPair(async (ann, bob, lab) => {
       const spy = await TunnelSpy.on(bob.context);
       const pages = [await join(ann), await join(bob)] as const;
       const faults = {
@@ -166,14 +166,7 @@ describe('peers without a route', () => {
       for (const [name, fault] of Object.entries(faults)) {
         await untilLinked(pages, 'tunnel');
         // If both ends have called, the tunnel that is not used ends first.
-        assert.equal(
-          await untilTrue(
-            () => spy.openCount,
-            count => count === 1,
-            WAIT_MS,
-          ),
-          1,
-        );
+        await untilTunnels(lab, 1);
         await pages[0].evaluate(() => void (window.lines = []));
         spy.onNextFrame = fault;
         await pages[0].waitForFunction(() => window.lines.join().includes('without a goodbye'));
