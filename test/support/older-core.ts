@@ -10,7 +10,12 @@ type CoreOf = NonNullable<SimulationOptions['coreOf']>;
 type CreateCore = (environment: PeerEnvironment) => Peer;
 
 /** The releases whose cores run in the simulator, each with its name for the core's second part. */
-const SECOND_PARTS = { '849a641': 'keeping', '10975ca3': 'upkeep', '56a692f7': 'upkeep' } as const;
+const SECOND_PARTS = {
+  '849a641': 'keeping',
+  '10975ca3': 'upkeep',
+  '56a692f7': 'upkeep',
+  '68aefb55': 'upkeep',
+} as const;
 
 export type OlderRelease = keyof typeof SECOND_PARTS;
 
@@ -19,6 +24,7 @@ const PASSING: Readonly<Record<OlderRelease, RegExp>> = {
   '849a641': /(keeping:)(\(\)=>[\w$]+\})/g,
   '10975ca3': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
   '56a692f7': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
+  '68aefb55': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
 };
 
 /** A build exports neither its core nor the core's second part, so both are taken where its simulator uses them. */
@@ -35,7 +41,8 @@ function load(release: OlderRelease): CreateCore {
   const Core = peer?.constructor as typeof Peer;
   const second = { [SECOND_PARTS[release]]: secondPartOf() };
   const create: CreateCore = environment => new Core({ ...environment, ...second });
-  return release === '56a692f7' ? create : environment => withTodaysCalls(create(environment));
+  const lacksCalls = release === '849a641' || release === '10975ca3';
+  return lacksCalls ? environment => withTodaysCalls(create(environment)) : create;
 }
 
 /** The page above an older core is today's, and expects things that the core lacks. */

@@ -9,7 +9,8 @@ export type Released =
   | '9cdab27'
   | '849a641'
   | '10975ca3'
-  | '56a692f7';
+  | '56a692f7'
+  | '68aefb55';
 
 /** A page like `test/system/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {

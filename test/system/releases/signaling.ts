@@ -1,0 +1,29 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import {
+  startSignalingProcess,
+  type SignalingProcess,
+} from '../../../scripts/signaling-process.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
+
+/** The releases whose signaling server is kept. */
+export type ReleasedServer = '68aefb55';
+
+export interface ReleasedServerOptions {
+  /** Default: any free port. */
+  readonly port?: number;
+  /** Further flags of the command, such as `--vaults=DIR`. */
+  readonly args?: readonly string[];
+}
+
+/** Starts that release's `tabring-signaling` on 127.0.0.1. The caller must stop it. */
+export function startReleasedSignaling(
+  name: ReleasedServer,
+  { port = 0, args = [] }: ReleasedServerOptions = {},
+): Promise<SignalingProcess> {
+  const packed = readFileSync(new URL(`${name}-signaling.js.gz`, import.meta.url));
+  const script = join(temporaryFolder(), 'tabring-signaling.mjs');
+  writeFileSync(script, gunzipSync(packed));
+  return startSignalingProcess({ script, host: '127.0.0.1', port, args });
+}
