@@ -109,8 +109,9 @@ async function readStores(): Promise<string> {
       Number.isFinite(value) ||
       (value !== undefined &&
         [String, Boolean, Array, Object].some(is => value.constructor === is));
-    if (!isJson)
+    if (!isJson) {
       throw new Error(`${key} cannot be saved: ${Object.prototype.toString.call(value)}`);
+    }
     return value;
   });
 }

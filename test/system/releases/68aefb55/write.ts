@@ -88,7 +88,7 @@ await withLab({ folder: ROOT, pages: { [OLD]: releasedPage('68aefb55') } }, asyn
     await untilCopied(bob);
 
     await server.stop();
-    await bob.evaluate(async () => void (await home.like('bread').saved));
+    await bob.evaluate(() => home.like('bread').saved);
     await bob.close();
     await saveStores(STORES, { folder: lab.vaultsFolder, browser, context: bobs });
   } finally {
