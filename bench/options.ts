@@ -92,6 +92,7 @@ Only by name
   soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
   damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
   vault               a change of a vault's runner, a lone person's put, and the download on returning
+  tunnels             a join, a put beside an upload, and the server's load for a class without direct links
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
   standby             what standby copies add to a put among twelve simulated browsers
   continuing          what a group stores after a simulated year of continuing, and what a reunion sends

@@ -31,6 +31,7 @@ Runs an always-on peer: headless tabs that keep a network's data available.
                         runs the signaling server too, at /signaling (default host 127.0.0.1); it reads
                         the STUN and TURN variables of tabring-signaling, and makes new devices wait for
                         this peer
+  --no-tunnels          that server does not carry the links of tabs between which WebRTC finds no route
   --serve-status [HOST:]PORT
                         serves /health, and /metrics for Prometheus (default host 127.0.0.1)
   --serve-clients [HOST:]PORT
@@ -61,6 +62,8 @@ export interface CommandOptions {
   readonly signaling: string | undefined;
   /** Where the signaling server of this command listens; null for none. */
   readonly serve: Address | null;
+  /** Whether that server has tunnels. */
+  readonly hasTunnels: boolean;
   /** Where the health route and the metrics are served; null for nowhere. */
   readonly serveStatus: Address | null;
   /** Where WebSocket clients are served; null for nowhere. */
@@ -83,6 +86,7 @@ export function parseOptions(args: readonly string[], home: string): CommandOpti
     options: {
       ...NETWORK_OPTIONS,
       'serve-signaling': TEXT,
+      'no-tunnels': { type: 'boolean' },
       'serve-status': TEXT,
       'serve-clients': TEXT,
       'clients-url': TEXT,
@@ -97,10 +101,13 @@ export function parseOptions(args: readonly string[], home: string): CommandOpti
     },
   });
   const { degree, 'serve-signaling': serve, 'serve-status': serveStatus } = values;
+  const hasTunnels = values['no-tunnels'] !== true;
+  if (!hasTunnels && serve === undefined) throw new Error('--no-tunnels needs --serve-signaling');
   return {
     network: networkOf(values),
     signaling: checkSignaling(values.signaling) ?? undefined,
     serve: serve === undefined ? null : addressOf('--serve-signaling', serve),
+    hasTunnels,
     serveStatus: serveStatus === undefined ? null : addressOf('--serve-status', serveStatus),
     serveClients: clientsOf(values),
     data: dataFolderOf(values, home),

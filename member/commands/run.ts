@@ -50,6 +50,7 @@ async function run(options: CommandOptions, context: Context): Promise<void> {
     options.serve &&
     (await serve({
       ...options.serve,
+      tunnels: options.hasTunnels,
       alwaysOn: isFoundingPage ? [] : [name],
       operatorToken: signalingToken,
       marksFile: folder.marksFile,

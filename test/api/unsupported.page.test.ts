@@ -38,9 +38,8 @@ describe('Tabring.join without WebRTC', () => {
     await ring.leave();
   });
 
-  it('is refused in a page whose network may have members elsewhere, or no local links', async () => {
+  it('is refused in a page that has neither a signaling server nor local links', async () => {
     Reflect.deleteProperty(globalThis, 'RTCPeerConnection');
-    await expectCode(Tabring.join({ network, signaling: location.origin }), 'unsupported');
     await expectCode(Tabring.join({ network, localLinks: 'never' }), 'unsupported');
     const iceServers = [{ urls: 'stun:127.0.0.1:9' }];
     const ring = await Tabring.join({ network, store: 'memory', iceServers });
