@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import type {} from '../pages/ring.ts';
 import { openJoined, openPeer, untilPerfect } from '../rings.ts';
 
 describe('the hooks in a ring with a tab of release 0.2.0', () => {
-  it('get sizes, versions and members from the old tab, and notice when it closes', () =>
+  long(it)('get sizes, versions and members from the old tab, and notice when it closes', () =>
     withRelease('9cdab27', { profile: true }, async browser => {
       const old = await openJoined(browser, OLD);
       // As a guest it holds no replicas, so all answers about data come from the old tab.
@@ -40,5 +41,6 @@ describe('the hooks in a ring with a tab of release 0.2.0', () => {
       assert.deepEqual(await old.evaluate(() => window.lines), [], 'no check reaches its listener');
       await old.close();
       await tab.waitFor(() => window.lines.includes('gone'));
-    }));
+    }),
+  );
 });

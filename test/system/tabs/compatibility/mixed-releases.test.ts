@@ -91,7 +91,7 @@ async function assertNothingLost(one: Tab, other: Tab): Promise<void> {
 
 describe('tabs of an earlier release and of today’s', () => {
   for (const release of ['10975ca3', '849a641', '9cdab27', 'protocol-2'] as const) {
-    (release === '9cdab27' ? it : long(it))(
+    long(it)(
       `are one ring while both come and go, and nothing is lost with the old ones (${release})`,
       () =>
         withRelease(release, { profile: true }, async browser => {
@@ -125,7 +125,7 @@ describe('tabs of an earlier release and of today’s', () => {
     );
   }
 
-  it('link by peerjs and by simple-peer, of which 56a692f7 has the whole builds', () =>
+  long(it)('link by peerjs and by simple-peer, of which 56a692f7 has the whole builds', () =>
     withRelease('56a692f7', NO_GRACE, async (browser, lab) => {
       const options = { ...withServer(lab), role: 'member' };
       const open = async (path: string) => openJoined(browser, path, await browser.newContext());
@@ -137,9 +137,10 @@ describe('tabs of an earlier release and of today’s', () => {
         { arg: ['peerjs', 'simple-peer'], state: () => window.ring!.snapshot().links },
       );
       assert.equal(await get(old, 'greeting'), 'from 3');
-    }));
+    }),
+  );
 
-  it('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
+  long(it)('move replicas from tabs of 849a641 to new ones and back, while all of them write', () =>
     withRelease('849a641', { profile: true }, async browser => {
       const tabs = new Map<string, Tab>();
       const untilBalanced = async (): Promise<void> => {
@@ -179,9 +180,10 @@ describe('tabs of an earlier release and of today’s', () => {
 
       await stopWork(tabs.get('old 3')!, [...tabs.keys()]);
       await assertNothingLost(tabs.get('old 3')!, tabs.get('old 4')!);
-    }));
+    }),
+  );
 
-  it('keep batches and shared plans whole while old tabs join in the middle of them', () =>
+  long(it)('keep batches and shared plans whole while old tabs join in the middle of them', () =>
     withRelease('9cdab27', { profile: true }, async browser => {
       const writer = await openPeer(browser);
       const writing = writer.evaluate(async () => {
@@ -227,7 +229,8 @@ describe('tabs of an earlier release and of today’s', () => {
         return { sum, counts: (await Promise.all(pages)).map(({ entries }) => entries.length) };
       }, written.length);
       assert.deepEqual(found, { sum: 0, counts: written.map(is => (is ? 50 : 0)) });
-    }));
+    }),
+  );
 
   long(it)('do not fight for cells across browsers, and go on when the old browser is killed', () =>
     withLab({ signaling: true, pages: { [OLD]: releasedPage('9cdab27') } }, async lab => {

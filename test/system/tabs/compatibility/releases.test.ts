@@ -101,32 +101,40 @@ describe('what was written for release d4d89f7', () => {
 });
 
 describe('a question to all, in a ring with a tab of the first release that speaks this protocol', () => {
-  it('is answered by those of this one, and says nothing to the application of the other', () =>
-    withRelease('protocol-2', {}, async browser => {
-      const old = await openJoined(browser, OLD);
-      const tabs = await openRing(browser, 2);
-      await untilPerfect([old, ...tabs]);
-      await old.evaluate(() => {
-        for (const type of ['broadcast', 'message'] as const) {
-          window.ring!.on(type, () => window.problems.push(type));
+  long(it)(
+    'is answered by those of this one, and says nothing to the application of the other',
+    () =>
+      withRelease('protocol-2', {}, async browser => {
+        const old = await openJoined(browser, OLD);
+        const tabs = await openRing(browser, 2);
+        await untilPerfect([old, ...tabs]);
+        await old.evaluate(() => {
+          for (const type of ['broadcast', 'message'] as const) {
+            window.ring!.on(type, () => window.problems.push(type));
+          }
+        });
+        for (const tab of tabs) {
+          await tab.evaluate(() => {
+            window.ring!.handle('count/1', () => 1, { merge: (a, b) => a + b });
+          });
         }
-      });
-      for (const tab of tabs) {
-        await tab.evaluate(() => {
-          window.ring!.handle('count/1', () => 1, { merge: (a, b) => a + b });
-        });
-      }
-      const ask = (): Promise<number[]> =>
-        tabs[0]!.evaluate(async () => {
-          const result = await window.ring!.ask<number>(null, { handler: 'count/1' });
-          return [result.answer ?? 0, result.answered, result.unanswered, result.unreached.length];
-        });
-      assert.deepEqual(await ask(), [2, 2, 1, 0]);
-      assert.deepEqual(await old.evaluate(() => window.problems), []);
-      const heard = await tabs[0]!.evaluate(() => window.ring!.broadcast('to all'));
-      assert.equal(heard.reached, 2);
-      assert.deepEqual(await old.evaluate(() => window.problems), ['broadcast']);
-    }));
+        const ask = (): Promise<number[]> =>
+          tabs[0]!.evaluate(async () => {
+            const result = await window.ring!.ask<number>(null, { handler: 'count/1' });
+            return [
+              result.answer ?? 0,
+              result.answered,
+              result.unanswered,
+              result.unreached.length,
+            ];
+          });
+        assert.deepEqual(await ask(), [2, 2, 1, 0]);
+        assert.deepEqual(await old.evaluate(() => window.problems), []);
+        const heard = await tabs[0]!.evaluate(() => window.ring!.broadcast('to all'));
+        assert.equal(heard.reached, 2);
+        assert.deepEqual(await old.evaluate(() => window.problems), ['broadcast']);
+      }),
+  );
 });
 
 describe('a tab of a release to come', () => {

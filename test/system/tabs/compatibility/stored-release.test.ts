@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, withRelease } from '../../releases/page.ts';
 import type { Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -89,27 +90,30 @@ function recordCount(tab: Tab, table: string): Promise<number> {
 }
 
 describe('what release 9cdab27 has stored', () => {
-  it('stays with a tab of that release while a new tab of the same browser comes and goes', () =>
-    withRelease('9cdab27', {}, async browser => {
-      const old = await browser.openTab(`${OLD}?wait`);
-      await old.evaluate(open);
-      await old.evaluate(() => window.ring!.put('large', 'x'.repeat(100_000)));
-      const peer = await old.evaluate(() => String(window.ring!.id));
-      const today = await browser.openTab(TODAY);
-      await today.evaluate(open);
-      await today.evaluate(() => window.ring!.put('new', 'y'.repeat(100_000)));
-      await today.close();
-      const found = await old.evaluate(async () => ({
-        peer: String(window.ring!.id),
-        lengths: [
-          await window.ring!.get<string>('large'),
-          await window.ring!.get<string>('new'),
-        ].map(text => text?.length),
-        version: (await indexedDB.databases()).find(({ name }) => name?.includes(window.ring!.id))
-          ?.version,
-      }));
-      assert.deepEqual(found, { peer, lengths: [100_000, 100_000], version: 4 });
-    }));
+  long(it)(
+    'stays with a tab of that release while a new tab of the same browser comes and goes',
+    () =>
+      withRelease('9cdab27', {}, async browser => {
+        const old = await browser.openTab(`${OLD}?wait`);
+        await old.evaluate(open);
+        await old.evaluate(() => window.ring!.put('large', 'x'.repeat(100_000)));
+        const peer = await old.evaluate(() => String(window.ring!.id));
+        const today = await browser.openTab(TODAY);
+        await today.evaluate(open);
+        await today.evaluate(() => window.ring!.put('new', 'y'.repeat(100_000)));
+        await today.close();
+        const found = await old.evaluate(async () => ({
+          peer: String(window.ring!.id),
+          lengths: [
+            await window.ring!.get<string>('large'),
+            await window.ring!.get<string>('new'),
+          ].map(text => text?.length),
+          version: (await indexedDB.databases()).find(({ name }) => name?.includes(window.ring!.id))
+            ?.version,
+        }));
+        assert.deepEqual(found, { peer, lengths: [100_000, 100_000], version: 4 });
+      }),
+  );
 
   it('opens whole, from IndexedDB and from an exported file', () =>
     withRelease('9cdab27', {}, async browser => {

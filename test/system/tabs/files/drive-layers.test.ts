@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { ODD_NAMES } from '../../../apps/drive/world.ts';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { releasedPage } from '../../releases/page.ts';
 import { Firefox, WITH_FIREFOX } from '../firefox-browser.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
@@ -182,33 +182,36 @@ describe('in real browsers', () => {
     await owner.close();
   });
 
-  it('a tab of release 849a641 keeps small and large files, and deletes them when they are freed', async () => {
-    const old = await browser.openTab('/old.html?wait', await browser.newContext());
-    const options = JSON.stringify(optionsOf('guest', 0));
-    await old.page.evaluate(`(async () => {
+  long(it)(
+    'a tab of release 849a641 keeps small and large files, and deletes them when they are freed',
+    async () => {
+      const old = await browser.openTab('/old.html?wait', await browser.newContext());
+      const options = JSON.stringify(optionsOf('guest', 0));
+      await old.page.evaluate(`(async () => {
       window.files = await released.files.openFiles(await Tabring.join(${options}));
     })()`);
-    const ids = await keeper.evaluate(async () => {
-      const { files, blobOf } = window.opened;
-      const add = async (size: number): Promise<string> => {
-        const { id } = await files.add(blobOf('', size), { copies: 2, pin: 'test' });
-        await files.kept(id);
-        return id;
-      };
-      return [await add(100), await add(9_000)];
-    });
-    const has = async (): Promise<string> =>
-      String(
-        await old.page.evaluate(`Promise.all(${JSON.stringify(ids)}.map(id => files.has(id)))`),
-      );
-    assert.equal(await has(), 'true,true');
-    await keeper.evaluate(async all => {
-      for (const id of all) await window.opened.files.unpin(id, 'test');
-      await window.opened.files.free(all);
-    }, ids);
-    assert.equal(await untilTrue(has, now => now === 'false,false', 10_000), 'false,false');
-    await old.close();
-  });
+      const ids = await keeper.evaluate(async () => {
+        const { files, blobOf } = window.opened;
+        const add = async (size: number): Promise<string> => {
+          const { id } = await files.add(blobOf('', size), { copies: 2, pin: 'test' });
+          await files.kept(id);
+          return id;
+        };
+        return [await add(100), await add(9_000)];
+      });
+      const has = async (): Promise<string> =>
+        String(
+          await old.page.evaluate(`Promise.all(${JSON.stringify(ids)}.map(id => files.has(id)))`),
+        );
+      assert.equal(await has(), 'true,true');
+      await keeper.evaluate(async all => {
+        for (const id of all) await window.opened.files.unpin(id, 'test');
+        await window.opened.files.free(all);
+      }, ids);
+      assert.equal(await untilTrue(has, now => now === 'false,false', 10_000), 'false,false');
+      await old.close();
+    },
+  );
 
   it('a lone browser fills its quota, gets room from its trash, and asks before it closes', async t => {
     const tab = await browser.openTab(PAGE);

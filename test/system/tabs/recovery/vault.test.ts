@@ -7,6 +7,7 @@ import { serveFolder } from '../../../../scripts/lab/web-server.ts';
 import { ROOT } from '../../../../scripts/root.ts';
 import { startSignaling } from '../../../../signaling/server.ts';
 import { packedPackage } from '../../../support/runner/package.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Firefox, WITH_FIREFOX } from '../firefox-browser.ts';
 import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
@@ -168,7 +169,7 @@ describe('a vault', () => {
       assert.equal(await anns.evaluate(`ring.get('k')`), 1);
     }));
 
-  it(
+  long(it)(
     'takes the data of a network of release 0.5.0, and gives it back',
     inFamily(async family => {
       const device = await family.browser.newContext();

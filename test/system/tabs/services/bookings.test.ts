@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Collection } from '../../../../src/services/collections/index.ts';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
@@ -175,7 +175,7 @@ describe('bookings in real tabs', () => {
     await Promise.all(tabs.map(tab => tab.close()));
   });
 
-  it('keep their rules beside a tab of 849a641 that holds replicas and writes', async () => {
+  long(it)('keep their rules beside a tab of 849a641 that holds replicas and writes', async () => {
     const old = await open(browser, `${OLD}?wait`, { network: 'mixed' });
     const today = await open(browser, PAGE, { network: 'mixed' });
     await untilPerfect([old, today]);
@@ -216,37 +216,40 @@ describe('bookings in real tabs', () => {
     ]);
   });
 
-  it('compare instants, swap and cascade beside a tab of 10975ca3 that keeps writing', async () => {
-    const old = await browser.openTab(`${PREVIOUS}?wait`);
-    await old.evaluate(openHotel, false);
-    await old.evaluate(() => window.hotel.rooms.insert({ id: 'hall' }));
-    assert.equal(await stay(old, 'a', '09:00Z', '10:00Z'), 'stored');
-    const today = await browser.openTab(PAGE);
-    await today.waitFor(() => 'collections' in window);
-    await today.evaluate(openHotel, true);
-    await untilPerfect([old, today]);
+  long(it)(
+    'compare instants, swap and cascade beside a tab of 10975ca3 that keeps writing',
+    async () => {
+      const old = await browser.openTab(`${PREVIOUS}?wait`);
+      await old.evaluate(openHotel, false);
+      await old.evaluate(() => window.hotel.rooms.insert({ id: 'hall' }));
+      assert.equal(await stay(old, 'a', '09:00Z', '10:00Z'), 'stored');
+      const today = await browser.openTab(PAGE);
+      await today.waitFor(() => 'collections' in window);
+      await today.evaluate(openHotel, true);
+      await untilPerfect([old, today]);
 
-    assert.equal(await stay(today, 'b', '11:00+02:00', '12:00+02:00'), 'overlap');
-    assert.equal(await stay(today, 'b', '12:00+02:00', '13:00+02:00'), 'stored');
-    await today.evaluate(() =>
-      window.ring!.transaction(async tx => {
-        const stays = window.hotel.stays.in(tx, { deferred: true });
-        const [a, b] = await Promise.all([stays.get('a'), stays.get('b')]);
-        await Promise.all([stays.put({ ...a, id: 'b' }), stays.put({ ...b, id: 'a' })]);
-      }),
-    );
-    assert.equal(await stay(old, 'c', '04:30-05:00', '04:45-05:00'), 'stored');
-    const conflicts = await today.evaluate(() => window.hotel.stays.conflicts());
-    assert.deepEqual(
-      conflicts.map(({ id, code, other }) => [id, code, other]),
-      [['c', 'overlap', 'b']],
-    );
-
-    const remove = (tab: Tab) =>
-      tab.evaluate(() =>
-        window.hotel.rooms.delete('hall').catch((error: { code: string }) => error.code),
+      assert.equal(await stay(today, 'b', '11:00+02:00', '12:00+02:00'), 'overlap');
+      assert.equal(await stay(today, 'b', '12:00+02:00', '13:00+02:00'), 'stored');
+      await today.evaluate(() =>
+        window.ring!.transaction(async tx => {
+          const stays = window.hotel.stays.in(tx, { deferred: true });
+          const [a, b] = await Promise.all([stays.get('a'), stays.get('b')]);
+          await Promise.all([stays.put({ ...a, id: 'b' }), stays.put({ ...b, id: 'a' })]);
+        }),
       );
-    assert.deepEqual([await remove(old), await remove(today)], ['referenced', true]);
-    assert.equal(await old.evaluate(() => window.hotel.stays.where({}).count()), 0);
-  });
+      assert.equal(await stay(old, 'c', '04:30-05:00', '04:45-05:00'), 'stored');
+      const conflicts = await today.evaluate(() => window.hotel.stays.conflicts());
+      assert.deepEqual(
+        conflicts.map(({ id, code, other }) => [id, code, other]),
+        [['c', 'overlap', 'b']],
+      );
+
+      const remove = (tab: Tab) =>
+        tab.evaluate(() =>
+          window.hotel.rooms.delete('hall').catch((error: { code: string }) => error.code),
+        );
+      assert.deepEqual([await remove(old), await remove(today)], ['referenced', true]);
+      assert.equal(await old.evaluate(() => window.hotel.stays.where({}).count()), 0);
+    },
+  );
 });
