@@ -27,7 +27,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22]
+        node: [20, 22, 24]
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --privileged --init
