@@ -3,6 +3,7 @@ import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { npmCommand } from '../../scripts/npm.ts';
 import { ROOT } from '../../scripts/root.ts';
 
 const FOLDER = fileURLToPath(new URL('.', import.meta.url));
@@ -27,8 +28,8 @@ export async function installOthers(report: (line: string) => void): Promise<str
   cpSync(FOLDER, INSTALLED, { recursive: true });
   if (!isInstalled) {
     report('installing the other libraries: npm ci');
-    const options = { cwd: INSTALLED, timeout: INSTALL_MS, shell: process.platform === 'win32' };
-    await promisify(execFile)('npm', ['ci'], options);
+    const options = { cwd: INSTALLED, timeout: INSTALL_MS };
+    await promisify(execFile)(...npmCommand(['ci']), options);
   }
   return INSTALLED;
 }

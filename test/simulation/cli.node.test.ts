@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
+import { npmCommand } from '../../scripts/npm.ts';
 import { long } from '../support/scale.ts';
 import { builtCommand } from '../support/runner/built.ts';
 import { ROOT } from '../support/runner/files.ts';
@@ -90,7 +91,7 @@ describe('the simulator’s command', () => {
 
   it('explains itself, started as the README says', () => {
     const args = ['run', '--silent', 'sim', '--', '--help'];
-    const { status, stdout } = spawnSync('npm', args, { cwd: ROOT, encoding: 'utf8' });
+    const { status, stdout } = spawnSync(...npmCommand(args), { cwd: ROOT, encoding: 'utf8' });
     assert.equal(status, 0);
     const options =
       'nodes seed keys crashes degree json duration faults workload seeds plan latency sessions ' +

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
+import { npmCommand } from '../../scripts/npm.ts';
 import { ROOT } from '../../scripts/root.ts';
 
 const npm = (line: string) =>
-  spawnSync('npm', ['run', '--silent', ...line.split(' ')], { cwd: ROOT, encoding: 'utf8' });
+  spawnSync(...npmCommand(['run', '--silent', ...line.split(' ')]), {
+    cwd: ROOT,
+    encoding: 'utf8',
+  });
 
 describe('npm run sim -- LAYER', () => {
   it('prints the command that repeats a failure, also under its former name', () => {

@@ -7,6 +7,7 @@ import { before, describe, it } from 'node:test';
 import { expect } from 'chai';
 import { build as esbuild } from 'esbuild';
 import { ENTRIES } from '../../../scripts/build/entries.ts';
+import { npmCommand } from '../../../scripts/npm.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { Page } from '../../system/signaling/clients.ts';
 import { withBrowser } from '../../system/tabs/harness.ts';
@@ -162,11 +163,9 @@ describe('the build', () => {
 
     before(() => {
       const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
-      const shell = process.platform === 'win32';
-      const { status, stdout, stderr } = spawnSync('npm', args, {
+      const { status, stdout, stderr } = spawnSync(...npmCommand(args), {
         cwd: ROOT,
         encoding: 'utf8',
-        shell,
       });
       expect(status, stderr).to.equal(0);
       const [packed] = JSON.parse(stdout) as [

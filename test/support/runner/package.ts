@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { npmCommand } from '../../../scripts/npm.ts';
 import { temporaryFolder } from './built.ts';
 import { ROOT } from './files.ts';
 
@@ -39,7 +40,7 @@ function pack(): string {
   buildPackage();
   const folder = temporaryFolder();
   const args = ['pack', '--ignore-scripts', '--pack-destination', folder];
-  execFileSync('npm', args, { cwd: ROOT, stdio: 'pipe' });
+  execFileSync(...npmCommand(args), { cwd: ROOT, stdio: 'pipe' });
   execFileSync('tar', ['-xf', ...readdirSync(folder)], { cwd: folder, stdio: 'pipe' });
   return join(folder, 'package');
 }

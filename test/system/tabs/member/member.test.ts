@@ -10,6 +10,7 @@ import { DataFolder } from '../../../../member/data-folder.ts';
 import { Member } from '../../../../member/member.ts';
 import { Site } from '../../../../member/site.ts';
 import { findChromium, ONLY_THIS_MACHINE } from '../../../../scripts/chromium.ts';
+import { npmCommand } from '../../../../scripts/npm.ts';
 import { startSignaling } from '../../../../signaling/server.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import { ROOT } from '../../../support/runner/files.ts';
@@ -169,7 +170,7 @@ describe('tabring-member', () => {
   before(() => {
     buildPackage();
     const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder];
-    const packed = spawnSync('npm', pack, { cwd: ROOT, encoding: 'utf8' }).stdout.trim();
+    const packed = spawnSync(...npmCommand(pack), { cwd: ROOT, encoding: 'utf8' }).stdout.trim();
     assert.equal(spawnSync('tar', ['-xf', packed], { cwd: folder }).status, 0, packed);
     const manifest = readFileSync(join(folder, 'package/package.json'), 'utf8');
     const bins = (JSON.parse(manifest) as { bin: Record<string, string> }).bin;
