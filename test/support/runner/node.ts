@@ -25,7 +25,7 @@ const CROWDED_IF_LONG =
   /^test\/system\/tabs\/\w+\/(drive-layers|slow-lines|streams|streams-elements|wiki-crowd)\.test\.ts$/;
 
 /** Files that flood a server: that takes a core for seconds, which they do not get beside browsers. */
-const FLOODING = /^test\/system\/signaling\/flood\.test\.ts$/;
+const FLOODING = /^test\/system\/signaling\/(vault-)?flood\.test\.ts$/;
 
 /** Files that use the built package. */
 const OF_PACKAGE =

@@ -27,6 +27,7 @@ const FILE = await withFile(
 
 /** A server whose vault `home` has `RECORDS` in three segments, and its runner. */
 async function setUp(t: TestContext, options: Partial<SignalingOptions>) {
+  const advance = stopClock(t);
   const vaults = fs.mkdtempSync(join(ROOT, 'vaults-'));
   const errors: unknown[] = [];
   const start = async (further: Partial<SignalingOptions> = {}) => {
@@ -53,7 +54,7 @@ async function setUp(t: TestContext, options: Partial<SignalingOptions>) {
   const segment = (first: number): string =>
     join(folder, fileOf({ generation: 1, first, isEnd: false }));
   const restart = () => server.close().then(() => start());
-  return { t, server, tab, vaults, folder, segment, start, restart, errors };
+  return { t, server, tab, vaults, folder, segment, start, restart, advance, errors };
 }
 
 type Setup = Awaited<ReturnType<typeof setUp>>;
@@ -70,7 +71,7 @@ function test(
   });
 }
 
-/** Stops the server's clock, and returns the function that advances it. */
+/** Stops the server's clock, so that no lease or deadline ends on a slow machine. Returns the function that advances it. */
 function stopClock(t: TestContext): (ms: number) => void {
   let nowMs = performance.now();
   t.mock.method(performance, 'now', () => nowMs);
@@ -298,10 +299,10 @@ describe('the limits of vaults', () => {
 
   test(
     'slow down new vaults',
-    async ({ t, server }) => {
+    async ({ server, advance }) => {
       const tab = await VaultClient.join(server, helloOf('other'));
       await assert.rejects(tab.replace(NEXT), { code: 'full', message: /--vault-rate/ });
-      stopClock(t)(3_600_000);
+      advance(3_600_001);
       await (await VaultClient.join(server, helloOf('later'))).replace(NEXT);
     },
     { vaultRate: 1 },
@@ -349,11 +350,10 @@ describe('the limits of vaults', () => {
 
 describe("a vault's websocket", () => {
   test('elects by rank after the lease or a close, and refuses the former runner', async ({
-    t,
     tab,
     server,
+    advance,
   }) => {
-    const advance = stopClock(t);
     await tab.renew();
     const [low, high] = [await VaultClient.join(server), await VaultClient.join(server)];
     advance(3_400);
@@ -395,8 +395,7 @@ describe("a vault's websocket", () => {
     assert.equal(await large.closed, 1009);
   });
 
-  test('is refused without a hello, and after silence', async ({ t, server, tab }) => {
-    const advance = stopClock(t);
+  test('is refused without a hello, and after silence', async ({ server, tab, advance }) => {
     const mute = await VaultClient.connect(server);
     advance(5_000);
     await assert.rejects(mute.state(), /hello did not arrive/);
@@ -426,16 +425,5 @@ describe("a vault's websocket", () => {
     await other.state();
     tab.socket.resume();
     assert.equal(await tab.closed, 1006);
-  });
-
-  test('serves busy runners that together exceed the limit of memory', async ({ server }) => {
-    const tabs = await Promise.all(
-      Array.from({ length: 40 }, (_, i) => VaultClient.join(server, helloOf(`${i}`))),
-    );
-    const fill = (tab: VaultClient) => [
-      tab.replace(LARGE),
-      ...Array.from({ length: 15 }, (_, i) => tab.append(i + 2, LARGE, { isDurable: false })),
-    ];
-    await Promise.all(tabs.flatMap(fill));
   });
 });

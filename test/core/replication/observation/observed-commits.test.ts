@@ -47,6 +47,26 @@ function observe(...keys: string[]) {
   return { commits, told, reads, change, pass };
 }
 
+/** Counts the steps of all iterators over maps and sets: a cost that is the same on every machine. */
+function countIterationSteps(work: () => void): number {
+  let count = 0;
+  const restores = [new Map(), new Set()].map(each => {
+    const prototype = Object.getPrototypeOf(each.values()) as { next: (this: unknown) => unknown };
+    const { next } = prototype;
+    prototype.next = function () {
+      count += 1;
+      return next.call(this);
+    };
+    return () => void (prototype.next = next);
+  });
+  try {
+    work();
+  } finally {
+    for (const restore of restores) restore();
+  }
+  return count;
+}
+
 describe('ObservedCommits', () => {
   const both = { counter: 7, itemCount: 2 };
 
@@ -142,13 +162,16 @@ describe('ObservedCommits', () => {
     expect(told).to.have.length(300);
   });
 
-  it('takes no longer for a change however many keys there are', function () {
-    this.timeout(2_000); // To look at all keys with each change takes ten times that.
+  it('takes no longer for a change however many keys there are', () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => `key${i}.`);
     const { told, change } = observe(...keys);
-    keys.forEach((key, i) => {
-      change(key, version(1, { counter: 1 + Math.floor(i / 250), itemCount: 250 }));
-    });
+    const stepCount = countIterationSteps(() =>
+      keys.forEach((key, i) => {
+        change(key, version(1, { counter: 1 + Math.floor(i / 250), itemCount: 250 }));
+      }),
+    );
+    // To look at all keys with each change takes 1,000 steps for each.
+    expect(stepCount / keys.length).to.be.within(1, 20);
     expect(told.map(text => text.split(' ').length)).to.deep.equal([250, 250, 250, 250]);
   });
 
