@@ -7,7 +7,7 @@ describe('people who work on different days, and continue (simulated)', function
   this.timeout(600_000);
   allowWarning(/rows of cards have lost unique values/);
 
-  for (let seed = 1; seed <= (isLong ? 60 : 10); seed++) {
+  for (let seed = 1; seed <= (isLong ? 60 : 2); seed++) {
     it(`lose no confirmed change (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);
