@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
 import { blocksOf } from '../../project/documentation/pages.ts';
+import { long } from '../../support/scale.ts';
 import { Lab, NO_GRACE } from '../tabs/harness.ts';
 import { Operator, Run } from '../tabs/operator.ts';
 import { createProject } from './install-package.ts';
@@ -149,7 +150,7 @@ describe('a gateway in tabring-member', () => {
     await node('accounts.js').ends(0, /^denied,1,0\n$/);
   });
 
-  it('serves again after a restore, once the people are reviewed', IN_TIME, async () => {
+  long(it)('serves again after a restore, once the people are reviewed', IN_TIME, async () => {
     await operator.run('backup --network club --out club.tabring').ends(0, /0 files/);
     await member.stop();
     const restore = 'restore club.tabring --network club --data restored --replace --yes';

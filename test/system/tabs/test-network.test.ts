@@ -5,6 +5,7 @@ import { waitFor } from '../../../scripts/lab/lab.ts';
 import type { Tabring } from '../../../src/index.ts';
 import type { Client } from '../../../src/services/access/client/index.ts';
 import type { Person, TestNetwork } from '../../../src/testing/index.ts';
+import { long } from '../../support/scale.ts';
 import { NO_GRACE, withLab } from './harness.ts';
 import type {} from './pages/people.ts';
 
@@ -104,7 +105,7 @@ describe('a test network', () => {
     }),
   );
 
-  it(
+  long(it)(
     'lets no write cross while a client is offline',
     withNetwork(async net => {
       const [ann, bob] = [await net.person(), await net.person()];
@@ -118,7 +119,7 @@ describe('a test network', () => {
     }),
   );
 
-  it(
+  long(it)(
     'settles in a continuation, and when its former network is back',
     withNetwork(async net => {
       const { ann, anns, bobs } = await openTwo(net);

@@ -4,7 +4,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
-import { isLong } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE } from '../harness.ts';
 import { Operator } from '../operator.ts';
 import type { AttachmentsPage } from '../pages/attachments.ts';
@@ -114,7 +114,7 @@ describe('an attachment in real browsers', () => {
     await reader.browser.close();
   }
 
-  it('passes a gateway in a tab, over WebRTC', IN_TIME, async test => {
+  long(it)('passes a gateway in a tab, over WebRTC', IN_TIME, async test => {
     const gateway = await open();
     const { address, secret } = await gateway.call('serve', lab.signaling.url);
     const growth = await gateway.watchMemory();

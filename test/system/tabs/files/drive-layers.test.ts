@@ -245,7 +245,7 @@ describe('in real browsers', () => {
     await (await asking).dismiss();
   });
 
-  it('Firefox and Chromium share a drive', WITH_FIREFOX, async t => {
+  long(it)('Firefox and Chromium share a drive', WITH_FIREFOX, async t => {
     const firefox = await Firefox.launch();
     t.after(() => firefox.close());
     const fox = await firefox.openTab(new URL(PAGE, lab.url).href);

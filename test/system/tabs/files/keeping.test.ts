@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { removeProfile } from '../../../../scripts/lab/browser.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { long } from '../../../support/scale.ts';
 import { Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/keeping.ts';
 
@@ -98,7 +99,7 @@ describe('a file in browsers with profiles on disk', () => {
     for (const other of others) assert.ok(other.equals(good!));
   });
 
-  it('is healed when a bit flips on a keeper', async () => {
+  long(it)('is healed when a bit flips on a keeper', async () => {
     const path = storedFile(survivor);
     const good = readFileSync(path);
     const descriptor = openSync(path, 'r+');
@@ -109,7 +110,7 @@ describe('a file in browsers with profiles on disk', () => {
     await untilPresentKeepers(3);
   });
 
-  it('is not harmed by a full disk, which gives no-space', async () => {
+  long(it)('is not harmed by a full disk, which gives no-space', async () => {
     const { tab, browser } = newcomer;
     const session = await browser.context.newCDPSession(tab.page);
     await session.send('Storage.overrideQuotaForOrigin', {
@@ -128,7 +129,7 @@ describe('a file in browsers with profiles on disk', () => {
     await untilPresentKeepers(3);
   });
 
-  it('is away, with the name of the disk, when its only keeper is absent', async t => {
+  long(it)('is away, with the name of the disk, when its only keeper is absent', async t => {
     const [lonely, disk] = await survivor.tab.evaluate(async () => {
       const added = await keeping.files.add(keeping.sample(50_000), { copies: 1 });
       return [added.id, keeping.files.diskId] as const;

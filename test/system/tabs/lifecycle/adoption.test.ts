@@ -47,7 +47,7 @@ for (const [placement, suite] of [
         assert.deepEqual((await readAll(last)).wrong, []);
       }));
 
-    it('bring everything back when all of them were closed, and one is opened', () =>
+    long(it)('bring everything back when all of them were closed, and one is opened', () =>
       withBrowser({ profile: true }, async browser => {
         const tabs = await openRing(browser, 6, { placement });
         await untilPerfect(tabs, 60_000);
@@ -64,6 +64,7 @@ for (const [placement, suite] of [
         assert.deepEqual(wrong, []);
         await untilAloneInTab(tab);
         assert.deepEqual((await readAll(tab)).wrong, []);
-      }));
+      }),
+    );
   });
 }

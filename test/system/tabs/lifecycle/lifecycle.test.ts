@@ -295,7 +295,7 @@ describe('a tab that goes to another page', () => {
       }),
   );
 
-  it('or is loaded again, is the same peer in a later run', () =>
+  long(it)('or is loaded again, is the same peer in a later run', () =>
     withRing(3, { lifecycle: true }, async tabs => {
       await put(tabs[0]!, 'greeting', 'hello');
       for (const tab of tabs) {
@@ -305,7 +305,8 @@ describe('a tab that goes to another page', () => {
         await untilPerfect(tabs);
         assert.equal(await get(tab, 'greeting'), 'hello');
       }
-    }));
+    }),
+  );
 });
 
 describe('a tab that is hidden', () => {
@@ -348,7 +349,7 @@ describe('a tab that is closed', () => {
 });
 
 describe('leaving', () => {
-  it('hands everything over before it is done, and ends the peer for good', () =>
+  long(it)('hands everything over before it is done, and ends the peer for good', () =>
     withRing(4, { lifecycle: true }, async tabs => {
       const keys = Array.from({ length: 12 }, (_, i) => `key ${i}`);
       for (const [i, key] of keys.entries()) await put(tabs[i % 4]!, key, `value of ${key}`);
@@ -366,5 +367,6 @@ describe('leaving', () => {
         }));
         assert.deepEqual(after, { status: 'left', code: 'left' });
       }
-    }));
+    }),
+  );
 });

@@ -109,30 +109,33 @@ describe('a suspended tab that keeps its locks', () => {
     // An adopted peer that is not the holder would leave, unless its tab is awaited.
     ['in spread placement', betweenTransactions, 'spread'],
   ] as const) {
-    it(`is adopted by its sibling ${when}, and gets its peer back when it wakes up`, () =>
-      withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
-        const back = await openPeer(browser, { ...withServer(lab), placement });
-        const front = await openPeer(browser, { ...withServer(lab), placement });
-        await untilPerfect([front, back]);
-        await put(back, 'greeting', 'old');
-        const before = await runOf(back);
+    (when === 'between two writes' ? long(it) : it)(
+      `is adopted by its sibling ${when}, and gets its peer back when it wakes up`,
+      () =>
+        withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
+          const back = await openPeer(browser, { ...withServer(lab), placement });
+          const front = await openPeer(browser, { ...withServer(lab), placement });
+          await untilPerfect([front, back]);
+          await put(back, 'greeting', 'old');
+          const before = await runOf(back);
 
-        const wake = await suspend(back, stop);
-        const written = front.evaluate(() =>
-          window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
-        );
-        await untilServing(front, before.id);
-        await written;
+          const wake = await suspend(back, stop);
+          const written = front.evaluate(() =>
+            window.ring!.put('greeting', 'new', { timeoutMs: 60_000 }),
+          );
+          await untilServing(front, before.id);
+          await written;
 
-        await wake();
-        assert.equal(await get(back, 'greeting'), 'new');
-        const after = await runOf(back);
-        assert.equal(after.id, before.id);
-        assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
-        await untilPerfect([front, back]);
-        assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
-        assert.deepEqual(await back.evaluate(() => window.problems), []);
-      }));
+          await wake();
+          assert.equal(await get(back, 'greeting'), 'new');
+          const after = await runOf(back);
+          assert.equal(after.id, before.id);
+          assert.ok(after.incarnation > before.incarnation, 'the former run has ended');
+          await untilPerfect([front, back]);
+          assert.deepEqual(await front.evaluate(() => window.ring!.snapshot().hosted), []);
+          assert.deepEqual(await back.evaluate(() => window.problems), []);
+        }),
+    );
   }
 
   long(it)('does not keep a new tab from its data', () =>

@@ -15,6 +15,7 @@ import type { Status } from '../../../../member/status/status.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { crc32c } from '../../../../src/runtime/store/crc32c.ts';
 import { FORMAT, MAGIC } from '../../../../src/snapshots/format.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Lab, NO_GRACE, type Tab } from '../harness.ts';
 import { Operator, PATIENCE_MS, type Run } from '../operator.ts';
@@ -283,7 +284,7 @@ describe('the runbook', () => {
     await untilWriting(/as the lineage (\S+)/.exec(done)![1]);
   });
 
-  it('a new secret, and the data is still that of the first snapshot', async () => {
+  long(it)('a new secret, and the data is still that of the first snapshot', async () => {
     await operator.run('backup --network shop --files --out shop.tabring').ends(0);
     assert.deepEqual(await ann.evaluate(() => shop.contents()), AT_BACKUP);
     await peer.stop();

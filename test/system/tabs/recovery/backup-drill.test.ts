@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { after, before, describe, it } from 'node:test';
 import type { Status } from '../../../../member/status/status.ts';
 import { startSignaling, type SignalingServer } from '../../../../signaling/server.ts';
+import { long } from '../../../support/scale.ts';
 import { Operator, type Run } from '../operator.ts';
 
 /* Goal: `backup` without optional flags saves a whole application. Each test builds on the one before. */
@@ -65,22 +66,25 @@ describe('a default backup', () => {
     await peer.said(/found Garden writer true remind/);
   });
 
-  it('is written without a file that nobody serves, and is a problem, and keeps the complete one', async () => {
-    await peer.stop();
-    peer = operator.run('--network club --data new --serve-status 0');
-    await peer.said(/warning: rows have attachments, but this peer keeps no files/);
-    const complete = readFileSync(operator.path('club.tabring'));
-    const backup = 'backup --network club --out club.tabring';
-    await operator.run(backup).ends(0, /lacks 1 pinned file[^]*\(away\)/);
-    await operator.run(`${backup} --files`).ends(1, /lacks 1 pinned file/);
-    await operator.run('verify club.tabring').ends(1, /lacks 1 pinned file/);
-    assert.deepEqual(readFileSync(operator.path('club.tabring.kept')), complete);
-    await peer.said(/problem: the last backup lacks 1 file/);
-    const response = await fetch((await peer.said(/http:\S+\/health/))[0]);
-    const { problems } = (await response.json()) as Status;
-    assert.deepEqual([response.status, problems.map(({ code }) => code)], [503, ['backup']]);
+  long(it)(
+    'is written without a file that nobody serves, and is a problem, and keeps the complete one',
+    async () => {
+      await peer.stop();
+      peer = operator.run('--network club --data new --serve-status 0');
+      await peer.said(/warning: rows have attachments, but this peer keeps no files/);
+      const complete = readFileSync(operator.path('club.tabring'));
+      const backup = 'backup --network club --out club.tabring';
+      await operator.run(backup).ends(0, /lacks 1 pinned file[^]*\(away\)/);
+      await operator.run(`${backup} --files`).ends(1, /lacks 1 pinned file/);
+      await operator.run('verify club.tabring').ends(1, /lacks 1 pinned file/);
+      assert.deepEqual(readFileSync(operator.path('club.tabring.kept')), complete);
+      await peer.said(/problem: the last backup lacks 1 file/);
+      const response = await fetch((await peer.said(/http:\S+\/health/))[0]);
+      const { problems } = (await response.json()) as Status;
+      assert.deepEqual([response.status, problems.map(({ code }) => code)], [503, ['backup']]);
 
-    await operator.run(`${backup} --no-files`).ends(0, /WITHOUT files/);
-    assert.ok(existsSync(operator.path('club.tabring.kept')));
-  });
+      await operator.run(`${backup} --no-files`).ends(0, /WITHOUT files/);
+      assert.ok(existsSync(operator.path('club.tabring.kept')));
+    },
+  );
 });

@@ -147,22 +147,29 @@ async function serverSwitch(lab: Lab, context: BrowserContext): Promise<{ isCut:
 }
 
 describe('two networks of one name', () => {
-  it('that two browsers founded without a server become one when both are opened with one', () =>
-    withBrowser({ signaling: true }, async (browser, lab) => {
-      const [here, there] = [await browser.newContext(), await browser.newContext()];
-      const older = await openFounders(browser, {}, here);
-      const younger = await openFounders(browser, {}, there);
-      const tabs = [...older, ...younger];
-      await fill(older, younger);
-      const ids = await idsOf(tabs);
-      const path = new URL(foundersPath(withServer(lab)), lab.url).href;
-      await Promise.all(tabs.map(tab => tab.page.goto(path)));
-      await Promise.all(tabs.map(untilJoined));
-      await untilOne(tabs);
-      assert.deepEqual((await idsOf(tabs)).sort(), ids.sort(), 'they are the peers that they were');
-      await checkBoth(older, younger);
-      await checkCollection(tabs);
-    }));
+  long(it)(
+    'that two browsers founded without a server become one when both are opened with one',
+    () =>
+      withBrowser({ signaling: true }, async (browser, lab) => {
+        const [here, there] = [await browser.newContext(), await browser.newContext()];
+        const older = await openFounders(browser, {}, here);
+        const younger = await openFounders(browser, {}, there);
+        const tabs = [...older, ...younger];
+        await fill(older, younger);
+        const ids = await idsOf(tabs);
+        const path = new URL(foundersPath(withServer(lab)), lab.url).href;
+        await Promise.all(tabs.map(tab => tab.page.goto(path)));
+        await Promise.all(tabs.map(untilJoined));
+        await untilOne(tabs);
+        assert.deepEqual(
+          (await idsOf(tabs)).sort(),
+          ids.sort(),
+          'they are the peers that they were',
+        );
+        await checkBoth(older, younger);
+        await checkCollection(tabs);
+      }),
+  );
 
   long(it)('become one when the server that forgot the first of them hears of it again', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {

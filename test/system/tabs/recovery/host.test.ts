@@ -63,7 +63,7 @@ describe('a host whose pupil has just vanished', () => {
     );
   }
 
-  it(
+  long(it)(
     'goes on if her only tab reloads after it has missed the pupil',
     inLesson(1, async ({ tabs, vanish }) => {
       const tab = tabs[0]!;
@@ -79,7 +79,7 @@ describe('a host whose pupil has just vanished', () => {
 });
 
 describe('a host who closes both her tabs at once', () => {
-  it(
+  long(it)(
     'leaves her pupil going on',
     inLesson(2, async ({ tabs, pupil }) => {
       await Promise.all(tabs.map(tab => tab.close()));

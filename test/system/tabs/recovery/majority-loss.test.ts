@@ -27,7 +27,7 @@ async function pressContinue(tab: Tab): Promise<void> {
 describe('who is left when the others vanish without a word', () => {
   for (const store of ['indexeddb', 'memory']) {
     const isByButton = store === 'indexeddb';
-    (isByButton ? it : long(it))(
+    long(it)(
       `continues by ${isByButton ? 'the button' : 'itself'}, and is reunited (${store})`,
       () =>
         withLab({ signaling: true }, async lab => {

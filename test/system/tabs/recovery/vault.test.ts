@@ -129,7 +129,7 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'does the same in Firefox',
     WITH_FIREFOX,
     inFamily(async family => {
@@ -152,7 +152,7 @@ describe('a vault', () => {
     }),
   );
 
-  it('moves to another person of a test network when its runner goes offline', () =>
+  long(it)('moves to another person of a test network when its runner goes offline', () =>
     withLab(NO_GRACE, async lab => {
       const net = await lab.network();
       const options = new Family(lab.browsers[0]!, lab).options();
@@ -167,7 +167,8 @@ describe('a vault', () => {
       await ann.online();
       await net.settled();
       assert.equal(await anns.evaluate(`ring.get('k')`), 1);
-    }));
+    }),
+  );
 
   long(it)(
     'takes the data of a network of release 0.5.0, and gives it back',
@@ -194,7 +195,7 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'names a flipped bit, an older folder and a deleted one, and continuing for good works',
     inFamily(async family => {
       const folder = family.lab.vaultsFolder;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { JoinOptions } from '../../../../src/index.ts';
 import type { Collection } from '../../../../src/services/collections/index.ts';
+import { long } from '../../../support/scale.ts';
 import { withLab, type Lab, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { ringPath, untilCells, withServer } from '../rings.ts';
@@ -45,44 +46,47 @@ describe('two real browsers with one replica of each key', () => {
       }
     }));
 
-  it('leave collections that serve all rows outside their gaps, if one continues for good', () =>
-    withLab({ signaling: true }, async lab => {
-      const path = '/test/system/tabs/pages/collections.html';
-      // Only spread placement can lose a part of the slots.
-      const [stays, leaves] = await openPair(lab, path, { placement: 'spread' });
-      for (const tab of [stays, leaves]) await untilCells(tab, 512);
-      await stays.evaluate(async length => {
-        const validate = (value: unknown) => ({ value: value as { id: number } });
-        const row = { '~standard': { version: 1, vendor: 'test', validate } } as const;
-        window.lists = Array.from({ length: 12 }, (_, at) =>
-          window.collections.collection(window.ring!, `list-${at}`, { row, onError() {} }),
-        ) as Window['lists'];
-        const rows = Array.from({ length }, (_, id) => ({ id }));
-        await Promise.all(window.lists.map(list => list.insertAll(rows)));
-      }, ROW_COUNT);
-      await leaves.close();
-      await stays.waitFor(() => window.ring!.missing?.canContinue === true, {
-        what: 'it may continue',
-      });
-      const lists = await stays.evaluate(async () => {
-        await window.ring!.continueWithout({ forGood: true });
-        const read = window.lists.map(async list => {
-          const ids = (await list.where({}).all()).map(({ id }) => id);
-          return { ids, gaps: await list.gaps() };
+  long(it)(
+    'leave collections that serve all rows outside their gaps, if one continues for good',
+    () =>
+      withLab({ signaling: true }, async lab => {
+        const path = '/test/system/tabs/pages/collections.html';
+        // Only spread placement can lose a part of the slots.
+        const [stays, leaves] = await openPair(lab, path, { placement: 'spread' });
+        for (const tab of [stays, leaves]) await untilCells(tab, 512);
+        await stays.evaluate(async length => {
+          const validate = (value: unknown) => ({ value: value as { id: number } });
+          const row = { '~standard': { version: 1, vendor: 'test', validate } } as const;
+          window.lists = Array.from({ length: 12 }, (_, at) =>
+            window.collections.collection(window.ring!, `list-${at}`, { row, onError() {} }),
+          ) as Window['lists'];
+          const rows = Array.from({ length }, (_, id) => ({ id }));
+          await Promise.all(window.lists.map(list => list.insertAll(rows)));
+        }, ROW_COUNT);
+        await leaves.close();
+        await stays.waitFor(() => window.ring!.missing?.canContinue === true, {
+          what: 'it may continue',
         });
-        return Promise.all(read);
-      });
-      const all = Array.from({ length: ROW_COUNT }, (_, id) => id);
-      for (const { ids, gaps } of lists) {
-        const isLost = (id: number): boolean =>
-          gaps.some(({ from, to }) => id >= Number(from ?? 0) && id < Number(to ?? ROW_COUNT));
-        assert.deepEqual(
-          ids,
-          all.filter(id => !isLost(id)),
-        );
-      }
-      // Each of the 24 runs is lost with a probability of one half.
-      const count = lists.flatMap(({ ids }) => ids).length;
-      assert.ok(count > 0 && count < lists.length * ROW_COUNT, `${count} rows are left`);
-    }));
+        const lists = await stays.evaluate(async () => {
+          await window.ring!.continueWithout({ forGood: true });
+          const read = window.lists.map(async list => {
+            const ids = (await list.where({}).all()).map(({ id }) => id);
+            return { ids, gaps: await list.gaps() };
+          });
+          return Promise.all(read);
+        });
+        const all = Array.from({ length: ROW_COUNT }, (_, id) => id);
+        for (const { ids, gaps } of lists) {
+          const isLost = (id: number): boolean =>
+            gaps.some(({ from, to }) => id >= Number(from ?? 0) && id < Number(to ?? ROW_COUNT));
+          assert.deepEqual(
+            ids,
+            all.filter(id => !isLost(id)),
+          );
+        }
+        // Each of the 24 runs is lost with a probability of one half.
+        const count = lists.flatMap(({ ids }) => ids).length;
+        assert.ok(count > 0 && count < lists.length * ROW_COUNT, `${count} rows are left`);
+      }),
+  );
 });

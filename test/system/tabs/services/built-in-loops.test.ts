@@ -12,7 +12,7 @@ import { withBrowser, withLab } from '../harness.ts';
 const PAGE = '/test/system/tabs/pages/built-in-loops.html';
 
 describe('the built-in loops in real tabs', () => {
-  it('slow the heartbeat at rest, and refuse optional requests under load', () =>
+  long(it)('slow the heartbeat at rest, and refuse optional requests under load', () =>
     withBrowser({ profile: true }, async browser => {
       const tabs = await openManaged(browser, PAGE, 2);
       const [client, server] = [tabs[0]!, tabs[1]!];
@@ -40,7 +40,8 @@ describe('the built-in loops in real tabs', () => {
       );
       assert.equal(refusal, 'busy');
       await stop();
-    }));
+    }),
+  );
 
   long(it)('roll a new version through the ring without a failed call', () =>
     withLab({}, async lab => {
