@@ -27,7 +27,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22]
+        node: [20, 22, 24]
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --privileged --init
@@ -62,7 +62,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
         with:
-          packages: firefox-esr coturn nginx openssl age
+          packages: firefox-esr webkit2gtk-driver xvfb coturn nginx openssl age
       - run: npm run build
       - name: Run the system tests among this shard's files
         shell: bash

@@ -3,6 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import { connect, type Socket } from 'node:net';
 import { json as readJson } from 'node:stream/consumers';
+import type { TestContext } from 'node:test';
 import { within } from '../../../scripts/lab/processes.ts';
 import {
   startSignaling,
@@ -46,6 +47,13 @@ export async function withServer(
     await server.close();
   }
   if (errors.length > 0) throw new AggregateError(errors, 'the server failed');
+}
+
+/** Stops the server's clock, so that no lease or deadline ends on a slow machine. Returns the function that advances it. */
+export function stopClock(t: TestContext): (ms: number) => void {
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  return ms => void (nowMs += ms);
 }
 
 export type Answer = { readonly status: number; readonly json: Record<string, unknown> };

@@ -5,7 +5,7 @@ import { isSettled, newNetwork, told, untilTold, withScene } from './bootstrap-t
 
 describe('The bootstrap of a page', () => {
   it('names one founder of all the tabs of two browsers opened at once', () =>
-    withScene({}, async (scene, options) => {
+    withScene({ tunnels: false }, async (scene, options) => {
       const contexts = [await scene.newContext(), await scene.newContext()];
       const tabs = await Promise.all(
         contexts.flatMap(context => [0, 1, 2].map(() => scene.open(options, context))),
@@ -118,7 +118,7 @@ describe('The bootstrap of a page', () => {
     }));
 
   it('goes to the server when the tabs of this browser are frozen', () =>
-    withScene({}, async (scene, usual) => {
+    withScene({ tunnels: false }, async (scene, usual) => {
       const context = await scene.launchForLifecycle();
       // A page that stands still may take a local link all the same, and be of no use.
       const options = { ...usual, localLinks: 'never' } as const;

@@ -9,7 +9,7 @@ const { graceMs } = RENDEZVOUS_CONFIG;
 
 describe('ServerBootstrap', () => {
   it('names one founder of pages opened at once, and opens links to it', () =>
-    withScene({ isServerOnly: true }, async (scene, options) => {
+    withScene({ isServerOnly: true, tunnels: false }, async (scene, options) => {
       const tabs = await scene.openAll(4, options);
       const roles = await Promise.all(tabs.map(tab => tab.join()));
       assert.equal(roles.filter(({ role }) => role === 'founder').length, 1);
@@ -52,7 +52,7 @@ describe('ServerBootstrap', () => {
     // Longer than a busy machine keeps a tab waiting: a founder that is late for that is replaced.
     const leaseMs = 2_000;
     const rendezvous = { leaseMs, renewMs: 200 };
-    return withScene({ isServerOnly: true, rendezvous }, async (scene, options) => {
+    return withScene({ isServerOnly: true, tunnels: false, rendezvous }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options);
       assert.equal((await a!.introduce()).role, 'founder');
       await scene.stopServer();

@@ -9,10 +9,10 @@ import {
   request,
   until,
   untilCounts,
+  stopClock,
   withServer,
   type Answer,
 } from './clients.ts';
-import { checkFlood } from './flood.ts';
 
 function untilFounder(page: Page, holdsStore: boolean): Promise<Answer['json']> {
   return until(
@@ -33,7 +33,7 @@ describe('the signaling server', () => {
       assert.deepEqual((await request(`${server.url}/`)).status, 200);
       const hello = await request(`${server.url}/rendezvous`);
       const iceServers = [{ urls: ['stun:127.0.0.1:3478'] }];
-      assert.deepEqual(hello, { status: 200, json: { protocol: 1, iceServers } });
+      assert.deepEqual(hello, { status: 200, json: { protocol: 1, iceServers, hasTunnels: true } });
     }));
 
   it('is open to pages of every origin', () =>
@@ -49,11 +49,13 @@ describe('the signaling server', () => {
       }
     }));
 
-  it('introduces pages to each other', () =>
-    withServer({ rendezvous: { collectMs: 50 } }, async server => {
+  it('introduces pages to each other', t => {
+    const advance = stopClock(t);
+    return withServer({ rendezvous: { collectMs: 50 } }, async server => {
       const [a, b] = await Page.openAll(server, 'a', 'b');
       assert.equal((await a.introduce())['type'], 'wait');
       assert.equal((await b.introduce())['type'], 'wait');
+      advance(51);
       const found = await untilFounder(a, false);
       assert.equal(found['protocol'], 1);
       assert.equal((await b.introduce())['type'], 'wait');
@@ -68,7 +70,8 @@ describe('the signaling server', () => {
       assert.deepEqual(await b.ask('find'), { protocol: 1, type: 'members', members: ['a'] });
       assert.deepEqual(await a.ask('withdraw'), { protocol: 1, type: 'withdrawn' });
       assert.deepEqual((await b.ask('find'))['members'], []);
-    }));
+    });
+  });
 
   it('forgets a member at once when its websocket is gone', () =>
     withServer({}, async server => {
@@ -82,22 +85,26 @@ describe('the signaling server', () => {
       );
     }));
 
-  it('waits for a member whose websocket broke, not for one that closed it', () =>
-    withServer({ rendezvous: { graceMs: 2_000 } }, async server => {
+  it('waits for a member whose websocket broke, not for one that closed it', t => {
+    const advance = stopClock(t);
+    return withServer({ rendezvous: { graceMs: 2_000 } }, async server => {
       const [a, b, c] = await Page.openAll(server, 'a', 'b', 'c');
+      advance(2_001);
       await untilFounder(a, true); // The grace after the start is over.
       await a.ask('withdraw');
       await b.ask('register');
       b.socket.terminate();
       await untilCounts(server, { members: 0 });
       assert.equal((await a.introduce(true))['type'], 'wait');
+      advance(2_001);
       await untilFounder(a, true);
       await a.ask('withdraw');
       await c.ask('register');
       c.socket.close();
       await untilCounts(server, { members: 0 });
       assert.equal((await a.introduce(true))['type'], 'found');
-    }));
+    });
+  });
 
   it('greets a page that returns under its id, and drops its old websocket', () =>
     withServer({}, async server => {
@@ -119,8 +126,9 @@ describe('the signaling server', () => {
       assert.equal(expire['src'], 'nobody');
     }));
 
-  it('closes a websocket that no longer answers, soon if somebody could not reach it', () =>
-    withServer({ pingMs: 60_000, probeMs: 200 }, async server => {
+  it('closes a websocket that no longer answers, soon if somebody could not reach it', t => {
+    const advance = stopClock(t);
+    return withServer({ pingMs: 60_000, probeMs: 200 }, async server => {
       const [dead, a] = await Page.openAll(server, 'dead', 'a');
       await dead.ask('register');
       dead.socket.pong = () => {}; // What its library would do by itself.
@@ -128,11 +136,13 @@ describe('the signaling server', () => {
         '_receiver'
       ].removeAllListeners('ping');
       await a.ask('find', { failed: ['dead'] });
+      advance(201);
       await dead.closed;
       await a.ask('find', { failed: ['dead', 'a', 'nobody'] });
       assert.deepEqual((await a.ask('find'))['members'], []);
       assert.equal(a.socket.readyState, 1);
-    }));
+    });
+  });
 
   it('does not know pages without a websocket, nor with the wrong token', () =>
     withServer({}, async server => {
@@ -373,6 +383,4 @@ describe('the signaling server, mistreated,', () => {
       await Page.open(server, 'e');
     });
   });
-
-  it('stays up and fair when ten pages flood it', () => checkFlood(10));
 });

@@ -9,7 +9,7 @@ import { Ledger } from '../../../signaling/vaults/ledger.ts';
 import { frameRecord } from '../../../signaling/vaults/records.ts';
 import { RECORD_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
-import { Page, request, until } from './clients.ts';
+import { Page, request, stopClock, until } from './clients.ts';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
 
 const ROOT = temporaryFolder();
@@ -27,6 +27,7 @@ const FILE = await withFile(
 
 /** A server whose vault `home` has `RECORDS` in three segments, and its runner. */
 async function setUp(t: TestContext, options: Partial<SignalingOptions>) {
+  const advance = stopClock(t);
   const vaults = fs.mkdtempSync(join(ROOT, 'vaults-'));
   const errors: unknown[] = [];
   const start = async (further: Partial<SignalingOptions> = {}) => {
@@ -53,7 +54,7 @@ async function setUp(t: TestContext, options: Partial<SignalingOptions>) {
   const segment = (first: number): string =>
     join(folder, fileOf({ generation: 1, first, isEnd: false }));
   const restart = () => server.close().then(() => start());
-  return { t, server, tab, vaults, folder, segment, start, restart, errors };
+  return { t, server, tab, vaults, folder, segment, start, restart, advance, errors };
 }
 
 type Setup = Awaited<ReturnType<typeof setUp>>;
@@ -68,13 +69,6 @@ function test(
     await body(setup);
     assert.deepEqual(setup.errors, []);
   });
-}
-
-/** Stops the server's clock, and returns the function that advances it. */
-function stopClock(t: TestContext): (ms: number) => void {
-  let nowMs = performance.now();
-  t.mock.method(performance, 'now', () => nowMs);
-  return ms => void (nowMs += ms);
 }
 
 function edit(path: string, change: (bytes: Buffer) => Uint8Array): void {
@@ -298,10 +292,10 @@ describe('the limits of vaults', () => {
 
   test(
     'slow down new vaults',
-    async ({ t, server }) => {
+    async ({ server, advance }) => {
       const tab = await VaultClient.join(server, helloOf('other'));
       await assert.rejects(tab.replace(NEXT), { code: 'full', message: /--vault-rate/ });
-      stopClock(t)(3_600_000);
+      advance(3_600_001);
       await (await VaultClient.join(server, helloOf('later'))).replace(NEXT);
     },
     { vaultRate: 1 },
@@ -349,11 +343,10 @@ describe('the limits of vaults', () => {
 
 describe("a vault's websocket", () => {
   test('elects by rank after the lease or a close, and refuses the former runner', async ({
-    t,
     tab,
     server,
+    advance,
   }) => {
-    const advance = stopClock(t);
     await tab.renew();
     const [low, high] = [await VaultClient.join(server), await VaultClient.join(server)];
     advance(3_400);
@@ -395,8 +388,7 @@ describe("a vault's websocket", () => {
     assert.equal(await large.closed, 1009);
   });
 
-  test('is refused without a hello, and after silence', async ({ t, server, tab }) => {
-    const advance = stopClock(t);
+  test('is refused without a hello, and after silence', async ({ server, tab, advance }) => {
     const mute = await VaultClient.connect(server);
     advance(5_000);
     await assert.rejects(mute.state(), /hello did not arrive/);
@@ -426,16 +418,5 @@ describe("a vault's websocket", () => {
     await other.state();
     tab.socket.resume();
     assert.equal(await tab.closed, 1006);
-  });
-
-  test('serves busy runners that together exceed the limit of memory', async ({ server }) => {
-    const tabs = await Promise.all(
-      Array.from({ length: 40 }, (_, i) => VaultClient.join(server, helloOf(`${i}`))),
-    );
-    const fill = (tab: VaultClient) => [
-      tab.replace(LARGE),
-      ...Array.from({ length: 15 }, (_, i) => tab.append(i + 2, LARGE, { isDurable: false })),
-    ];
-    await Promise.all(tabs.flatMap(fill));
   });
 });

@@ -38,3 +38,6 @@ export function withBrowser<T>(
 
 /** A signaling server that names a founder at once, and does not wait for former members. */
 export const NO_GRACE = { signaling: ['--grace-ms', '0'] };
+
+/** The same without tunnels, for a test that watches or disturbs WebRTC itself. */
+export const WEBRTC_ONLY = { signaling: [...NO_GRACE.signaling, '--no-tunnels'] };

@@ -7,7 +7,7 @@ import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { builtPages } from '../../../support/runner/built.ts';
 import { ROOT } from '../../../support/runner/files.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from '../firefox-browser.ts';
-import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
+import { Lab, WEBRTC_ONLY, type Tab, type TabBrowser } from '../harness.ts';
 import { roomsPage, type RoomsPage } from './rooms-page.ts';
 
 /*
@@ -86,7 +86,7 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     const html = readFileSync(join(await builtPages(), PATH, 'index.html'), 'utf8');
     const script = `<script>globalThis.__name ??= value => value; window.roomsPage = (${String(roomsPage)})();</script>`;
     lab = await Lab.start({
-      ...NO_GRACE,
+      ...WEBRTC_ONLY,
       pages: { [PATH]: html.replace('</head>', end => script + end) },
     });
     hosting = await lab.launch({ profile: true });

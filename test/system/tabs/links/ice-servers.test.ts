@@ -20,7 +20,7 @@ const URLS = 'stun:127.0.0.1:9';
  */
 describe('ICE servers that a program gives', () => {
   it('are those of every link, the first one included', () =>
-    withBrowser({ signaling: true }, async (browser, lab) => {
+    withBrowser({ signaling: ['--no-tunnels'] }, async (browser, lab) => {
       for (const name of ['first', 'second']) {
         const context = await browser.newContext();
         const tab = await browser.openTab(ringPath({ wait: name }), context);

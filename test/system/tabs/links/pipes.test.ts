@@ -92,7 +92,7 @@ async function endByKill(tab: Tab, victim: Tab): Promise<string> {
 
 describe('pipes between real tabs', () => {
   it('have data channels on a first-contact link and on a new one, and end with a killed tab', () =>
-    withBrowser({ signaling: true }, async (browser, lab) => {
+    withBrowser({ signaling: ['--no-tunnels'] }, async (browser, lab) => {
       const open = async (): Promise<Tab> => {
         const context = await browser.newContext();
         await context.addInitScript(WATCH_CHANNELS);
@@ -170,7 +170,7 @@ describe('pipes between real tabs', () => {
     }));
 
   long(it)('connect Firefox and Chromium, and two tabs of Firefox', WITH_FIREFOX, () =>
-    withLab({ signaling: true }, async lab => {
+    withLab({ signaling: ['--no-tunnels'] }, async lab => {
       const chromium = await openPeer(await lab.launch(), withServer(lab));
       await Firefox.run(async firefox => {
         const inFirefox = async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
+import { WEBRTC_ONLY, withBrowser, type Tab } from '../harness.ts';
 import { get, idOf, openPeer, put, untilPerfect, withServer } from '../rings.ts';
 
 declare global {
@@ -43,7 +43,7 @@ function untilRelayed(tab: Tab, hub: string, count: number) {
 
 describe('browsers that reach only one member, and a server without tunnels', () => {
   it('form a closed ring through it, and link directly once they can', () =>
-    withBrowser({ signaling: [...NO_GRACE.signaling, '--no-tunnels'] }, async (browser, lab) => {
+    withBrowser(WEBRTC_ONLY, async (browser, lab) => {
       const options = { ...withServer(lab), role: 'member', secret: 'only the family' };
       const hub = await openPeer(browser, options);
       const homes: Tab[] = [];

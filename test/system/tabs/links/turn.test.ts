@@ -6,7 +6,14 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../../../signaling/ice.ts';
 import { long } from '../../../support/scale.ts';
-import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import {
+  WEBRTC_ONLY,
+  withBrowser,
+  withLab,
+  type Lab,
+  type Tab,
+  type TabBrowser,
+} from '../harness.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import { get, put, ringPath } from '../rings.ts';
@@ -60,7 +67,7 @@ function obstacleOf(lab: Lab, tab: Tab): Promise<string> {
 async function withVariables(variables: Record<string, string>, test: (lab: Lab) => Promise<void>) {
   Object.assign(process.env, variables);
   try {
-    await withLab(NO_GRACE, test);
+    await withLab(WEBRTC_ONLY, test);
   } finally {
     for (const name of Object.keys(variables)) delete process.env[name];
   }
@@ -76,7 +83,7 @@ async function freeUdpPort(): Promise<number> {
 
 describe('tabs without a direct route', () => {
   it('say that another tab is there, and that they need a TURN server', () =>
-    withBrowser(NO_GRACE, async (browser, lab) => {
+    withBrowser(WEBRTC_ONLY, async (browser, lab) => {
       await joinRing(lab, await openBehindNat(browser));
       const tab = await openBehindNat(browser);
       const message = await tab.evaluate(signaling => {

@@ -7,6 +7,7 @@ import { serveFolder } from '../../../../scripts/lab/web-server.ts';
 import { ROOT } from '../../../../scripts/root.ts';
 import { startSignaling } from '../../../../signaling/server.ts';
 import { packedPackage } from '../../../support/runner/package.ts';
+import { long } from '../../../support/scale.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Firefox, WITH_FIREFOX } from '../firefox-browser.ts';
 import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
@@ -128,7 +129,7 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'does the same in Firefox',
     WITH_FIREFOX,
     inFamily(async family => {
@@ -151,7 +152,7 @@ describe('a vault', () => {
     }),
   );
 
-  it('moves to another person of a test network when its runner goes offline', () =>
+  long(it)('moves to another person of a test network when its runner goes offline', () =>
     withLab(NO_GRACE, async lab => {
       const net = await lab.network();
       const options = new Family(lab.browsers[0]!, lab).options();
@@ -166,9 +167,10 @@ describe('a vault', () => {
       await ann.online();
       await net.settled();
       assert.equal(await anns.evaluate(`ring.get('k')`), 1);
-    }));
+    }),
+  );
 
-  it(
+  long(it)(
     'takes the data of a network of release 0.5.0, and gives it back',
     inFamily(async family => {
       const device = await family.browser.newContext();
@@ -193,7 +195,7 @@ describe('a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'names a flipped bit, an older folder and a deleted one, and continuing for good works',
     inFamily(async family => {
       const folder = family.lab.vaultsFolder;
