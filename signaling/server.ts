@@ -1,7 +1,12 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import * as v from 'valibot';
-import { listening, TUNNEL_PATH } from '../src/runtime/tunnel/frames.ts';
+import {
+  BEACON_BYTES_MAX,
+  listening,
+  parseLastFrames,
+  TUNNEL_PATH,
+} from '../src/runtime/tunnel/frames.ts';
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
@@ -217,6 +222,8 @@ class Signaling {
         return this.#onHealth(response);
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
+      case this.#path + TUNNEL_PATH:
+        return this.#onLastFrames(request, response);
       case `${this.#path}/${PEER_SERVER_KEY}/id`:
         requireMethod(request, response, ['GET', 'HEAD']);
         return this.#pages.handle(request, response);
@@ -229,6 +236,14 @@ class Signaling {
     const cause = await this.#vaults?.fault();
     if (cause) sendJson(response, 503, { status: 'cannot-write', cause });
     else sendJson(response, 200, { status: 'ok' });
+  }
+
+  async #onLastFrames(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    requireMethod(request, response, ['POST']);
+    const last = parseLastFrames(await readBody(request, response, BEACON_BYTES_MAX));
+    if (!last) throw new Refusal(400, 'malformed', 'The body must have a secret and frames.');
+    this.#tunnels?.takeLastFrames(last);
+    sendJson(response, 200, {});
   }
 
   async #onRendezvous(request: IncomingMessage, response: ServerResponse): Promise<void> {

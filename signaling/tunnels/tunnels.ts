@@ -4,13 +4,16 @@ import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 import {
   FRAME_COST_BYTES,
+  GOING_AWAY,
   parsePageFrame,
   SOCKET_FRAME_BYTES_MAX,
   TUNNEL_ID_BYTES,
   type IncomingCall,
+  type LastFrames,
   type PageFrame,
 } from '../../src/runtime/tunnel/frames.ts';
 import { Budget } from '../budget.ts';
+import { ID_PATTERN } from '../protocol.ts';
 import { Names } from './names.ts';
 import { PageSocket } from './page-socket.ts';
 
@@ -20,6 +23,9 @@ const TUNNEL_COUNT_MAX = 512;
 /** The unanswered calls to one page. Each costs that page a key exchange. */
 const CALL_COUNT_MAX = 128;
 const CALL_MS = 10_000;
+
+/** How long tunnels outlive a websocket that the browser has closed, because a beacon may bring a goodbye. */
+const LAST_FRAMES_MS = 5_000;
 
 /** What is kept for one direction of a tunnel. A page's credit stays below it. */
 const TUNNEL_BYTES_MAX = 2 ** 20;
@@ -36,7 +42,15 @@ export type TunnelsOptions = {
   announce(page: string, call: IncomingCall): void;
 };
 
-type Page = { readonly socket: PageSocket; readonly ends: Map<number, End> };
+type Page = {
+  readonly socket: PageSocket;
+  readonly secret: string;
+  readonly ends: Map<number, End>;
+  /** When its tunnels end; Infinity while the websocket is open. */
+  endMs: number;
+  /** The frames of a beacon that has overtaken the end of the websocket. */
+  lastFrames: readonly string[] | null;
+};
 
 /** One end of a tunnel. `queuedBytes`: what its page has not taken yet. */
 type End = {
@@ -48,7 +62,12 @@ type End = {
   other: End | string;
 };
 
-type Call = { readonly caller: End; readonly called: string; readonly endMs: number };
+type Call = {
+  readonly caller: End;
+  readonly to: string;
+  readonly called: string;
+  readonly endMs: number;
+};
 
 /** Passes sealed frames between pages that have no direct link. It cannot read them, and logs nothing. */
 export class Tunnels {
@@ -60,7 +79,8 @@ export class Tunnels {
     maxPayload: SOCKET_FRAME_BYTES_MAX,
     autoPong: false, // Pages cannot ping, and unread pongs would bypass the limit of memory.
   });
-  readonly #pages = new Set<Page>();
+  /** By the secret of their websocket. */
+  readonly #pages = new Map<string, Page>();
   readonly #calls = new Map<string, Call>();
   readonly #callCounts = new Map<string, number>();
   /** Only the networks that have used a part of their burst. */
@@ -80,14 +100,31 @@ export class Tunnels {
   }
 
   upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
-    if (this.#pages.size >= this.#options.socketCountMax) return void stream.destroy();
-    this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket));
+    const secret = request.url?.split('?')[1] ?? '';
+    const isFull = this.#pages.size >= this.#options.socketCountMax;
+    if (isFull || !ID_PATTERN.test(secret) || this.#pages.has(secret)) return void stream.destroy();
+    this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket, secret));
+  }
+
+  /** Passes on what a page has written after its browser closed the websocket, and ends its tunnels. */
+  takeLastFrames({ secret, frames }: LastFrames): void {
+    const page = this.#pages.get(secret);
+    if (!page) return;
+    page.lastFrames = frames;
+    if (page.endMs < Infinity) this.#remove(page);
   }
 
   /** Ends the calls and websockets whose time is up. */
   sweep(nowMs: number): void {
-    for (const { caller, endMs } of this.#calls.values()) if (endMs < nowMs) this.#break(caller);
-    for (const { socket } of this.#pages) socket.checkTime(nowMs);
+    for (const { caller, to, called, endMs } of this.#calls.values()) {
+      // The called page has closed, or the peer has moved. The caller should not wait for its timeout.
+      const hasMoved = this.names.pageOf(caller.network, to) !== called;
+      if (hasMoved || endMs < nowMs) this.#break(caller);
+    }
+    for (const page of this.#pages.values()) {
+      if (page.endMs < nowMs) this.#remove(page);
+      else page.socket.checkTime(nowMs);
+    }
     for (const [network, budget] of this.#budgets) {
       if (budget.has(NETWORK_BYTES.burst, nowMs)) this.#budgets.delete(network);
     }
@@ -95,23 +132,38 @@ export class Tunnels {
 
   close(): void {
     this.#server.close();
-    for (const { socket } of this.#pages) socket.destroy();
+    for (const { socket } of this.#pages.values()) socket.destroy();
   }
 
-  #add(socket: WebSocket): void {
+  #add(socket: WebSocket, secret: string): void {
     const onQueued = (bytes: number): void => this.#onQueued(bytes);
-    const page: Page = { socket: new PageSocket(socket, onQueued), ends: new Map() };
-    this.#pages.add(page);
+    const page: Page = {
+      socket: new PageSocket(socket, onQueued),
+      secret,
+      ends: new Map(),
+      endMs: Infinity,
+      lastFrames: null,
+    };
+    this.#pages.set(secret, page);
     socket.on('message', (data: Buffer, isBinary) => {
       if (isBinary && data.length > TUNNEL_ID_BYTES) return this.#carry(page, data);
       const frame = isBinary ? null : parsePageFrame(data.toString());
       if (frame) this.#onFrame(page, frame);
       else page.socket.destroy();
     });
-    socket.on('close', () => {
-      this.#pages.delete(page);
-      for (const end of page.ends.values()) this.#break(end);
+    socket.on('close', code => {
+      if (code === GOING_AWAY && !page.lastFrames) page.endMs = performance.now() + LAST_FRAMES_MS;
+      else this.#remove(page);
     });
+  }
+
+  #remove(page: Page): void {
+    this.#pages.delete(page.secret);
+    for (const text of page.lastFrames ?? []) {
+      const data = Buffer.from(text, 'base64');
+      if (data.length > TUNNEL_ID_BYTES) this.#carry(page, data);
+    }
+    for (const end of page.ends.values()) this.#break(end);
   }
 
   #carry(page: Page, data: Buffer): void {
@@ -150,7 +202,7 @@ export class Tunnels {
     const ticket = randomUUID();
     const caller = { page, id, network, queuedBytes: 0, other: ticket };
     page.ends.set(id, caller);
-    this.#calls.set(ticket, { caller, called, endMs: performance.now() + CALL_MS });
+    this.#calls.set(ticket, { caller, to, called, endMs: performance.now() + CALL_MS });
     this.#callCounts.set(called, count + 1);
     this.#options.announce(called, { to, ticket, key });
     return true;
@@ -200,7 +252,7 @@ export class Tunnels {
   #onQueued(bytes: number): void {
     this.#queuedBytes += bytes;
     if (bytes <= 0 || this.#queuedBytes <= TOTAL_BYTES_MAX) return;
-    const sockets = [...this.#pages].map(({ socket }) => socket);
+    const sockets = [...this.#pages.values()].map(({ socket }) => socket);
     sockets.reduce((a, b) => (b.queuedBytes > a.queuedBytes ? b : a)).destroy();
   }
 }

@@ -12,6 +12,12 @@ export const SOCKET_FRAME_BYTES_MAX = 17 * 1024;
 /** Even a tiny frame takes some objects and a system call, so each counts this much more in all limits. */
 export const FRAME_COST_BYTES = 256;
 
+/** The close code with which Firefox ends a page's websockets as soon as a navigation begins, before `pagehide`. */
+export const GOING_AWAY = 1001;
+
+/** What browsers allow for a beacon. */
+export const BEACON_BYTES_MAX = 64 * 1024;
+
 /** Maximum number of peers under whose ids one page listens. */
 export const NAME_COUNT_MAX = 128;
 
@@ -54,6 +60,10 @@ export const listening = v.object({
 /** The payload of `CALL` on that websocket. */
 export const incomingCall = v.object({ to: name, ticket, key });
 
+/** The binary frames, in Base64, that a page has written after its browser closed the websocket with this secret. */
+const lastFrames = v.object({ secret: text(64), frames: v.array(v.pipe(v.string(), v.base64())) });
+
+export type LastFrames = v.InferOutput<typeof lastFrames>;
 export type PageFrame = v.InferOutput<typeof pageFrame>;
 export type ServerFrame = v.InferOutput<typeof serverFrame>;
 export type Listening = v.InferOutput<typeof listening>;
@@ -72,6 +82,11 @@ export function parsePageFrame(json: string): PageFrame | null {
 /** Parses a text frame of the server; null for anything else. */
 export function parseServerFrame(json: string): ServerFrame | null {
   return parse(serverFrame, json);
+}
+
+/** Parses the body of a page's beacon; null for anything else. */
+export function parseLastFrames(json: string): LastFrames | null {
+  return parse(lastFrames, json);
 }
 
 function parse<Frame>(schema: v.GenericSchema<Frame>, json: string): Frame | null {

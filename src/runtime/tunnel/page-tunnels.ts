@@ -88,7 +88,7 @@ export class PageTunnels {
   }
 
   #open(): TunnelSocket {
-    if (this.#socket?.isClosed !== false) {
+    if (!this.#socket?.isUsable) {
       this.#socket = new (tunnelPart.use().TunnelSocket)(this.#options);
     }
     return this.#socket;

@@ -1,13 +1,16 @@
 import { TabringError } from '../../core/kernel/errors.ts';
+import { newPageId } from '../bootstrap/page-id.ts';
 import type { Clock } from '../clock.ts';
 import type { LinkEnd } from '../link/link.ts';
 import { Deferred, unlessAborted } from '../wait.ts';
 import { KeyExchange, type Cipher } from './cipher.ts';
 import {
+  GOING_AWAY,
   parseServerFrame,
   TUNNEL_ID_BYTES,
   TUNNEL_PATH,
   type IncomingCall,
+  type LastFrames,
   type PageFrame,
 } from './frames.ts';
 import { TunnelPort } from './tunnel-port.ts';
@@ -20,6 +23,9 @@ const SILENT_TICKS_MAX = 7;
 
 /** A websocket without tunnels is closed after this many ticks. */
 const IDLE_TICKS_MAX = 10;
+
+/** How long tunnels wait for the page's goodbye after the browser has closed their websocket. */
+const LAST_FRAMES_MS = 3_000;
 
 export type TunnelSocketOptions = {
   /** The base URL of the signaling server. */
@@ -38,7 +44,8 @@ export class TunnelSocket {
   readonly #socket: WebSocket;
   readonly #calls = new Map<number, Call>();
   readonly #ports = new Map<number, TunnelPort>();
-  /** What was written before the websocket opened. Credit bounds it. */
+  readonly #secret = newPageId();
+  /** What was written while the websocket was not open. Credit bounds it. */
   readonly #unsent: (string | Uint8Array<ArrayBuffer>)[] = [];
   readonly #over = new AbortController();
   #nextId = 0;
@@ -49,19 +56,22 @@ export class TunnelSocket {
 
   constructor(options: TunnelSocketOptions) {
     this.#options = options;
-    const socket = new WebSocket(options.url.replace(/^http/, 'ws') + TUNNEL_PATH);
+    const socket = new WebSocket(
+      `${options.url.replace(/^http/, 'ws')}${TUNNEL_PATH}?${this.#secret}`,
+    );
     this.#socket = socket;
     socket.binaryType = 'arraybuffer';
     const { signal } = this.#over;
     const flush = (): void => this.#unsent.splice(0).forEach(data => socket.send(data));
     socket.addEventListener('open', flush, { signal });
     socket.addEventListener('message', ({ data }) => this.#onMessage(data), { signal });
-    socket.addEventListener('close', () => this.#close(), { signal });
+    socket.addEventListener('close', ({ code }) => this.#onClose(code), { signal });
     this.#cancelTick = options.clock.after(TICK_MS, () => this.#tick());
   }
 
-  get isClosed(): boolean {
-    return this.#over.signal.aborted;
+  /** Whether it can open further tunnels. */
+  get isUsable(): boolean {
+    return this.#socket.readyState <= WebSocket.OPEN;
   }
 
   get hasTunnels(): boolean {
@@ -165,16 +175,36 @@ export class TunnelSocket {
 
   #write(data: string | Uint8Array<ArrayBuffer>): void {
     if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(data);
-    else if (!this.isClosed) this.#unsent.push(data);
+    else if (!this.#over.signal.aborted) this.#unsent.push(data);
   }
 
   #closeIfDone(): void {
-    if (this.#isReleased && !this.hasTunnels) this.#close();
+    if (this.hasTunnels || (this.isUsable && !this.#isReleased)) return;
+    if (!this.isUsable) this.#postLastFrames();
+    this.#close();
+  }
+
+  /** If the page is navigating, its goodbye is still to come. Otherwise new tunnels soon replace these. */
+  #onClose(code: number): void {
+    if (code !== GOING_AWAY) return this.#close();
+    this.#cancelTick();
+    this.#cancelTick = this.#options.clock.after(LAST_FRAMES_MS, () => this.#close());
+  }
+
+  #postLastFrames(): void {
+    const frames = this.#unsent
+      .splice(0)
+      .flatMap(data => (typeof data === 'string' ? [] : btoa(String.fromCharCode(...data))));
+    if (frames.length === 0) return;
+    const body: LastFrames = { secret: this.#secret, frames };
+    // The browser refuses a beacon that is too large. The others then take the page for crashed.
+    navigator.sendBeacon(this.#options.url + TUNNEL_PATH, JSON.stringify(body));
   }
 
   #close(): void {
-    if (this.isClosed) return;
+    if (this.#over.signal.aborted) return;
     this.#over.abort();
+    this.#unsent.length = 0;
     this.#cancelTick();
     this.#socket.close();
     for (const id of [...this.#ports.keys(), ...this.#calls.keys()]) this.#onEnd(id, 'failed');

@@ -1,6 +1,10 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { parsePageFrame, parseServerFrame } from '../../../src/runtime/tunnel/frames.ts';
+import {
+  parseLastFrames,
+  parsePageFrame,
+  parseServerFrame,
+} from '../../../src/runtime/tunnel/frames.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };
 
@@ -30,6 +34,14 @@ const KINDS = [
       frameOf('pong'),
     ),
   },
+  {
+    name: 'a beacon',
+    parse: parseLastFrames,
+    frames: fc.record(
+      { secret: text, frames: fc.array(fc.base64String()) },
+      { noNullPrototype: true },
+    ),
+  },
 ];
 
 for (const { name, parse, frames } of KINDS) {
@@ -42,7 +54,17 @@ for (const { name, parse, frames } of KINDS) {
     });
 
     it('are refused if they are cut short, or a field has a wrong value', () => {
-      const wrong = fc.constantFrom(null, -1, 0.5, 2 ** 32, '', 'x'.repeat(200), [], {}, undefined);
+      const wrong = fc.constantFrom(
+        null,
+        -1,
+        0.5,
+        2 ** 32,
+        '',
+        'x'.repeat(200),
+        [0],
+        {},
+        undefined,
+      );
       const property = fc.property(frames, fc.nat(), wrong, (frame, at, value) => {
         const json = JSON.stringify(frame);
         expect(parse(json.slice(0, at % json.length))).to.equal(null);

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { WebSocket } from 'ws';
 import type { SignalingServer } from '../../../signaling/server.ts';
@@ -8,13 +9,14 @@ export const KEY = 'ab'.repeat(32);
 
 /** A websocket for tunnels. Text frames are parsed, and binary ones become `{ type: 'data', id, body }`. */
 export class TunnelClient {
+  readonly secret = randomUUID();
   readonly socket: WebSocket;
   readonly closed: Promise<unknown>;
   readonly #frames: Record<string, unknown>[] = [];
   readonly #events = new EventEmitter();
 
   private constructor(server: SignalingServer) {
-    this.socket = new WebSocket(`${server.url.replace('http:', 'ws:')}/tunnel`);
+    this.socket = new WebSocket(`${server.url.replace('http:', 'ws:')}/tunnel?${this.secret}`);
     this.socket.on('error', () => {}); // The server may hang up.
     this.closed = new Promise(resolve => this.socket.on('close', resolve));
     this.socket.on('message', (data: Buffer, isBinary) => {

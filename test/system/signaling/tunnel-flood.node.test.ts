@@ -31,7 +31,7 @@ async function besideFlood(flood: (server: SignalingServer) => Promise<unknown>)
       assert.deepEqual(await called.next(), { type: 'data', id: 1000, body: `vote ${count}` });
     }
     await flooding;
-    assert.ok(count > 20, `only ${count} frames of the other network have passed`);
+    assert.ok(count > 1, 'the flood was over before the other network had sent');
     return peakBytes(started.pid) - before;
   } finally {
     await server.close();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { request, untilCounts, withServer } from './clients.ts';
+import { request, stopClock, untilCounts, withServer } from './clients.ts';
 import { KEY, listener, pairOf, TunnelClient } from './tunnel-clients.ts';
 
 const call = (id: number, to: string, network = 'net') => ({
@@ -33,20 +33,43 @@ describe('the tunnels of the signaling server', () => {
     }
   });
 
-  it('give a call to the highest incarnation, and only in its network', () =>
-    withServer({}, async server => {
+  it('pass on the beacon of a page whose browser has closed its websocket, in either order', async t => {
+    const advance = stopClock(t);
+    for (const order of ['beacon first', 'beacon last', 'no beacon']) {
+      await withServer({}, async server => {
+        const { caller, called } = await pairOf(server, 'net');
+        const body = JSON.stringify({ secret: caller.secret, frames: [btoa('\0\0\0\0goodbye')] });
+        const post = () => request(`${server.url}/tunnel`, { method: 'POST', body });
+        if (order === 'beacon first') await post();
+        await caller.write(0, 'vote');
+        caller.socket.close(1001);
+        await caller.closed;
+        if (order === 'beacon last') await post();
+        assert.equal((await called.next())['body'], 'vote');
+        const ticking = order === 'no beacon' ? setInterval(() => advance(5_001), 10) : undefined;
+        if (!ticking) assert.equal((await called.next())['body'], 'goodbye');
+        const end = await called.next().finally(() => clearInterval(ticking));
+        assert.deepEqual(end, broken(1000));
+      });
+    }
+  });
+
+  it('give a call to the highest incarnation, and only in its network', t => {
+    stopClock(t); // No call times out.
+    return withServer({}, async server => {
       const later = await listener(server, 'later', { peers: [['p', 8]] });
       const former = await listener(server, 'former', { peers: [['p', 7]] });
       const caller = await TunnelClient.open(server);
       caller.say(call(0, 'peer/p'));
       await later.received('CALL');
       later.socket.close();
-      await untilCounts(server, { pages: 1 });
+      assert.deepEqual(await caller.next(), broken(0));
       caller.say(call(1, 'peer/p'));
       await former.received('CALL');
       caller.say(call(2, 'peer/p', 'another network'));
       assert.deepEqual(await caller.next(), broken(2));
-    }));
+    });
+  });
 
   it('let no page take the calls of another page', () =>
     withServer({}, async server => {

@@ -13,7 +13,7 @@ export class TunnelSpy {
   /** `swapsKeys`: it makes its own key exchange with both ends of each call, and seals their frames anew. */
   static async on(context: BrowserContext, { swapsKeys = false } = {}): Promise<TunnelSpy> {
     const spy = new TunnelSpy();
-    await context.routeWebSocket(/\/tunnel$/, page => {
+    await context.routeWebSocket(/\/tunnel\?/, page => {
       const server = page.connectToServer();
       const calls = new Map<number, { exchange: KeyExchange; caller: Cipher; called?: Cipher }>();
       const reseal = (frame: Buffer, from: 'caller' | 'called'): Buffer => {
