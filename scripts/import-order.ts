@@ -9,7 +9,7 @@ export const ORDER: readonly string[] = [
   ...inFolder('core', 'kernel ring routing messaging replication transaction peer'),
   ...inFolder('', 'runtime api index.ts simulation kit elements'),
   ...inFolder('services', 'files collections objects queues streams management access'),
-  ...inFolder('apps', 'drive backup sites cache grants'),
+  ...inFolder('apps', 'drive backup sites cache grants yjs'),
   'src/react',
   'src/vue',
   'src/snapshots',

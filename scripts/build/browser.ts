@@ -24,7 +24,8 @@ export async function buildForBrowsers(outDir: string): Promise<void> {
         chunkSizeWarningLimit: Infinity,
         rolldownOptions: {
           input: Object.fromEntries(inputs),
-          external: ['react', 'vue'], // Hooks must use the page's own copy.
+          // Hooks and providers must use the page's own copy.
+          external: ['react', 'vue', 'yjs', 'y-protocols/awareness'],
           preserveEntrySignatures: 'strict',
           output: { entryFileNames: '[name].js', chunkFileNames: 'chunks/[name]-[hash].js' },
         },

@@ -25,6 +25,7 @@ export const ENTRIES = {
   'sites-elements': 'src/apps/sites/elements/index.ts',
   cache: 'src/apps/cache/index.ts',
   grants: 'src/apps/grants/index.ts',
+  yjs: 'src/apps/yjs/index.ts',
   gateway: 'src/services/access/gateway/index.ts',
   client: 'src/services/access/client/index.ts',
   'client-elements': 'src/services/access/elements/index.ts',

@@ -1,0 +1,3 @@
+export { openDocuments, type Documents } from './documents.ts';
+export { TabringProvider, type ProviderEvents, type ProviderOptions } from './provider.ts';
+export type { DocumentRow } from './rows.ts';

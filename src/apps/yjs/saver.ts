@@ -1,0 +1,115 @@
+import * as Y from 'yjs';
+import { beginWrite } from '../../kit/writes.ts';
+import { outbox } from '../../services/collections/index.ts';
+import { rowsOf, wasteOf } from './rows.ts';
+import type { Space } from './space.ts';
+
+/** The edits of this time become one row. */
+const BATCH_MS = 200;
+
+/** The outbox holds 10,000 actions. Batches get longer as it fills, so that it has room for days of typing. */
+const [BATCH_MS_PER_ACTION, BATCH_MS_MAX] = [2, 5_000];
+
+/** A hidden page may be discarded without another event. */
+const LAST_EVENTS = ['beforeunload', 'pagehide', 'visibilitychange'];
+
+/** Saves the edits of one `Y.Doc` in the outbox, in batches. An edit counts as an open write until it is saved. */
+export class Saver {
+  readonly #space: Space;
+  readonly #name: string;
+  readonly #doc: Y.Doc;
+  readonly #stored: () => readonly Uint8Array[];
+  #edits: Uint8Array[] = [];
+  /** Whether the document may have content that is neither stored nor among the edits. */
+  #isInDoubt = false;
+  #isStopped = false;
+  /** Set while a batch is open. */
+  #batch: { cancel(): void; endWrite(): void } | undefined;
+  #saved: Promise<unknown> = Promise.resolve();
+
+  /** `stored` returns the updates that are known to be stored. */
+  constructor(space: Space, name: string, doc: Y.Doc, stored: () => readonly Uint8Array[]) {
+    [this.#space, this.#name, this.#doc, this.#stored] = [space, name, doc, stored];
+    if (doc.store.clients.size > 0) this.#saveLater();
+  }
+
+  add(update: Uint8Array): void {
+    this.#edits.push(update);
+    const { length } = outbox(this.#space.store).state.pending;
+    this.#open(Math.min(BATCH_MS + length * BATCH_MS_PER_ACTION, BATCH_MS_MAX));
+  }
+
+  /**
+   * Called when rows have vanished. After a rejection or a restore, other tabs could apply no edit that builds on them.
+   * So the next batch also has what the remaining rows lack.
+   */
+  doubt(): void {
+    this.#isInDoubt = true;
+  }
+
+  /** Saves the open batch now. */
+  readonly flush = (): void => {
+    const batch = this.#batch;
+    if (!batch) return;
+    this.#batch = undefined;
+    batch.cancel();
+    const saving = this.#save().catch((error: unknown) => {
+      this.#space.environment.reportError(error);
+      if (!this.#isStopped) this.#saveLater();
+    });
+    this.#saved = Promise.all([this.#saved, saving.finally(batch.endWrite)]);
+  };
+
+  /** Resolves when the last edits are saved, or their failure is reported. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.flush();
+    await this.#saved;
+  }
+
+  #saveLater(): void {
+    this.doubt();
+    this.#open(BATCH_MS_MAX);
+  }
+
+  #open(delayMs: number): void {
+    if (this.#batch) return;
+    const cancelTimer = this.#space.environment.after(delayMs, this.flush);
+    for (const type of LAST_EVENTS) globalThis.addEventListener?.(type, this.flush);
+    const cancel = (): void => {
+      cancelTimer();
+      for (const type of LAST_EVENTS) globalThis.removeEventListener?.(type, this.flush);
+    };
+    this.#batch = { cancel, endWrite: beginWrite(this.#space.store) };
+  }
+
+  async #save(): Promise<void> {
+    const { rows, environment } = this.#space;
+    const updates = this.#isInDoubt ? lackedBy(this.#stored(), this.#doc) : this.#edits;
+    [this.#edits, this.#isInDoubt] = [[], false];
+    if (updates.length === 0) return;
+    const update = merge(updates);
+    const parts = rowsOf(environment, update, {
+      document: this.#name,
+      waste: wasteOf(update),
+      ...(!this.#doc.gc && { keepsDeleted: true }),
+    });
+    await Promise.all(parts.map(row => rows.insert(row)));
+  }
+}
+
+/** What the document has, and these updates do not. */
+function lackedBy(stored: readonly Uint8Array[], doc: Y.Doc): Uint8Array[] {
+  const [copy, lacked] = [new Y.Doc({ gc: doc.gc }), [] as Uint8Array[]];
+  copy.transact(() => stored.forEach(update => Y.applyUpdate(copy, update)));
+  copy.on('update', update => lacked.push(update));
+  Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(copy)));
+  return lacked;
+}
+
+/** `Y.mergeUpdates` takes quadratic time in the number of its arguments, so this merges halves. */
+function merge(updates: Uint8Array[]): Uint8Array {
+  if (updates.length <= 32) return Y.mergeUpdates(updates);
+  const half = updates.length >> 1;
+  return Y.mergeUpdates([merge(updates.slice(0, half)), merge(updates.slice(half))]);
+}

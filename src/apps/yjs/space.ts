@@ -1,0 +1,33 @@
+import type { Environment } from '../../index.ts';
+import { Checks } from '../../kit/checks.ts';
+import {
+  CollectionError,
+  type Collection,
+  type PartitionStore,
+} from '../../services/collections/index.ts';
+import type { DocumentRow } from './rows.ts';
+
+/** What a ring and a client have in common. */
+export interface DocumentStore extends PartitionStore {
+  readonly environment: Environment;
+  readonly status: string;
+  on(type: 'statuschange', listener: () => void): () => void;
+}
+
+/** What the providers and the compactions of one `Documents` share. */
+export interface Space {
+  readonly store: DocumentStore;
+  readonly rows: Collection<DocumentRow>;
+  /** The store's environment, whose `reportError` calls the option `onError`. */
+  readonly environment: Environment;
+  /** The `destroy` of each provider. */
+  readonly destroys: Set<() => Promise<void>>;
+  /** Fires when the documents are closed. */
+  readonly closed: AbortSignal;
+}
+
+export const checks: Checks = /* @__PURE__ */ new Checks(CollectionError);
+
+export function checkDocumentName(name: string): string {
+  return checks.text('the name of a document', name, 512);
+}
