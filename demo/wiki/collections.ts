@@ -61,8 +61,12 @@ const Shared = v.object({
   session: v.string(),
   /** The revision that the text was made from. */
   base: v.number(),
+  /** The Yjs document with which the session has begun. */
   state: v.custom<Uint8Array>(value => value instanceof Uint8Array),
 });
+
+/** The collection with the edits of shared texts. It is opened with Yjs, which loads on demand. */
+export const SHARED_EDITS = 'wiki-shared-edits';
 
 export type PageRow = v.InferOutput<typeof Page>;
 export type ChangeRow = v.InferOutput<typeof Change>;

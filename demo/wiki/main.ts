@@ -11,6 +11,7 @@ import { addSamplePages } from './sample-pages.ts';
 import { WikiAll } from './views/all-pages.ts';
 import { WikiCategories } from './views/categories-view.ts';
 import { WikiChanges } from './views/changes-view.ts';
+import { sendSharedEdits } from './views/co-writing.ts';
 import { WikiFiles } from './views/files-view.ts';
 import { WikiNew } from './views/new-page.ts';
 import { WikiEditor } from './views/page-editor.ts';
@@ -40,6 +41,7 @@ async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
   followPictures(ring);
   const wiki = openWiki(ring);
   saveActions(wiki);
+  sendSharedEdits(wiki);
   if (wantsSamples()) {
     const adding = addSamplePages(wiki).catch((error: unknown) => {
       console.warn(`The sample pages were not added. ${explain(error)}`, error);

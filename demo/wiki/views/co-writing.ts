@@ -1,5 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
-import type { Wiki } from '../collections.ts';
+import { outbox } from 'tabring/collections';
+import { SHARED_EDITS, type Wiki } from '../collections.ts';
 import type { Unsaved } from '../drafts.ts';
 import type { SharedText } from '../shared-text.ts';
 
@@ -8,6 +9,16 @@ export interface CoWritingPorts {
   onText(draft: Unsaved): void;
   /** Another text has taken the place of this one: it is not shared any more. */
   onEnd(): void;
+}
+
+/** Loads Yjs if the outbox has shared edits of an earlier visit. It sends nothing until their collection is open. */
+export function sendSharedEdits(wiki: Wiki): void {
+  let isLoading = false;
+  outbox(wiki.ring).observe(({ pending }) => {
+    if (isLoading || !pending.some(({ name }) => name.startsWith(`${SHARED_EDITS}.`))) return;
+    isLoading = true;
+    import('../shared-text.ts').then(({ openEdits }) => openEdits(wiki)).catch(reportError);
+  });
 }
 
 /** Lets an editor share its text with others, as long as it is in the page. */
@@ -61,8 +72,7 @@ export class CoWriting implements ReactiveController {
     const shared = this.#shared;
     this.#shared = undefined;
     this.#host.requestUpdate();
-    // What could not be stored is with the others, or else with what this tab keeps of its own text.
-    await shared?.close().catch(() => {});
+    await shared?.close();
   }
 
   hostConnected(): void {

@@ -60,9 +60,9 @@ export function shareAwareness(
   });
   const publish = guarded(environment, (isPresent: boolean) => {
     const client = awareness.clientID;
-    if (!isPresent) room.own.delete(awareness);
-    else
-      room.own.set(awareness, [names.document, client, encodeAwarenessUpdate(awareness, [client])]);
+    const entry: Entry = [names.document, client, encodeAwarenessUpdate(awareness, [client])];
+    if (isPresent) room.own.set(awareness, entry);
+    else room.own.delete(awareness);
     room.listeners.emit();
     presence.set([...room.own.values()]);
   });

@@ -54,7 +54,7 @@ export class Documents extends Resource {
       ...(onError && reporterOf(store.environment, onError)),
     };
     this.collection = rows;
-    this.#space = { store, rows, environment, destroys: new Set(), closed: this.#closed.signal };
+    this.#space = { store, rows, environment, providers: new Set(), closed: this.#closed.signal };
     spaces.set(this, this.#space);
     const closeAtEnd = (): void => {
       if (store.status === 'left' || store.status === 'closed') void this.close();
@@ -79,12 +79,12 @@ export class Documents extends Resource {
   /** Destroys the providers, which save their last edits, and stops compacting. */
   close(): Closing {
     if (this.#closing) return this.#closing;
-    const { store, rows, environment, destroys } = this.#space;
+    const { store, rows, environment, providers } = this.#space;
     opened.get(store)?.delete(rows.name);
     this.#closed.abort();
     this.#stopWatching();
     // The collection stays open, because the outbox needs it to send these edits.
-    const saved = Promise.all([...destroys].map(destroy => destroy()));
+    const saved = Promise.all([...providers].map(provider => provider.destroy()));
     return (this.#closing = closing(environment, saved));
   }
 }

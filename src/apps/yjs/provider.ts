@@ -67,10 +67,10 @@ export class TabringProvider extends Handle {
     const onUpdate = (update: Uint8Array, origin: unknown): void => {
       if (origin !== this) this.#saver.add(update);
     };
-    const destroy = (): Closing => this.destroy();
+    const destroy = (): void => void this.destroy();
     doc.on('update', onUpdate);
     doc.on('destroy', destroy);
-    space.destroys.add(destroy);
+    space.providers.add(this);
     const stored = live(
       store,
       async tx => new StoredDocument(await rows.in(tx).where({ document: name }).all()),
@@ -79,7 +79,7 @@ export class TabringProvider extends Handle {
     this.#stops = [
       () => doc.off('update', onUpdate),
       () => doc.off('destroy', destroy),
-      () => this.#saver.stop().then(() => space.destroys.delete(destroy)),
+      () => this.#saver.stop().then(() => space.providers.delete(this)),
       stored.listen(() => this.#take(stored.state)),
       shareAwareness(space, { presence, document: name }, this.awareness),
       () => awareness ?? this.awareness.destroy(),

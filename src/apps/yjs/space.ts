@@ -20,8 +20,8 @@ export interface Space {
   readonly rows: Collection<DocumentRow>;
   /** The store's environment, whose `reportError` calls the option `onError`. */
   readonly environment: Environment;
-  /** The `destroy` of each provider. */
-  readonly destroys: Set<() => Promise<void>>;
+  /** The providers that are open, or are saving their last edits. */
+  readonly providers: Set<{ destroy(): Promise<void> }>;
   /** Fires when the documents are closed. */
   readonly closed: AbortSignal;
 }

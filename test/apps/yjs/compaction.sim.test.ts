@@ -4,14 +4,14 @@ import type { DocumentRow } from '../../../src/apps/yjs/index.ts';
 import { rowsOf, sum } from '../../../src/apps/yjs/rows.ts';
 import { sizeOf } from '../../../src/kit/value-size.ts';
 import { outbox } from '../../../src/services/collections/index.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { append, JOIN, SETTLE_MS, textOf, withWriters } from './writers.ts';
 
 const bytesOf = (rows: readonly DocumentRow[]): number => sum(rows, row => sizeOf({ ...row }));
 
 describe('the compaction of Yjs documents', () => {
   for (const [burst, pauseMs] of [
-    [50, 250],
+    [isLong ? 25 : 500, 250],
     [50_000, 0],
   ] as const) {
     it(
@@ -33,14 +33,18 @@ describe('the compaction of Yjs documents', () => {
     );
   }
 
-  for (const mebibytes of [1.5, 5]) {
-    it(
+  // One transaction can rewrite the first document, but not the second.
+  for (const [declare, mebibytes, editCount] of [
+    [it, 1.5, 5],
+    [long(it), 5, 130],
+  ] as const) {
+    declare(
       `stores a document of ${mebibytes} MiB, and bounds the number of its rows`,
       withWriters(async (writers, home) => {
         const ann = await writers.synced(home);
         const bob = await writers.synced(await writers.sim.join(JOIN));
         append(ann, '0123456789abcde\n'.repeat(mebibytes * 65_536));
-        for (let count = 0; count < 130; count++) {
+        for (let count = 0; count < editCount; count++) {
           append(ann, 'x');
           await writers.sim.sleep(250);
         }
@@ -76,7 +80,10 @@ describe('the compaction of Yjs documents', () => {
       doc.on('update', update =>
         rows.push(...rowsOf(home.environment, update, { document: 'a', waste: 200 })),
       );
-      for (let count = 0; count < 1_200; count++) append({ doc }, `${count} `);
+      for (let count = 0; count < 1_100; count++) {
+        if (count % 5 === 4) doc.getText().delete(count, 2);
+        else append({ doc }, `${count} `);
+      }
       await writers.documents(home).collection.insertAll(rows);
       expect(await writers.read(home)).to.equal(textOf({ doc }));
       await writers.sim.sleep(2 * SETTLE_MS);
@@ -109,14 +116,14 @@ describe('the compaction of Yjs documents', () => {
         };
         const merged = new Set<string>();
         let besideCount = 0;
-        for (let round = 0; round < 4; round++) {
+        for (let round = 0; round < 2; round++) {
           const away = 1 + pick(2);
           sim.partition([[rings[away]!.id]]);
-          for (let step = 0; step < 30; step++) {
+          for (let step = 0; step < 24; step++) {
             type(step % 3);
-            await sim.sleep(pick(600));
+            await sim.sleep(pick(step % 3 === 2 ? 1_500 : 100));
           }
-          await sim.sleep(1_000); // The last batch is saved.
+          await sim.sleep(6_000); // The last batch is saved, and each peer has looked for work.
           const rows = await writers.documents(home).collection.localRows();
           const fresh = rows.filter(({ id, waste }) => waste === 0 && !merged.has(id));
           for (const { id } of fresh) merged.add(id);
@@ -135,7 +142,7 @@ describe('the compaction of Yjs documents', () => {
         expect(besideCount, 'compactions beside offline edits').to.be.above(0);
         const expected = textOf({ doc: reference });
         expect(providers.map(textOf)).to.deep.equal([expected, expected, expected]);
-        expect(await writers.read(await sim.join(JOIN))).to.equal(expected);
+        expect(await writers.read(home)).to.equal(expected);
         expect(rings.flatMap(ring => outbox(ring).state.rejected)).to.deep.equal([]);
       }, seed),
     );

@@ -28,7 +28,7 @@ export class Writers {
   readonly #docs: Y.Doc[] = [];
 
   constructor(seed: number) {
-    this.sim = new Simulation({ seed, slotCount: 4 });
+    this.sim = new Simulation({ seed, slotCount: 4, hasCodec: false });
   }
 
   documents(store: Store): Documents {

@@ -4,7 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { startDevServer } from '@web/dev-server';
+import { buildSync } from 'esbuild';
 import type { Page } from 'playwright-core';
+import { ROOT } from '../../../scripts/root.ts';
 import { blocksOf, read } from '../../project/documentation/pages.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { packedPackage } from '../../support/runner/package.ts';
@@ -42,9 +44,24 @@ describe('without a build step', () => {
     new URL(import.meta.resolve('vue/dist/vue.esm-browser.prod.js')),
     join(folder, 'own-vue.js'),
   );
+  // So does `yjs.js` with Yjs. One file has both of its imports, so that they share one copy.
+  buildSync({
+    stdin: {
+      contents: "export * from 'yjs'; export * from 'y-protocols/awareness';",
+      resolveDir: ROOT,
+    },
+    bundle: true,
+    format: 'esm',
+    outfile: join(folder, 'own-yjs.js'),
+  });
+  const imports = {
+    vue: '/own-vue.js',
+    yjs: '/own-yjs.js',
+    'y-protocols/awareness': '/own-yjs.js',
+  };
   const pages = {
     '/blank.html': `<!doctype html><title>Blank</title>
-      <script type="importmap">{ "imports": { "vue": "/own-vue.js" } }</script>`,
+      <script type="importmap">${JSON.stringify({ imports })}</script>`,
   };
 
   it("the guide's element shows and edits shared rows", async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, it } from 'node:test';
+import * as Y from 'yjs';
 import { parseMarkup } from '../../../../demo/wiki/markup.ts';
 import { mergeTexts } from '../../../../demo/wiki/merge.ts';
 import { SAMPLE_PAGES } from '../../../../demo/wiki/sample-pages.ts';
@@ -219,6 +220,29 @@ describe('the wiki, in two tabs', () => {
     assert.equal(await save(bob), 'saved');
     await untilShown(bob, 'Saved as revision 3.', '.done');
     await untilShown(ann, `${text} The end.`, '.prose');
+  });
+
+  it('opens a shared text that release 0.6.0 has stored, and keeps further edits', async () => {
+    await write(ann, 'Song', 'La');
+    const doc = new Y.Doc();
+    doc.getText().insert(0, 'La la, unsaved');
+    doc.getMap('page').set('base', 1);
+    const state = `Uint8Array.of(${Y.encodeStateAsUpdate(doc).join()})`;
+    await ann.page.evaluate(`import('/demo/wiki/collections.ts').then(({ openWiki }) =>
+      openWiki(document.querySelector('tab-ring').ring)
+        .shared.put({ id: 'song', session: '1-2-3', base: 1, state: ${state} }))`);
+    const join = async (tab: Tab): Promise<string> => {
+      await beginEdit(tab, 'Song');
+      await tab.page.getByRole('button', { name: 'Write together' }).click();
+      await untilShown(tab, 'sees what you type', '.said');
+      return textOf(tab).inputValue();
+    };
+    assert.equal(await join(ann), 'La la, unsaved');
+    await textOf(ann).fill('La la, unsaved still');
+    await ann.page.getByRole('button', { name: 'Cancel' }).click();
+    await untilShown(ann, 'La', '.prose');
+    assert.equal(await join(ann), 'La la, unsaved still');
+    await ann.page.getByRole('button', { name: 'Cancel' }).click();
   });
 
   it('is used with the keyboard alone, from the first page to its category and the pages that link to it', async () => {

@@ -1,0 +1,43 @@
+import { EditorView } from '@codemirror/view';
+import { yCollab } from 'y-codemirror.next';
+import * as Y from 'yjs';
+import { openDocuments, TabringProvider, type Documents } from '../../../../src/apps/yjs/index.ts';
+import { Tabring } from '../../../../src/index.ts';
+
+/* A note in CodeMirror, in a network with a vault. `?name=` is the user's name. The test replaces the server. */
+
+function showNote(notes: Documents, name: string, userName: string | null, parent: Element) {
+  const doc = new Y.Doc();
+  const { awareness } = new TabringProvider(notes, name, doc);
+  awareness.setLocalStateField('user', { name: userName });
+  const view = new EditorView({ parent, extensions: yCollab(doc.getText(), awareness) });
+  return () => {
+    view.destroy();
+    doc.destroy();
+  };
+}
+
+/** The text of the editor, with each remote cursor as `[name]`. */
+function editorText(): string {
+  const line = document.querySelector('.cm-line')?.cloneNode(true) as Element | undefined;
+  for (const caret of line?.querySelectorAll('.cm-ySelectionCaret') ?? []) {
+    caret.replaceWith(`[${caret.querySelector('.cm-ySelectionInfo')?.textContent}]`);
+  }
+  return line?.textContent ?? '';
+}
+
+declare global {
+  interface Window {
+    editorText?: typeof editorText;
+  }
+}
+
+window.editorText = editorText;
+const ring = await Tabring.join({
+  network: 'notes',
+  secret: 'the secret of these notes',
+  signaling: 'https://signaling.invalid/',
+  vault: true,
+});
+const name = new URLSearchParams(location.search).get('name');
+showNote(openDocuments(ring, 'notes'), 'agenda', name, document.body);
