@@ -7,9 +7,10 @@ import {
   type BackgroundOptions,
   type Collection,
 } from '../../services/collections/index.ts';
+import { saveKeptBatches } from './backlog.ts';
 import { Compactor } from './compaction.ts';
 import { ROW, rowsOf, type DocumentRow } from './rows.ts';
-import { checkDocumentName, checks, type DocumentStore, type Space } from './space.ts';
+import { checkDocumentName, checks, hasEnded, type DocumentStore, type Space } from './space.ts';
 
 /** `yjs/` and the name must fit the name of a presence. */
 const NAME_BYTES_MAX = 46;
@@ -57,10 +58,11 @@ export class Documents extends Resource {
     this.#space = { store, rows, environment, providers: new Set(), closed: this.#closed.signal };
     spaces.set(this, this.#space);
     const closeAtEnd = (): void => {
-      if (store.status === 'left' || store.status === 'closed') void this.close();
+      if (hasEnded(store)) void this.close();
     };
     this.#stopWatching = store.on('statuschange', closeAtEnd);
     closeAtEnd();
+    saveKeptBatches(this.#space).catch(environment.reportError);
     if ('commit' in store) void new Compactor(this.#space).run();
   }
 

@@ -1,13 +1,13 @@
 import * as Y from 'yjs';
 import { beginWrite } from '../../kit/writes.ts';
 import { outbox } from '../../services/collections/index.ts';
-import { rowsOf, wasteOf } from './rows.ts';
+import { insertBatch, keepBatch, type Batch } from './backlog.ts';
 import type { Space } from './space.ts';
 
 /** The edits of this time become one row. */
 const BATCH_MS = 200;
 
-/** The outbox holds 10,000 actions. Batches get longer as it fills, so that it has room for days of typing. */
+/** The outbox holds 10,000 actions. Batches get longer as it fills, so that it has room for 12 hours of typing without a pause. */
 const [BATCH_MS_PER_ACTION, BATCH_MS_MAX] = [2, 5_000];
 
 /** A hidden page may be discarded without another event. */
@@ -19,6 +19,8 @@ export class Saver {
   readonly #name: string;
   readonly #doc: Y.Doc;
   readonly #stored: () => readonly Uint8Array[];
+  /** Each removes a failed batch from local storage, once the next batch has its content. */
+  readonly #failed: (() => void)[] = [];
   #edits: Uint8Array[] = [];
   /** Whether the document may have content that is neither stored nor among the edits. */
   #isInDoubt = false;
@@ -84,17 +86,24 @@ export class Saver {
   }
 
   async #save(): Promise<void> {
-    const { rows, environment } = this.#space;
     const updates = this.#isInDoubt ? lackedBy(this.#stored(), this.#doc) : this.#edits;
     [this.#edits, this.#isInDoubt] = [[], false];
+    for (const remove of this.#failed.splice(0)) remove();
     if (updates.length === 0) return;
-    const update = merge(updates);
-    const parts = rowsOf(environment, update, {
+    const batch: Batch = {
       document: this.#name,
-      waste: wasteOf(update),
+      update: merge(updates),
       ...(!this.#doc.gc && { keepsDeleted: true }),
-    });
-    await Promise.all(parts.map(row => rows.insert(row)));
+    };
+    const remove = keepBatch(this.#space, batch);
+    try {
+      await insertBatch(this.#space, batch);
+      remove();
+    } catch (error) {
+      this.#failed.push(remove);
+      this.doubt();
+      throw error;
+    }
   }
 }
 

@@ -11,6 +11,9 @@ import type { DocumentRow } from './rows.ts';
 export interface DocumentStore extends PartitionStore {
   readonly environment: Environment;
   readonly status: string;
+  readonly storagePrefix: string | null;
+  /** The id of a client's device. */
+  readonly device?: string;
   on(type: 'statuschange', listener: () => void): () => void;
 }
 
@@ -27,6 +30,10 @@ export interface Space {
 }
 
 export const checks: Checks = /* @__PURE__ */ new Checks(CollectionError);
+
+export function hasEnded({ status }: DocumentStore): boolean {
+  return status === 'left' || status === 'closed';
+}
 
 export function checkDocumentName(name: string): string {
   return checks.text('the name of a document', name, 512);

@@ -52,6 +52,7 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     });
     await reloaded;
     await shows(bobs, 'Green Tea at five or six!');
+    await waitFor(bobs, () => !Object.keys(localStorage).some(key => key.includes('yjs/')));
     await shows(anns, 'Hot Green Tea at five');
 
     await bob.online();
@@ -60,6 +61,7 @@ it('shows text and cursors, keeps offline typing across a reload, and leaves all
     await shows(anns, all);
     const second = await bob.open(`${PAGE}Bob's other tab`);
     await anns.close();
+    await shows(second, all);
     await type(second, 'End', '!');
     await shows(bobs, `${all}![Bob's other tab]`);
     await net.settled();
