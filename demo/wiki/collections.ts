@@ -68,6 +68,11 @@ const Shared = v.object({
 /** The collection with the edits of shared texts. It is opened with Yjs, which loads on demand. */
 export const SHARED_EDITS = 'wiki-shared-edits';
 
+/** Whether an action of the outbox is such an edit. Saves do not depend on these. */
+export function isSharedEdit({ name }: { readonly name: string }): boolean {
+  return name.startsWith(`${SHARED_EDITS}.`);
+}
+
 export type PageRow = v.InferOutput<typeof Page>;
 export type ChangeRow = v.InferOutput<typeof Change>;
 export type LinkRow = v.InferOutput<typeof Link>;

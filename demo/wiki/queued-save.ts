@@ -1,5 +1,5 @@
 import { actions, outbox, type StoreTransaction } from 'tabring/collections';
-import { checkText, revisionId, type Wiki } from './collections.ts';
+import { checkText, isSharedEdit, revisionId, type Wiki } from './collections.ts';
 import { mergeTexts } from './merge.ts';
 import { newSaveName, savePage, writePage, type Draft, type Outcome, type Save } from './save.ts';
 import { idOf } from './titles.ts';
@@ -70,7 +70,7 @@ export async function saveOrQueue(
 /** Online, waits until the local copy has what this tab has written or heard of. */
 export async function refreshCopy({ ring }: Wiki): Promise<void> {
   const { status, pending } = outbox(ring).state;
-  if (status !== 'online' || pending.length > 0) return;
+  if (status !== 'online' || !pending.every(isSharedEdit)) return;
   const signal = AbortSignal.timeout(COPY_WAIT_MS);
   await outbox(ring)
     .flush({ signal })
@@ -82,7 +82,7 @@ async function isReachable({ ring }: Wiki): Promise<boolean> {
   const startMs = Date.now();
   for (;;) {
     const { status, pending, lastContactMs } = outbox(ring).state;
-    if (status === 'online') return pending.length === 0;
+    if (status === 'online') return pending.every(isSharedEdit);
     const sinceMs = status === 'connecting' ? startMs : (lastContactMs ?? 0);
     if (Math.abs(Date.now() - sinceMs) > CONTACT_WAIT_MS) return false;
     await new Promise<void>(resolve => ring.after(100, resolve));

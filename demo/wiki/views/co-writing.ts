@@ -1,6 +1,6 @@
 import type { ReactiveController, ReactiveControllerHost } from 'lit';
 import { outbox } from 'tabring/collections';
-import { SHARED_EDITS, type Wiki } from '../collections.ts';
+import { isSharedEdit, type Wiki } from '../collections.ts';
 import type { Unsaved } from '../drafts.ts';
 import type { SharedText } from '../shared-text.ts';
 
@@ -15,7 +15,7 @@ export interface CoWritingPorts {
 export function sendSharedEdits(wiki: Wiki): void {
   let isLoading = false;
   outbox(wiki.ring).observe(({ pending }) => {
-    if (isLoading || !pending.some(({ name }) => name.startsWith(`${SHARED_EDITS}.`))) return;
+    if (isLoading || !pending.some(isSharedEdit)) return;
     isLoading = true;
     import('../shared-text.ts').then(({ openEdits }) => openEdits(wiki)).catch(reportError);
   });

@@ -10,6 +10,7 @@ const OWNED: Readonly<Record<string, RegExp>> = {
   'tabring/drive': /^(src\/apps\/drive\/|client-zip)/,
   'tabring/backup': /^(src\/apps\/backup\/|age-encryption|@scure)/,
   'tabring/grants': /^src\/apps\/grants\//,
+  'tabring/yjs': /^(src\/apps\/yjs\/|yjs$|y-protocols)/,
 };
 
 const imports = new Map<string, string[]>();
@@ -26,7 +27,7 @@ function importsOf(file: string): string[] {
   return imports.get(file)!;
 }
 
-describe('drives, backups and grants', () => {
+describe('drives, backups, grants and shared text', () => {
   it('are loaded by no other entry', () => {
     for (const [entry, [path = '']] of Object.entries(tsconfig.compilerOptions.paths)) {
       const loaded = new Set([posix.normalize(path)]);

@@ -228,9 +228,8 @@ describe('the wiki, in two tabs', () => {
     doc.getText().insert(0, 'La la, unsaved');
     doc.getMap('page').set('base', 1);
     const state = `Uint8Array.of(${Y.encodeStateAsUpdate(doc).join()})`;
-    await ann.page.evaluate(`import('/demo/wiki/collections.ts').then(({ openWiki }) =>
-      openWiki(document.querySelector('tab-ring').ring)
-        .shared.put({ id: 'song', session: '1-2-3', base: 1, state: ${state} }))`);
+    const row = `{ id: 'song', session: '1-2-3', base: 1, state: ${state} }`;
+    await ann.page.evaluate(`document.querySelector('wiki-app').wiki.shared.put(${row})`);
     const join = async (tab: Tab): Promise<string> => {
       await beginEdit(tab, 'Song');
       await tab.page.getByRole('button', { name: 'Write together' }).click();
