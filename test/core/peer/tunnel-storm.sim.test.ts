@@ -7,14 +7,18 @@ const WORKLOADS = ['append', 'bank', 'set', 'range'] as const;
 
 type Counts = { tunnels: number; direct: number; endedByServer: number };
 
-function tunnelCount(sim: Simulation): number {
-  const links = sim.livePeers.flatMap(({ peer }) => [...(peer?.links.openLinks.values() ?? [])]);
-  return links.filter(({ kind }) => kind === 'tunnel').length;
+/** The ends of tunnels, except those of the tunnels to this peer. */
+function tunnelCount(sim: Simulation, except?: string): number {
+  const links = sim.livePeers.flatMap(({ id, peer }) =>
+    id === except ? [] : [...(peer?.links.openLinks ?? [])],
+  );
+  return links.filter(([other, { kind }]) => kind === 'tunnel' && other !== except).length;
 }
 
-/** Three browsers lose WebRTC, and two of them get it back. The server restarts twice meanwhile. */
-function changeRoutes(sim: Simulation, random: Random, counts: Counts): void {
-  for (const [index, host] of random.sample([...sim.hosts.values()], 3).entries()) {
+/** Three browsers lose WebRTC, and two of them get it back. The server restarts twice meanwhile. Returns the third one's peer. */
+function changeRoutes(sim: Simulation, random: Random, counts: Counts): string {
+  const hosts = random.sample([...sim.hosts.values()], 3);
+  for (const [index, host] of hosts.entries()) {
     const fromMs = index === 0 ? 0 : random.between(0, 4_000);
     sim.after(fromMs, () => sim.blockWebRtc(host));
     if (index > 0) sim.after(fromMs + random.between(1_000, 7_000), () => sim.unblockWebRtc(host));
@@ -35,17 +39,25 @@ function changeRoutes(sim: Simulation, random: Random, counts: Counts): void {
       kinds.set(id + other, kind);
     }
   });
+  return hosts[0]!.id;
 }
 
 /**
  * Goal: tunnels are as good as direct links. Method: storms with transactions, crashes and pauses, while routes change
  * and the server restarts. The history must be strictly serializable. Afterwards the ring must be perfect and all
- * transactions must commit, although one browser never gets WebRTC back.
+ * transactions must commit, although one browser never gets WebRTC back. All other links must end up direct.
  */
 describe('tunnels, with changing routes and restarts of the server', () => {
+  const counts = { tunnels: 0, direct: 0, endedByServer: 0 };
+  after(() => {
+    expect(counts.endedByServer, 'tunnels that the server has ended').to.be.above(0);
+    expect(counts.direct, 'tunnels that direct links have replaced').to.be.above(0);
+  });
+
   for (let seed = 1; seed <= (isLong ? 100 : 4); seed++) {
     it(`lose nothing, and make progress (seed ${seed})`, () => {
-      const counts = { tunnels: 0, direct: 0, endedByServer: 0 };
+      counts.tunnels = 0;
+      let storm!: { sim: Simulation; blocked: string };
       const { found, work } = runOverlay({
         seed,
         nodes: 4 + (seed % 3),
@@ -56,14 +68,14 @@ describe('tunnels, with changing routes and restarts of the server', () => {
         slotCount: 2,
         hasCodec: false,
         network: { linkFailureMs: 5_000 },
-        onStorm: sim => changeRoutes(sim, new Random(seed), counts),
+        onStorm: sim => (storm = { sim, blocked: changeRoutes(sim, new Random(seed), counts) }),
       });
       expect(found).to.deep.equal([]);
       expect(work['transactionsCommitted']).to.be.above(0);
       expect(counts.tunnels, 'tunnels that opened').to.be.above(0);
-      if (seed % 3 > 0) return; // Crashes may leave no tunnel at the moments that matter.
-      expect(counts.endedByServer, 'tunnels that the server has ended').to.be.above(0);
-      expect(counts.direct, 'tunnels that direct links have replaced').to.be.above(0);
+      expect(
+        storm.sim.runUntil(() => tunnelCount(storm.sim, storm.blocked) === 0, 60_000),
+      ).to.equal(true);
     });
   }
 });

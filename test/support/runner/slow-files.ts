@@ -31,6 +31,7 @@ const BY_FIRST_TEST = [
   'apps/grants/grants',
   'apps/sites/contract',
   'apps/sites/sites',
+  'apps/yjs/provider',
   'core/messaging/request.sim',
   'core/peer/relays',
   'core/peer/tuning.sim',

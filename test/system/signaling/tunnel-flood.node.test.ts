@@ -5,7 +5,7 @@ import type { SignalingServer } from '../../../signaling/server.ts';
 import { builtSignaling } from '../../support/runner/built.ts';
 import { SignalingProcess } from '../../../src/testing/signaling-process.ts';
 import { request } from './clients.ts';
-import { pairOf } from './tunnel-clients.ts';
+import { pairOf, type TunnelClient } from './tunnel-clients.ts';
 
 const MIB = 2 ** 20;
 const BLOCK = 'x'.repeat(16 * 1024);
@@ -13,6 +13,17 @@ const ON_LINUX = { skip: process.platform !== 'linux' && 'reads the memory from 
 
 function peakBytes(pid: number): number {
   return 1024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+}
+
+/** Writes into this many tunnels in turn, and returns the server's first frame. */
+async function floodUntilTold(caller: TunnelClient, tunnelCount: number) {
+  const told: Record<string, unknown>[] = [];
+  void caller.next().then(frame => told.push(frame));
+  for (let count = 0; told.length === 0; count++) {
+    assert.ok(count < 4_000, 'the server has taken 62 MiB for a page that does not read');
+    await caller.write(count % tunnelCount, BLOCK);
+  }
+  return told[0]!;
 }
 
 /** Runs a flood, while a tunnel of another network must deliver every frame. Resolves to the growth of memory. */
@@ -43,12 +54,7 @@ describe('the tunnels of a signaling server', () => {
     const neverRead = async (server: SignalingServer, network: string): Promise<void> => {
       const { caller, called } = await pairOf(server, network, 40);
       called.socket.pause();
-      let end: unknown;
-      void caller.next().then(frame => (end = frame['isBroken']));
-      for (let count = 0; end === undefined && count < 4_000; count++) {
-        await caller.write(count % 40, BLOCK);
-      }
-      assert.equal(end, true, `the server has taken 62 MiB for ${network}`);
+      assert.equal((await floodUntilTold(caller, 40))['isBroken'], true);
       for (const { socket } of [caller, called]) socket.terminate();
     };
     const networks = Array.from({ length: 16 }, (_, at) => `flooded-${at}`);
@@ -63,10 +69,7 @@ describe('the tunnels of a signaling server', () => {
     besideFlood(async server => {
       const { caller, called } = await pairOf(server, 'flooded', 2);
       called.socket.pause();
-      let end: unknown;
-      void caller.next().then(frame => (end = frame));
-      for (let count = 0; !end && count < 4_000; count++) await caller.write(0, BLOCK);
-      assert.deepEqual(end, { type: 'end', id: 0, isBroken: true });
+      assert.deepEqual(await floodUntilTold(caller, 1), { type: 'end', id: 0, isBroken: true });
       await called.write(1001, 'still open');
       assert.deepEqual(await caller.next(), { type: 'data', id: 1, body: 'still open' });
     }).then(() => {}),
@@ -78,8 +81,9 @@ describe('the tunnels of a signaling server', () => {
       const beganMs = performance.now();
       for (let round = 0; round < 40; round++) {
         for (let count = 0; count < 32; count++) void caller.write(0, BLOCK);
-        for (let count = 0; count < 32; count++)
+        for (let count = 0; count < 32; count++) {
           assert.equal((await called.next())['type'], 'data');
+        }
       }
       // 20 MiB, of which less than 2 are the burst. A slow machine only takes longer.
       assert.ok(performance.now() - beganMs > 2_000, 'the flood was faster than 8 MiB a second');

@@ -139,8 +139,8 @@ export class SignalingServer {
       send: (dst, message) => write({ ...message, dst }),
       register: async listener => {
         onCall = listener;
-        if (hello.hasTunnels)
-          write({ type: 'LISTEN', payload: { network: this.#network, peers: [] } });
+        const payload = { network: this.#network, peers: [] };
+        if (hello.hasTunnels) write({ type: 'LISTEN', payload });
         const answer = await ask('register', []);
         if (answer.type !== 'registered' || !answer.isListed) {
           throw lost('has no room to list this gateway');

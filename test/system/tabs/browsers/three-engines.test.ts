@@ -84,7 +84,11 @@ describe('Chromium, Firefox and WebKit', () => {
           { name: 'Firefox', open: (url: string) => firefox.openTab(url) },
           { name: 'WebKit', open: (url: string) => webkit.openTab(url) },
         ];
-        await takeTurns(engines, lab).finally(() => firefox.close());
+        try {
+          await takeTurns(engines, lab);
+        } finally {
+          await firefox.close();
+        }
       }),
     ),
   );
