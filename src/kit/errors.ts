@@ -9,6 +9,15 @@ export { throwImportFailure } from '../runtime/part.ts';
 /** After these errors of the ring, a transaction has written nothing. */
 const UNWRITTEN = new Set(['busy', 'conflict', 'invalid-argument', 'no-majority', 'timeout']);
 
+/**
+ * The error in the state of a hook or a controller. Those of tabring have a `code`. What a function of the application
+ * throws is passed on unchanged.
+ */
+export interface ViewError extends Error {
+  /** Stable, unlike `message`, so programs can branch on it. */
+  readonly code?: string;
+}
+
 /** The code of any error that has one. */
 export function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined;

@@ -1,6 +1,7 @@
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
+import type { ViewError } from './errors.ts';
 import { afterWrites } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
@@ -10,7 +11,7 @@ export interface RingState {
   /** The ring; null until the tab has joined. */
   readonly ring: Tabring | null;
   /** Why the tab could not join; null otherwise. Components that are mounted later try again. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }
 
 export const JOINING: RingState = { ring: null, error: null };
@@ -162,7 +163,7 @@ export class Membership {
     const { signal: closed } = (this.#joining = new AbortController());
     const state = await this.#attempt(closed).then(
       ring => ({ ring, error: null }),
-      (error: unknown) => ({ ring: null, error }),
+      (error: unknown) => ({ ring: null, error: error as ViewError }),
     );
     this.#joining = null;
     if (closed.aborted) return state.ring?.close(); // It may have joined before the abort took effect.

@@ -1,5 +1,6 @@
 'use client';
 
+export type { ViewError } from '../kit/errors.ts';
 export { useClient, useGateway, type ClientState, type GatewayState } from './use-access.ts';
 export { useBackup, useDrive, useFiles, useSites, useWebCache } from './use-files.ts';
 export { useGrants } from './use-grants.ts';

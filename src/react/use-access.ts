@@ -1,5 +1,6 @@
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Tabring } from '../index.ts';
+import type { ViewError } from '../kit/errors.ts';
 import type {
   Client,
   ClientStatus,
@@ -21,7 +22,7 @@ export interface ClientState {
   readonly status: ClientStatus;
   readonly isOutdated: boolean;
   /** Why the client could not be opened, or is offline; null otherwise. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }
 
 /** The result of `useGateway`. */
@@ -32,7 +33,7 @@ export interface GatewayState {
   readonly status: GatewayStatus | null;
   readonly address: string | null;
   /** Why it could not be opened; null otherwise. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }
 
 type Waitless<Options> = Omit<Options, 'signal' | 'timeoutMs'>;

@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useRef, useState, type DependencyList } from 'react';
+import type { ViewError } from '../kit/errors.ts';
 import { afterWrites } from '../kit/writes.ts';
 
 /** The result of a hook that opens a service. */
@@ -6,7 +7,7 @@ export interface ResourceState<T> {
   /** The open service; null while it opens, and after a failure. */
   readonly value: T | null;
   /** Why it could not be opened; null otherwise. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }
 
 const OPENING: ResourceState<never> = { value: null, error: null };
@@ -35,7 +36,8 @@ export function useResource<T extends object>(
     };
     const fail = (error: unknown): void => {
       // After the clean-up, no component waits for this attempt.
-      if (!signal.aborted) setKnown({ of: request, state: { value: null, error } });
+      if (!signal.aborted)
+        setKnown({ of: request, state: { value: null, error: error as ViewError } });
     };
     try {
       const result = request.open(signal);

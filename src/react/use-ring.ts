@@ -8,15 +8,17 @@ export type { RingState };
 /**
  * Joins a network, and closes the ring after the last component that uses it is unmounted. Components with equal options
  * share one ring; other options give another ring. Callbacks, `label` and `signal` are not compared, and a `store` object is
- * compared by identity. If the component creates a new `store` on every render, the first one is used.
+ * compared by identity. If the component creates a new `store` on every render, the first one is used. Pass null while the
+ * options are not known.
  */
-export function useRing(given: JoinOptions): RingState {
-  const store = useStableStore(given.store, keyOf({ ...given, store: undefined }));
-  const options = { ...given, store };
-  const key = keyOf(options);
+export function useRing(given: JoinOptions | null | undefined): RingState {
+  const store = useStableStore(given?.store, given ? keyOf({ ...given, store: undefined }) : '');
+  const options = given && { ...given, store };
+  const key = options ? keyOf(options) : '';
   const own = useRef(() => {});
   const listen = useCallback(
     (listener: () => void) => {
+      if (!options) return () => {};
       own.current = listener;
       const membership = enter(key, options, listener);
       return () => membership.remove(listener);
@@ -28,6 +30,8 @@ export function useRing(given: JoinOptions): RingState {
     // `enter` replaces a ring that has ended after its last component.
     return membership && (membership.isUsed || !membership.isOver) ? membership.state : JOINING;
   };
-  useEffect(() => memberships.get(key)?.update(own.current, options));
+  useEffect(() => {
+    if (options) memberships.get(key)?.update(own.current, options);
+  });
   return useSyncExternalStore(listen, state, () => JOINING);
 }

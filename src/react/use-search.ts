@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'react';
+import type { ViewError } from '../kit/errors.ts';
 import { keepIdentity, type Collection, type RowsState } from '../services/collections/index.ts';
 
 /** The result of `useSearch`. */
@@ -44,7 +45,8 @@ export function useSearch<Row, Input>(
       },
       {
         limit: limit + 1,
-        onError: error => change(state => ({ ...state, isLoading: false, error })),
+        onError: error =>
+          change(state => ({ ...state, isLoading: false, error: error as ViewError })),
       },
     );
   }, [collection, text, isBlank, limit]);

@@ -7,6 +7,7 @@ import {
   type MaybeRefOrGetter,
   type Ref,
 } from 'vue';
+import type { ViewError } from '../kit/errors.ts';
 import type {
   Client,
   ClientStatus,
@@ -33,7 +34,7 @@ export interface ClientRefs {
   /** Whether the gateway has a higher `version` than this page. */
   readonly isOutdated: Readonly<Ref<boolean>>;
   /** Why the client could not be opened, or is offline; null otherwise. */
-  readonly error: Readonly<Ref<unknown>>;
+  readonly error: Readonly<Ref<ViewError | null>>;
 }
 
 const EVENTS = ['statuschange', 'userchange', 'outdated'] as const;
@@ -43,7 +44,7 @@ const EVENTS = ['statuschange', 'userchange', 'outdated'] as const;
  * first use. With `gateway`, it is a client of that gateway in this page. Pass null while the options are not known.
  */
 export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undefined>): ClientRefs {
-  const [opened, failure] = [shallowRef<Client | null>(null), shallowRef<unknown>(null)];
+  const [opened, failure] = [shallowRef<Client | null>(null), shallowRef<ViewError | null>(null)];
   // A getter may return equal options in a new object.
   const wanted = computed<ClientOptions | null>(former => {
     const given = toValue(options);
@@ -70,7 +71,7 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
       opened.value = client;
     };
     // After the clean-up, nothing waits for this attempt.
-    open().catch((error: unknown) => signal.aborted || (failure.value = error));
+    open().catch((error: unknown) => signal.aborted || (failure.value = error as ViewError));
     onCleanup(() => controller.abort());
   });
   return {

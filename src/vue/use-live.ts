@@ -9,6 +9,7 @@ import {
   type MaybeRefOrGetter,
   type Ref,
 } from 'vue';
+import type { ViewError } from '../kit/errors.ts';
 import {
   live,
   Live,
@@ -23,7 +24,7 @@ export interface LiveRefs<Value> {
   /** The latest result; undefined before the first. */
   readonly value: Readonly<Ref<Value | undefined>>;
   /** What the last run has thrown, or why the rows cannot be read now; null otherwise. */
-  readonly error: Readonly<Ref<unknown>>;
+  readonly error: Readonly<Ref<ViewError | null>>;
   /** True until the first run has returned or thrown. */
   readonly isLoading: Readonly<Ref<boolean>>;
   /** Whether `value` comes from the last known rows, and may be out of date. Only with `localFirst`. */

@@ -1,5 +1,6 @@
 import { computed, shallowRef, toValue, watchEffect, type MaybeRefOrGetter, type Ref } from 'vue';
 import type { JoinOptions, Tabring } from '../index.ts';
+import type { ViewError } from '../kit/errors.ts';
 import { enter, JOINING, keyOf } from '../kit/memberships.ts';
 
 /** The result of `useRing`. */
@@ -7,7 +8,7 @@ export interface RingRefs {
   /** The ring; null until the tab has joined. */
   readonly ring: Readonly<Ref<Tabring | null>>;
   /** Why the tab could not join; null otherwise. Components that are mounted later try again. */
-  readonly error: Readonly<Ref<unknown>>;
+  readonly error: Readonly<Ref<ViewError | null>>;
 }
 
 /**

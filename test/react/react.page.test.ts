@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import { createElement, StrictMode, useState, type ReactNode } from 'react';
+import { createElement, StrictMode, useMemo, useState, type ReactNode } from 'react';
 import { createRoot, type Root } from 'react-dom/client';
 import type { Grants } from '../../src/apps/grants/index.ts';
 import { createBackup } from '../../src/apps/backup/index.ts';
-import { Presence, UndoManager } from '../../src/services/collections/index.ts';
+import { collection, outbox, Presence, UndoManager } from '../../src/services/collections/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
-import { Tabring } from '../../src/index.ts';
+import { Tabring, type JoinOptions } from '../../src/index.ts';
 import {
   useBackup,
   useBroadcast,
@@ -126,6 +126,70 @@ describe('the hooks for React', () => {
     expect(managerOf(ring)).to.equal(manager);
     root?.unmount();
     expect(manager?.isClosed).to.equal(true);
+  });
+
+  it('filter by the member of a list, and have the rows of an offline copy in the first frame', async () => {
+    const ring = await join({ network, store: 'indexeddb' });
+    const open = () => collection<{ id: string; tags: string[] }>(ring, 'bills', { offline: true });
+    const bills = open();
+    for (const id of 'abc') await bills.insert({ id, tags: id === 'b' ? [] : ['food'] });
+    const frames: string[] = [];
+    const List = (): string => {
+      const own = useMemo(open, []);
+      const { rows, isLoading } = useRows(own.where({ tags: { has: 'food' } }, { scan: true }));
+      frames.push(isLoading ? 'loading' : rows.map(({ id }) => id).join());
+      return frames.at(-1)!;
+    };
+    show(List);
+    await isShown('a,c');
+    root?.render('away');
+    await isShown('away');
+    await bills.update('b', { tags: ['fuel', 'food'] });
+    await outbox(ring).flush();
+    await bills.localRows();
+    frames.length = 0;
+    root?.render(createElement(List));
+    await isShown('a,b,c');
+    expect(frames[0]).to.equal('a,b,c');
+  });
+
+  it('have the rows of the list that they replace in the first frame, but none that nothing follows', async () => {
+    const tasks = tasksOf(new MemoryStore());
+    await tasks.insert(task('a'));
+    const firsts = new Map<string, string>();
+    const List = ({ name }: { name: string }): string => {
+      const { rows, isLoading } = useRows(tasks.where({}));
+      const text = isLoading ? 'loading' : rows.map(({ id }) => id).join();
+      if (!firsts.has(name)) firsts.set(name, text);
+      return `${name} ${text}`;
+    };
+    show(() => null);
+    for (const name of ['first', 'second', '', 'third']) {
+      root?.render(name && createElement(List, { name, key: name }));
+      await isShown(name && `${name} a`);
+    }
+    expect([...firsts.values()]).to.deep.equal(['loading', 'a', 'loading']);
+  });
+
+  it('wait for the options of a ring, and give errors a code and a message', async () => {
+    let setOptions: (options: JoinOptions | null) => void = () => {};
+    show(() => {
+      const [options, set] = useState<JoinOptions | null>(null);
+      setOptions = set;
+      const { ring, error } = useRing(options);
+      return error
+        ? `${error.code} ${error.message.includes('network')}`
+        : ring
+          ? 'joined'
+          : 'waiting';
+    });
+    await isShown('waiting');
+    setOptions({ network: '' });
+    await isShown('invalid-argument true');
+    setOptions({ network, store: 'memory' });
+    await isShown('joined');
+    setOptions(null);
+    await isShown('waiting');
   });
 
   it('keep rows and their identity while a larger page loads', async () => {

@@ -45,7 +45,7 @@ import {
 } from './support/backend.ts';
 import { readConstraints, withConstraints } from './support/declarations.ts';
 import { environmentOf, reportLasting } from './support/environment.ts';
-import { readWhere } from './support/query-steps.ts';
+import { queryOf } from './support/query-steps.ts';
 import type { Conditions, ReadOptions, WhereOptions } from './support/query-types.ts';
 import type { RowCopy } from './support/row-copy.ts';
 import { stepFor, type RowUpdate } from './support/row-steps.ts';
@@ -244,8 +244,8 @@ export class Collection<Row, Input = Row> extends Resource {
   }
 
   /** Creates a query for the rows that meet the conditions; `{}` matches all rows. Reads nothing yet. */
-  where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): Query<Row> {
-    return new Query(this.#rows, readWhere(conditions, scan));
+  where(conditions: Conditions<Row>, options: WhereOptions = {}): Query<Row> {
+    return new Query(this.#rows, queryOf(this.#context, conditions, options));
   }
 
   /**

@@ -44,7 +44,8 @@ export type {
   RowsDetails,
   WhereOptions,
 } from './support/query-types.ts';
-export type { OneOf, ValueRange } from './model/queries/query-plan.ts';
+export type { ViewError } from '../../kit/errors.ts';
+export type { HasMember, OneOf, ValueRange } from './model/queries/query-plan.ts';
 export type { RowConflict } from './ring/merges/row-conflicts.ts';
 export type { RowGap } from './ring/recovery/salvage.ts';
 export type { RowOperations } from './row-operations.ts';

@@ -1,5 +1,6 @@
 import { Handle } from '../../kit/closing.ts';
 import { observeQuery, type ObservedRows, type QueryObserver } from './live/observe-query.ts';
+import { peekRows, peeks } from './live/rows-in-memory.ts';
 import { checks } from './model/errors.ts';
 import { PendingView } from './local/pending-writes.ts';
 import type { IndexField } from './model/folded.ts';
@@ -37,6 +38,7 @@ export class Query<Row> extends Handle {
     super();
     this.#ports = ports;
     this.#options = options;
+    peeks.set(this, size => peekRows(ports.context, options, size));
   }
 
   /** The primary key field of the collection. */
@@ -53,10 +55,10 @@ export class Query<Row> extends Handle {
   /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
   orderBy(
     fields: IndexField<Row> | readonly IndexField<Row>[],
-    { reverse = false }: { readonly reverse?: boolean } = {},
+    options: { readonly reverse?: boolean } = {},
   ): Query<Row> {
-    const order = readOrder(fields);
-    return new Query(this.#ports, { ...this.#options, order, isReversed: reverse });
+    const order = readOrder(this.#ports.context, fields, options);
+    return new Query(this.#ports, { ...this.#options, ...order });
   }
 
   /**

@@ -3,7 +3,7 @@ import type { RowId } from './model/index-entry.ts';
 import { copyInput } from './model/input.ts';
 import { checkId } from './model/schema/row-validator.ts';
 import type { RowCall, RowContext } from './support/backend.ts';
-import { readWhere } from './support/query-steps.ts';
+import { queryOf } from './support/query-steps.ts';
 import type { Conditions, WhereOptions } from './support/query-types.ts';
 import { applyStep, guardedIn, stepFor, useIn, type RowUpdate } from './support/row-steps.ts';
 import type { StoreTransaction } from './support/store.ts';
@@ -37,8 +37,12 @@ export class RowOperations<Row, Input> {
   }
 
   /** Creates a query that is part of the transaction; `{}` matches all rows. Reads nothing yet. */
-  where(conditions: Conditions<Row>, { scan = false }: WhereOptions = {}): TransactionQuery<Row> {
-    return new TransactionQuery(this.#context, this.#tx, readWhere(conditions, scan));
+  where(conditions: Conditions<Row>, options: WhereOptions = {}): TransactionQuery<Row> {
+    return new TransactionQuery(
+      this.#context,
+      this.#tx,
+      queryOf(this.#context, conditions, options),
+    );
   }
 
   /** Adds a row and returns it. Rejects with `duplicate` if its key or one of its unique values is taken. */

@@ -26,14 +26,10 @@ export class TransactionQuery<Row> {
   /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
   orderBy(
     fields: IndexField<Row> | readonly IndexField<Row>[],
-    { reverse = false }: { readonly reverse?: boolean } = {},
+    options: { readonly reverse?: boolean } = {},
   ): TransactionQuery<Row> {
-    const order = readOrder(fields);
-    return new TransactionQuery(this.#context, this.#tx, {
-      ...this.#options,
-      order,
-      isReversed: reverse,
-    });
+    const order = readOrder(this.#context, fields, options);
+    return new TransactionQuery(this.#context, this.#tx, { ...this.#options, ...order });
   }
 
   /** Returns the first matching row, or undefined. Writes behind that row rarely cause a conflict. */

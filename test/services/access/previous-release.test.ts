@@ -188,6 +188,22 @@ describe('clients and gateways beside release 56a692f7', () => {
           await until(sim, () => shown.join() === '0,0');
           await post.log.insert({ id: 'a', home });
           await until(sim, () => shown.join() === '1,1');
+          if (sender === today) {
+            const tagged = { tags: { has: 'food' } } as object;
+            await post.days.update('friday', { tags: ['food'] } as object);
+            await post.log.update('a', { tags: ['food'] } as object);
+            await after.days.localRows();
+            const found = [after.days, after.log].map(rows =>
+              rows
+                .where(tagged, { scan: true })
+                .all()
+                .then(notes, ({ code }) => code),
+            );
+            expect(await Promise.all(found)).to.deep.equal([
+              ['friday'],
+              server === former ? 'unsupported' : ['a'],
+            ]);
+          }
           if (server === former) {
             expect(await codeOf(after.client.groups.delete(home))).to.equal('unsupported');
           }

@@ -1,5 +1,4 @@
 import type { Value } from '../../../index.ts';
-import { codeOf } from '../../../kit/errors.ts';
 import { withSignals, withTimeout } from '../../../kit/waiting.ts';
 import { beginWrite, trackWrite } from '../../../kit/writes.ts';
 import type { StoreCallOptions } from '../../collections/index.ts';
@@ -30,7 +29,7 @@ import type { Connection } from './connection.ts';
 import { QueryWatch } from './query-watch.ts';
 import { RemoteCopy } from './remote-copy.ts';
 import type { RemoteSender } from './remote-sender.ts';
-import { about, checkCursor, oldGateway, unsupported } from './wire-query.ts';
+import { about, checkCursor, explained, unsupported } from './wire-query.ts';
 
 export { unsupported };
 
@@ -90,7 +89,7 @@ export class RemoteCollection implements Backend {
       return new RemoteWatch(connection, onStale);
     }
     const topic = { type: 'query', ...about(this.#context, query), size: window.size } as const;
-    const explain = (error: unknown): unknown => this.#explained(error, query);
+    const explain = (error: unknown): unknown => explained(connection, error, query);
     return new QueryWatch(connection, { topic, onStale, explain });
   }
 
@@ -159,16 +158,8 @@ export class RemoteCollection implements Backend {
 
   #ask(call: Call, query: QueryOptions, options: StoreCallOptions): Promise<Answer> {
     return this.#connection.call(call, checks.wait(options)).catch((error: unknown) => {
-      throw this.#explained(error, query);
+      throw explained(this.#connection, error, query);
     });
-  }
-
-  /** An earlier release takes a list for a malformed range. */
-  #explained(error: unknown, { ranges }: QueryOptions): unknown {
-    const isUnknown = !this.#connection.offers('in') && [...ranges.values()].some(one => one.in);
-    return isUnknown && codeOf(error) === 'invalid-argument'
-      ? oldGateway('the condition in')
-      : error;
   }
 
   async #commit(intent: Promise<Intent>, signal: AbortSignal): Promise<Value | undefined> {

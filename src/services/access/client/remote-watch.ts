@@ -23,7 +23,7 @@ import {
 import type { Connection } from './connection.ts';
 import { Entries } from './entries.ts';
 import { errorOf } from './handshake.ts';
-import { about, checkCursor, oldGateway } from './wire-query.ts';
+import { about, checkCursor, explained, oldGateway } from './wire-query.ts';
 
 /** The first rows can be many. A link that is silent ends sooner by itself. */
 const TAKE_MS = 300_000;
@@ -160,7 +160,10 @@ export class RemoteWatch implements Watch {
     const head = received?.entries.get(String(wire.id)) as ReadHead | undefined;
     if (!received || !head) throw new AccessError('busy', 'the gateway has not answered a read');
     if (received.outcome) return received.outcome;
-    if ('failure' in head) return (received.outcome = { error: errorOf(head.failure) });
+    if ('failure' in head) {
+      const error = explained(this.#connection, errorOf(head.failure), read.query);
+      return (received.outcome = { error });
+    }
     const placed = [...received.entries.values()].filter(
       entry => entry !== head,
     ) as unknown as ReadRow[];

@@ -1,8 +1,10 @@
 import { isValue } from '../../../kit/codec.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import type { QueryOptions, RowContext } from '../../collections/remote/client-side.ts';
 import { AccessError, checks } from '../errors.ts';
 import { pack } from '../protocol/arguments.ts';
 import type { WireQuery } from '../protocol/frames.ts';
+import type { Connection } from './connection.ts';
 
 /** As the frames allow. A gateway closes the link of a client that sends more. */
 const NAME_LENGTH_MAX = 200;
@@ -22,6 +24,20 @@ export function oldGateway(what: string): AccessError {
   return new AccessError('unsupported', `the gateway's release does not know ${what}: update it`);
 }
 
+/** The error that a query's caller gets. An earlier release takes a condition that it does not know for a malformed range. */
+export function explained(
+  connection: Connection,
+  error: unknown,
+  { ranges }: QueryOptions,
+): unknown {
+  const unknown = (['in', 'has'] as const).find(
+    name => !connection.offers(name) && [...ranges.values()].some(range => name in range),
+  );
+  return unknown && codeOf(error) === 'invalid-argument'
+    ? oldGateway(`the condition ${unknown}`)
+    : error;
+}
+
 export function checkCursor(after: string | undefined): string | null {
   if (after === undefined) return null;
   if (typeof after === 'string' && after.length <= TEXT_LENGTH_MAX && after.isWellFormed()) {
@@ -35,8 +51,6 @@ export function about(
   { name }: RowContext,
   { equal, ranges, order, isReversed, isScanAllowed }: QueryOptions,
 ): { collection: string; query: WireQuery } {
-  checks.type('reverse', isReversed, 'boolean');
-  if (isScanAllowed) throw unsupported('scan');
   const conditions = pack(Object.fromEntries<unknown>([...equal, ...ranges]));
   const isSmall =
     order.length <= FIELD_COUNT_MAX && order.every(field => field.length <= NAME_LENGTH_MAX);
@@ -51,5 +65,11 @@ export function about(
       'the conditions or the order of the query are too long, or not plain values',
     );
   }
-  return { collection: name, query: { conditions, order: [...order], isReversed } };
+  const query = {
+    conditions,
+    order: [...order],
+    isReversed,
+    ...(isScanAllowed && { isScan: true }),
+  };
+  return { collection: name, query };
 }

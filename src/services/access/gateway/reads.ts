@@ -12,12 +12,19 @@ import {
   checkReadable,
   fieldsOf,
   fieldsOfQuery,
+  hasFilter,
+  hintOf,
   meets,
+  noIndex,
+  planQuery,
+  readsAll,
   readWhere,
   ringQuery,
   RingQuery,
+  rowOrderOf,
   unlessOutdated,
   type OperationContext,
+  type Range,
 } from '../../collections/remote/gateway-side.ts';
 import { AccessError } from '../errors.ts';
 import { pack, unpack } from '../protocol/arguments.ts';
@@ -26,6 +33,7 @@ import type { User } from '../protocol/levels.ts';
 import { denied } from './failures.ts';
 import type { Limits } from './limits.ts';
 import { isInScope, type Fixed, type Rules, type ServedCollection } from './rules.ts';
+import { warnOfScan } from './warnings.ts';
 
 /** Rows can have 1 MiB, so the first page is small, and later ones are sized by what was read. */
 const FIRST_PAGE_SIZE = 100;
@@ -53,6 +61,27 @@ function checkVersion(context: OperationContext, query: QueryOptions): void {
   checkReadable({ name, validator: { version: 0 } }, own, fieldsOfQuery(query));
 }
 
+/**
+ * Returns the check of the rows that one call filters. An index with the wrong order only makes the gateway sort, so it
+ * sets no limit. Warns of a missing index, unless the query has asked for a scan.
+ */
+function filterLimit(
+  context: OperationContext,
+  query: QueryOptions,
+  limits: Limits,
+): (rowCount: number) => void {
+  const { name, key, indexes } = context;
+  const hasKeys = query.equal.has(key) || query.ranges.get(key)?.in !== undefined;
+  const isScan = !hasKeys && readsAll(query, planQuery(query, indexes, key));
+  if (!isScan && !hasFilter(query)) return () => {};
+  const hint = (isScan && hintOf(noIndex(name, query))) || 'add conditions that an index serves';
+  if (isScan && !query.isScanAllowed) warnOfScan(context, limits.rowCount, hint);
+  return rowCount => {
+    if (rowCount <= limits.rowCount) return;
+    throw new AccessError('too-large', `a query filters at most ${limits.rowCount} rows: ${hint}`);
+  };
+}
+
 /** A client's query with its scope added, so that counts and cursors cover only visible rows. */
 export class ScopedQuery {
   /** Equal for queries with the same results, also if their conditions are in another order. */
@@ -60,6 +89,7 @@ export class ScopedQuery {
   /** Null if the conditions contradict the scope. */
   readonly #query: Query<StoredRow> | null;
   readonly #context: OperationContext;
+  readonly #asked: QueryOptions;
   readonly #options: QueryOptions;
   readonly #scope: Fixed;
   readonly #isByKey: boolean;
@@ -72,7 +102,7 @@ export class ScopedQuery {
     scope: Fixed,
     limits: Limits,
   ) {
-    const asked = readWhere(unpack(wire.conditions), false);
+    const asked = readWhere(unpack(wire.conditions), wire.isScan ?? false);
     const [equal, ranges] = [new Map(asked.equal), new Map(asked.ranges)];
     this.#isByKey = equal.size === 1 && equal.has(context.key) && ranges.size === 0;
     if (!list && !this.#isByKey) throw denied();
@@ -97,24 +127,48 @@ export class ScopedQuery {
     }
     const { order, isReversed } = wire;
     this.#context = context;
-    this.#options = { ...asked, equal, ranges, order, isReversed };
-    checkVersion(context, { ...asked, order });
+    this.#asked = { ...asked, order, isReversed };
+    this.#scope = [...narrowed];
+    checkVersion(context, this.#asked);
+    this.#options = this.#isByKey
+      ? { ...this.#asked, isScanAllowed: true }
+      : this.#inScope({ ...this.#asked, equal, ranges }, limits);
     this.#query = isEmpty ? null : ringQuery(context, this.#options);
     const conditions = [
       ...equal,
       ...Array.from(
         ranges,
-        ([field, one]) => [field, one.from, one.to, one.prefix, one.in] as const,
+        ([field, one]) => [field, one.from, one.to, one.prefix, one.in, one.has] as const,
       ),
     ].sort(([a], [b]) => (a < b ? -1 : 1));
-    this.#scope = [...narrowed];
-    const terms = [context.name, conditions, order, isReversed, this.#scope, isEmpty];
+    const sorting = this.#options.scope?.sorting;
+    const terms = [context.name, conditions, sorting, isReversed, this.#scope, isEmpty];
     this.name = JSON.stringify(pack(terms));
     this.#limits = limits;
   }
 
+  /** The order and the cursors are those that the client gives its copy. Throws for the cursor of another query. */
+  #orderOf(after?: string): ReturnType<typeof rowOrderOf> {
+    return rowOrderOf({ ...this.#context, isRemote: true }, this.#asked, after);
+  }
+
+  #inScope(query: QueryOptions, limits: Limits): QueryOptions {
+    const lists = this.#scope.map(([field, value]): [string, Range] => [
+      field,
+      { in: [value].flat() },
+    ]);
+    const scope = {
+      sorting: this.#orderOf().sorting,
+      conditions: { equal: new Map(), ranges: new Map(lists) },
+      isVisible: (row: StoredRow) => isInScope(row, this.#scope),
+      checkFiltered: filterLimit(this.#context, query, limits),
+    };
+    return { ...query, isScanAllowed: true, scope };
+  }
+
   /** Null if the conditions contradict the scope. */
   readOf(window: RowWindow): Read | null {
+    this.#orderOf(window.after);
     return this.#query && { context: this.#context, query: this.#options, window };
   }
 
@@ -145,6 +199,7 @@ export class ScopedQuery {
   /** With a size of null, all rows. */
   async read(size: number | null, after: string | null, signal: AbortSignal): Promise<RowPage> {
     const rows: StoredRow[] = [];
+    this.#orderOf(after ?? undefined);
     if (!this.#query) return { rows, end: null };
     // Between two pages, a row could move to the part that is read already.
     if (size === null && after === null && !this.#isByKey) {

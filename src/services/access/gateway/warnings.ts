@@ -2,11 +2,12 @@ import { isRecord } from '../../../kit/checks.ts';
 import { termsOf, type ActionRules, type ServedCollection } from './allow.ts';
 import type { Reference } from './group-rules.ts';
 
-/* Rules that may allow more than was meant. They may also be meant, so they are no errors. */
+/* Rules that may allow more than was meant, and queries that may cost more. They may also be meant, so they are no errors. */
 
 /** No person has this id. */
 const SAMPLE_ID = '0'.repeat(32);
 
+const scanned = new WeakSet<object>();
 const warned = new WeakMap<object, Set<string>>();
 
 function warnOnce(subject: object, text: string): void {
@@ -25,6 +26,20 @@ export function warnOfOpenReads(
   warnOnce(
     action,
     `${title} has a group, but reads the rows of all groups, also of those that its caller has left. Add reads: 'groups' to its rule, or reads: 'all' if that is meant.`,
+  );
+}
+
+/** Once for each collection, because clients choose the fields that `hint` names. */
+export function warnOfScan(
+  context: { readonly name: string },
+  rowCount: number,
+  hint: string,
+): void {
+  if (scanned.has(context)) return;
+  scanned.add(context);
+  warnOnce(
+    context,
+    `no index of ${context.name} serves a client's query, so the gateway filters the rows of its scope. That fails above ${rowCount} rows: ${hint}.`,
   );
 }
 

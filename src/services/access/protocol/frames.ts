@@ -16,6 +16,7 @@ export const FEATURES: string[] = [
   'groups',
   'files',
   'group-edits',
+  'has',
 ];
 export const PRESENCE_BYTES_MAX = 1_024;
 /** A receipt remembers the writers of this many actions. */
@@ -61,7 +62,13 @@ const label = v.custom<string>(
   'a string of at most 200 characters',
 );
 
-const querySchema = v.object({ conditions: value, order: list(name, 16), isReversed: v.boolean() });
+const querySchema = v.object({
+  conditions: value,
+  order: list(name, 16),
+  isReversed: v.boolean(),
+  /** The query's option `scan`. Releases up to 0.6.0 ignore it. */
+  isScan: v.exactOptional(v.boolean()),
+});
 
 /** One read of a live function. A size of null asks for all rows. */
 const readSchema = v.object({
@@ -106,6 +113,7 @@ const actionSchema = v.object({
       id: v.union([text(1_024), v.number()]),
       creation: v.nullable(name),
       isPromised: v.exactOptional(v.boolean()),
+      shares: v.exactOptional(name),
     }),
     SEEN_COUNT_MAX,
   ),

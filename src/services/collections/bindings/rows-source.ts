@@ -1,7 +1,8 @@
 import { Handle } from '../../../kit/closing.ts';
-import { codeOf } from '../../../kit/errors.ts';
+import { codeOf, type ViewError } from '../../../kit/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../live/keep-identity.ts';
+import { peeks } from '../live/rows-in-memory.ts';
 import type { Query } from '../query.ts';
 import type { LocalFirstOptions } from '../support/query-types.ts';
 
@@ -24,7 +25,7 @@ export interface RowsState<Row> {
   /** Whether the rows are the last known ones, and may be out of date: see `localFirst` and `offline`. */
   readonly isLocal: boolean;
   /** The error of the last read, or null. `rows` keeps its previous value, unless the read was denied. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }
 
 /**
@@ -49,7 +50,7 @@ export class RowsSource<Row> extends Handle {
 
   /**
    * A number as `options` is the size. If `former` is for the same query with another size, its rows are shown until the
-   * new ones are read.
+   * new ones are read. Otherwise it begins with the rows that an offline copy or another view has in memory.
    */
   constructor(query: Query<Row>, options?: number | RowsOptions, former?: RowsSource<Row> | null) {
     super();
@@ -64,6 +65,19 @@ export class RowsSource<Row> extends Handle {
         hasMore: hasMore || isCut,
         error: null,
       };
+    } else {
+      const page = peeks.get(query)?.(size);
+      if (page) {
+        const { rows, end, pending = new Set(), isLocal = false } = page;
+        this.#state = {
+          rows: rows as readonly Row[],
+          isLoading: false,
+          hasMore: end !== null,
+          pending,
+          isLocal,
+          error: null,
+        };
+      }
     }
     this.#query = query;
     this.#size = size;
@@ -95,7 +109,7 @@ export class RowsSource<Row> extends Handle {
     };
     const onError = (error: unknown): void => {
       const kept = codeOf(error) === 'denied' ? RowsSource.LOADING : this.#state;
-      change({ ...kept, isLoading: false, error });
+      change({ ...kept, isLoading: false, error: error as ViewError });
     };
     const size = this.#size === undefined ? {} : { size: this.#size };
     // Confirmed rows may be shown already, as after a change of `size`. The copy could take them back in time.

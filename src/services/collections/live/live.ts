@@ -1,5 +1,5 @@
 import { Handle } from '../../../kit/closing.ts';
-import { codeOf, messageOf } from '../../../kit/errors.ts';
+import { codeOf, messageOf, type ViewError } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { onAbort } from '../../../kit/waiting.ts';
@@ -48,7 +48,7 @@ export interface LiveState<Value> {
   /** The latest result; undefined before the first. It stays after an error, unless the user may have lost its rows. */
   readonly value: Value | undefined;
   /** What the last run has thrown, or why the rows cannot be read now; null otherwise. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
   /** True until the first run has returned or thrown. */
   readonly isLoading: boolean;
   /** Set if `value` comes from the last known rows, and may be out of date. Only with `localFirst`. */
@@ -169,7 +169,12 @@ export class Live<Value> extends Handle {
       error && former.error ? messageOf(error) === messageOf(former.error) : error === former.error;
     const isSame = Object.is(value, former.value) && isSameError && !isLocal === !former.isLocal;
     if (isSame && !former.isLoading) return;
-    this.#state = { value, error, isLoading: false, ...(isLocal && { isLocal }) };
+    this.#state = {
+      value,
+      error: error as ViewError | null,
+      isLoading: false,
+      ...(isLocal && { isLocal }),
+    };
     this.#listeners.emit();
   }
 }

@@ -1,22 +1,21 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
-import { reportOnce } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { remoteOf } from '../local/remote.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
+import type { RowPage } from '../model/queries/row-order.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { Outcome, RowContext, Rows } from '../support/backend.ts';
+import { warnOnce } from '../support/field-warnings.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
-import { perStore, untilLeft } from '../support/store.ts';
+import { untilLeft } from '../support/store.ts';
 import { LiveReads } from './live-reads.ts';
+import { shareRows } from './rows-in-memory.ts';
 
 const NONE: ReadonlySet<RowId> = new Set();
-
-/** A page may open one collection several times, and is warned once. */
-const warned = /* @__PURE__ */ perStore<object>();
 
 /** A collection and its rows. */
 export interface ObservedRows {
@@ -58,11 +57,7 @@ export function observeQuery(
       const { rows, end, pending = NONE, isLocal = false } = outcome.page;
       if (end !== null && options.size === undefined) {
         const text = `an observed query of ${context.name} has more than the default of ${size} rows, and shows only these: pass a size`;
-        reportOnce(
-          warned(store, context.name, () => ({})),
-          '',
-          text,
-        );
+        warnOnce(context, text);
       }
       const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
       const isTold = isSameValue(news, told);
@@ -75,7 +70,15 @@ export function observeQuery(
     if (optimistic || codeOf(error) === 'denied') told = undefined;
     fail(error);
   });
+  const shown = (): RowPage | undefined => {
+    const outcome = reads.snapshot.get(read);
+    const page = outcome && 'page' in outcome && reads.failure === null ? outcome.page : undefined;
+    // A view without `localFirst` must not begin with the last known rows of a replica.
+    return localFirst && page?.isLocal ? undefined : page;
+  };
+  const stopSharing = optimistic ? shareRows(read, shown) : undefined;
   const stop = untilLeft(store, () => {
+    stopSharing?.();
     stopListening();
     reads.stop();
   });

@@ -82,6 +82,8 @@ class PendingWrites {
     if (call.type === 'insert' || call.type === 'put') {
       const { id, row = {} } = await step;
       const shown = visible(row);
+      // If one view has a row with this key, the insert will be refused, and no other view may show it.
+      if (call.type === 'insert') write.base = this.#shown(id);
       write.id = id;
       write.apply = before => (call.type === 'insert' ? (before ?? shown) : shown);
       return this.#redrawSoon();
@@ -218,7 +220,7 @@ export class PendingView {
     const read = new Map(page.rows.map(row => [order.idOf(row), row]));
     const changed = new Map<RowId, StoredRow | undefined>();
     const affected = new Set<RowId>();
-    // Not the page's `end`: a gateway's cursors belong to its own index, and its live queries have none.
+    // Not the page's `end`: a gateway's live queries have none, and one of release 0.6.0 has other cursors.
     const last = page.end === null ? undefined : page.rows.at(-1);
     const limit = last && order.placeOf(last);
     const isInside = (row: StoredRow): boolean => {

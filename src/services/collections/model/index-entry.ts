@@ -84,7 +84,10 @@ export function partOf(row: StoredRow, field: string): KeyPart {
   const value = row[field] ?? null;
   if (typeof value === 'object' && value !== null) {
     const text = `${field} is indexed, so it must be null, a boolean, a number or a string, got ${kindOf(value)}`;
-    throw new CollectionError('invalid-row', text);
+    if (!Array.isArray(value)) throw new CollectionError('invalid-row', text);
+    const hint =
+      'a list cannot be indexed: drop the index, and filter by a member with { has: value }';
+    throw new CollectionError('invalid-row', `${text}; ${hint}`, { hint });
   }
   return value;
 }

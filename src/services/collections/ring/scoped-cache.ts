@@ -14,8 +14,6 @@ import { WHOLE, type OnRun } from './runs/sorted-map.ts';
 /** Large rows that are read at the same time. */
 const READS_AT_ONCE = 16;
 
-export const ALL_ROWS: Plan = { index: null, ...WHOLE };
-
 export interface ScopePorts extends Pick<CacheSection, 'checkRuns'> {
   onStale(): void;
   /** Called before a large row is read, and with each row as it arrives. Throws if they are too many. */

@@ -1,21 +1,24 @@
-import type { Value } from '../../../index.ts';
+import { isRecord } from '../../../kit/checks.ts';
 import { checks, CollectionError, invalid } from '../model/errors.ts';
 import { withFolded } from '../model/folded.ts';
-import { partOf, type RowId, type StoredRow } from '../model/index-entry.ts';
-import { mergedPlace, spansAfter } from '../model/queries/merged-spans.ts';
+import { rowKey, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { mergedPlace, placeIn, spansAfter } from '../model/queries/merged-spans.ts';
 import {
+  hasFilter,
   noIndex,
-  orderOf,
+  orderInScope,
   planQuery,
   readConditions,
+  withoutFilter,
   type Plan,
   type QuerySpec,
 } from '../model/queries/query-plan.ts';
 import { meets, RowOrder, type RowWindow } from '../model/queries/row-order.ts';
-import { behind, compareKeys, encodeKey } from '../model/sort-key.ts';
+import { behind, compareKeys, KEY_END, KEY_START } from '../model/sort-key.ts';
 import type { IndexDeclaration, IndexRecord } from '../model/schema-record.ts';
 import type { RowContext } from './backend.ts';
-import type { QueryOptions } from './query-types.ts';
+import { checkQueryFields, warnOnce } from './field-warnings.ts';
+import type { QueryOptions, WhereOptions } from './query-types.ts';
 
 /* The steps that queries inside and outside a transaction have in common. */
 
@@ -30,18 +33,53 @@ export type Found = { readonly key: string; readonly row: StoredRow };
 export type FoundPage = { readonly found: readonly Found[]; readonly end: string | null };
 export type Rest = Pick<Plan, 'from' | 'to'>;
 
+/** Returns the first rows of a span, in the direction of the query. */
+export type SpanReader = (
+  range: Rest & { readonly reverse: boolean; readonly limit: number },
+) => Promise<readonly Found[]>;
+
+/** All rows, by their keys. */
+export const ALL_ROWS: Plan = { index: null, from: KEY_START, to: KEY_END };
+
 /** Reads the arguments of `where`. */
 export function readWhere(conditions: unknown, isScanAllowed: boolean): QueryOptions {
   return { ...readConditions(conditions), order: [], isReversed: false, isScanAllowed };
 }
 
-/** Reads the first argument of `orderBy`. */
-export function readOrder(fields: unknown): readonly string[] {
+/** The same for a call of the application, which is warned of fields that no row can have. */
+export function queryOf(
+  context: RowContext,
+  conditions: unknown,
+  { scan = false }: WhereOptions,
+): QueryOptions {
+  const query = readWhere(conditions, scan);
+  checkQueryFields(context, Object.keys(conditions as object));
+  return query;
+}
+
+/** Reads the arguments of `orderBy`. In JavaScript, `options` may be a direction as in SQL. */
+export function readOrder(
+  context: RowContext,
+  fields: unknown,
+  options: unknown,
+): Pick<QueryOptions, 'order' | 'isReversed'> {
   const order = typeof fields === 'string' ? [fields] : fields;
-  if (Array.isArray(order) && order.every(field => typeof field === 'string')) return order;
-  throw invalid(
-    "orderBy must be called with a field name or an array of field names, as in orderBy('due')",
-  );
+  if (!Array.isArray(order) || !order.every(field => typeof field === 'string')) {
+    throw invalid(
+      "orderBy must be called with a field name or an array of field names, as in orderBy('due')",
+    );
+  }
+  checkQueryFields(context, order);
+  const direction = typeof options === 'string' ? options.toLowerCase() : '';
+  if (/^(asc|desc)(ending)?$/.test(direction))
+    return { order, isReversed: direction.startsWith('d') };
+  if (!isRecord(options) || Object.keys(options).some(name => name !== 'reverse')) {
+    warnOnce(
+      context,
+      `orderBy of ${context.name} ignores all options but reverse: write orderBy(['a', 'b'], { reverse: true })`,
+    );
+  }
+  return { order, isReversed: isRecord(options) && Boolean(options['reverse']) };
 }
 
 export function readSize(size: number = PAGE_SIZE): number {
@@ -53,22 +91,40 @@ export function planOf({ key, indexes, name }: RowContext, query: QueryOptions):
   // A list of keys is short, so its rows need no index for other conditions, or for their order.
   if (query.ranges.get(key)?.in) return planQuery(query, [], key);
   const plan = planQuery(query, indexes, key);
-  if (plan === null && !query.isScanAllowed) throw noIndex(name, query);
+  if (!query.isScanAllowed && readsAll(query, plan)) throw noIndex(name, query);
   return plan;
 }
 
-/** What a query without a plan reads: the rows with the listed keys, or all. */
-export function scanPlan({ key }: RowContext, query: QuerySpec): Plan {
-  const ranges = new Map([...query.ranges].filter(([field, range]) => field === key && range.in));
-  return planQuery({ equal: new Map(), ranges, order: [] }, [], key) as Plan;
+/** Whether no index narrows or orders the rows that a query filters. */
+export function readsAll(query: QuerySpec, plan: Plan | null): boolean {
+  if (!plan || plan.index || !hasFilter(query)) return plan === null;
+  return query.equal.size + withoutFilter(query).ranges.size === 0;
+}
+
+/** What a query without a plan reads: the rows with its keys, those of a client's scope, or all. */
+export function scanPlan({ key, indexes }: RowContext, { equal, ranges, scope }: QuerySpec): Plan {
+  const keys = equal.has(key) ? [equal.get(key) ?? null] : ranges.get(key)?.in;
+  const sources = keys
+    ? [{ equal: new Map(), ranges: new Map([[key, { in: keys }]]) }]
+    : scope && [{ equal, ranges }, scope.conditions];
+  const plans = sources?.map(source => planQuery({ ...source, order: [] }, indexes, key));
+  return plans?.find(plan => plan !== null) ?? ALL_ROWS;
 }
 
 /** The order of a query's rows in memory. Throws `no-index`, and `invalid-argument` for another query's cursor. */
 export function rowOrderOf(context: RowContext, query: QueryOptions, after?: string): RowOrder {
-  // A gateway adds the fields of its read rule, so only it knows which index serves the query.
-  const plan = planOf(context, context.isRemote ? { ...query, isScanAllowed: true } : query);
-  if (plan) cut(plan, after, query.isReversed);
-  return new RowOrder(query, plan, context.key);
+  const { isRemote, indexes, key } = context;
+  // A client reads only the rows of its scope, so its queries need no index.
+  const plan = planOf(context, isRemote ? { ...query, isScanAllowed: true } : query);
+  const isInScope = isRemote && !plan && !query.isScanAllowed && !query.ranges.get(key)?.in;
+  const spec = isInScope ? { ...query, order: orderInScope(query, indexes, key) } : query;
+  const order = new RowOrder(spec, plan, key);
+  if (after === undefined || (order.sorting.isUnique && !plan)) return order;
+  // Up to release 0.6.0, a page of a scan ended at its last row in both directions.
+  const isAtRow = query.isReversed || (!plan && !String(after).endsWith(behind(behind(''))));
+  if (plan && !plan.merge) cut(plan, after, query.isReversed);
+  else placeIn(after, order.sorting.fields.length, isAtRow);
+  return order;
 }
 
 /** The error for an index that is not ready. `stored` is undefined if the schema lacks it. */
@@ -110,13 +166,31 @@ export function merged({ merge }: Plan, found: readonly Found[]): readonly Found
     .sort((a, b) => compareKeys(a.key, b.key));
 }
 
-/** One page of a plan's rows. `read` returns the first rows of a span, in the direction of the query. */
+/** A reader of the rows that meet a query's `has`. It reads on, in growing steps, until it has found enough. */
+export function filtered(context: RowContext, query: QuerySpec, read: SpanReader): SpanReader {
+  if (!hasFilter(query)) return read;
+  let rowCount = 0;
+  return async ({ limit, reverse, ...span }) => {
+    const kept: Found[] = [];
+    for (let [rest, size] = [span, limit]; ; size = Math.min(2 * size, PAGE_SIZES[1])) {
+      const found = await read({ ...rest, reverse, limit: size });
+      for (const one of found) {
+        query.scope?.checkFiltered(++rowCount);
+        if (!meets(await comparable(context, query, one.row), query)) continue;
+        if (kept.push(one) === limit) return kept;
+      }
+      const last = found[size - 1]?.key;
+      if (last === undefined) return kept;
+      rest = reverse ? { ...rest, to: last } : { ...rest, from: behind(last) };
+    }
+  };
+}
+
+/** One page of a plan's rows. */
 export async function readPage(
   plan: Plan,
   { size, after, reverse, limit = size + 1 }: RowWindow & { reverse: boolean; limit?: number },
-  read: (
-    range: Rest & { readonly reverse: boolean; readonly limit: number },
-  ) => Promise<readonly Found[]>,
+  read: SpanReader,
 ): Promise<FoundPage> {
   if (!plan.merge) {
     return pageOf(await read({ ...cut(plan, after, reverse), reverse, limit }), size, reverse);
@@ -154,23 +228,20 @@ export async function comparable(
 export async function scan(
   context: RowContext,
   query: QuerySpec,
-  pages:
-    | AsyncIterable<readonly (readonly [string, Value])[]>
-    | Iterable<readonly (readonly [string, Value])[]>,
+  pages: AsyncIterable<readonly Found[]> | Iterable<readonly Found[]>,
   plan: Plan | null = null,
 ): Promise<Found[]> {
-  const fields = [...orderOf(query), context.key];
   const [found, taken] = [[] as Found[], new Set<string>()];
-  const order = plan && new RowOrder({ ...query, isReversed: false }, plan, context.key);
-  for await (const entries of pages) {
-    for (const [id, value] of entries) {
-      const row = value as StoredRow;
-      const current = await comparable(context, query, row);
-      if (!meets(current, query)) continue;
-      const key = order?.placeOf(current) ?? encodeKey(fields.map(field => partOf(current, field)));
+  const order = new RowOrder({ ...query, isReversed: false }, plan, context.key);
+  let rowCount = 0;
+  for await (const page of pages) {
+    query.scope?.checkFiltered((rowCount += page.length));
+    for (const { row } of page) {
+      const key = order.placeOf(await context.validator.current(row));
+      if (key === null) continue;
       // Two rows may have one value of a unique index.
-      found.push({ key: taken.has(key) ? key + id : key, row });
-      if (order) taken.add(key);
+      found.push({ key: taken.has(key) ? key + rowKey(order.idOf(row)) : key, row });
+      if (order.sorting.isUnique) taken.add(key);
     }
   }
   return found.sort((a, b) => compareKeys(a.key, b.key));
@@ -182,7 +253,5 @@ export function scanPage(
   { size, after }: RowWindow,
   reverse: boolean,
 ): FoundPage {
-  const rest = behindCursor(all, after, reverse);
-  const found = rest.slice(0, size);
-  return { found, end: rest.length > size ? (found.at(-1)?.key ?? null) : null };
+  return pageOf(behindCursor(all, after, reverse), size, reverse);
 }

@@ -1,13 +1,21 @@
 import type { Folded } from '../model/folded.ts';
 import type { RowId } from '../model/index-entry.ts';
-import type { OneOf, QuerySpec, ValueRange } from '../model/queries/query-plan.ts';
+import type { HasMember, OneOf, QuerySpec, ValueRange } from '../model/queries/query-plan.ts';
+import type { KeyPart } from '../model/sort-key.ts';
 import type { StoreReadOptions } from './store.ts';
 
-/** The conditions of a query: a value, a list or a range for each field. */
+type MemberOf<List> = List extends readonly (infer Member)[]
+  ? Extract<Member, KeyPart>
+  : unknown extends List
+    ? KeyPart
+    : never;
+
+/** The conditions of a query: a value, a list, a range or a member for each field. */
 export type Conditions<Row> = {
   readonly [Field in keyof Row & string]?:
     | Extract<Row[Field], string | number | boolean | null>
     | OneOf<Extract<Row[Field], string | number | boolean | null>>
+    | HasMember<MemberOf<Row[Field]>>
     | ValueRange;
 } & {
   readonly [Field in Folded<keyof Row & string>]?:

@@ -4,6 +4,7 @@ import type { NewRow, RowId, StoredRow } from '../model/index-entry.ts';
 import { checkId } from '../model/schema/row-validator.ts';
 import { newCreation } from '../model/values/creation.ts';
 import type { RowCall, RowContext, RowStep, TransactionRows, Use } from './backend.ts';
+import { checkPatchFields } from './field-warnings.ts';
 import type { StoreTransaction } from './store.ts';
 import type { WriteMode } from '../model/constraints/constraint.ts';
 
@@ -51,7 +52,10 @@ function validRow({ validator, environment }: RowContext, input: unknown): Promi
 
 export function stepFor(context: RowContext, call: RowCall): Promise<RowStep> {
   if (call.type === 'delete') return deleteStep(context, call.id);
-  if (call.type === 'update') return updateStep(context, call.id, call.update);
+  if (call.type === 'update') {
+    checkPatchFields(context, call.update);
+    return updateStep(context, call.id, call.update);
+  }
   return (call.type === 'insert' ? insertStep : putStep)(context, call.input);
 }
 

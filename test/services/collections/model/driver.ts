@@ -162,12 +162,9 @@ export class Driver {
       case 'merge':
         return this.#merge(step.rows);
       case 'observe':
-        if (!user.tab.device || user.tab.page.hasIndexFor(step.view.query)) user.observe(step.view);
-        return;
+        return user.observe(step.view);
       case 'live':
-        return !user.tab.device || user.tab.page.hasIndexFor(step.query)
-          ? user.live(step.query)
-          : undefined;
+        return user.live(step.query);
       case 'wait':
         return this.tabs.sim.sleep(step.ms);
       case 'cancel':

@@ -21,6 +21,8 @@ export interface Edit {
   readonly targets: readonly Id[];
   /** The keys of the rows that it writes or bases a write on, and that only the local run of a pending action has created. */
   readonly promised: readonly Id[];
+  /** The keys of the rows that only such a run has created, and that it updates, but would create if they were missing. */
+  readonly shared: readonly Id[];
   /** The names of the pending edits that have created its rows, or moved a row out of its cascade. */
   readonly needs: readonly string[];
   /** Whether the real local rows may have differed from `saw`. */
@@ -33,6 +35,9 @@ export interface Local {
   readonly creators?: ReadonlyMap<Id, Edit>;
   readonly moves?: readonly { readonly from: unknown; readonly by: string }[];
 }
+
+/** Among the origins of a row: that edit has written it, so it has lost no claim. */
+const shareOf = (name: string): string => `share of ${name}`;
 
 const REFUSED = 'depends-on-rejected';
 
@@ -66,7 +71,16 @@ export function editOf(
   local: Local | null,
   terms: Terms,
 ): Edit {
-  if (!local) return { ...given, saw: new Map(), run: null, targets: [], promised: [], needs: [] };
+  if (!local)
+    return {
+      ...given,
+      saw: new Map(),
+      run: null,
+      targets: [],
+      promised: [],
+      shared: [],
+      needs: [],
+    };
   const { rows: saw, creators, moves = [] } = local;
   const runOn = (rows: Rows) => outcomesOf(rows, given.write, localTerms(terms), given.name)[0]!;
   const run = runOn(saw);
@@ -74,7 +88,7 @@ export function editOf(
   const bases = [...newParentsOf(run, terms), ...(written[0] ? run.got! : [])].filter(
     id => saw.has(id) && creators?.has(id) && !written.some(one => one.id === id),
   );
-  // An action that reads a row, and creates it if it is missing, is meant for any row under that key.
+  // An action that reads a row, and creates it if it is missing, is meant for any row under that key but that of a lost claim.
   const kept = [
     ...written.flatMap(({ id, before, after }) => (before && after ? id : [])),
     ...bases,
@@ -95,6 +109,9 @@ export function editOf(
   return {
     ...{ ...given, saw, run, targets },
     promised: used.filter(id => creators?.get(id)?.write.type === 'action'),
+    shared: written.flatMap(({ id, before }) =>
+      before && !isBound(id) && creators?.get(id)?.write.type === 'action' ? id : [],
+    ),
     needs: [
       ...used.flatMap(id => creators?.get(id)?.name ?? []),
       ...moves.flatMap(({ from, by }) => (deleted.some(({ id }) => id === from) ? by : [])),
@@ -111,21 +128,26 @@ export interface Turn {
 
 /** The permitted outcomes of an edit in its turn. */
 export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcome[] {
-  const { saw, targets, promised } = edit;
+  const { saw, targets, promised, shared } = edit;
   const outcomes = outcomesOf(rows, edit.write, terms, edit.name);
   const [run, refusal] = [outcomes[0]!, { rows, code: REFUSED }];
   const isSeen = (id: Id, now = rows.get(id)): boolean =>
     now?.origins.includes(saw.get(id)!.origins[0]!) ?? false;
   const isWrong = ({ id, before }: Change): boolean =>
-    targets.includes(id) && (before ? !isSeen(id, before) : promised.includes(id));
+    shared.includes(id)
+      ? !!before &&
+        !isSeen(id, before) &&
+        !before.origins.includes(shareOf(saw.get(id)!.origins[0]!))
+      : targets.includes(id) && (before ? !isSeen(id, before) : promised.includes(id));
   const isLostParent = (id: Id): boolean =>
     promised.includes(id) && !targets.includes(id) && !isSeen(id);
   if (run.code !== undefined) {
     // Nothing is written. If the edit has also lost a row, either reason may be given.
     const seen = seenUnder(terms, rows);
     const hasLost =
-      targets.some(id => isWrong({ id, ...(seen.has(id) && { before: seen.get(id)! }) })) ||
-      promised.some(isLostParent);
+      [...targets, ...shared].some(id =>
+        isWrong({ id, ...(seen.has(id) && { before: seen.get(id)! }) }),
+      ) || promised.some(isLostParent);
     return hasLost || edit.isVague ? [refusal, ...outcomes] : outcomes;
   }
   const written = firstChanges(run);
@@ -192,8 +214,13 @@ function withOrigins(edit: Edit, run: Outcome, isSame: boolean): Outcome {
   const rows = new Map(run.rows);
   for (const id of foundBy(edit, run)) {
     const [entry, first] = [rows.get(id), firstChanges(run).find(one => one.id === id)];
-    if (!entry || !(isSame || first?.by === 'blind put')) continue;
-    rows.set(id, { ...entry, origins: [...entry.origins, edit.name] });
+    const isOwn = isSame || first?.by === 'blind put';
+    if (!entry || !(isOwn || first)) continue;
+    rows.set(id, { ...entry, origins: [...entry.origins, isOwn ? edit.name : shareOf(edit.name)] });
+  }
+  for (const id of createdBy(run).filter(one => edit.shared.includes(one))) {
+    const [entry, creator] = [rows.get(id), edit.saw.get(id)!.origins[0]!];
+    if (entry) rows.set(id, { ...entry, origins: [...entry.origins, shareOf(creator)] });
   }
   return { ...run, rows };
 }

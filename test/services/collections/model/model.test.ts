@@ -20,6 +20,17 @@ const EXPECTED = [
 
 /** Programs that have shown a fault of the library or of the model. */
 const KEPT: Record<string, Program> = {
+  'a live function that shows a row does not show a pending insert of its key': {
+    seed: 66,
+    schema: { indexes: ['price'] },
+    modes: ['offline peer'],
+    steps: [
+      { tab: 0, type: 'live', query: { by: 'price', is: 2, room: 'hall' } },
+      { type: 'put', row: { id: 'a', room: 'hall', price: 5 } },
+      { type: 'rest' },
+      { type: 'insert', row: { id: 'a', room: 'hall', price: 2 } },
+    ],
+  },
   'a client with groups exports its rows in the order of their keys': {
     seed: 1343,
     schema: { indexes: ['from'], hasGroups: true },

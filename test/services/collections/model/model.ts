@@ -379,7 +379,17 @@ export function compare(a: unknown, b: unknown): number {
 }
 
 export function select(rows: Rows, query: Query, rules: Rules): Row[] {
-  const { by, room = null, rooms = [room], among, is, range = {}, reverse } = query;
+  const {
+    by,
+    room = null,
+    rooms = [room],
+    among,
+    is,
+    range = {},
+    reverse,
+    tag,
+    isAnywhere,
+  } = query;
   const key = (row: Row): unknown => (by === 'code' ? codeOf(row, rules) : row[by]) ?? null;
   const bound = (value: unknown): unknown => key({ id: '', [by]: value });
   const isBeyond = (value: unknown, given: unknown, side: 'from' | 'to'): boolean =>
@@ -387,9 +397,9 @@ export function select(rows: Rows, query: Query, rules: Rules): Row[] {
     (typeof value !== typeof given || compare(value, bound(given)) < 0 === (side === 'from'));
   const isMatch = (row: Row): boolean => {
     const value = key(row);
-    if (['price', 'from'].includes(by) && !rooms.includes((row['room'] ?? null) as string)) {
-      return false;
-    }
+    if (tag && !(row['tags'] as string[] | undefined)?.includes(tag)) return false;
+    const namesRoom = ['price', 'from'].includes(by) && !isAnywhere;
+    if (namesRoom && !rooms.includes((row['room'] ?? null) as string)) return false;
     if (among) return among.some(one => value === bound(one));
     if (is !== undefined) return value === bound(is);
     if (range.prefix === undefined) {

@@ -78,6 +78,7 @@ export class Page {
   readonly #open: (name: Name) => Table;
   readonly #tables: Partial<Record<Name, Table>> = {};
   readonly #indexed: readonly string[];
+  readonly #isClient: boolean;
   /** The newest version comes last. */
   readonly #actions: Record<'run' | 'inRoom', (group: Group & { token: string }) => ActionCall>[];
 
@@ -100,10 +101,7 @@ export class Page {
       noOverlap && 'from',
       list && 'list',
     ].filter(field => field !== undefined);
-    // The gateway needs an index that begins with the group.
-    if (isClient && schema.hasGroups) {
-      this.#indexed = this.#indexed.filter(field => !['code', 'list'].includes(field));
-    }
+    this.#isClient = isClient;
     const { object, key, text } = validatorsOf(schema);
     const common = { offline: mode.startsWith('offline'), onError };
     const options = {
@@ -160,8 +158,8 @@ export class Page {
     ];
   }
 
-  hasIndexFor({ by }: Query): boolean {
-    return this.#indexed.includes(by);
+  hasIndexFor({ by, tag, isAnywhere }: Query): boolean {
+    return this.#indexed.includes(by) && !isAnywhere && !(tag && by === 'id');
   }
 
   async write(write: RowWrite, style?: Style): Promise<unknown> {
@@ -313,11 +311,11 @@ export class Page {
 
   #rowOptions(): object {
     const { renamed, hasColor, hasFiles } = this.#schema;
-    const { object, key, text, value, price, meta, extra, file, color } = validatorsOf(
+    const { object, key, text, value, price, meta, tags, extra, file, color } = validatorsOf(
       this.#schema,
     );
     const fields = {
-      ...{ id: key, code: text, room: text, note: text, price, meta, extra },
+      ...{ id: key, code: text, room: text, note: text, price, meta, tags, extra },
       ...{ from: value, to: value, list: value, parent: value, count: value },
       ...(hasFiles && { file }),
       ...(this.release === 1 && hasColor && { color }),
@@ -382,9 +380,9 @@ export class Page {
     const tableOf = (id: Id) => this.#table(id).in(tx, ...(deferred ? [{ deferred }] : []));
     const write = (one: RowWrite) => this.#write(tableOf, one, style);
     const find = async (query: Query, size: number): Promise<readonly Fields[]> =>
-      query.by === 'id' && query.is && !query.among
+      query.by === 'id' && query.is && !query.among && !query.tag
         ? [(await tableOf('').get(query.is)) ?? []].flat()
-        : (await this.#query(tableOf('') as never, query).page({ size })).rows;
+        : (await this.#query(tableOf('') as never, query, true).page({ size })).rows;
     const run = async (one: Operation): Promise<void> => {
       if (one.type === 'throw') throw new Refusal('the program says so');
       if (one.type === 'tally') {
@@ -419,17 +417,22 @@ export class Page {
     return result;
   }
 
-  #query(items: Pick<Table, 'where'>, query: Query): library.Query<Fields> {
+  /** A client needs no index, except in an action, which its gateway runs as a peer. */
+  #query(items: Pick<Table, 'where'>, query: Query, isInside = false): library.Query<Fields> {
     const { room = null, rooms, among, is, range, reverse = false } = this.#real(query);
     const [field, group] = this.#indexFields(query.by).reverse() as [string, string?];
     const bounds =
       range?.prefix === undefined ? { from: undefined, to: undefined, ...range } : range;
     const conditions = {
-      ...(group && { [group]: rooms ? { in: rooms } : room }),
+      ...(query.tag && { tags: { has: query.tag } }),
+      ...(group && !query.isAnywhere && { [group]: rooms ? { in: rooms } : room }),
       ...(is === undefined ? range && { [field]: bounds } : { [field]: is }),
       ...(among && { [field]: { in: among } }),
     };
-    const scan = !this.hasIndexFor(query);
-    return items.where(conditions, { scan }).orderBy(field, { reverse });
+    const scan = !this.hasIndexFor(query) && (isInside || !this.#isClient);
+    const found = items.where(conditions, { scan });
+    const isBounded = !among && Object.keys(range ?? {}).length > 0;
+    const isSorted = query.by === 'id' || (isBounded && !scan && this.#indexed.includes(query.by));
+    return query.isUnordered && isSorted && !reverse ? found : found.orderBy(field, { reverse });
   }
 }

@@ -82,6 +82,12 @@ export interface Query {
   /** A bound that is missing here is passed as `undefined`. */
   readonly range?: { readonly from?: Id; readonly to?: Id; readonly prefix?: string };
   readonly reverse?: boolean;
+  /** The condition `has` on the field `tags`. */
+  readonly tag?: string;
+  /** Names no room, so that only a client's groups can complete the index. */
+  readonly isAnywhere?: boolean;
+  /** Has no `orderBy` where the manual says that the order is the same without it. */
+  readonly isUnordered?: boolean;
 }
 
 /** These strings stand for values that JSON lacks. */

@@ -7,11 +7,10 @@ import { resultOf, type Outcome, type Rows } from './model.ts';
 import type { Read, Row, Style } from './program.ts';
 import type { User } from './user.ts';
 
-/** A client cannot scan, and needs a local copy for search and SQL. */
+/** A client needs a local copy for search and SQL. */
 export function canRead({ tab, isKnown }: User, read: Read): boolean {
   if ((tab.isCut && !tab.isOffline) || !isKnown) return false;
-  if ('query' in read) return !tab.device || tab.page.hasIndexFor(read.query);
-  return read.type === 'get' || tab.mode !== 'client';
+  return 'query' in read || read.type === 'get' || tab.mode !== 'client';
 }
 
 export function readOutcomes({ judge, release }: User, read: Read, rows: Rows): Outcome[] {

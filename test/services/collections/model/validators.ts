@@ -19,6 +19,7 @@ export function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
       meta: z
         .object({ tags: z.array(z.string()).optional(), rank: z.number().default(1) })
         .optional(),
+      tags: z.array(z.string()).optional(),
       extra: z.unknown().optional(),
       file: z.object({ id: z.string(), size: z.number() }).nullish(),
       color: z.string().default('grey'),
@@ -35,6 +36,7 @@ export function validatorsOf({ isZod, hasDefault, hasTransform }: Schema) {
     meta: v.optional(
       v.object({ tags: v.optional(v.array(v.string())), rank: v.optional(v.number(), 1) }),
     ),
+    tags: v.optional(v.array(v.string())),
     extra: v.optional(v.unknown()),
     file: v.nullish(v.object({ id: v.string(), size: v.number() })),
     color: v.optional(v.string(), 'grey'),

@@ -51,6 +51,7 @@ export const itemIds = pick('a', 'b', 'c', 'd');
 export const listIds = pick(1, 2);
 export const ids = weighted<string | number>([4, itemIds], [1, listIds]);
 const codes = pick('x', 'X', 'xy', 'y');
+const tags = pick('food', 'food', 'fuel');
 export const rooms = pick('hall', 'hall', 'hall', 'attic');
 export const files = pick('empty', 'short', 'short', 'long', 'long', 'long', 'huge');
 export const notes = pick('roof', 'new roof', 'cellar');
@@ -100,6 +101,7 @@ export function valuesOf(schema: Schema, isIso: boolean) {
       price: field(pick(1, 2, 5)),
       note: field(notes),
       meta: field(record({ tags: several(notes, 0, 2), rank: maybe(30, constant(2)) }), 0.6),
+      tags: field(several(tags, 0, 3)),
       extra: maybe(2, constant(A_DATE)),
       color: field(constant('red'), schema.hasColor ? 1 : 0),
     });
@@ -111,7 +113,14 @@ export function valuesOf(schema: Schema, isIso: boolean) {
     const bounds = record({ from: maybe(60, values), to: maybe(40, values) });
     const range = prefix ? weighted<object>([3, bounds], [1, constant({ prefix })]) : bounds;
     const is = by === 'id' ? values : weighted([4, values], [1, constant(null)]);
-    const base = { by: constant(by), reverse: maybe(25, yes), ...shape };
+    const base = {
+      by: constant(by),
+      reverse: maybe(25, yes),
+      tag: maybe(25, tags),
+      isUnordered: maybe(30, yes),
+      ...('room' in shape && { isAnywhere: maybe(25, yes) }),
+      ...shape,
+    };
     const lists = {
       among: several(is, 0, 3),
       ...('room' in shape && { rooms: maybe(50, several(pick('hall', 'attic', null), 1, 3)) }),

@@ -7,7 +7,12 @@ import {
   outbox,
   UndoManager,
 } from '../../../../src/services/collections/index.ts';
-import { Draft } from '../../../../src/services/collections/support/row-steps.ts';
+import {
+  creationsOf,
+  withCreations,
+} from '../../../../src/services/collections/model/values/creation.ts';
+import { contexts, type RowStep } from '../../../../src/services/collections/support/backend.ts';
+import { applyStep, Draft } from '../../../../src/services/collections/support/row-steps.ts';
 import { codeOf } from '../tasks.ts';
 import { drawings, Household } from './household.ts';
 import type { SimulatedBrowser } from './simulated-browser.ts';
@@ -46,6 +51,19 @@ function appOf(ring: Tabring) {
         .in(tx)
         .put(seat ? { ...seat, name: `${seat.name}, Ann` } : { id: 7, name: 'Ann' });
       return seat ? 'waiting' : 'booked';
+    },
+    async claim(tx, whenTaken: 'returns' | 'throws') {
+      const seat = await seats.in(tx).get(7);
+      if (seat && seat.name !== 'Ann' && whenTaken === 'throws') throw new Error('taken');
+      if (seat && seat.name !== 'Ann') return 'taken';
+      await seats.in(tx).put({ id: 7, name: 'Ann' });
+      return 'yours';
+    },
+    /** A counter whose result tells its runs apart. */
+    async count(tx, _reason: string) {
+      const { name = '' } = (await seats.in(tx).get(7)) ?? {};
+      await seats.in(tx).put({ id: 7, name: `${name}|` });
+      return name.length;
     },
     async tally(tx, id: number) {
       const { name = '' } = (await seats.in(tx).get(id)) ?? {};
@@ -180,6 +198,54 @@ describe('an offline edit', () => {
       await ann.calls.tally(7).saved;
       await reconnect();
       expect([ann.codes(), await bob.get(7)]).to.deep.equal([['duplicate', DEPENDS], THEIRS]);
+    }));
+
+  for (const whenTaken of ['returns', 'throws'] as const) {
+    it(`that inserts or updates is rejected after a lost claim that ${whenTaken}`, () =>
+      offline([], async ({ ann, bob, reconnect }) => {
+        await bob.insert(THEIRS);
+        await ann.calls.claim(whenTaken).saved;
+        await ann.calls.tally(7).saved;
+        await reconnect();
+        expect([ann.codes().at(-1), await bob.get(7)]).to.deep.equal([DEPENDS, THEIRS]);
+      }));
+  }
+
+  it('that counts commits on the counter of another person', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert({ id: 7, name: 'Bob' });
+      for (const reason of 'abc') await ann.calls.count(reason).saved;
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([[], 'Bob|||']);
+    }));
+
+  it('that counts commits after other writers have displaced the share of the first count', () =>
+    offline([], async ({ household, browser, ann, bob, reconnect }) => {
+      await bob.insert({ id: 7, name: 'Bob' });
+      await ann.calls.count('a').saved;
+      // No page knows this action later, so it holds the second count back.
+      await actions(ann.ring, 'gone', { wait() {} }).wait().saved;
+      await ann.calls.count('b').saved;
+      const later = appOf(await browser.open(ann.ring));
+      household.sim.heal();
+      await household.until(
+        () => later.box.state.isBlocked && later.box.state.pending.length === 2,
+      );
+      const context = contexts.get(bob)!;
+      const change: RowStep['change'] = async row =>
+        withCreations(row!, [...creationsOf(row!), ...'1234567']);
+      await context.store.transaction(tx => applyStep(context, tx, { id: 7, change }));
+      await later.box.cancel(later.box.state.pending[0]!.id);
+      await reconnect(later);
+      expect([later.codes(), (await bob.get(7))?.name]).to.deep.equal([['cancelled'], 'Bob||']);
+    }));
+
+  it('that counts creates the counter after its first count is cancelled', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      for (const reason of 'abc') await ann.calls.count(reason).saved;
+      await ann.box.cancel(ann.box.state.pending[0]!.id);
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['cancelled'], '||']);
     }));
 
   it('is no longer shown when the insert of its row is cancelled', () =>

@@ -2,6 +2,7 @@ import type { Environment, Tabring } from '../../../../index.ts';
 import { onLeave } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
+import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf } from '../../support/environment.ts';
@@ -25,6 +26,7 @@ import { PageDevice } from './disk/page-device.ts';
 import { idOf, type Intent, type Meta, type SavedAction } from './disk/records.ts';
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
+import { selectRows } from './copy/local-rows.ts';
 import { Table } from './copy/table.ts';
 import { UndoLog } from './outbox/undo-log.ts';
 
@@ -135,10 +137,11 @@ export class Engine {
       isBlocked: blocking !== undefined,
       lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
       isDurable: this.#device.isDurable,
-      error:
-        this.#saveError ??
+      error: (this.#saveError ??
         problem ??
-        (blocking ? (sender.heldError ?? this.#states.unknown(blocking)) : null),
+        (blocking
+          ? (sender.heldError ?? this.#states.unknown(blocking))
+          : null)) as OutboxState['error'],
     });
   }
 
@@ -156,6 +159,16 @@ export class Engine {
     if ([...this.tables.values()].some(({ revision }) => revision < 0)) await this.#catchUp();
     if (hasCalls) await this.#intake.admitted();
     return this.#mirror.view(read);
+  }
+
+  /** A page of a copy with the pending actions; null unless the copy can answer without waiting. */
+  peek({ name, validator }: RowContext, order: RowOrder, window: RowWindow): RowPage | null {
+    const table = this.tables.get(name);
+    if (!table?.hasCopy || table.failure !== null || table.userChangeCount > 0) return null;
+    if (table.revision < 0 || table.context.validator.version !== validator.version) return null;
+    if (this.#hasLeft || !this.#mirror.isSteady) return null;
+    const isLocal = this.#synchronizer.status !== 'online';
+    return { ...selectRows(table, { order, window }, true), isLocal };
   }
 
   /** Objects of one collection share a table, which follows the latest declaration. */

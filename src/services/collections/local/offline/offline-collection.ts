@@ -27,6 +27,9 @@ import type { Table, TableListener } from './copy/table.ts';
 /** The default timeout of calls that cannot do without the ring. */
 export const TIMEOUT_MS = 10_000;
 
+/** The codes with which the network refuses a query for its cost, or for its release. */
+const COPY_ANSWERS = new Set<unknown>(['index-building', 'no-index', 'too-large', 'unsupported']);
+
 export interface OfflinePorts {
   readonly mirror: Mirror;
   readonly pages: SavedPages;
@@ -271,7 +274,7 @@ export class OfflineCollection implements Rows {
     if (this.#isOnline) await within(environment, synchronizer.nextRound(), PATIENCE_MS);
   }
 
-  /** Null if the ring does not answer soon. */
+  /** Null if the ring does not answer soon, or refuses a query that the copy can answer. */
   async #readInTime(
     reading: Promise<RowPage>,
     timeoutMs: number,
@@ -280,6 +283,7 @@ export class OfflineCollection implements Rows {
     try {
       if (await within(this.#ports.environment, reading, timeoutMs, signal)) return await reading;
     } catch (error) {
+      if (COPY_ANSWERS.has(codeOf(error))) return null;
       if (signal?.aborted || !isTransient(error)) throw error;
     }
     this.#ports.synchronizer.wake(); // It finds out whether the majority is lost.

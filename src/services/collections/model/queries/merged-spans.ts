@@ -28,7 +28,10 @@ export interface Merge {
 /** The place of a row among the merged ones. */
 export function mergedPlace({ fields, order }: Merge, entryKey: string, id: KeyPart): string {
   const parts = decodeKey(entryKey);
-  return encodeKey([...order.slice(0, -1).map(field => parts[fields.indexOf(field)] ?? null), id]);
+  const key = order.at(-1);
+  return encodeKey(
+    order.map(field => (field === key ? id : (parts[fields.indexOf(field)] ?? null))),
+  );
 }
 
 /** The parts of the branches behind the end of a page. Each may begin with one row that is not behind it. */
@@ -41,7 +44,8 @@ export function spansAfter(merge: Merge, after: string, reverse: boolean): Span[
   });
 }
 
-function placeIn(cursor: string, partCount: number, reverse: boolean): readonly KeyPart[] {
+/** The values of the last row of a page. Throws `invalid-argument` for the cursor of another query. */
+export function placeIn(cursor: string, partCount: number, reverse: boolean): readonly KeyPart[] {
   const refusal = 'after must be the end of a page of the same query';
   let parts: readonly KeyPart[];
   try {

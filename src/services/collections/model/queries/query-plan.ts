@@ -11,6 +11,8 @@ import {
   typeSpan,
   type KeyPart,
 } from '../sort-key.ts';
+import { isSameValue } from '../values/same-value.ts';
+import type { StoredRow } from '../values/stored-row.ts';
 import type { Branch, Merge, Span } from './merged-spans.ts';
 
 /** The combinations of the values of a query's lists. Each takes a read. */
@@ -32,14 +34,39 @@ export interface OneOf<Value = KeyPart> {
   readonly in: readonly Value[];
 }
 
-/** Either bounds or a list. */
-export type Range = ValueRange & Partial<OneOf>;
+/** A condition on a field that holds a list. No index serves it: it filters the rows that the rest of the query finds. */
+export interface HasMember<Value = KeyPart> {
+  /** Matches the lists that contain this value. */
+  readonly has: Value;
+}
+
+/** Either bounds, a list or a member. */
+export type Range = ValueRange & Partial<OneOf> & Partial<HasMember>;
+
+/** The fields whose values are the place of a row in a query, and so its cursor. The last one is the primary key. */
+export interface Sorting {
+  readonly fields: readonly string[];
+  /** Whether a place has the primary key only after a null, as in a unique index. */
+  readonly isUnique: boolean;
+}
+
+/** What a gateway adds to a client's query, beside the conditions of the client's scope. */
+export interface QueryScope {
+  /** That of the query as the client has asked it. The scope changes neither the order nor the cursors. */
+  readonly sorting: Sorting;
+  /** The conditions of the scope alone. */
+  readonly conditions: Pick<QuerySpec, 'equal' | 'ranges'>;
+  isVisible(row: StoredRow): boolean;
+  /** Throws if one call has filtered too many rows. */
+  checkFiltered(rowCount: number): void;
+}
 
 /** What a query asks for, by names of fields. */
 export interface QuerySpec {
   readonly equal: ReadonlyMap<string, KeyPart>;
   readonly ranges: ReadonlyMap<string, Range>;
   readonly order: readonly string[];
+  readonly scope?: QueryScope;
 }
 
 /** How an index is read for a query: `index` is null for the rows themselves, by their keys. */
@@ -66,6 +93,8 @@ export function readConditions(conditions: unknown): Pick<QuerySpec, 'equal' | '
     }
     if (typeof condition === 'object' && condition !== null && 'in' in condition) {
       ranges.set(field, checkList(field, condition));
+    } else if (typeof condition === 'object' && condition !== null && 'has' in condition) {
+      ranges.set(field, checkMember(field, condition));
     } else if (typeof condition === 'object' && condition !== null) {
       const range = checkRange(field, condition);
       if (Object.keys(range).length === 0) continue; // A filter whose inputs are all left empty.
@@ -92,6 +121,31 @@ function checkList(field: string, given: { readonly in: unknown }): OneOf {
   return { in: [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, value]) => value) };
 }
 
+function checkMember(field: string, given: { readonly has: unknown }): HasMember {
+  const has = given.has as KeyPart;
+  if (has !== null && !['string', 'number', 'boolean'].includes(typeof has)) {
+    throw invalid(
+      `has for ${field} must be null, a boolean, a number or a string, got ${kindOf(has)}`,
+    );
+  }
+  if (isFolded(field) || Object.keys(given).length > 1) {
+    throw invalid(`has for ${field} cannot be combined with folded, from, to or prefix`);
+  }
+  encodeKey([has]); // Throws for what no row can have.
+  return { has };
+}
+
+/** Whether the rows that the plan of a query finds must still be filtered. */
+export function hasFilter({ ranges }: QuerySpec): boolean {
+  return [...ranges.values()].some(range => 'has' in range);
+}
+
+/** The part of a query that an index can serve. */
+export function withoutFilter(spec: QuerySpec): QuerySpec {
+  if (!hasFilter(spec)) return spec;
+  return { ...spec, ranges: new Map([...spec.ranges].filter(([, range]) => !('has' in range))) };
+}
+
 function checkBranches(ranges: QuerySpec['ranges']): void {
   const count = [...ranges.values()].reduce((all, one) => all * (one.in?.length ?? 1), 1);
   if (count <= BRANCH_COUNT_MAX) return;
@@ -106,7 +160,7 @@ function checkRange(field: string, given: object): ValueRange {
   const names = Object.keys(given);
   if (names.length === 0 || names.some(name => !['from', 'to', 'prefix'].includes(name))) {
     throw invalid(
-      `the condition for ${field} must be a value, or an object with in, from, to or prefix`,
+      `the condition for ${field} must be a value, or an object with in, has, from, to or prefix`,
     );
   }
   const bounds = Object.entries(given).filter(([, bound]) => bound !== undefined);
@@ -138,26 +192,70 @@ export function intervalOf({ from, to, prefix }: ValueRange): readonly [from: st
 
 /** The first of the indexes that has the rows of a query side by side and in its order. */
 export function planQuery(
-  spec: QuerySpec,
+  query: QuerySpec,
   indexes: readonly IndexDeclaration[],
   key: string,
 ): Plan | null {
+  const wanted = query.scope?.sorting;
+  const spec = withoutFilter(wanted ? { ...query, order: untilKey(wanted.fields, key) } : query);
   // A listed field needs the same index as an equal one.
   const [single] = branchesOf(spec, () => [null]) as [QuerySpec];
   for (const index of [null, ...indexes]) {
     const fields = index?.isUnique ? index.fields : [...(index?.fields ?? []), key];
     if (!serves(fields, single, key)) continue;
-    if (single === spec) return { index, ...span(fields, spec) };
+    if (single === spec) {
+      const plan = { index, ...span(fields, spec) };
+      if (!wanted || isSameValue(wanted, sortingOfIndex(index, key))) return plan;
+    }
+    if (wanted?.isUnique) continue; // A merged place always has the primary key.
     checkBranches(spec.ranges); // A gateway may have added a list.
     const branches = branchesOf(spec, values => values).map((one): Branch => ({
       ...span(fields, one),
       fixed: one.equal,
     }));
-    const all = [...new Set([...orderOf(spec), ...fields.slice(single.equal.size), key])];
-    const order = all.slice(0, all.indexOf(key) + 1);
+    const order =
+      wanted?.fields ?? untilKey([...orderOf(spec), ...fields.slice(single.equal.size)], key);
     return { index, from: KEY_START, to: KEY_END, merge: { branches, fields, order } };
   }
   return null;
+}
+
+/** The fields that decide an order: each once, up to the primary key. */
+function untilKey(fields: readonly string[], key: string): string[] {
+  const all = [...new Set([...fields, key])];
+  return all.slice(0, all.indexOf(key) + 1);
+}
+
+function sortingOfIndex(index: IndexDeclaration | null, key: string): Sorting {
+  return { fields: [...(index?.fields ?? []), key], isUnique: index?.isUnique ?? false };
+}
+
+/** How a query sorts its rows, whether they come from the ring, a gateway or a copy. */
+export function sortingOf(spec: QuerySpec, plan: Plan | null, key: string): Sorting {
+  if (spec.scope) return spec.scope.sorting;
+  if (plan && !plan.merge) return sortingOfIndex(plan.index, key);
+  return { fields: plan?.merge?.order ?? untilKey(orderOf(spec), key), isUnique: false };
+}
+
+/**
+ * The order of a client's query that no index serves by itself. The client does not know its scope. So it and its gateway
+ * both take the first index that would serve the query with the fewest further conditions.
+ */
+export function orderInScope(
+  spec: QuerySpec,
+  indexes: readonly IndexDeclaration[],
+  key: string,
+): readonly string[] {
+  for (let count = 1; indexes.some(({ fields }) => fields.length >= count); count++) {
+    for (const index of indexes) {
+      const added = index.fields.slice(0, count).filter(field => !spec.equal.has(field));
+      const lists = added.map((field): [string, Range] => [field, { in: [null] }]);
+      const ranges = new Map([...lists, ...spec.ranges]);
+      const merge = planQuery({ ...spec, ranges }, [index], key)?.merge;
+      if (merge) return merge.order;
+    }
+  }
+  return spec.order;
 }
 
 /** A query without lists for each combination of the values that `choose` returns. */
@@ -203,17 +301,18 @@ function span(fields: readonly string[], { equal, ranges }: QuerySpec): Span {
 }
 
 /** Says which index to declare. */
-export function noIndex(collection: string, spec: QuerySpec): CollectionError {
+export function noIndex(collection: string, query: QuerySpec): CollectionError {
+  const spec = withoutFilter({ equal: query.equal, ranges: query.ranges, order: query.order });
   const [{ equal, ranges }] = branchesOf(spec, () => [null]) as [QuerySpec];
   const fields = [...new Set([...equal.keys(), ...ranges.keys(), ...orderOf(spec)])];
   const [first = '', ...others] = fields.map(sourceOf);
   const name = first + others.map(each => each.charAt(0).toUpperCase() + each.slice(1)).join('');
   const list = fields.map(field => `'${field}'`).join(', ');
   const isEnough = ranges.size < 2 && planQuery(spec, [{ fields, isUnique: false }], '') !== null;
-  const hint = isEnough ? `declare indexes: { ${name}: [${list}] }` : undefined;
+  const hint = isEnough && first ? `declare indexes: { ${name}: [${list}] }` : undefined;
   const advice = hint
     ? `${hint}, or pass { scan: true } to read all rows`
-    : 'an index supports one range, on the first field of the order; pass { scan: true } to read all rows';
+    : `${isEnough ? 'has needs an indexed condition or order beside it' : 'an index supports one range, on the first field of the order'}; pass { scan: true } to read all rows`;
   return new CollectionError('no-index', `no index of ${collection} serves this query: ${advice}`, {
     hint,
   });

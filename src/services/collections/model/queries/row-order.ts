@@ -1,8 +1,15 @@
 import { CollectionError } from '../errors.ts';
 import { withFolded } from '../folded.ts';
 import { indexKey, partOf, rowKey, type RowId, type StoredRow } from '../index-entry.ts';
-import { intervalOf, orderOf, type Plan, type QuerySpec } from './query-plan.ts';
-import { behind, compareKeys, encodeKey } from '../sort-key.ts';
+import {
+  intervalOf,
+  sortingOf,
+  type Plan,
+  type QuerySpec,
+  type Range,
+  type Sorting,
+} from './query-plan.ts';
+import { behind, compareKeys, encodeKey, type KeyPart } from '../sort-key.ts';
 
 /** The part of a query's rows that a call asks for. */
 export interface RowWindow {
@@ -29,19 +36,21 @@ export class RowOrder {
   readonly onlyKey: string | null;
   readonly plan: Plan | null;
   readonly spec: QuerySpec;
+  readonly sorting: Sorting;
   readonly #key: string;
   readonly #fields: readonly { readonly fields: readonly string[] }[];
   readonly #places = new WeakMap<StoredRow, string | null>();
 
   constructor(spec: OrderedSpec, plan: Plan | null, key: string) {
-    const { equal, ranges, order } = spec;
+    const { equal, ranges } = spec;
     this.isReversed = spec.isReversed;
     this.onlyKey = equal.has(key) ? encodeKey([equal.get(key) ?? null]) : null;
     this.spec = spec;
     this.plan = plan;
     this.#key = key;
+    this.sorting = sortingOf(spec, plan, key);
     const indexed = plan?.index?.fields ?? [];
-    this.#fields = [{ fields: [...equal.keys(), ...ranges.keys(), ...order, ...indexed] }];
+    this.#fields = [{ fields: [...equal.keys(), ...ranges.keys(), ...indexed] }, this.sorting];
   }
 
   /** Equal only for orders that select the same rows in the same sequence. */
@@ -50,7 +59,7 @@ export class RowOrder {
     const values = Array.from(equal, ([field, value]) => [field, encodeKey([value])]);
     const spans = Array.from(ranges, ([field, range]) => [
       field,
-      range.in ? [range.in] : intervalOf(range),
+      range.in ? [range.in] : 'has' in range ? range : intervalOf(range),
     ]);
     const index = this.plan && (this.plan.index?.fields ?? []);
     return JSON.stringify([this.#key, values, spans, order, index, this.isReversed]);
@@ -85,9 +94,7 @@ export class RowOrder {
       found = found.sort((a, b) => this.compare(a.place, b.place)).slice(0, size + 1);
       bound = found[size]?.place;
     };
-    for (const { place, row } of this.plan?.index?.isUnique
-      ? this.#untied(rows)
-      : this.#placed(rows)) {
+    for (const { place, row } of this.sorting.isUnique ? this.#untied(rows) : this.#placed(rows)) {
       if (after !== undefined && this.compare(place, after) <= 0) continue;
       if (bound !== undefined && this.compare(place, bound) > 0) continue;
       if (found.push({ place, row }) > 2 * size + 2) trim();
@@ -130,7 +137,10 @@ export class RowOrder {
       if (merged) return encodeKey(merged.map(field => partOf(row, field)));
       if (this.plan?.index) return indexKey(this.plan.index, row, this.idOf(row));
       if (this.plan) return rowKey(this.idOf(row));
-      return encodeKey([...orderOf(this.spec), this.#key].map(field => partOf(row, field)));
+      const { fields, isUnique } = this.sorting;
+      // Only an index refuses lists and objects. Without one, they sort as a missing value does.
+      const parts = fields.map(field => (isScalar(row[field]) ? row[field] : null));
+      return encodeKey(isUnique && !parts.includes(null) ? parts.slice(0, -1) : parts);
     } catch (error) {
       if (error instanceof CollectionError) return null; // A pending row that cannot be indexed: its write is refused.
       throw error;
@@ -138,15 +148,30 @@ export class RowOrder {
   }
 }
 
-export function meets(row: StoredRow, { equal, ranges }: QuerySpec): boolean {
-  for (const [field, value] of equal) if ((row[field] ?? null) !== value) return false;
+/** A list meets a condition if one of its members does. Only a list meets `has`. */
+export function meets(row: StoredRow, { equal, ranges, scope }: QuerySpec): boolean {
+  for (const [field, wanted] of equal) {
+    const value = row[field] ?? null;
+    if (value !== wanted && !(Array.isArray(value) && value.includes(wanted))) return false;
+  }
   for (const [field, range] of ranges) {
     const value = row[field] ?? null;
-    if (typeof value === 'object' && value !== null) return false;
-    if (range.in?.includes(value)) continue;
-    if (range.in) return false;
-    const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
-    if (compareKeys(key, from) < 0 || compareKeys(key, to) >= 0) return false;
+    const isMet = Array.isArray(value)
+      ? value.some(member => isInRange(member, range))
+      : !('has' in range) && isInRange(value, range);
+    if (!isMet) return false;
   }
-  return true;
+  return scope?.isVisible(row) ?? true;
+}
+
+function isInRange(value: unknown, range: Range): boolean {
+  if (!isScalar(value)) return false;
+  if ('has' in range) return value === range.has;
+  if (range.in) return range.in.includes(value);
+  const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
+  return compareKeys(key, from) >= 0 && compareKeys(key, to) < 0;
+}
+
+function isScalar(value: unknown): value is KeyPart {
+  return value === null || (typeof value !== 'object' && value !== undefined);
 }

@@ -223,6 +223,14 @@ export class RowValidator {
     return issues ? describeIssues(issues) : null;
   }
 
+  /** Whether the validator is known to drop or refuse this field, whatever its value. */
+  lacks(field: string): boolean {
+    const all = this.#parts ? [this.#parts] : this.#variants;
+    const isLacking = (parts: SchemaParts | null): boolean =>
+      !!parts?.isClosed && !parts.isTransformed && !parts.fields.includes(field);
+    return all.length > 0 && all.every(isLacking);
+  }
+
   /** Whether a row stays valid without this field, and gets no default for it. False if the validator does not tell. */
   async isOptional(field: string): Promise<boolean> {
     if (!this.#parts || this.#parts.defaulted.includes(field)) return false;

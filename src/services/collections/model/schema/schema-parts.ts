@@ -18,6 +18,8 @@ export interface SchemaParts {
   readonly rest: StandardSchema | null;
   /** Whether `rest` may change the object, so that rows have other fields than the declared ones. */
   readonly isTransformed: boolean;
+  /** Whether the object is known to drop or refuse undeclared fields. */
+  readonly isClosed: boolean;
 }
 
 type Shape<Field> = Readonly<Record<string, Field>>;
@@ -86,6 +88,7 @@ function valibotParts(schema: Valibot): SchemaParts | null {
     pick: fields => run({ ...object, entries: only(entries, fields) }),
     rest: steps.length > 0 ? run(unknown(), ...steps) : null,
     isTransformed: steps.some(({ kind }) => kind !== 'validation'),
+    isClosed: ['object', 'strict_object'].includes(object.type),
   };
 }
 
@@ -94,6 +97,7 @@ interface Zod4 extends StandardSchema {
     readonly type: string;
     readonly shape?: Shape<Zod4>;
     readonly checks?: readonly unknown[];
+    readonly catchall?: Zod4;
     readonly innerType?: Zod4;
     readonly in?: Zod4;
     readonly out?: Zod4;
@@ -123,6 +127,7 @@ function zod4Parts(schema: Zod4): SchemaParts | null {
     ...namesOf(shape, hasDefault),
     pick: fields => schema.clone({ ...def, shape: only(shape, fields), checks: [] }),
     rest: loose && loose.clone({ ...loose.def, shape: {}, checks }),
+    isClosed: (def.catchall?.def.type ?? 'never') === 'never',
     isTransformed: false,
   };
 }
@@ -130,6 +135,8 @@ function zod4Parts(schema: Zod4): SchemaParts | null {
 interface Zod3 extends StandardSchema {
   readonly _def: {
     readonly typeName: string;
+    readonly unknownKeys?: string;
+    readonly catchall?: Zod3;
     readonly innerType?: Zod3;
     readonly schema?: Zod3;
     readonly effect?: { readonly type: string };
@@ -161,6 +168,7 @@ function zod3Parts(schema: Zod3): SchemaParts | null {
   return {
     ...namesOf(shape, hasDefault),
     pick: fields => schema.pick(Object.fromEntries(fields.map(field => [field, true]))),
+    isClosed: def.unknownKeys !== 'passthrough' && def.catchall?.['_def'].typeName === 'ZodNever',
     rest: null,
     isTransformed: false,
   };
@@ -181,6 +189,7 @@ function arkTypeParts(schema: ArkType): SchemaParts | null {
     ...namesOf(shape, prop => 'default' in prop),
     field: name => schema.props.find(({ key }) => key === name)?.value,
     pick: fields => schema.pick(...Object.keys(only(shape, fields))),
+    isClosed: false,
     rest: null,
     isTransformed: false,
   };

@@ -12,7 +12,7 @@ import type { StoredRow } from './stored-row.ts';
 export const CREATION = 'folded(~id)';
 
 /** The ids that a row keeps: its first one, and the latest others. */
-const ID_COUNT_MAX = 8;
+export const ID_COUNT_MAX = 8;
 
 const counters = new WeakMap<Environment, { readonly prefix: string; count: number }>();
 

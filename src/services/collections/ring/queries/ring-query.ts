@@ -6,7 +6,7 @@ import {
   type NewRow,
   type RowId,
 } from '../../model/index-entry.ts';
-import type { Plan } from '../../model/queries/query-plan.ts';
+import { hasFilter, type Plan } from '../../model/queries/query-plan.ts';
 import { meets, type RowPage, type RowWindow } from '../../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../../model/schema-record.ts';
 import { fieldsOfQuery } from '../../model/schema/versions.ts';
@@ -14,10 +14,13 @@ import { behind, compareKeys } from '../../model/sort-key.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { unlessOutdated } from '../../support/latest-version.ts';
 import {
+  ALL_ROWS,
   comparable,
+  filtered,
   merged,
   planOf,
   readPage,
+  rowOrderOf,
   scan,
   scanPage,
   scanPlan,
@@ -26,6 +29,7 @@ import {
   type Found,
   type FoundPage,
   type Rest,
+  type SpanReader,
 } from '../../support/query-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
@@ -74,6 +78,11 @@ export class RingQuery {
     this.#source = this.#plan ?? scanPlan(context, options);
   }
 
+  /** Whether the source has rows that do not meet the conditions, or has another order. */
+  get #isFiltered(): boolean {
+    return this.#plan === null || hasFilter(this.#options);
+  }
+
   /** All rows of queries in one store, as they were at one moment. */
   static async whole(
     queries: readonly RingQuery[],
@@ -117,9 +126,9 @@ export class RingQuery {
 
   async #count(call: StoreReadOptions): Promise<number> {
     const map = mapOf(await this.#open(call));
-    if (this.#plan === null) return (await this.#scan(call)).length;
+    if (this.#isFiltered) return this.#eachOnce(await this.#scan(map, call)).length;
     let count = 0;
-    for await (const entries of pagesOf(map, this.#plan, call)) count += entries.length;
+    for await (const entries of pagesOf(map, this.#source, call)) count += entries.length;
     return count;
   }
 
@@ -152,7 +161,7 @@ export class RingQuery {
     let [isComplete, isReported] = [true, true];
     const read = async (range: MapRange): Promise<readonly Found[]> => {
       const observed = observedEntries(this.#context.layout.store, names, range);
-      const [entries, index] = [observed?.entries ?? [], plan?.index];
+      const [entries, index] = [observed?.entries ?? [], this.#source.index];
       for (const run of observed?.runs ?? []) runs.add(run);
       const [last] = entries[range.limit - 1] ?? [];
       spans.push(
@@ -175,7 +184,7 @@ export class RingQuery {
       );
       return scanPage(await this.#inOrder(all.flat()), window, reverse);
     };
-    const page = await (plan ? readPage(plan, { ...window, reverse }, read) : scanned());
+    const page = await (plan ? this.#readPage(plan, window, read) : scanned());
     if (!isComplete) return null;
     await hearOfVersion(
       this.#context,
@@ -208,12 +217,12 @@ export class RingQuery {
 
   /** A row never changes its key, so only a reading of an index can miss one that moves. */
   async #readEvery(options: StoreReadOptions): Promise<readonly Found[]> {
-    if (this.#plan?.index && options.consistency !== 'local') {
+    if (this.#source.index && options.consistency !== 'local') {
       return (await RingQuery.#whole([this], options)).flat();
     }
     const parts: (readonly Found[])[] = [];
     for await (const found of this.#readAll(options)) parts.push(found);
-    return this.#plan ? merged(this.#plan, parts.flat()) : parts.flat();
+    return this.#isFiltered ? parts.flat() : merged(this.#source, parts.flat());
   }
 
   async #rangeOf(options: StoreCallOptions): Promise<WholeRange> {
@@ -255,13 +264,8 @@ export class RingQuery {
 
   /** The query's rows among those of its source. */
   async #inOrder(found: readonly Found[]): Promise<readonly Found[]> {
-    if (this.#plan) return merged(this.#plan, found);
-    return scan(
-      this.#context,
-      this.#options,
-      [found.map(({ key, row }) => [key, row] as const)],
-      this.#former,
-    );
+    if (!this.#isFiltered) return merged(this.#source, found);
+    return scan(this.#context, this.#options, [found], this.#plan ?? this.#former);
   }
 
   #presentAll(found: readonly Found[]): Promise<RowPage> {
@@ -299,7 +303,7 @@ export class RingQuery {
     if (options.consistency === 'local' || (await catchUp(index, options, onBacklog))) {
       return { layout, schema, index };
     }
-    [this.#former, this.#plan, this.#source] = [plan, null, scanPlan(this.#context, this.#options)];
+    [this.#former, this.#plan, this.#source] = [this.#plan, null, ALL_ROWS];
     return { layout, schema, index: null };
   }
 
@@ -309,11 +313,12 @@ export class RingQuery {
     options: StoreCallOptions,
     { onRun, onBacklog }: Watch = {},
   ): Promise<FoundPage> {
+    rowOrderOf(this.#context, this.#options, after); // Throws for the cursor of another query.
     const map = mapOf(await this.#open(options, onBacklog));
     const plan = this.#plan;
     const { isReversed: reverse } = this.#options;
-    if (plan === null) return scanPage(await this.#scan(options, onRun), { size, after }, reverse);
-    return readPage(plan, { size, after, reverse }, async ({ limit, ...span }) => {
+    if (!plan) return scanPage(await this.#scan(map, options, onRun), { size, after }, reverse);
+    return this.#readPage(plan, { size, after }, async ({ limit, ...span }) => {
       let found: readonly Found[] = [];
       for (let rest: Rest | null = span; rest !== null && found.length < limit;) {
         const page = await map.page(
@@ -328,27 +333,40 @@ export class RingQuery {
     });
   }
 
+  #readPage(plan: Plan, window: RowWindow, read: SpanReader): Promise<FoundPage> {
+    const query = this.#options;
+    return readPage(
+      plan,
+      { ...window, reverse: query.isReversed },
+      filtered(this.#context, query, read),
+    );
+  }
+
   #rowsOf(entries: readonly MapEntry[], options: StoreCallOptions): Promise<readonly Found[]> {
     const { layout } = this.#context;
-    return rowsOf(this.#plan?.index ?? null, entries, key => layout.rows.get(key, options));
+    return rowsOf(this.#source.index, entries, key => layout.rows.get(key, options));
   }
 
   async *#readAll(options: StoreCallOptions): AsyncGenerator<readonly Found[]> {
     const map = mapOf(await this.#open(options));
-    const plan = this.#plan;
-    if (plan === null) {
-      yield await this.#scan(options);
-      return;
-    }
-    for await (const entries of pagesOf(map, plan, options)) {
+    if (this.#isFiltered) yield await this.#scan(map, options);
+    else yield* this.#sourceRows(map, options);
+  }
+
+  async *#sourceRows(
+    map: SortedMap,
+    options: StoreCallOptions,
+    onRun?: OnRun,
+  ): AsyncGenerator<readonly Found[]> {
+    for await (const entries of pagesOf(map, this.#source, options, onRun)) {
       yield await this.#rowsOf(entries, options);
     }
   }
 
-  /** All rows that meet the conditions, in their order, by reading the whole collection. */
-  async #scan(options: StoreCallOptions, onRun?: OnRun): Promise<Found[]> {
-    const pages = pagesOf(this.#context.layout.rows, this.#source, options, onRun);
-    return scan(this.#context, this.#options, pages, this.#former);
+  /** All rows that meet the conditions, in their order, by reading the whole source. */
+  #scan(map: SortedMap, options: StoreCallOptions, onRun?: OnRun): Promise<Found[]> {
+    const pages = this.#sourceRows(map, options, onRun);
+    return scan(this.#context, this.#options, pages, this.#plan ?? this.#former);
   }
 }
 

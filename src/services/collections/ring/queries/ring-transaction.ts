@@ -1,17 +1,22 @@
 import { messageOf } from '../../../../kit/errors.ts';
 import { CollectionError, limitOf } from '../../model/errors.ts';
 import { rowKey, versionOf, type RowId } from '../../model/index-entry.ts';
+import { hasFilter, type Plan } from '../../model/queries/query-plan.ts';
 import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowStep, TransactionRows } from '../../support/backend.ts';
 import {
+  ALL_ROWS,
+  filtered,
   planOf,
   readPage,
+  rowOrderOf,
   scan,
   scanPage,
   scanPlan,
   spansOf,
   type FoundPage,
+  type SpanReader,
 } from '../../support/query-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import type { StoreTransaction } from '../../support/store.ts';
@@ -69,7 +74,7 @@ export class RingTransaction implements TransactionRows {
     const plan = planOf(this.#context, query);
     const countRows = async (): Promise<number> =>
       (await this.find(query, { size: Infinity }, Infinity)).rows.length;
-    if (plan === null) return await countRows();
+    if (plan === null || hasFilter(query)) return await countRows();
     let opening: Promise<Source> | undefined;
     const counts = await this.#withinLimits(() =>
       Promise.all(
@@ -86,20 +91,31 @@ export class RingTransaction implements TransactionRows {
 
   async #read(query: QueryOptions, window: RowWindow, limit: number): Promise<FoundPage> {
     const [context, tx] = [this.#context, this.#tx];
-    const [plan, reverse] = [planOf(context, query), query.isReversed];
-    const scanned = async (): Promise<FoundPage> => {
-      const ranges = spansOf(scanPlan(context, query)).map(span => ({ ...span, limit: Infinity }));
-      const map = ranges[0] && mapOf(await openSource(context, tx, null, ranges[0]));
-      const pages = map ? await Promise.all(ranges.map(range => entriesIn(tx, map, range))) : [];
-      return scanPage(await scan(context, query, pages, plan), window, reverse);
+    const { plan, isReversed: reverse } = rowOrderOf(context, query, window.after);
+    // Null if the index has a row in the wrong place.
+    const pageIn = async (source: Plan): Promise<FoundPage | null> => {
+      // The first span opens the index alone, because that may rewrite rows.
+      let opening: Promise<Source> | undefined;
+      const read: SpanReader = async range =>
+        rowsIn(tx, await (opening ??= openSource(context, tx, source.index, range)), range);
+      const scanned = async (): Promise<FoundPage> => {
+        const pages = spansOf(source).map(span =>
+          read({ ...span, reverse: false, limit: Infinity }),
+        );
+        return scanPage(
+          await scan(context, query, await Promise.all(pages), plan),
+          window,
+          reverse,
+        );
+      };
+      const page = await (source === plan
+        ? readPage(plan, { ...window, reverse, limit }, filtered(context, query, read))
+        : scanned());
+      return (await opening)?.isMisleading ? null : page;
     };
-    if (plan === null) return await scanned();
-    // The first span opens the index alone, because that may rewrite rows.
-    let opening: Promise<Source> | undefined;
-    const page = await readPage(plan, { ...window, reverse, limit }, async range =>
-      rowsIn(tx, await (opening ??= openSource(context, tx, plan.index, range)), range),
+    return (
+      (await pageIn(plan ?? scanPlan(context, query))) ?? ((await pageIn(ALL_ROWS)) as FoundPage)
     );
-    return (await opening)?.isMisleading ? await scanned() : page;
   }
 
   /** The ring names its limit in keys and ranges, which says little to the author of a query. */

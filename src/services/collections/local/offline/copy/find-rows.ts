@@ -1,8 +1,10 @@
 import type { StoredRow } from '../../../model/index-entry.ts';
 import type { Span } from '../../../model/queries/merged-spans.ts';
 import {
+  hasFilter,
   orderOf,
   planQuery,
+  withoutFilter,
   type Plan,
   type QuerySpec,
 } from '../../../model/queries/query-plan.ts';
@@ -28,7 +30,7 @@ export interface RowSearch {
 }
 
 export function searchOfPage(context: RowContext, order: RowOrder, window: RowWindow): RowSearch {
-  const { spec, onlyKey } = order;
+  const [spec, { onlyKey }] = [withoutFilter(order.spec), order];
   const plan = order.plan ?? (context.isRemote ? planWithoutScope(context, spec) : null);
   const within = plan && { index: plan.index, spans: spansOf(plan) };
   // Without a plan of its own and without `orderBy`, a query sorts a range by the rows' keys, unlike the index.
@@ -84,6 +86,7 @@ function* candidates(table: Table, { within, page }: RowSearch): Generator<strin
   if (!within) return yield* table.keys();
   yield* table.pendingKeys();
   const index = table.indexBy(within.index);
+  const filter = page && hasFilter(page.order.spec) ? page.order : null;
   const isPassed = ({ key, place }: IndexEntry): boolean => {
     if (page?.after === undefined) return false;
     // The cursors of a query with `in` are not places of its index.
@@ -96,6 +99,7 @@ function* candidates(table: Table, { within, page }: RowSearch): Generator<strin
     let last: string | undefined;
     for (const { key, place } of index.walk(span, page?.order.isReversed ?? false, isPassed)) {
       if (table.isPending(key)) continue;
+      if (filter && !filter.meets(table.row(key, false) as StoredRow)) continue;
       if (place !== last && --placesLeft < 0) break;
       last = place;
       yield key;

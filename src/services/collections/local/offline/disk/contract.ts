@@ -1,3 +1,4 @@
+import type { ViewError } from '../../../../../kit/errors.ts';
 import type { Transaction } from '../../../../../index.ts';
 
 /* The types between collections and the offline engine, which is loaded on demand. */
@@ -76,5 +77,5 @@ export interface OutboxState {
   /** False if the outbox is in memory, and is lost when this tab closes. */
   readonly isDurable: boolean;
   /** Why the outbox cannot work, such as a full disk or an action that keeps timing out; null otherwise. A missing majority is no error. */
-  readonly error: unknown;
+  readonly error: ViewError | null;
 }

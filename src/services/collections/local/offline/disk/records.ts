@@ -18,6 +18,11 @@ const seenRowSchema = v.object({
   by: v.exactOptional(v.string()),
   /** Set if that is a named action, whose commit need not create the row. */
   isPromised: v.exactOptional(v.boolean()),
+  /**
+   * For a pending row that the action would create itself: its creation id. `creation` is null then, so releases up to
+   * 0.6.0 accept any row.
+   */
+  shares: v.exactOptional(v.string()),
 });
 
 /** Hashes of what a run of a named action has done. See `run-record.ts`. */

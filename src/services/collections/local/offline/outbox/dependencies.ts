@@ -1,6 +1,6 @@
 import { checkAwaited } from '../../../../../kit/unawaited.ts';
 import type { RowId, StoredRow } from '../../../model/index-entry.ts';
-import { creationsOf, withCreations } from '../../../model/values/creation.ts';
+import { creationsOf, ID_COUNT_MAX, withCreations } from '../../../model/values/creation.ts';
 import type { RowContext, RowStep } from '../../../support/backend.ts';
 import { rowName } from '../../../support/row-changes.ts';
 import { stepFilters, useIn, withFilter } from '../../../support/row-steps.ts';
@@ -35,6 +35,11 @@ import { effectOf, insertionOf, nameHash, RunRecord, type UsedRow } from './run-
  * 7. A row that it was seen to create is only promised. A later action fails if it would create that row itself.
  * 8. That action also fails if it refers to the row, and the row is missing or another one.
  * 9. So does an action that reads another row under that key, and writes anything.
+ *
+ * An action that updates a promised row, and would create it if it were missing, is exempt from 2, 3 and 7 to 9:
+ *
+ * 10. It fails only if it writes another row that the promising action has not written. That action has lost a claim.
+ *     An action that writes the row that it finds, as a counter does, leaves a share among the row's creation ids.
  */
 
 /** The work of an action under the rules above, for a transaction or a draft. `record` gets the run of a named action. */
@@ -62,7 +67,7 @@ export function guarded(
   };
 }
 
-/** Rules 1, 3, 4, 7 and 8. The action fails even if it catches their errors. */
+/** Rules 1, 3, 4, 7, 8 and 10. The action fails even if it catches their errors. */
 function guardSteps(tx: StoreTransaction, seen: readonly SeenRow[], own: string): void {
   const byName = new Map(seen.map(row => [rowName(row.collection, row.id), row]));
   const met = new Set<SeenRow | undefined>();
@@ -83,6 +88,10 @@ function guardSteps(tx: StoreTransaction, seen: readonly SeenRow[], own: string)
       if (!after) return after;
       if (known?.isPromised && !met.has(known)) tx.abort(dependencyError(known));
       await checkParents(context, before, after);
+      if (known?.shares !== undefined) {
+        // Later edits were made for the same promised row.
+        return before ? after : withCreations(after, [own, shareOf(known.shares)]);
+      }
       // A step without `row` is an undo, which brings a row back with its former id.
       if (!before) return step.row ? withCreations(after, [own]) : after;
       return known?.creation === null ? withCreations(after, [...creationsOf(before), own]) : after;
@@ -107,7 +116,7 @@ async function checkReads(
   }
 }
 
-/** Rules 4 to 6 for a named action: the rows whose creation ids are to change after its run, and how. */
+/** Rules 4 to 6 and 10 for a named action: the rows whose creation ids are to change after its run, and how. */
 function corrections(
   record: RunRecord,
   { outline, created }: RunHashes,
@@ -125,11 +134,15 @@ function corrections(
     awaited.every(row => row.use !== 'created' || effectOf(row) === seen.get(nameHash(row))?.[0]) &&
     record.outline(seen) === outline;
   const adopted = found.filter(({ use }) => isSameRun || use === 'replaced');
+  const shared = found.filter(row => row.writes.length > 0 && !adopted.includes(row));
   const mayBeShifted = (row: UsedRow): boolean =>
     !record.marksOf(row).some((mark, at) => mark === seen.get(nameHash(row))?.[at]);
   const shifted = rows.filter(row => record.hasUnnamedKey(row) && mayBeShifted(row));
   return [
     ...adopted.map(row => [row, (stored: StoredRow) => [...creationsOf(stored), own]] as const),
+    ...shared.map(
+      row => [row, (stored: StoredRow) => [...creationsOf(stored), shareOf(own)]] as const,
+    ),
     // A later edit may have been made on a run that had this row already, after the copy had changed.
     ...shifted.map(row => [row, () => [`${own}~${effectOf(row).toString(36)}`]] as const),
   ];
@@ -165,8 +178,18 @@ export function orphanError(
   return orphan ? dependencyError(orphan, orphan.by) : null;
 }
 
-function isAnotherRow(row: StoredRow, { creation }: SeenRow, own: string): boolean {
-  return creation !== null && !creationsOf(row).some(id => ['', creation, own].includes(id));
+function isAnotherRow(row: StoredRow, { creation, shares }: SeenRow, own: string): boolean {
+  const ids = creationsOf(row);
+  if (shares === undefined)
+    return creation !== null && !ids.some(id => ['', creation, own].includes(id));
+  // Many people have written a row with so many ids, and their shares may have displaced this one.
+  if (ids.length >= ID_COUNT_MAX) return false;
+  return !ids.some(id => ['', shares, shareOf(shares), own].includes(id));
+}
+
+/** Says that the action with this creation id has written a row, without making that row its own. */
+function shareOf(creation: string): string {
+  return `${creation}+`;
 }
 
 function dependencyError({ collection, id }: SeenRow, dependsOn?: string): OutboxError {

@@ -76,6 +76,11 @@ export class Mirror {
     return this.#rejectedIds.has(id) || (this.meta?.dismissed.includes(id) ?? false);
   };
 
+  /** Whether rows and overlay agree now, so that a view need not wait for its turn. */
+  get isSteady(): boolean {
+    return !this.#viewTurns.isBusy;
+  }
+
   /** Calls `read` at a moment when rows and overlay agree. */
   view<T>(read: () => T): Promise<T> {
     return this.#viewTurns.take(read);

@@ -83,7 +83,14 @@ export class Overlay {
       rows.set(name, row);
       kept.push(row);
     }
-    for (const name of await this.#upserted(action, run, kept)) rows.delete(name);
+    for (const name of await this.#upserted(action, run, kept)) {
+      const { collection, id, creation, isPromised } = rows.get(name) as SeenRow;
+      const creator = this.#creators.get(name);
+      // Only the commit of the row's creator tells a counter from a claim. A repeated call treats a found row as that would.
+      if (creator && isPromised && creation && written.has(name) && !repeats(action, creator)) {
+        rows.set(name, { collection, id, creation: null, shares: creation });
+      } else rows.delete(name);
+    }
     // If such a move is rejected, the deletion would cascade to a row that its author has taken to safety.
     const moved = run.deleted.flatMap(change => this.#moved.get(nameOf(change)) ?? []);
     return [...moved, ...rows.values()];
@@ -149,8 +156,8 @@ export class Overlay {
   }
 
   /**
-   * The names of those rows that the action reads, and creates if they are missing, as it would a counter. It works with
-   * any row under such a key. Only a run without these rows can tell. A pending row is one of them only if its creator
+   * The names of those rows that the action reads, and creates if they are missing, as it would a counter. It does not
+   * need the very row that it has seen. Only a run without these rows can tell. A pending row is one of them only if its creator
    * has reckoned with another row too: the author of a plain `insert` has said that no other row will do.
    */
   async #upserted(action: Action, run: DraftRun, rows: readonly SeenRow[]): Promise<string[]> {
@@ -167,6 +174,15 @@ export class Overlay {
       .map(({ collection, id }) => rowName(collection, id))
       .filter(name => created.has(name));
   }
+}
+
+/** Whether two actions are the same call, apart from amounts. */
+function repeats(a: Action, b: Action): boolean {
+  const textOf = ({ group, name, args }: Action): string =>
+    JSON.stringify([group, name, args], (_, value: unknown) =>
+      typeof value === 'number' ? 0 : value,
+    );
+  return textOf(a) === textOf(b);
 }
 
 /** The rows that the writes of a run are based on: those that they refer to, and those that it has read by their keys. */
