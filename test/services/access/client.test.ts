@@ -139,7 +139,6 @@ for (const offline of [false, true]) {
         const { db, id, client } = await club.admit('admin', { offline });
         const calls = {
           transaction: () => client.transaction(),
-          scan: () => db.comments.where({ text: 'a' }, { scan: true }).all(),
           insertAll: () => db.comments.insertAll([text('a', id)]),
           clear: () => db.comments.clear(),
           ready: () => db.comments.ready(),

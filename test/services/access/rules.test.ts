@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { allow, serve } from '../../../src/services/access/gateway/index.ts';
 import { actions, collection } from '../../../src/services/collections/index.ts';
 import { codeOf } from '../../support/errors.ts';
+import { expectWarning } from '../../support/warnings.ts';
 import { Club, text, wish, type Db } from './club.ts';
 import { BROWSER, queryOf, RawClient } from './raw-client.ts';
 
@@ -234,9 +235,16 @@ describe('the rules of reads, against raw frames', () => {
     });
 
   it('answer conditions, counts, cursors, observers, writes and receipts the same with and without hidden rows', async () => {
-    const [without, withHidden] = [await probe([]), await probe(['a', 'c', 'e'])];
+    const [without, withHidden] = await expectWarning(/no index of notes/, async () => [
+      await probe([]),
+      await probe(['a', 'c', 'e']),
+    ]);
     expect(withHidden).to.equal(without);
-    expect(without).to.contain('"text":"d"').and.contain('not-found').and.contain('no-index');
+    expect(without)
+      .to.contain('"text":"d"')
+      .and.contain('not-found')
+      .and.contain('invalid-argument');
+    expect(without, 'a query without an index is answered').not.to.contain('no-index');
   });
 
   it('name no hidden row in an error or a receipt', () =>

@@ -69,16 +69,20 @@ function filterLimit(
   context: OperationContext,
   query: QueryOptions,
   limits: Limits,
-): (rowCount: number) => void {
+): (() => (row: StoredRow) => void) | undefined {
   const { name, key, indexes } = context;
   const hasKeys = query.equal.has(key) || query.ranges.get(key)?.in !== undefined;
   const isScan = !hasKeys && readsAll(query, planQuery(query, indexes, key));
-  if (!isScan && !hasFilter(query)) return () => {};
+  if (!isScan && !hasFilter(query)) return undefined;
   const hint = (isScan && hintOf(noIndex(name, query))) || 'add conditions that an index serves';
   if (isScan && !query.isScanAllowed) warnOfScan(context, limits.rowCount, hint);
-  return rowCount => {
-    if (rowCount <= limits.rowCount) return;
-    throw new AccessError('too-large', `a query filters at most ${limits.rowCount} rows: ${hint}`);
+  return () => {
+    let [rowCount, byteCount] = [0, 0];
+    return row => {
+      if (++rowCount <= limits.rowCount && (byteCount += sizeOf(row)) <= limits.rowBytes) return;
+      const text = `a query filters at most ${limits.rowCount} rows and ${limits.rowBytes} bytes`;
+      throw new AccessError('too-large', `${text}: ${hint}`);
+    };
   };
 }
 
@@ -161,7 +165,7 @@ export class ScopedQuery {
       sorting: this.#orderOf().sorting,
       conditions: { equal: new Map(), ranges: new Map(lists) },
       isVisible: (row: StoredRow) => isInScope(row, this.#scope),
-      checkFiltered: filterLimit(this.#context, query, limits),
+      limit: filterLimit(this.#context, query, limits),
     };
     return { ...query, isScanAllowed: true, scope };
   }

@@ -169,13 +169,13 @@ export function merged({ merge }: Plan, found: readonly Found[]): readonly Found
 /** A reader of the rows that meet a query's `has`. It reads on, in growing steps, until it has found enough. */
 export function filtered(context: RowContext, query: QuerySpec, read: SpanReader): SpanReader {
   if (!hasFilter(query)) return read;
-  let rowCount = 0;
+  const check = query.scope?.limit?.();
   return async ({ limit, reverse, ...span }) => {
     const kept: Found[] = [];
     for (let [rest, size] = [span, limit]; ; size = Math.min(2 * size, PAGE_SIZES[1])) {
       const found = await read({ ...rest, reverse, limit: size });
       for (const one of found) {
-        query.scope?.checkFiltered(++rowCount);
+        check?.(one.row);
         if (!meets(await comparable(context, query, one.row), query)) continue;
         if (kept.push(one) === limit) return kept;
       }
@@ -233,10 +233,10 @@ export async function scan(
 ): Promise<Found[]> {
   const [found, taken] = [[] as Found[], new Set<string>()];
   const order = new RowOrder({ ...query, isReversed: false }, plan, context.key);
-  let rowCount = 0;
+  const check = query.scope?.limit?.();
   for await (const page of pages) {
-    query.scope?.checkFiltered((rowCount += page.length));
     for (const { row } of page) {
+      check?.(row);
       const key = order.placeOf(await context.validator.current(row));
       if (key === null) continue;
       // Two rows may have one value of a unique index.

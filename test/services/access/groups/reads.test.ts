@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { live, outbox, Presence } from '../../../../src/services/collections/index.ts';
 import { codeOf } from '../../../support/errors.ts';
+import { expectWarning } from '../../../support/warnings.ts';
 import { Device } from '../copies/device.ts';
 import { queryOf, RawClient } from '../raw-client.ts';
 import { admit, idsOf, join, openTeams, runTeams, TEAMS, teamsOf, teamsWith } from './teams.ts';
@@ -51,9 +52,8 @@ describe('the rows of groups', () => {
         ({ value }) => (shown[1] = value && `${idsOf(value.rows)} ${value.end}`),
       );
       await club.until(() => shown.join() === 'a1 c1 false,a1 c1 null');
-      expect(await ann.tasks.where({ tag: 'x' }).all().catch(String)).to.match(
-        /declare indexes: .*'tag', 'team'/,
-      );
+      const tagged = () => ann.tasks.where({ tag: 'x' }).all();
+      expect(await expectWarning(/declare indexes: .*'tag', 'team'/, tagged)).to.deep.equal([]);
     }));
 
   it('need the level of the rule in their own group, whatever the level in the network', () =>

@@ -57,8 +57,8 @@ export interface QueryScope {
   /** The conditions of the scope alone. */
   readonly conditions: Pick<QuerySpec, 'equal' | 'ranges'>;
   isVisible(row: StoredRow): boolean;
-  /** Throws if one call has filtered too many rows. */
-  checkFiltered(rowCount: number): void;
+  /** Returns a function that gets each row that one call filters, and throws when they are too many. */
+  readonly limit: (() => (row: StoredRow) => void) | undefined;
 }
 
 /** What a query asks for, by names of fields. */
