@@ -36,8 +36,9 @@ export function useResource<T extends object>(
     };
     const fail = (error: unknown): void => {
       // After the clean-up, no component waits for this attempt.
-      if (!signal.aborted)
+      if (!signal.aborted) {
         setKnown({ of: request, state: { value: null, error: error as ViewError } });
+      }
     };
     try {
       const result = request.open(signal);

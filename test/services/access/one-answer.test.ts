@@ -62,10 +62,11 @@ function withBills(
       for (const at of scope === 'groups' ? [0, 1] : []) {
         const { id } = await post.gateway.groups.create({ label: 'Flat' });
         homes[at] = id;
-        for (const { client } of guests)
+        for (const { client } of guests) {
           await client.accept(await post.gateway.groups.invite(id, { level: 'reader' }));
+        }
       }
-      const rows = [...'abcdefgh'].map((id, at) => ({
+      const rows = Array.from('abcdefgh').map((id, at) => ({
         ...{ id, home: homes[at % 2]!, day: 9 - (at % 5), payer: at % 3 ? 'ann' : 'Bob' },
         ...{ code: at > 5 ? null : `c${9 - at}`, tags: at % 4 === 1 ? [] : ['food', id] },
       }));

@@ -2,6 +2,7 @@ import { Handle } from '../../../kit/closing.ts';
 import { codeOf, type ViewError } from '../../../kit/errors.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { keepIdentity } from '../live/keep-identity.ts';
+import type { ViewOptions } from '../live/observe-query.ts';
 import { peeks } from '../live/rows-in-memory.ts';
 import type { Query } from '../query.ts';
 import type { LocalFirstOptions } from '../support/query-types.ts';
@@ -114,14 +115,20 @@ export class RowsSource<Row> extends Handle {
     const size = this.#size === undefined ? {} : { size: this.#size };
     // Confirmed rows may be shown already, as after a change of `size`. The copy could take them back in time.
     const localFirst = this.#localFirst && (this.#state.isLocal || this.#state.rows.length === 0);
+    const firstPage = this.#state.isLoading ? undefined : peeks.get(this.#query)?.(this.#size);
+    const options: ViewOptions = {
+      ...size,
+      localFirst,
+      onError,
+      watchHasMore: true,
+      optimistic: true,
+      firstPage,
+    };
     try {
-      return this.#query.observe(
-        (found, { hasMore, pending, isLocal }) => {
-          const rows = keepIdentity(this.#state.rows, found, this.#query.key);
-          change({ rows, isLoading: false, hasMore, pending, isLocal, error: null });
-        },
-        { ...size, localFirst, onError, watchHasMore: true, optimistic: true },
-      );
+      return this.#query.observe((found, { hasMore, pending, isLocal }) => {
+        const rows = keepIdentity(this.#state.rows, found, this.#query.key);
+        change({ rows, isLoading: false, hasMore, pending, isLocal, error: null });
+      }, options);
     } catch (error) {
       onError(error); // No index serves the query: a view shows that as other errors.
       return () => {};

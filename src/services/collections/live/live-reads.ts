@@ -102,7 +102,7 @@ export class LiveReads {
     return entry;
   }
 
-  /** Shows a page that the last visit has saved, unless the read has an outcome. */
+  /** Shows a page from memory, or one that the last visit has saved, unless the read has an outcome. */
   suggest(read: Read, page: RowPage): void {
     if (this.#taken.size > 0) return;
     this.#taken = new Map([[read, { page }]]);

@@ -27,12 +27,15 @@ export interface ObservedRows {
 
 export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
 
+/** Not part of the API. A view that has drawn `firstPage` needs writes drawn on it before the first reading ends. */
+export type ViewOptions = ObserveRowsOptions & { readonly firstPage?: RowPage | undefined };
+
 /** Implements `Query.observe` on the engine of live functions, with one read. */
 export function observeQuery(
   { context, isOffline, use }: ObservedRows,
   query: QueryOptions,
   observer: QueryObserver,
-  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ObserveRowsOptions,
+  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ViewOptions,
 ): () => void {
   const [{ environment, store }, { signal }] = [context, options];
   const size = readSize(options.size);
@@ -47,6 +50,7 @@ export function observeQuery(
     usesCopies: isOffline,
   });
   const read = reads.add({ context, query, window: { size }, isObserved: true });
+  if (options.firstPage) reads.suggest(read, options.firstPage);
   let [known, knownError, told]: [Outcome?, unknown?, unknown?] = [];
   const stopListening = reads.listeners.add(() => {
     const outcome = reads.snapshot.get(read);

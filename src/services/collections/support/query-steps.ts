@@ -71,8 +71,9 @@ export function readOrder(
   }
   checkQueryFields(context, order);
   const direction = typeof options === 'string' ? options.toLowerCase() : '';
-  if (/^(asc|desc)(ending)?$/.test(direction))
+  if (/^(asc|desc)(ending)?$/.test(direction)) {
     return { order, isReversed: direction.startsWith('d') };
+  }
   if (!isRecord(options) || Object.keys(options).some(name => name !== 'reverse')) {
     warnOnce(
       context,
@@ -121,9 +122,9 @@ export function rowOrderOf(context: RowContext, query: QueryOptions, after?: str
   const order = new RowOrder(spec, plan, key);
   if (after === undefined || (order.sorting.isUnique && !plan)) return order;
   // Up to release 0.6.0, a page of a scan ended at its last row in both directions.
-  const isAtRow = query.isReversed || (!plan && !String(after).endsWith(behind(behind(''))));
+  const isFormer = !plan && typeof after === 'string' && !after.endsWith(behind(behind('')));
   if (plan && !plan.merge) cut(plan, after, query.isReversed);
-  else placeIn(after, order.sorting.fields.length, isAtRow);
+  else placeIn(after, order.sorting.fields.length, query.isReversed || isFormer);
   return order;
 }
 

@@ -71,7 +71,7 @@ export function editOf(
   local: Local | null,
   terms: Terms,
 ): Edit {
-  if (!local)
+  if (!local) {
     return {
       ...given,
       saw: new Map(),
@@ -81,6 +81,7 @@ export function editOf(
       shared: [],
       needs: [],
     };
+  }
   const { rows: saw, creators, moves = [] } = local;
   const runOn = (rows: Rows) => outcomesOf(rows, given.write, localTerms(terms), given.name)[0]!;
   const run = runOn(saw);

@@ -233,7 +233,7 @@ describe('an offline edit', () => {
       );
       const context = contexts.get(bob)!;
       const change: RowStep['change'] = async row =>
-        withCreations(row!, [...creationsOf(row!), ...'1234567']);
+        withCreations(row!, [...creationsOf(row!), ...Array.from('1234567')]);
       await context.store.transaction(tx => applyStep(context, tx, { id: 7, change }));
       await later.box.cancel(later.box.state.pending[0]!.id);
       await reconnect(later);

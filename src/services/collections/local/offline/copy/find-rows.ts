@@ -86,6 +86,7 @@ function* candidates(table: Table, { within, page }: RowSearch): Generator<strin
   if (!within) return yield* table.keys();
   yield* table.pendingKeys();
   const index = table.indexBy(within.index);
+  if (!page?.order.plan) yield* index.misfits;
   const filter = page && hasFilter(page.order.spec) ? page.order : null;
   const isPassed = ({ key, place }: IndexEntry): boolean => {
     if (page?.after === undefined) return false;

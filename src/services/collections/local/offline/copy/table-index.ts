@@ -20,6 +20,8 @@ export interface IndexChange {
 
 /** The committed rows of a local copy in the order of one index, in memory. */
 export class TableIndex {
+  /** The keys of the rows that the index cannot have. A query that only borrows its order still finds them. */
+  readonly misfits = new Set<string>();
   /** Null for the order of the rows' keys. */
   readonly #index: IndexDeclaration | null;
   readonly #keyField: string;
@@ -32,16 +34,17 @@ export class TableIndex {
 
   /** Takes at most one change for each row. */
   apply(changes: readonly IndexChange[]): void {
+    for (const { key } of changes) this.misfits.delete(key);
     if (changes.length > FEW_COUNT) {
       const keys = new Set(changes.map(({ key }) => key));
       this.#entries = this.#entries
         .filter(({ key }) => !keys.has(key))
-        .concat(changes.flatMap(({ key, after }) => this.#entryOf(key, after) ?? []))
+        .concat(changes.flatMap(({ key, after }) => this.#newEntry(key, after) ?? []))
         .sort(compareEntries);
       return;
     }
     for (const { key, before, after } of changes) {
-      const [former, next] = [this.#entryOf(key, before), this.#entryOf(key, after)];
+      const [former, next] = [this.#entryOf(key, before), this.#newEntry(key, after)];
       if (former?.place === next?.place) continue;
       if (former) this.#entries.splice(this.#positionOf(former), 1);
       if (next) this.#entries.splice(this.#positionOf(next), 0, next);
@@ -69,6 +72,12 @@ export class TableIndex {
 
   #positionOf(entry: IndexEntry): number {
     return countLeading(this.#entries, other => compareEntries(other, entry) < 0);
+  }
+
+  #newEntry(key: string, row: StoredRow | undefined): IndexEntry | undefined {
+    const entry = this.#entryOf(key, row);
+    if (row && !entry) this.misfits.add(key);
+    return entry;
   }
 
   #entryOf(key: string, row: StoredRow | undefined): IndexEntry | undefined {
