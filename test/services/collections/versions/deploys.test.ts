@@ -9,6 +9,7 @@ import {
   type Collection,
   type PartitionStore,
 } from '../../../../src/services/collections/index.ts';
+import { expectWarning } from '../../../support/warnings.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { codeOf } from '../tasks.ts';
 import { MODES, Site } from './site.ts';
@@ -192,7 +193,7 @@ describe('a gateway of another version than its client', () => {
       await site.serve(mayAll(tasksOf(site.office, PLACE)));
       const tasks = tasksOf(await site.load(), WIDER);
       await tasks.insert({ id: 'a', unknownToBoth: 1 });
-      await tasks.update('a', { unknownToBoth: 1 });
+      await expectWarning(/names "unknownToBoth"/, () => tasks.update('a', { unknownToBoth: 1 }));
       const writes = [
         () => tasks.insert({ id: 'b', due: 'Monday' }),
         () => tasks.update('a', { due: 'Monday' }),

@@ -61,7 +61,11 @@ export class Outbox extends Handle {
       engine.listeners.add(() => this.#listeners.emit());
       this.#listeners.emit();
     }).catch((error: unknown) => {
-      this.#unloaded = { ...Outbox.LOADING, status: 'offline', error };
+      this.#unloaded = {
+        ...Outbox.LOADING,
+        status: 'offline',
+        error: error as OutboxState['error'],
+      };
       outboxes.delete(store); // The next call tries again.
       this.#listeners.emit();
       reportOffline(store, error);
