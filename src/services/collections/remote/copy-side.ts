@@ -2,6 +2,6 @@
 
 export type { Plan } from '../model/queries/query-plan.ts';
 export type { RowCache } from '../ring/row-cache.ts';
-export { ALL_ROWS } from '../support/query-steps.ts';
+export { ALL_ROWS } from '../ring/queries/read-steps.ts';
 export { planOfScope, scopedCache } from '../ring/scoped-cache.ts';
 export { refreshWhole, type CachedRun } from '../ring/whole-commits.ts';

@@ -2,7 +2,7 @@ import { Semaphore } from '../../../kit/semaphore.ts';
 import type { StoredRow } from '../model/index-entry.ts';
 import { planQuery, type Plan } from '../model/queries/query-plan.ts';
 import type { KeyPart } from '../model/sort-key.ts';
-import { unusable } from '../support/query-steps.ts';
+import { unusable } from './queries/read-steps.ts';
 import { findIndex } from './layout.ts';
 import type { OperationContext } from './operation-context.ts';
 import { rowsOf } from './queries/index-reader.ts';

@@ -9,7 +9,7 @@ import { findIndex, type IndexRecord, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { entriesIn } from '../queries/index-reader.ts';
 import { openSource } from '../queries/open-source.ts';
-import { unusable } from '../../support/query-steps.ts';
+import { unusable } from '../queries/read-steps.ts';
 import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
 import { allOf } from '../writes/entry-writer.ts';
 import { changesOf } from '../../support/row-changes.ts';

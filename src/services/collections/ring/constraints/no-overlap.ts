@@ -24,7 +24,7 @@ import {
 } from '../../model/index-entry.ts';
 import { behindAll } from '../../model/sort-key.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import { unusable } from '../../support/query-steps.ts';
+import { unusable } from '../queries/read-steps.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { findIndex, type IndexDeclaration, type Layout, type SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';

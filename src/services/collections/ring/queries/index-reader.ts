@@ -2,7 +2,8 @@ import { indexKey, rowKey, type IndexEntry, type StoredRow } from '../../model/i
 import type { IndexDeclaration, IndexRecord, Layout, SchemaRecord } from '../layout.ts';
 import { RUNS_AT_ONCE, type MapEntry, type MapRange, type SortedMap } from '../runs/sorted-map.ts';
 import type { StoreTransaction } from '../../support/store.ts';
-import type { Found, Rest } from '../../support/query-steps.ts';
+import type { Rest } from '../../support/query-steps.ts';
+import type { Found } from './read-steps.ts';
 
 /** What a transaction reads: an index, or with `index: null` the rows by their keys. */
 export interface Source {

@@ -6,7 +6,7 @@ import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
 import { isMisplaced, migrateRow } from '../schema/backlog.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { entriesIn, mapOf, type Source } from './index-reader.ts';
-import { unusable } from '../../support/query-steps.ts';
+import { unusable } from './read-steps.ts';
 
 const BACKLOG = { ...WHOLE, limit: Infinity } as const;
 

@@ -13,24 +13,21 @@ import { fieldsOfQuery } from '../../model/schema/versions.ts';
 import { behind, compareKeys } from '../../model/sort-key.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { unlessOutdated } from '../../support/latest-version.ts';
+import { planOf, rowOrderOf, spansOf, type Rest } from '../../support/query-steps.ts';
 import {
   ALL_ROWS,
   comparable,
   filtered,
   merged,
-  planOf,
   readPage,
-  rowOrderOf,
   scan,
   scanPage,
   scanPlan,
-  spansOf,
   unusable,
   type Found,
   type FoundPage,
-  type Rest,
   type SpanReader,
-} from '../../support/query-steps.ts';
+} from './read-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import { callOptions, type StoreCallOptions, type StoreReadOptions } from '../../support/store.ts';
 import { findIndex } from '../layout.ts';

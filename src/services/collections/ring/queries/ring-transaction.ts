@@ -5,19 +5,17 @@ import { hasFilter, type Plan } from '../../model/queries/query-plan.ts';
 import type { RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { RowStep, TransactionRows } from '../../support/backend.ts';
+import { planOf, rowOrderOf, spansOf } from '../../support/query-steps.ts';
 import {
   ALL_ROWS,
   filtered,
-  planOf,
   readPage,
-  rowOrderOf,
   scan,
   scanPage,
   scanPlan,
-  spansOf,
   type FoundPage,
   type SpanReader,
-} from '../../support/query-steps.ts';
+} from './read-steps.ts';
 import type { QueryOptions } from '../../support/query-types.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';

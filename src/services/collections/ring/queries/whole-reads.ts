@@ -3,7 +3,7 @@ import { asService } from '../../../../kit/transactions.ts';
 import { CollectionError, limitOf } from '../../model/errors.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
-import type { Found } from '../../support/query-steps.ts';
+import type { Found } from './read-steps.ts';
 import { callOptions, type StoreCallOptions } from '../../support/store.ts';
 import { RUNS_AT_ONCE, type MapRange } from '../runs/sorted-map.ts';
 import { rowsIn, type Source } from './index-reader.ts';
