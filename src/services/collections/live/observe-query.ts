@@ -1,22 +1,21 @@
 import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
-import { reportOnce } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { copyOf } from '../local/offline/copy/local-rows.ts';
 import { remoteOf } from '../local/remote.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
+import type { RowPage } from '../model/queries/row-order.ts';
 import { isSameValue } from '../model/values/same-value.ts';
 import type { Outcome, RowContext, Rows } from '../support/backend.ts';
+import { warnOnce } from '../support/field-warnings.ts';
 import { readSize, rowOrderOf } from '../support/query-steps.ts';
 import type { ObserveRowsOptions, QueryOptions, RowsDetails } from '../support/query-types.ts';
-import { perStore, untilLeft } from '../support/store.ts';
+import { untilLeft } from '../support/store.ts';
 import { LiveReads } from './live-reads.ts';
+import { shareRows } from './rows-in-memory.ts';
 
 const NONE: ReadonlySet<RowId> = new Set();
-
-/** A page may open one collection several times, and is warned once. */
-const warned = /* @__PURE__ */ perStore<object>();
 
 /** A collection and its rows. */
 export interface ObservedRows {
@@ -28,12 +27,15 @@ export interface ObservedRows {
 
 export type QueryObserver = (rows: readonly StoredRow[], details: RowsDetails) => void;
 
+/** Not part of the API. A view that has drawn `firstPage` needs writes drawn on it before the first reading ends. */
+export type ViewOptions = ObserveRowsOptions & { readonly firstPage?: RowPage | undefined };
+
 /** Implements `Query.observe` on the engine of live functions, with one read. */
 export function observeQuery(
   { context, isOffline, use }: ObservedRows,
   query: QueryOptions,
   observer: QueryObserver,
-  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ObserveRowsOptions,
+  { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ViewOptions,
 ): () => void {
   const [{ environment, store }, { signal }] = [context, options];
   const size = readSize(options.size);
@@ -48,6 +50,7 @@ export function observeQuery(
     usesCopies: isOffline,
   });
   const read = reads.add({ context, query, window: { size }, isObserved: true });
+  if (options.firstPage) reads.suggest(read, options.firstPage);
   let [known, knownError, told]: [Outcome?, unknown?, unknown?] = [];
   const stopListening = reads.listeners.add(() => {
     const outcome = reads.snapshot.get(read);
@@ -58,11 +61,7 @@ export function observeQuery(
       const { rows, end, pending = NONE, isLocal = false } = outcome.page;
       if (end !== null && options.size === undefined) {
         const text = `an observed query of ${context.name} has more than the default of ${size} rows, and shows only these: pass a size`;
-        reportOnce(
-          warned(store, context.name, () => ({})),
-          '',
-          text,
-        );
+        warnOnce(context, text);
       }
       const news = [rows, watchHasMore && end !== null, [...pending], isLocal];
       const isTold = isSameValue(news, told);
@@ -75,7 +74,15 @@ export function observeQuery(
     if (optimistic || codeOf(error) === 'denied') told = undefined;
     fail(error);
   });
+  const shown = (): RowPage | undefined => {
+    const outcome = reads.snapshot.get(read);
+    const page = outcome && 'page' in outcome && reads.failure === null ? outcome.page : undefined;
+    // A view without `localFirst` must not begin with the last known rows of a replica.
+    return localFirst && page?.isLocal ? undefined : page;
+  };
+  const stopSharing = optimistic ? shareRows(read, shown) : undefined;
   const stop = untilLeft(store, () => {
+    stopSharing?.();
     stopListening();
     reads.stop();
   });

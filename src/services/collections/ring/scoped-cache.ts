@@ -2,7 +2,7 @@ import { Semaphore } from '../../../kit/semaphore.ts';
 import type { StoredRow } from '../model/index-entry.ts';
 import { planQuery, type Plan } from '../model/queries/query-plan.ts';
 import type { KeyPart } from '../model/sort-key.ts';
-import { unusable } from '../support/query-steps.ts';
+import { unusable } from './queries/read-steps.ts';
 import { findIndex } from './layout.ts';
 import type { OperationContext } from './operation-context.ts';
 import { rowsOf } from './queries/index-reader.ts';
@@ -13,8 +13,6 @@ import { WHOLE, type OnRun } from './runs/sorted-map.ts';
 
 /** Large rows that are read at the same time. */
 const READS_AT_ONCE = 16;
-
-export const ALL_ROWS: Plan = { index: null, ...WHOLE };
 
 export interface ScopePorts extends Pick<CacheSection, 'checkRuns'> {
   onStale(): void;
