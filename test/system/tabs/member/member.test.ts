@@ -137,8 +137,9 @@ function seenBy(tab: Tab, count: number): Promise<string[]> {
 }
 
 /** A person in another browser who has opened the files, and offers no space. */
-async function visitFiles(lab: Lab, signaling: string): Promise<Tab> {
+async function visitFiles(lab: Lab, signaling: string, { hasWebRtc = true } = {}): Promise<Tab> {
   const tab = await openApart(lab, '/test/system/tabs/pages/keeping.html');
+  if (!hasWebRtc) await tab.page.evaluate('delete window.RTCPeerConnection');
   const options = { network: 'test', signaling, secret: SECRET, role: 'guest' } as const;
   await tab.evaluate(given => keeping.join(given).then(() => keeping.open({ space: 0 })), options);
   return tab;
@@ -282,14 +283,14 @@ describe('tabring-member', () => {
       });
     }));
 
-  it('runs the signaling server and a module of the application, and keeps a file', () =>
+  it('runs the signaling server and a module of the application, and keeps a file from a tunnel', () =>
     withLab({}, async lab => {
       const args = command('--serve-signaling', '0', '--module', 'app/my module.js', '--data', 'b');
       await withMember([...args, '--space', '1.5G'], plain, async ({ said }) => {
         const [line] = await said(/^tabring signaling server: /);
         await said(/^tab 1: is on the ring/);
         await said(/^tab 1: keeps up to 1.5 GB of files/);
-        const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0]);
+        const guest = await visitFiles(lab, /http:\S+/.exec(line!)![0], { hasWebRtc: false });
         await addElsewhere(guest);
         const answer = await guest.evaluate(async () => {
           const other = (await keeping.ring.survey()).find(({ version }) => version === '7');
