@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import * as v from 'valibot';
 import { drive } from '../../src/apps/drive/index.ts';
+import { lineageOf, nameOf } from '../../src/core/replication/lineage/lineage-tag.ts';
 import type { Tabring } from '../../src/index.ts';
 import { MemoryDisk, MemoryStore } from '../../src/runtime/store/memory-store.ts';
 import { collection, outbox } from '../../src/services/collections/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 import { objects, RingObject } from '../../src/services/objects/index.ts';
 import { queue } from '../../src/services/queues/index.ts';
-import { SimulatedStore } from '../../src/simulation/index.ts';
+import { SimulatedStore, type SimulatedPeer } from '../../src/simulation/index.ts';
 import { backUp, restore, restoreFiles, verifySnapshot } from '../../src/snapshots/index.ts';
 import { codeOf } from '../support/errors.ts';
 import { seedsTo } from '../support/scale.ts';
@@ -39,6 +40,8 @@ async function app(ring: Tabring) {
 }
 
 const content = (fill: number, size = 300_000): Uint8Array => new Uint8Array(size).fill(fill);
+
+const networkOf = ({ peer }: SimulatedPeer): string => nameOf(lineageOf(peer!.ring.state.terms!));
 
 function run(seed: number, test: (world: World) => Promise<void>): Promise<void> {
   // Without the wait for its age, a larger network would displace one that is merely older.
@@ -136,8 +139,7 @@ describe('a restored network', () => {
       assert.deepEqual([await now.has(here.id), await now.has(away.id)], [true, false]);
     }));
 
-  // In seeds 2 and 76, restarted tabs reach tabs that have missed the end of their network.
-  for (const seed of new Set([2, 76, ...seedsTo(10)])) {
+  for (const seed of seedsTo(10)) {
     for (const count of [4, 1]) {
       const which = count === 4 ? 'with their majority' : 'without a majority';
       it(`takes in old browsers that return ${which}, but none of their data (seed ${seed})`, () =>
@@ -180,6 +182,38 @@ describe('a restored network', () => {
         }));
     }
   }
+
+  it('is not undone by tabs that have missed the end of their network, if a restarted tab reaches them first', () =>
+    run(1, async world => {
+      const { sim } = world;
+      const rings = await world.joinAll(4);
+      const [restarted, ...stale] = rings;
+      await untilWhole(sim);
+      const bytes = await bytesOf(backUp(restarted));
+      const { tab, lineage } = await restoredTab(sim, bytes);
+      const ended = new Set<string>();
+      const admittedTo: string[] = [];
+      sim.onEvent.push((host, { type }) => {
+        const { id } = host;
+        if (type === 'lineage.over') ended.add(id);
+        if (type === 'ring.joined' && id === restarted.id && ended.has(id)) {
+          admittedTo.push(networkOf(host));
+        }
+        // The notices that it has just sent are lost. From now on it reaches only the stale tabs.
+        if (type === 'lineage.over' && id === restarted.id) {
+          sim.after(0, () => sim.partition([[tab.id]]));
+        }
+      });
+      const former = networkOf(sim.tabOf(restarted));
+      sim.partition([stale.map(({ id }) => id)]);
+      await sim.sleep(20_000); // The links to the stale tabs fail.
+      await sim.join(JOIN, { tab });
+      await world.until(() => ended.has(restarted.id), 60_000);
+      await world.until(() => admittedTo.length > 0 || ended.size === rings.length);
+      assert.ok(!admittedTo.includes(former), 'it was admitted to the ended network');
+      sim.heal();
+      await world.until(() => rings.every(ring => ring.lineage.id === lineage), 60_000);
+    }));
 
   it('is what an open tab shows afterwards, and commits the actions that are still pending', () =>
     run(1, async world => {

@@ -1,12 +1,14 @@
 import { expect } from 'chai';
+import type { Id } from '../../../src/core/kernel/identifier.ts';
 import { groupPoints } from '../../../src/core/messaging/group-keeper.ts';
+import { encodeMessage } from '../../../src/core/peer/protocol.ts';
 import type {
   PeerOp,
   PeerResult,
   SimulatedPeer,
   Simulation,
 } from '../../../src/simulation/index.ts';
-import { anyone, AUTO, bytes, settle } from '../scenario/helpers.ts';
+import { anyone, AUTO, bytes, overlay, settle } from '../scenario/helpers.ts';
 import { seedsTo } from '../../support/scale.ts';
 import { begin, grow, Received, typeOf } from './helpers.ts';
 
@@ -36,6 +38,35 @@ function keepers(sim: Simulation): SimulatedPeer[] {
   return sim.members.filter(host =>
     points.some(point => host.peer!.ring.state.isResponsible(point)),
   );
+}
+
+function recordCount({ peer }: SimulatedPeer): number {
+  return peer!.messaging.groupKeeper.recordCount;
+}
+
+/**
+ * A merge has put two peers between a point of the group and its former keeper. `handOver` delivers the message in which
+ * the former keeper gives a member to its new predecessor, which is not the new keeper.
+ */
+function afterMerge() {
+  const sim = overlay({ seed: 1, config: { hasRelays: false } });
+  const [point] = groupPoints(GROUP, 4);
+  const peerAt = (offset: number): SimulatedPeer => {
+    const host = sim.addPeer({ ...AUTO, position: (point! + offset) as Id });
+    sim.run(1_000);
+    return host;
+  };
+  const [member, keeper, between, former] = [peerAt(-10), peerAt(10), peerAt(20), peerAt(30)];
+  const { self } = member.peer!.ring.state;
+  const records = {
+    type: 'group.records' as const,
+    group: GROUP,
+    refs: [self],
+    from: self.position,
+  };
+  const handOver = (): void => sim.inject(between, former.id, encodeMessage(records));
+  expect(recordCount(keeper)).to.equal(0);
+  return { sim, keeper, between, handOver };
 }
 
 /**
@@ -192,8 +223,7 @@ describe('groups (simulated)', function () {
     });
   }
 
-  // Seed 35: the new keeper is not the predecessor of the former one. Seed 72: there is no link to the predecessor yet.
-  for (const seed of [...seedsTo(3), 35, 72]) {
+  for (const seed of seedsTo(3)) {
     it(`reaches the members of both sides once two rings are one (seed ${seed})`, () => {
       const sim = grow(12, { seed, hasCodec: false });
       const groups = [sim.members.slice(0, 3), sim.members.slice(3)];
@@ -209,6 +239,24 @@ describe('groups (simulated)', function () {
       }
     });
   }
+
+  it('passes the members of a lost range on to a keeper that is further back', () => {
+    const { sim, keeper, handOver } = afterMerge();
+    handOver();
+    sim.run(1_000);
+    expect(recordCount(keeper)).to.equal(1);
+  });
+
+  it('passes them on as soon as the link to the predecessor is open', () => {
+    const { sim, keeper, between, handOver } = afterMerge();
+    sim.dropLink(between, keeper);
+    expect(sim.runUntil(() => !between.peer!.links.isOpen(keeper.id), 1_000)).to.equal(true);
+    expect(between.peer!.ring.state.pred.peer).to.equal(keeper.id);
+    handOver();
+    expect(sim.runUntil(() => between.peer!.links.isOpen(keeper.id), 10_000)).to.equal(true);
+    sim.run(1_000);
+    expect(recordCount(keeper)).to.equal(1);
+  });
 
   it('keeps who joins again at once, though an old word that it leaves comes twice', () => {
     let isLost = false;

@@ -1,8 +1,11 @@
 import { expect } from 'chai';
+import type { Id } from '../../../src/core/kernel/identifier.ts';
+import type { PeerId } from '../../../src/core/kernel/machine.ts';
 import type { PeerConfig } from '../../../src/core/peer/contract.ts';
 import { Simulation, type PeerOptions, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
 import { AUTO, bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
+import { nextId } from '../../snapshots/world.ts';
 import { sample } from '../../support/scale.ts';
 
 /**
@@ -92,7 +95,29 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(new Set(conflicts.map(({ key }) => key))).to.deep.equal(new Set(keys.slice(2, 4)));
   });
 
-  for (const seed of [5, 6, 7, 19]) {
+  it('keeps new peers out of the blocked network, also where it has no link to it', () => {
+    const { sim, founder } = world(1, 4, { hasRelays: false });
+    const [asked, neighbour, ...gone] = sim.members.toReversed() as [SimulatedPeer, SimulatedPeer];
+    const unlink = (a: PeerId, b: PeerId): void => {
+      sim.block(a, b);
+      sim.block(b, a);
+    };
+    for (const host of gone) sim.crash(host);
+    sim.run(5_000);
+    unlink(nextId(sim), neighbour.id);
+    const first = goOn(sim, asked);
+    const isAsked = (): boolean => asked.peer!.ring.state.sendsAwayUntilMs > 0;
+    expect(sim.runUntil(isAsked, ONE_MS), 'the two networks meet').to.equal(true);
+    sim.run(500);
+    // The new peer's place is in the neighbour's range.
+    const position = (neighbour.peer!.ring.state.self.position - 1) as Id;
+    const arrived = sim.addPeer({ ...AUTO, position });
+    unlink(arrived.id, first.id);
+    sim.run(3_000);
+    expect(founderOf(arrived)).to.not.equal(founder);
+  });
+
+  for (const seed of sample([5, 6, 7, 19])) {
     it(`may be what each of those who are left does (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));

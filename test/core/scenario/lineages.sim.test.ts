@@ -437,7 +437,31 @@ describe('networks of one name that were founded apart (simulated)', () => {
     expect(world.conflicts).to.deep.equal([]);
   });
 
-  for (const seed of [4, 7, 11]) {
+  it('stay the older one if that has its majority two seconds before its last tab', () => {
+    const world = foundApart({ seed: 1, sizes: [4, 6], config: SETTLED });
+    const { sim, sides } = world;
+    const older = sim.members.filter(host => sides[0]?.includes(host.id));
+    for (const host of older) sim.crash(host);
+    sim.run(5_000);
+    const last = older.pop()!;
+    for (const host of older) sim.restart(host);
+    sim.run(10_000);
+    // Six are twice as many as three, but not as four.
+    let isAsked = false;
+    sim.onSend.push(
+      (_, message) => (isAsked ||= message.type === 'lineage.ask' && message.size === 6),
+    );
+    sim.heal();
+    expect(
+      sim.runUntil(() => isAsked, 60_000),
+      'the younger one asks',
+    ).to.equal(true);
+    sim.run(2_000);
+    sim.restart(last);
+    expectOne(world);
+  });
+
+  for (const seed of sample([4, 7, 11])) {
     it(`go on where one peer of an older one is about, and has no majority (seed ${seed})`, () => {
       const world = foundApart({ seed, sizes: [4, 4], config: SETTLED });
       const { sim, sides } = world;

@@ -4,8 +4,16 @@ import { attachmentGuardsArea, attachmentPinsArea, attachmentTransferArea } from
 import { broadcastsArea } from './broadcasts.ts';
 import { bulkArea } from './bulk.ts';
 import { constraintsArea } from './constraints.ts';
-import { continuationArea, keyByKeyArea, twoWaysArea, restoresArea } from './continuation.ts';
+import {
+  continuationArea,
+  earlierSendersArea,
+  keyByKeyArea,
+  lostSlotsArea,
+  restoresArea,
+  twoWaysArea,
+} from './continuation.ts';
 import { copiesArea } from './copies.ts';
+import { deliveryArea, dissolverArea } from './deliveries.ts';
 import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
@@ -16,7 +24,9 @@ import { linksArea } from './links.ts';
 import { liveArea, resultsArea, wholeLiveArea } from './live.ts';
 import { loadArea } from './load.ts';
 import { managementArea } from './management.ts';
+import { meetingsArea, movedPeersArea } from './meetings.ts';
 import { mergeArea } from './merge.ts';
+import { groupKeepersArea, pipesArea } from './messaging.ts';
 import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
@@ -32,8 +42,8 @@ import { standbyArea } from './standby.ts';
 import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
-import { turnsArea } from './turns.ts';
-import { vaultArea } from './vault.ts';
+import { crowdsArea, turnsArea } from './turns.ts';
+import { vaultArea, vaultFilesArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -46,6 +56,8 @@ export const AREAS: readonly Area[] = [
   detectorArea,
   routingArea,
   broadcastsArea,
+  groupKeepersArea,
+  pipesArea,
   viewsArea,
   lastWordsArea,
   seniorsHalfArea,
@@ -53,13 +65,22 @@ export const AREAS: readonly Area[] = [
   keyByKeyArea,
   twoWaysArea,
   restoresArea,
+  earlierSendersArea,
+  lostSlotsArea,
+  meetingsArea,
+  movedPeersArea,
+  dissolverArea,
+  deliveryArea,
   standbyArea,
   registersArea,
   readsArea,
   turnsArea,
+  crowdsArea,
   observersArea,
   alwaysOnArea,
   vaultArea,
+  vaultStoreArea,
+  vaultFilesArea,
   storeArea,
   transactionsArea,
   commitOrdersArea,

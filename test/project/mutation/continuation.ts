@@ -135,3 +135,33 @@ export const restoresArea: Area = {
     },
   }),
 };
+
+/** Takes in what tabs of release 0.5.0 deliver. */
+export const earlierSendersArea: Area = {
+  name: 'earlier-senders',
+  tests: ['test/system/merges/earlier-release.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/core/replication/lineage/lineage-host.ts': {
+      'overwritten-value-is-not-listed': {
+        source: `return value && !offer.way ? replace() : write();`,
+        replacement: `return write();`,
+        why: 'A confirmed write vanishes when the sender had no copy of its slot.',
+      },
+    },
+  }),
+};
+
+/** Reports the rows that continuing for good has lost. */
+export const lostSlotsArea: Area = {
+  name: 'lost-slots',
+  tests: ['test/services/collections/lost-slots.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/services/collections/ring/layout.ts': {
+      'each-object-remembers-alone': {
+        source: `seenOf(store, name, () => ({ hasExisted: false }));`,
+        replacement: `{ hasExisted: false };`,
+        why: 'A collection that is wholly lost looks new if a new object checks it first.',
+      },
+    },
+  }),
+};

@@ -14,7 +14,7 @@ export type Mutant = {
 /** Mutants of one part of the source, and the tests that must catch them. */
 export type Area = {
   readonly name: string;
-  /** Test files that need no page, from the root; the likeliest to fail first. */
+  /** Test files that need no page, from the root. They are searched for a mutant's catcher. */
   readonly tests: readonly string[];
   readonly mutants: readonly Mutant[];
 };

@@ -1,43 +1,35 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { describe, it } from 'node:test';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { ROOT } from '../../support/runner/files.ts';
 import { AREAS } from './areas.ts';
+import { readCatchers, saveCatcher, type Catcher } from './catchers.ts';
+import { changedSince } from './changed.ts';
 import { mutate, type Area, type Mutant } from './mutant.ts';
 import { runMutants } from './run-mutants.ts';
 
 const MUTANTS = AREAS.flatMap(({ mutants }) => mutants);
 
-/** Tests of a second, and a change that changes nothing they could notice. */
-const HARMLESS: Area = {
-  name: 'harmless',
-  tests: ['test/core/ring/ring-state.test.ts'],
-  mutants: [
-    {
-      name: 'a-comment',
-      file: 'src/core/ring/ring-state.ts',
-      source: 'const GONE_COUNT_MAX = 256;',
-      replacement: 'const GONE_COUNT_MAX = 256; // As before.',
-      why: 'It is not wrong: it has to survive.',
-    },
-    {
-      name: 'waits',
-      file: 'src/core/ring/ring-state.ts',
-      source: 'const GONE_COUNT_MAX = 256;',
-      replacement: 'const GONE_COUNT_MAX = await new Promise(() => {});',
-      why: 'It has no end.',
-    },
-    {
-      name: 'not-there',
-      file: 'src/core/ring/ring-state.ts',
-      source: 'no such text',
-      replacement: 'nor this',
-      why: 'It cannot be tried.',
-    },
-  ],
-};
+const FIXTURES = 'test/project/mutation/fixtures';
+const [PASSING, FAILING] = [`${FIXTURES}/passing.ts`, `${FIXTURES}/failing.ts`];
+
+type Fixture = { readonly replacement?: string; readonly stored?: Catcher; readonly test?: string };
+
+/** Tries one mutant, which replaces `source` in the fixture. Resolves to its catcher, or to why it has none. */
+async function tryOut(source: string, { replacement, stored, test = PASSING }: Fixture = {}) {
+  const file = `${FIXTURES}/subject.ts`;
+  const mutant = { name: 'x', file, source, replacement: replacement ?? `${source}0`, why: '' };
+  const area: Area = { name: 'fixture', tests: [test], mutants: [mutant] };
+  const catchers = new Map(stored && [['x', stored]]);
+  const [trial] = await runMutants([area], { jobs: 1, catchers });
+  if (trial?.type !== 'caught') return `${trial?.type}: ${trial?.message}`;
+  return { ...trial.catcher, didSearch: trial.didSearch };
+}
+
+const titled = (title: string): Catcher => ({ file: PASSING, title: `the subject > ${title}` });
 
 function command(...args: string[]) {
   const run = ['--import', 'tsx', 'test/project/mutation/run.ts', ...args];
@@ -60,6 +52,15 @@ describe('the mutants', () => {
     }
   });
 
+  it('have stored catchers only in test files that are there, and that their area lists', () => {
+    for (const [name, { file }] of readCatchers()) {
+      const area = AREAS.find(({ mutants }) => mutants.some(mutant => mutant.name === name));
+      assert.ok(area, `catchers.json names ${name}, which is no mutant`);
+      assert.ok(existsSync(resolve(ROOT, file)), `${name}: ${file} is not there`);
+      assert.ok(area.tests.includes(file), `${name}: ${area.name} does not list ${file}`);
+    }
+  });
+
   it('refuse a source text that is there twice', () => {
     const twice: Mutant = { name: 'x', file: 'a.ts', source: 'one', replacement: 'two', why: '' };
     assert.throws(() => mutate(twice, 'one and one'), /its source is 2 times in a\.ts, not once/);
@@ -67,23 +68,101 @@ describe('the mutants', () => {
 });
 
 describe('the check by mutants', () => {
-  it('tells what survives, what has no end, what cannot be tried, and that the source as it is passes', async () => {
-    const trials = await runMutants([HARMLESS], { jobs: 1 });
-    const outcomes = trials.map(({ mutant, caughtBy, isVoid }) => ({
-      name: mutant?.name ?? null,
-      isCaught: caughtBy !== null,
-      isVoid,
-    }));
-    assert.deepEqual(outcomes, [
-      { name: null, isCaught: false, isVoid: false },
-      { name: 'a-comment', isCaught: false, isVoid: false },
-      { name: 'waits', isCaught: true, isVoid: false },
-      { name: 'not-there', isCaught: false, isVoid: true },
-    ]);
+  it('runs only the stored catcher, also if that is a long test', async () => {
+    const stored = titled('has a third');
+    // A search would end at the broken test.
+    assert.deepEqual(await tryOut('THIRD = 3', { stored, test: FAILING }), {
+      ...stored,
+      didSearch: false,
+    });
   });
 
-  it('catches a defect of each kind, says by what, and leaves the sources alone', () => {
-    const chosen = ['promise-not-kept', 'promises-lower-ballots', 'acceptance-not-kept'];
+  it('searches the area if the stored catcher is missing, gone or of no use', async () => {
+    const found = { ...titled('has a first'), didSearch: true };
+    assert.deepEqual(await tryOut('FIRST = 1'), found);
+    for (const stored of [titled('has a third'), { file: 'test/gone.test.ts', title: null }]) {
+      assert.deepEqual(await tryOut('FIRST = 1', { stored }), found);
+    }
+  });
+
+  it('takes the whole file if a test catches the mutant only after another one', async () => {
+    const stored = titled('has had a second in the test before');
+    assert.deepEqual(await tryOut('SECOND = 2', { stored }), {
+      file: PASSING,
+      title: null,
+      didSearch: true,
+    });
+  });
+
+  it('counts no test that also fails without the mutant', async () => {
+    const stored = { file: FAILING, title: 'a broken test > always fails' };
+    assert.equal(
+      await tryOut('FIRST = 1', { stored, test: FAILING }),
+      `void: ${FAILING} fails without the mutant: with or without a mutant`,
+    );
+  });
+
+  it('tells what survives, what has no end, and what cannot be tried', async () => {
+    assert.equal(await tryOut('UNTESTED = 4'), 'survived: 3 tests passed');
+    const replacement = 'UNTESTED = await new Promise(() => {})';
+    assert.deepEqual(await tryOut('UNTESTED = 4', { replacement }), {
+      file: PASSING,
+      title: null,
+      didSearch: true,
+    });
+    assert.equal(
+      await tryOut('no such text'),
+      `void: x: its source is 0 times in ${FIXTURES}/subject.ts, not once`,
+    );
+  });
+
+  it('saves and removes one catcher, and keeps the others', () => {
+    const path = join(temporaryFolder(), 'catchers.json');
+    writeFileSync(path, '{}');
+    for (const name of ['a', 'b', 'c']) saveCatcher(name, titled(name), path);
+    saveCatcher('a', { file: FAILING, title: null }, path);
+    saveCatcher('b', null, path);
+    assert.deepEqual(Object.fromEntries(readCatchers(path)), {
+      a: { file: FAILING, title: null },
+      c: titled('c'),
+    });
+  });
+
+  it('selects the mutants whose source, catcher or definition has changed', () => {
+    const root = temporaryFolder();
+    const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com'];
+    const git = (...args: string[]) =>
+      execFileSync('git', [...identity, '-c', 'commit.gpgsign=false', ...args], {
+        cwd: root,
+        stdio: 'pipe',
+      });
+    const write = (text: string, ...files: string[]): void =>
+      files.forEach(file => writeFileSync(join(root, file), text));
+    git('init', '--initial-branch=main');
+    write('old', 'committed.ts', 'edited.ts', 'same.ts', 'tested.test.ts');
+    git('add', '.');
+    git('commit', '--message=Begin');
+    git('switch', '--create', 'topic');
+    write('new', 'committed.ts');
+    git('commit', '--all', '--message=Change');
+    write('new', 'edited.ts', 'tested.test.ts');
+    mkdirSync(join(root, 'test/project/mutation'), { recursive: true });
+    write(`'defined': {}`, 'test/project/mutation/area.ts');
+
+    const catchers = new Map([['tested', { file: 'tested.test.ts', title: null }]]);
+    const names = ['committed', 'edited', 'same', 'tested', 'defined'];
+    const chosen = (commit: string): string[] => {
+      const isChosen = changedSince(commit, catchers, root);
+      return names.filter(name =>
+        isChosen({ name, file: `${name}.ts`, source: '', replacement: '', why: '' }),
+      );
+    };
+    assert.deepEqual(chosen('main'), ['committed', 'edited', 'tested', 'defined']);
+    assert.deepEqual(chosen('HEAD'), ['edited', 'tested', 'defined']);
+  });
+
+  it('catches defects by tests of Mocha and of node:test, says by which, and leaves the sources alone', () => {
+    const chosen = ['promise-not-kept', 'promises-lower-ballots', 'torn-tail-stays'];
     const files = MUTANTS.filter(({ name }) => chosen.includes(name)).map(({ file }) => file);
     const read = () => files.map(file => readFileSync(resolve(ROOT, file), 'utf8'));
     const before = read();
@@ -99,6 +178,8 @@ describe('the check by mutants', () => {
       [['--only', 'nobody'], /no mutant and no area is called "nobody"/],
       [['--jobs', '0'], /--jobs must be an integer from 1 to 16, got '0'/],
       [['--jobs', 'many'], /--jobs must be an integer/],
+      [['--since', 'HEAD'], /--since needs --changed/],
+      [['--changed', '--since', 'no-such-commit'], /cannot compare with "no-such-commit"/],
       [['--onyl', 'x'], /--onyl/],
       [['goodbye-ignored'], /goodbye-ignored/],
     ];
@@ -114,7 +195,16 @@ describe('the check by mutants', () => {
   it('documents itself', () => {
     const { status, stdout } = command('--help');
     assert.equal(status, 0);
-    for (const option of ['--only', '--jobs', '--list', '--help']) {
+    for (const option of [
+      '--only',
+      '--changed',
+      '--since',
+      '--missing',
+      '--save',
+      '--jobs',
+      '--list',
+      '--help',
+    ]) {
       assert.ok(stdout.includes(option), option);
     }
     const names = command('--list').stdout;

@@ -1,4 +1,12 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { ROOT } from '../../support/runner/files.ts';
@@ -29,6 +37,10 @@ export class Tree {
       cpSync(resolve(ROOT, name), join(this.folder, name), { recursive: true, filter });
     }
     symlinkSync(resolve(ROOT, 'node_modules'), join(this.folder, 'node_modules'), 'junction');
+  }
+
+  has(file: string): boolean {
+    return existsSync(join(this.folder, file));
   }
 
   /**

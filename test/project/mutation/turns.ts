@@ -43,3 +43,25 @@ export const turnsArea: Area = {
     },
   }),
 };
+
+/** Lets one of many conflicting transactions win. */
+export const crowdsArea: Area = {
+  name: 'crowds',
+  tests: ['test/core/transaction/crowds.test.ts'],
+  mutants: mutantsOf({
+    'src/core/transaction/rivals.ts': {
+      'rows-are-locked-without-the-range': {
+        source: `if (items.length > JOINT_ITEMS_MAX) return [number];`,
+        replacement: `if (items.length > 0) return [number];`,
+        why: 'The losers always hold some row, so no transaction gets the range.',
+      },
+    },
+    'src/core/transaction/turns/turn-server.ts': {
+      'stalled-turn-lets-none-pass': {
+        source: `Boolean(turn.isOpen ?? turn.isStalled)`,
+        replacement: `Boolean(turn.isOpen)`,
+        why: 'A caller of an earlier release starves when owners put its open turn at different places.',
+      },
+    },
+  }),
+};

@@ -21,3 +21,94 @@ export const vaultArea: Area = {
     },
   }),
 };
+
+/** Writes and compacts the log of a vault. */
+export const vaultStoreArea: Area = {
+  name: 'vault-store',
+  tests: [
+    'test/runtime/vault/runner.test.ts',
+    'test/runtime/vault/life.sim.test.ts',
+    'test/runtime/vault/recovery.sim.test.ts',
+    'test/runtime/vault/storm.sim.test.ts',
+  ],
+  mutants: mutantsOf({
+    'src/runtime/vault/vault-store.ts': {
+      'runs-share-an-incarnation': {
+        source: `[this.#head, this.#head.incarnation + 1];`,
+        replacement: `[this.#head, 1];`,
+        why: 'Other peers cannot tell a new runner from the one that it has replaced.',
+      },
+      'compaction-copies-nothing': {
+        source: `[...old.filter(({ table, key }) => !replaced.has(\`\${table} \${key}\`)), ...own];`,
+        replacement: `[...own];`,
+        why: 'A compaction never ends, because the old entries stay in their segment.',
+      },
+      'log-is-never-trimmed': {
+        source: `await this.#ask({ type: 'trim', first });`,
+        replacement: ``,
+        why: 'The server keeps every record for good.',
+      },
+      'deleted-value-stays-in-the-log': {
+        source: ` || ageMs >= DAY_MS;`,
+        replacement: `;`,
+        why: 'A deleted value stays on the server until the log has grown enough.',
+      },
+      'browser-keeps-no-mark': {
+        source: `this.#site.memory.mark = mark;`,
+        replacement: ``,
+        why: 'A runner does not notice that the server has lost its writes.',
+      },
+    },
+  }),
+};
+
+/** Keeps the logs on the disk of the signaling server. */
+export const vaultFilesArea: Area = {
+  name: 'vault-files',
+  tests: ['test/system/signaling/vaults.test.ts'],
+  mutants: mutantsOf({
+    'signaling/vaults/segment.ts': {
+      'durable-record-is-not-synced': {
+        source: `if (isDurable) await file.datasync();`,
+        replacement: ``,
+        why: 'A loss of power takes an acknowledged write.',
+      },
+      'torn-tail-stays': {
+        source: `await truncate(this.path, this.#bytes);`,
+        replacement: ``,
+        why: 'The next record is appended behind half a record.',
+      },
+      'writes-to-a-deleted-file': {
+        source: `const after = await stat(this.path);`,
+        replacement: `const after = await file.stat();`,
+        why: 'A record is acknowledged although its file has been deleted.',
+      },
+    },
+    'signaling/vaults/file-log.ts': {
+      'missing-segment-is-skipped': {
+        source: `if (name.first > next) throw damaged(\`records \${next} to \${name.first - 1} are missing\`);`,
+        replacement: ``,
+        why: 'A log with a gap is served.',
+      },
+      'ended-log-stays': {
+        source: `if (!isEnd) return;`,
+        replacement: `return;`,
+        why: 'The data of a removed vault stays on the server.',
+      },
+    },
+    'signaling/vaults/ledger.ts': {
+      'vaults-are-admitted-late': {
+        source: `this.enter(vault, { network, segments: [segment], bytes: 0 });`,
+        replacement: ``,
+        why: 'Concurrent new vaults exceed the limit.',
+      },
+    },
+    'signaling/vaults/vaults.ts': {
+      'any-token-opens-a-network': {
+        source: `if (own !== network || (this.#ledger.vaultOf(network) ?? folder) !== folder) {`,
+        replacement: `if (own !== network) {`,
+        why: 'A tab with another secret is not told that its token is wrong.',
+      },
+    },
+  }),
+};

@@ -60,12 +60,47 @@ async function foresee(world: World, ring: Tabring, name: string) {
   return { inRuns, left: IDS.filter(id => left.has(id)), losses };
 }
 
+/** Creates and closes collections with one row, until the tab has no copy of any part of one. Returns its name. */
+async function wholeLoss(world: World, ring: Tabring): Promise<string> {
+  const { items } = world.sim.tabOf(ring).peer!.keeper!;
+  for (let at = 0; at < 200; at++) {
+    const rows = collection(ring, `whole-${at}`, { row: ROW });
+    const before = items.size;
+    await rows.insert(rowOf(0));
+    await rows.close();
+    await world.sim.sleep(1_000);
+    if (items.size === before) return `whole-${at}`;
+  }
+  throw new Error('the tab has a part of every collection');
+}
+
 function isInGap(id: number, gaps: readonly RowGap[]): boolean {
   return gaps.some(({ from, to }) => id >= Number(from ?? -1) && id < Number(to ?? Infinity));
 }
 
 describe('a collection whose network continues for good without some slots', () => {
-  // With seed 2, nothing is left of one collection, and an object that has never seen it checks it first.
+  it('is reported as wholly lost by an object that has never seen it, if another object of the tab has', () => {
+    const world = new World({ slotCount: 16, join: { ...JOIN, placement: 'spread' } });
+    const { sim } = world;
+    const test = async (): Promise<void> => {
+      const [ring, ...others] = await world.joinAll(8);
+      await untilWhole(sim);
+      const name = await wholeLoss(world, ring);
+      for (const other of others) sim.crash(other);
+      await world.until(() => ring.missing?.canContinue);
+      await ring.continueWithout({ forGood: true });
+      const errors: unknown[] = [];
+      const rows = collection(ring, name, {
+        row: ROW,
+        onError: error => errors.push(codeOf(error)),
+      });
+      assert.equal(await rows.where({}).count(), 0);
+      assert.ok(isInGap(0, await rows.gaps()));
+      assert.deepEqual(errors, ['rows-lost']);
+    };
+    return sim.drive(test);
+  });
+
   for (let seed = 1; seed <= (isLong ? 5 : 2); seed++) {
     it(`serves the rows that are left, reports the gaps, and takes in rows that return (seed ${seed})`, () => {
       const world = new World({ seed, slotCount: 16, join: { ...JOIN, placement: 'spread' } });

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
-import { World } from '../../support/world.ts';
+import { SPREAD, World } from '../../support/world.ts';
 import { runStorm } from './storm.ts';
 
 /** Ann deletes a key and one of two rows. Dia's tab of release 0.5.0 continues, and edits all three. Returns the conflicts. */
@@ -34,8 +34,29 @@ function editDeleted(hasSplit: boolean): Promise<unknown[]> {
 describe('people who continue with tabs of release 0.5.0 (simulated)', function () {
   this.timeout(600_000);
 
-  it('keep the rows that such a tab overwrites in a merge (seed 42)', async () => {
-    expect((await runStorm(42)).violations).to.deep.equal([]);
+  it('find the value listed that such a tab has overwritten without a copy of its slot', () => {
+    const coreOf = olderCores('56a692f7', host => host.profile.label === 'dia');
+    const world = new World({ coreOf, join: SPREAD, slotCount: 16 });
+    const { sim } = world;
+    const story = async (): Promise<void> => {
+      const [ann] = await world.joinAll(5);
+      const dia = await world.join({ label: 'dia' });
+      await sim.sleep(10_000);
+      const { parts, placement } = sim.tabOf(dia).peer!.keeper!;
+      const key = Array.from({ length: 64 }, (_, at) => `note ${at}`).find(
+        one => !parts.slots.view(placement.slotOf(one))?.owners.includes(dia.id),
+      )!;
+      await ann.put(key, 'Ann');
+      world.cut(dia);
+      await world.until(() => dia.missing?.canContinue);
+      await dia.continueWithout();
+      await dia.put(key, 'Dia');
+      sim.heal();
+      await world.until(() => dia.lineage.id === ann.lineage.id, 120_000);
+      const conflicts = await ann.conflicts();
+      expect(conflicts.map(({ kept, other }) => [kept, other])).to.deep.include(['Dia', 'Ann']);
+    };
+    return sim.drive(story, { withinMs: 900_000 });
   });
 
   it('find a forgotten deletion listed if such a tab has edited the value', async () => {
