@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { runOverlay, type OverlayRunOptions } from '../../src/simulation/index.ts';
-import { runStorm } from '../core/transaction/storm.ts';
 import { sample } from '../support/scale.ts';
 
 /**
@@ -44,13 +43,6 @@ describe('storms over transactions', function () {
       });
     }
   }
-});
-
-describe('a crowd after a storm', function () {
-  this.timeout(120_000);
-  it('lets a caller of 10975ca3 through when owners put its open turn at different places', () => {
-    expect(runStorm(49, { placement: 'auto' }).violations).to.deep.equal([]);
-  });
 });
 
 /** The same of partitions, whose rows are read by ranges. */

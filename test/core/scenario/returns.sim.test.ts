@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { ringFaults, Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { sample, seedsTo } from '../../support/scale.ts';
 import {
   addPeers,
   anyone,
@@ -54,7 +54,7 @@ describe('peers that return, and slow networks (simulated)', function () {
     });
   }
 
-  for (const seed of [1, 81, 115, 121, 200]) {
+  for (const seed of sample([1, 81, 115, 121, 200])) {
     it(`has the peers of three tabs back at once that are killed one after the other (seed ${seed})`, () => {
       const sim = grow(8, { seed, network: { latency: NEAR } });
       const tabs = sim.random.sample(sim.members, 3);

@@ -15,7 +15,6 @@ function bookIfFree(ring: Tabring): Promise<boolean> {
 }
 
 describe('32 tabs that insert a row if a range is empty', () => {
-  // In seeds 2 and 4 the first attempts have no winner.
   for (const seed of [2, 4, ...(isLong ? [1, 3, 5] : [])]) {
     it(`all finish, and one of them inserts (seed ${seed})`, () =>
       withRings({ seed, count: 32, network }, async rings => {

@@ -173,6 +173,18 @@ describe('turns', () => {
       assert.equal(await writer.get('count'), 2);
     }));
 
+  it('are renewed as stalled only while an owner has not granted them', () =>
+    withRings({ count: 4, ...FAR }, async ([first, second, third], sim) => {
+      const stalled = new Set<string>();
+      sim.onSend.push(({ id }, message) => {
+        const said = message.type === 'route.forward' ? message.payload : message;
+        if (said.type === 'transaction.askTurn' && said.isStalled) stalled.add(id);
+      });
+      const { ended } = await takeTurn(first, second, () => sim.sleep(1_500));
+      await Promise.all([add(third), ended]);
+      assert.deepEqual([...stalled], [third.id]);
+    }));
+
   it('give way to a transaction that their own function awaits', () =>
     withRings({ count: 4, ...FAR }, async ([holder, writer], sim) => {
       let innerMs = Infinity;

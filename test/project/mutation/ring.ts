@@ -11,6 +11,7 @@ export const ringArea: Area = {
     'test/core/ring/successors.sim.test.ts',
     'test/simulation/storms.sim.test.ts',
     'test/core/ring/lost-place.sim.test.ts',
+    'test/core/ring/missing-links.test.ts',
     'test/core/scenario/connectivity.sim.test.ts',
   ],
   mutants: mutantsOf({

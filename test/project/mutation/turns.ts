@@ -23,6 +23,11 @@ export const turnsArea: Area = {
       },
     },
     'src/core/transaction/turns/turn-client.ts': {
+      'stall-is-not-reported': {
+        source: `...(isStalled && { isStalled }),`,
+        replacement: ``,
+        why: 'The other owners let no caller of an earlier release pass, so it starves.',
+      },
       'tickets-follow-the-clock-alone': {
         source: `this.#highest = Math.max(this.#highest, answer.highest);`,
         replacement: ``,
