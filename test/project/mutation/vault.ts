@@ -26,6 +26,7 @@ export const vaultArea: Area = {
 export const vaultStoreArea: Area = {
   name: 'vault-store',
   tests: [
+    'test/runtime/vault/vault-store.test.ts',
     'test/runtime/vault/runner.test.ts',
     'test/runtime/vault/life.sim.test.ts',
     'test/runtime/vault/recovery.sim.test.ts',
@@ -39,9 +40,9 @@ export const vaultStoreArea: Area = {
         why: 'Other peers cannot tell a new runner from the one that it has replaced.',
       },
       'compaction-copies-nothing': {
-        source: `[...old.filter(({ table, key }) => !replaced.has(\`\${table} \${key}\`)), ...own];`,
-        replacement: `[...own];`,
-        why: 'A compaction never ends, because the old entries stay in their segment.',
+        source: `content.entriesBefore(head.compactsFrom,`,
+        replacement: `content.entriesBefore(0,`,
+        why: 'The server drops the old segments, and with them the only copy of their entries.',
       },
       'log-is-never-trimmed': {
         source: `await this.#ask({ type: 'trim', first });`,
