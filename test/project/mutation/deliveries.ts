@@ -46,7 +46,7 @@ export const deliveryArea: Area = {
     'test/api/conflicts.test.ts',
     'test/core/scenario/continuation.sim.test.ts',
     'test/system/merges/two-ways.sim.test.ts',
-    'test/system/merges/days.sim.test.ts',
+    'test/system/merges/returning-root.sim.test.ts',
   ],
   mutants: mutantsOf({
     'src/core/replication/lineage/changes/delivery.ts': {
