@@ -23,6 +23,11 @@ export const turnsArea: Area = {
       },
     },
     'src/core/transaction/turns/turn-client.ts': {
+      'stall-is-not-reported': {
+        source: `...(isStalled && { isStalled }),`,
+        replacement: ``,
+        why: 'The other owners let no caller of an earlier release pass, so it starves.',
+      },
       'tickets-follow-the-clock-alone': {
         source: `this.#highest = Math.max(this.#highest, answer.highest);`,
         replacement: ``,
@@ -39,6 +44,28 @@ export const turnsArea: Area = {
         source: `this.known = { ...this.known, reads };`,
         replacement: ``,
         why: 'All functions of a chain see the same value, so increments are lost.',
+      },
+    },
+  }),
+};
+
+/** Lets one of many conflicting transactions win. */
+export const crowdsArea: Area = {
+  name: 'crowds',
+  tests: ['test/core/transaction/crowds.test.ts'],
+  mutants: mutantsOf({
+    'src/core/transaction/rivals.ts': {
+      'rows-are-locked-without-the-range': {
+        source: `if (items.length > JOINT_ITEMS_MAX) return [number];`,
+        replacement: `if (items.length > 0) return [number];`,
+        why: 'The losers always hold some row, so no transaction gets the range.',
+      },
+    },
+    'src/core/transaction/turns/turn-server.ts': {
+      'stalled-turn-lets-none-pass': {
+        source: `Boolean(turn.isOpen ?? turn.isStalled)`,
+        replacement: `Boolean(turn.isOpen)`,
+        why: 'A caller of an earlier release starves when owners put its open turn at different places.',
       },
     },
   }),
