@@ -13,8 +13,8 @@ export function long<Declare extends { readonly skip: unknown }>(declare: Declar
 }
 
 /**
- * Arbitrary cases of a scenario: with `--long` all of them, else the first third, at most two. A seed that has found a
- * fault belongs in a plain list, so that it always runs.
+ * Arbitrary cases of a scenario: with `--long` all of them, else the first third, at most two. A fault that a seed has
+ * found gets a scripted test and a mutant, because any change of the schedule can move the seed past it.
  */
 export function sample<T>(all: readonly T[]): readonly T[] {
   return isLong ? all : all.slice(0, Math.min(2, Math.ceil(all.length / 3)));

@@ -52,6 +52,7 @@ export const AREAS: readonly Area[] = [
   ringArea,
   linksArea,
   relaysArea,
+  tunnelsArea,
   mergeArea,
   detectorArea,
   routingArea,

@@ -90,7 +90,7 @@ export const liveArea: Area = {
         why: 'Pages that are ordered by a listed field skip rows.',
       },
     },
-    'src/services/collections/support/query-steps.ts': {
+    'src/services/collections/ring/queries/read-steps.ts': {
       'merged-page-too-short': {
         source: `after === undefined ? limit : limit + 1`,
         replacement: `limit`,
