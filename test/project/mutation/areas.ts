@@ -42,6 +42,7 @@ import { standbyArea } from './standby.ts';
 import { storeArea } from './store.ts';
 import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
+import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
 import { vaultArea, vaultFilesArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
