@@ -5,6 +5,7 @@ import {
   removeAwarenessStates,
   type Awareness,
 } from 'y-protocols/awareness';
+import { utf8Length } from '../../kit/bytes.ts';
 import { guarded, Listeners } from '../../kit/listeners.ts';
 import { Presence } from '../../services/collections/index.ts';
 import type { DocumentStore, Space } from './space.ts';
@@ -12,10 +13,17 @@ import type { DocumentStore, Space } from './space.ts';
 /** The awareness state of one provider: the name of its document, its Yjs client, and the encoded state. */
 type Entry = readonly [document: string, client: number, update: Uint8Array];
 
+type Changes = Record<string, number[]>;
+
 const ENTRIES = v.array(v.tuple([v.string(), v.number(), v.instance(Uint8Array)]));
+
+/** A client's state in a presence has at most 1 KiB. The rest of that is for the encoding. */
+const CLIENT_BYTES_MAX = 960;
+const ENTRY_BYTES = 24;
 
 /** A tab has one state in each presence, so its providers share that state. */
 interface Room {
+  /** The state that has changed last is the last one. */
   readonly own: Map<Awareness, Entry>;
   /** Called when `own` has changed. */
   readonly listeners: Listeners;
@@ -64,19 +72,25 @@ export function shareAwareness(
     if (isPresent) room.own.set(awareness, entry);
     else room.own.delete(awareness);
     room.listeners.emit();
-    presence.set([...room.own.values()]);
+    const entries = [...room.own.values()];
+    presence.set('commit' in store ? entries : latestThatFit(entries));
   });
-  const onUpdate = (changes: Record<string, number[]>): void => {
-    const isOwn = Object.values(changes).flat().includes(awareness.clientID);
-    if (isOwn) publish(awareness.getLocalState() !== null);
+  const isOwn = (changes: Changes): boolean =>
+    Object.values(changes).flat().includes(awareness.clientID);
+  // An `update` follows, and puts the state last. The periodic renewal of a state is no `change`.
+  const onChange = (changes: Changes): void => void (isOwn(changes) && room.own.delete(awareness));
+  const onUpdate = (changes: Changes): void => {
+    if (isOwn(changes)) publish(awareness.getLocalState() !== null);
   };
 
   presence.listen(show);
   const stopListening = room.listeners.add(show);
+  awareness.on('change', onChange);
   awareness.on('update', onUpdate);
   // This publishes the state with a clock above 0. Receivers ignore a first state with the clock 0.
   awareness.setLocalState(awareness.getLocalState());
   return () => {
+    awareness.off('change', onChange);
     awareness.off('update', onUpdate);
     stopListening();
     publish(false);
@@ -84,4 +98,13 @@ export function shareAwareness(
     for (const client of shown.keys()) awareness.meta.delete(client);
     return presence.close();
   };
+}
+
+/** The last entry always stays, so that a state which is too large by itself is reported. */
+function latestThatFit(entries: readonly Entry[]): Entry[] {
+  let bytes = 0;
+  return entries.toReversed().filter(([document, , update], at) => {
+    bytes += ENTRY_BYTES + utf8Length(document) + update.length;
+    return at === 0 || bytes <= CLIENT_BYTES_MAX;
+  });
 }

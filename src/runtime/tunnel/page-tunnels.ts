@@ -89,6 +89,7 @@ export class PageTunnels {
 
   #open(): TunnelSocket {
     if (!this.#socket?.isUsable) {
+      this.#socket?.release();
       this.#socket = new (tunnelPart.use().TunnelSocket)(this.#options);
     }
     return this.#socket;

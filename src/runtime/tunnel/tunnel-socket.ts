@@ -21,6 +21,9 @@ const TICK_MS = 1_000;
 const PING_TICKS = 2;
 const SILENT_TICKS_MAX = 7;
 
+/** A call tests the websocket. If nothing arrives in this time, further calls take a new one. */
+const DOUBT_MS = 1_000;
+
 /** A websocket without tunnels is closed after this many ticks. */
 const IDLE_TICKS_MAX = 10;
 
@@ -50,6 +53,8 @@ export class TunnelSocket {
   readonly #over = new AbortController();
   #nextId = 0;
   #isReleased = false;
+  #isDoubted = false;
+  #cancelDoubt: (() => void) | null = null;
   #silentTicks = 0;
   #idleTicks = 0;
   #cancelTick: () => void;
@@ -71,7 +76,11 @@ export class TunnelSocket {
 
   /** Whether it can open further tunnels. */
   get isUsable(): boolean {
-    return this.#socket.readyState <= WebSocket.OPEN;
+    return !this.#isGone && !this.#isDoubted;
+  }
+
+  get #isGone(): boolean {
+    return this.#socket.readyState > WebSocket.OPEN;
   }
 
   get hasTunnels(): boolean {
@@ -93,6 +102,7 @@ export class TunnelSocket {
     };
     this.#calls.set(id, { exchange, onAnswer });
     this.#say({ type: 'call', id, network: this.#options.network, to, key: exchange.key });
+    this.#test();
     try {
       return await unlessAborted(opened.reached, signal);
     } catch (error) {
@@ -131,6 +141,9 @@ export class TunnelSocket {
 
   #onMessage(data: unknown): void {
     this.#silentTicks = 0;
+    this.#isDoubted = false;
+    this.#cancelDoubt?.();
+    this.#cancelDoubt = null;
     if (data instanceof ArrayBuffer) {
       if (data.byteLength < TUNNEL_ID_BYTES) return;
       const port = this.#ports.get(new DataView(data).getUint32(0));
@@ -159,6 +172,19 @@ export class TunnelSocket {
     this.#closeIfDone();
   }
 
+  /** The page may have a new address. Its tunnels stay, because the line may only be slow. */
+  #test(): void {
+    if (this.#socket.readyState !== WebSocket.OPEN || this.#cancelDoubt) return;
+    this.#say({ type: 'ping' });
+    this.#cancelDoubt = this.#options.clock.after(DOUBT_MS, () => {
+      this.#isDoubted = true;
+      for (const [id, call] of [...this.#calls]) {
+        this.#end(id);
+        call.onAnswer(null);
+      }
+    });
+  }
+
   #tick(): void {
     this.#cancelTick = this.#options.clock.after(TICK_MS, () => this.#tick());
     this.#idleTicks = this.#ports.size + this.#calls.size > 0 ? 0 : this.#idleTicks + 1;
@@ -179,8 +205,8 @@ export class TunnelSocket {
   }
 
   #closeIfDone(): void {
-    if (this.hasTunnels || (this.isUsable && !this.#isReleased)) return;
-    if (!this.isUsable) this.#postLastFrames();
+    if (this.hasTunnels || (!this.#isGone && !this.#isReleased)) return;
+    if (this.#isGone) this.#postLastFrames();
     this.#close();
   }
 
@@ -206,6 +232,7 @@ export class TunnelSocket {
     this.#over.abort();
     this.#unsent.length = 0;
     this.#cancelTick();
+    this.#cancelDoubt?.();
     this.#socket.close();
     for (const id of [...this.#ports.keys(), ...this.#calls.keys()]) this.#onEnd(id, 'failed');
   }

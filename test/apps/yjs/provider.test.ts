@@ -277,6 +277,22 @@ describe("a client's Yjs provider", () => {
   }
 
   it(
+    'shows its cursor in the document that it has used last, however many are open',
+    withWriters(async (writers, home) => {
+      const { connect } = await serveNotes(writers, home);
+      const [writer, reader] = [await connect('writer'), await connect('reader')];
+      const [anns, bob] = [[] as TabringProvider[], await writers.synced(reader, 'note 0')];
+      for (let count = 0; count < 6; count++) {
+        anns.push(await writers.synced(writer, `note ${count}`));
+        anns.at(-1)!.awareness.setLocalState({ name: 'Ann', cursor: 'x'.repeat(200) });
+      }
+      anns[0]!.awareness.setLocalStateField('cursor', 'y'.repeat(200));
+      await writers.sim.sleep(SETTLE_MS);
+      expect(namesIn(bob)).to.deep.equal(['Ann']);
+    }),
+  );
+
+  it(
     'shares text and cursors, and the gateway compacts the rows',
     withWriters(async (writers, home) => {
       const { connect } = await serveNotes(writers, home);

@@ -1,96 +1,181 @@
 import { expect } from 'chai';
-import { collection, live } from '../../../src/services/collections/index.ts';
+import fc from 'fast-check';
+import { allow, serve } from '../../../src/services/access/gateway/index.ts';
+import {
+  collection,
+  type Page,
+  type PartitionStore,
+} from '../../../src/services/collections/index.ts';
+import { errorOf } from '../../support/errors.ts';
+import { World } from '../../support/world.ts';
 import { describeInLabs } from './labs.ts';
-import { codeOf, expectInvalidArguments, messageOf, untilEqual } from './tasks.ts';
+import { until } from './tasks.ts';
 
-type Expense = { id: number; day: number; tags?: (string | number | null)[] | string };
+type Task = { id: number; team: string; state: string; due: number; code: string | null };
 
-const idsOf = (rows: readonly Expense[] = []): string => rows.map(({ id }) => id).join();
-const food = { tags: { has: 'food' } };
+const TASKS: Task[] = Array.from({ length: 24 }, (_, id) => ({
+  id,
+  team: 'abcd'.charAt(id % 4),
+  state: 'xyz'.charAt((id * 5) % 3),
+  due: (id * 7) % 5,
+  code: id % 5 === 0 ? null : String(Math.floor(id / 4)),
+}));
 
-describeInLabs('a condition on a list', (it, lab) => {
-  const open = async (rows: readonly Expense[]) => {
+const open = (store: PartitionStore, offline = false) =>
+  collection<Task>(store, 'tasks', {
+    indexes: { due: ['team', 'due'], state: ['team', 'state', 'due'] },
+    unique: { code: ['team', 'code'] },
+    offline,
+  });
+
+const teams = fc.array(fc.constantFrom('a', 'b', 'c', 'd', 'e'), { maxLength: 5 });
+const states = fc.array(fc.constantFrom('x', 'y', 'z'), { maxLength: 3 });
+const orders = (...all: string[]) => fc.constantFrom(...all.map(one => one.split(' ')));
+
+/** Each order is complete, except for the key. */
+const CASES = fc
+  .sample(
+    fc.record({
+      shape: fc.oneof(
+        fc.tuple(
+          fc.record({ team: teams }),
+          orders('due', 'team due', 'due team', 'code', 'team code', 'code team'),
+        ),
+        fc.tuple(fc.record({ team: teams, state: states }), orders('due', 'state due team')),
+        fc.tuple(
+          fc.record({ id: fc.array(fc.nat(30), { maxLength: 20 }), state: states }),
+          orders('id', 'due'),
+        ),
+        fc.tuple(fc.record({ id: fc.array(fc.nat(30), { maxLength: 9 }) }), orders('id')),
+      ),
+      reverse: fc.boolean(),
+      size: fc.integer({ min: 1, max: 5 }),
+    }),
+    { seed: 1, numRuns: 40 },
+  )
+  .map(({ shape: [lists, order], reverse, size }) => {
+    const entries = Object.entries(lists) as [keyof Task, unknown[]][];
+    const place = (task: Task): string =>
+      [...order, 'id'].map(field => String(task[field as keyof Task] ?? '').padStart(2)).join();
+    const rows = TASKS.filter(task => entries.every(([field, list]) => list.includes(task[field])));
+    rows.sort((a, b) => (place(a) < place(b) !== reverse ? -1 : 1));
+    const where = Object.fromEntries(entries.map(([field, list]) => [field, { in: list }]));
+    return {
+      where,
+      order: order as (keyof Task)[],
+      reverse,
+      size,
+      rows,
+    };
+  });
+
+interface Readable {
+  all(): Promise<Task[]>;
+  first(): Promise<Task | undefined>;
+  count(): Promise<number>;
+  page(options: { size: number; after?: string }): Promise<Page<Task>>;
+}
+
+async function check(query: Readable, { rows, size, ...rest }: (typeof CASES)[number]) {
+  const paged: Task[] = [];
+  for (let end: string | null | undefined; end !== null && paged.length <= TASKS.length;) {
+    const page = await query.page({ size, ...(end && { after: end }) });
+    paged.push(...page.rows);
+    end = page.end;
+  }
+  const found = [await query.all(), paged, await query.first(), await query.count()];
+  expect(found, JSON.stringify(rest)).to.deep.equal([rows, rows, rows[0], rows.length]);
+}
+
+async function checkAll(tasks: ReturnType<typeof open>): Promise<void> {
+  for (const one of CASES)
+    await check(tasks.where(one.where).orderBy(one.order, { reverse: one.reverse ?? false }), one);
+}
+
+describeInLabs('the condition in', (it, lab) => {
+  it('merges the rows of its values in the order of the query, also in a transaction', async () => {
     const store = await lab.openTab();
-    const expenses = collection<Expense>(store, 'expenses', { indexes: { byDay: ['day'] } });
-    await expenses.insertAll(rows);
-    return { store, expenses };
-  };
+    const tasks = open(store);
+    await tasks.insertAll(TASKS);
+    await checkAll(tasks);
+    for (const one of CASES) {
+      await store.transaction(tx =>
+        check(
+          tasks
+            .in(tx)
+            .where(one.where)
+            .orderBy(one.order, { reverse: one.reverse ?? false }),
+          one,
+        ),
+      );
+    }
+  });
 
-  it('fills pages from an index of several runs, also in transactions and live queries', async () => {
-    const { store, expenses } = await open(
-      Array.from({ length: 450 }, (_, id) => ({
-        id,
-        day: -id,
-        tags: id % 110 ? ['fuel'] : ['fuel', 'food'],
-      })),
-    );
-    const query = expenses.where(food).orderBy('day');
-    const first = await query.page({ size: 3 });
-    const second = await query.page({ size: 2, after: first.end });
-    expect([idsOf(first.rows), idsOf(second.rows), second.end]).to.deep.equal([
-      '440,330,220',
-      '110,0',
-      null,
-    ]);
-    expect(idsOf((await query.orderBy('day', { reverse: true }).page({ size: 2 })).rows)).to.equal(
-      '0,110',
-    );
-    const inside = await store.transaction(async tx => {
-      const own = expenses.in(tx).where(food).orderBy('day');
-      return [await own.page({ size: 3 }), await own.count()];
+  it('is observed, and deletes only its rows', async () => {
+    const tasks = open(await lab.openTab());
+    await tasks.insertAll(TASKS);
+    const query = tasks.where({ team: { in: ['a', 'c'] }, due: { to: 1 } }).orderBy('due');
+    let shown = '';
+    const stop = query.observe(rows => (shown = rows.map(({ id }) => id).join()));
+    await until(() => shown === '0,10,20');
+    await tasks.update(5, { team: 'c' });
+    await until(() => shown === '0,5,10,20');
+    expect(await query.delete()).to.equal(4);
+    await until(() => shown === '');
+    expect(await tasks.where({}).count()).to.equal(20);
+    stop();
+  });
+
+  it('refuses a wrong list, a foreign cursor, and a query without an index', async () => {
+    const tasks = open(await lab.openTab());
+    const many = (length: number) => ({ in: Array.from({ length }, (_, at) => String(at)) });
+    for (const team of [
+      { in: 'a' },
+      { in: undefined },
+      { in: [], to: 'a' },
+      { in: [{}] },
+      many(1_001),
+    ]) {
+      expect(() => tasks.where({ team }))
+        .to.throw()
+        .with.property('code', 'invalid-argument');
+    }
+    expect(() => tasks.where({ team: many(40), state: many(26) })).to.throw('got 1040');
+    const foreign = tasks.where({ team: many(2) }).page({ after: '4a' });
+    expect(await errorOf(foreign)).to.include({ code: 'invalid-argument' });
+    const unserved = await errorOf(tasks.where({ state: { in: [] }, due: { to: 3 } }).all());
+    expect(unserved.message).to.include("['state', 'due']");
+  });
+});
+
+describe('the condition in', () => {
+  it('reads a list of keys under a scope without an index, and lets no hidden row end a page', () => {
+    const world = new World({ slotCount: 2 });
+    return world.sim.drive(async () => {
+      const ring = await world.join();
+      await open(ring).insertAll(TASKS);
+      const gateway = await serve(ring, {
+        rules: [allow(open(ring), { read: () => ({ team: 'a' }) })],
+      });
+      await gateway.create();
+      const client = await gateway.connect();
+      await client.accept(await gateway.invite({ level: 'reader' }));
+      const query = open(client).where({ id: { in: [0, 1, 4, 5] } });
+      const rows = [TASKS[0], TASKS[4]];
+      const found = [await query.all(), await query.count(), await query.page({ size: 2 })];
+      expect(found).to.deep.equal([rows, 2, { rows, end: null }]);
     });
-    expect(inside).to.deep.equal([first, 5]);
-    const shown = ['', ''];
-    const stops = [
-      query.observe(rows => (shown[0] = idsOf(rows)), { size: 2 }),
-      live(store, tx => expenses.in(tx).where(food).orderBy('day').first()).subscribe(
-        ({ value }) => (shown[1] = String(value?.id)),
-      ),
-    ];
-    await untilEqual(() => shown.join(' '), '440,330 440');
-    await expenses.update(440, { tags: [] });
-    await expenses.update(400, { tags: ['food'] });
-    await untilEqual(() => shown.join(' '), '400,330 400');
-    for (const stop of stops) stop();
-    expect(await expenses.where({ ...food, day: { to: -200 } }).delete()).to.equal(3);
-    expect([idsOf(await query.all()), await expenses.where({}).count()]).to.deep.equal([
-      '110,0',
-      447,
-    ]);
   });
 
-  it('needs an index beside it or a scan, and compares members exactly', async () => {
-    const tags = [['food'], 'food', ['Food', 1], [null], []];
-    const { expenses } = await open([
-      ...tags.map((own, id) => ({ id, day: 1, tags: own })),
-      { id: 9, day: 1 },
-    ]);
-    expect(await codeOf(expenses.where(food).all())).to.equal('no-index');
-    expect(await messageOf(expenses.where(food).all())).to.include(
-      'has needs an indexed condition',
-    );
-    const find = async (condition: unknown): Promise<string> =>
-      idsOf(await expenses.where({ tags: condition as never }, { scan: true }).all());
-    expect(await Promise.all(['food', 1, '1', null].map(has => find({ has })))).to.deep.equal([
-      '0',
-      '2',
-      '',
-      '3',
-    ]);
-    expect(
-      [await find('food'), await find({ in: [1, 'x'] })],
-      'a value stands for a member',
-    ).to.deep.equal(['0,1', '2']);
-    await expectInvalidArguments([
-      ...[{ has: undefined }, { has: ['food'] }, { has: NaN }, { has: 'a', from: 'a' }].map(
-        one => () => find(one),
-      ),
-      () => expenses.where({ 'folded(tags)': { has: 'a' } as never }),
-    ]);
-  });
-
-  it('is named by the error of an index on a list', async () => {
-    const tagged = collection(await lab.openTab(), 'tagged', { indexes: { byTag: ['tags'] } });
-    expect(await messageOf(tagged.insert({ id: 1, tags: ['food'] }))).to.include('{ has: value }');
+  it('gives the same rows to clients and from offline copies', () => {
+    const world = new World({ slotCount: 2 });
+    return world.sim.drive(async () => {
+      const ring = await world.join();
+      await open(ring).insertAll(TASKS);
+      const gateway = await serve(ring, { rules: [allow(open(ring), { read: 'visitor' })] });
+      await gateway.create();
+      await checkAll(open(await gateway.connect()));
+      await checkAll(open(await gateway.connect({ device: 'other' }), true));
+    });
   });
 });

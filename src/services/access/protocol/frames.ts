@@ -118,7 +118,13 @@ const actionSchema = v.object({
     SEEN_COUNT_MAX,
   ),
   /** Hashes of a named action's first run on the client's rows. */
-  run: v.exactOptional(v.object({ outline: count, created: list(list(count, 8), SEEN_COUNT_MAX) })),
+  run: v.exactOptional(
+    v.object({
+      outline: count,
+      answer: v.exactOptional(count),
+      created: list(list(count, 8), SEEN_COUNT_MAX),
+    }),
+  ),
 });
 
 /** Random, and the same when a client repeats the call after a break. */

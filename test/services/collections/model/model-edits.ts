@@ -36,7 +36,7 @@ export interface Local {
   readonly moves?: readonly { readonly from: unknown; readonly by: string }[];
 }
 
-/** Among the origins of a row: that edit has written it, so it has lost no claim. */
+/** Among the origins of a row: that edit has found it, and has lost no claim. */
 const shareOf = (name: string): string => `share of ${name}`;
 
 const REFUSED = 'depends-on-rejected';
@@ -64,6 +64,11 @@ function newParentsOf(run: Outcome, terms: Terms): Id[] {
     const row = Object.entries(after?.row ?? {}).filter(([field, id]) => before?.row[field] !== id);
     return parentsOf({ id: '', ...Object.fromEntries(row) }, terms);
   });
+}
+
+/** A page has two actions: one for a room, and one without. */
+function isOtherAction(creator: Write | undefined, write: Write): boolean {
+  return creator?.type === 'action' && write.type === 'action' && !creator.room !== !write.room;
 }
 
 export function editOf(
@@ -111,7 +116,7 @@ export function editOf(
     ...{ ...given, saw, run, targets },
     promised: used.filter(id => creators?.get(id)?.write.type === 'action'),
     shared: written.flatMap(({ id, before }) =>
-      before && !isBound(id) && creators?.get(id)?.write.type === 'action' ? id : [],
+      before && !isBound(id) && isOtherAction(creators?.get(id)?.write, given.write) ? id : [],
     ),
     needs: [
       ...used.flatMap(id => creators?.get(id)?.name ?? []),
@@ -216,7 +221,8 @@ function withOrigins(edit: Edit, run: Outcome, isSame: boolean): Outcome {
   for (const id of foundBy(edit, run)) {
     const [entry, first] = [rows.get(id), firstChanges(run).find(one => one.id === id)];
     const isOwn = isSame || first?.by === 'blind put';
-    if (!entry || !(isOwn || first)) continue;
+    const isAnsweredAlike = isDeepStrictEqual(run.result, edit.run!.result);
+    if (!entry || !(isOwn || first || isAnsweredAlike)) continue;
     rows.set(id, { ...entry, origins: [...entry.origins, isOwn ? edit.name : shareOf(edit.name)] });
   }
   for (const id of createdBy(run).filter(one => edit.shared.includes(one))) {

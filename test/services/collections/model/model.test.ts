@@ -365,6 +365,18 @@ const KEPT: Record<string, Program> = {
   },
 };
 
+/** Few generated programs merge two rows that break a constraint together. */
+const WITH_VIOLATION: Program = {
+  seed: 1,
+  schema: { noOverlap: {} },
+  modes: ['peer'],
+  steps: [
+    { type: 'put', row: { id: 'a', room: 'hall', from: 1, to: 5 } },
+    { type: 'merge', rows: [{ id: 'b', room: 'hall', from: 2, to: 6 }] },
+    { type: 'ready' },
+  ],
+};
+
 describe('Collections and their model', () => {
   for (const [name, program] of Object.entries(KEPT)) {
     it(`agree that ${name}`, async () => {
@@ -375,9 +387,10 @@ describe('Collections and their model', () => {
   it(`agree on ${PROGRAM_COUNT} generated programs`, async function () {
     this.timeout(0); // Virtual time bounds each program.
     const seen = new Set<string>();
-    for (let seed = 1; seed <= PROGRAM_COUNT; seed++) {
-      const { violations, counts } = await runModel(seed);
-      assert.ok(violations.length === 0, `seed ${seed}: ${violations[0]}`);
+    const seeds = Array.from({ length: PROGRAM_COUNT }, (_, at) => at + 1);
+    for (const program of [WITH_VIOLATION, ...seeds]) {
+      const { violations, counts } = await runModel(program);
+      assert.ok(violations.length === 0, `${JSON.stringify(program)}: ${violations[0]}`);
       for (const what of Object.keys(counts)) seen.add(what);
     }
     assert.deepEqual(

@@ -59,6 +59,16 @@ function appOf(ring: Tabring) {
       await seats.in(tx).put({ id: 7, name: 'Ann' });
       return 'yours';
     },
+    async ensure(tx, returns: 'nothing' | 'the row') {
+      const seat = (await seats.in(tx).get(7)) ?? (await seats.in(tx).insert({ id: 7, name: '' }));
+      return returns === 'the row' ? seat : undefined;
+    },
+    /** A counter with a limit. */
+    async fill(tx, marks: string) {
+      const name = ((await seats.in(tx).get(7))?.name ?? '') + marks;
+      if (name.length <= 4) await seats.in(tx).put({ id: 7, name });
+      return name.length <= 4;
+    },
     /** A counter whose result tells its runs apart. */
     async count(tx, _reason: string) {
       const { name = '' } = (await seats.in(tx).get(7)) ?? {};
@@ -217,6 +227,25 @@ describe('an offline edit', () => {
       for (const reason of 'abc') await ann.calls.count(reason).saved;
       await reconnect();
       expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([[], 'Bob|||']);
+    }));
+
+  for (const returns of ['nothing', 'the row'] as const) {
+    it(`that counts commits after an action that ensures the row, and returns ${returns}`, () =>
+      offline([], async ({ ann, bob, reconnect }) => {
+        await bob.insert({ id: 7, name: 'Bob' });
+        await ann.calls.ensure(returns).saved;
+        await ann.calls.tally(7).saved;
+        await reconnect();
+        expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([[], 'Bob|']);
+      }));
+  }
+
+  it('that counts commits after a count that was above the limit', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert({ id: 7, name: 'Bob' });
+      for (const marks of ['||', '+']) await ann.calls.fill(marks).saved;
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([[], 'Bob+']);
     }));
 
   it('that counts commits after other writers have displaced the share of the first count', () =>

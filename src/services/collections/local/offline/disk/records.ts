@@ -29,6 +29,8 @@ const seenRowSchema = v.object({
 const runSchema = v.object({
   /** Its result, and what it has written to the rows that it has not created. */
   outline: count,
+  /** Its result alone. Releases up to 0.6.0 store none. */
+  answer: v.exactOptional(count),
   /** For each row that it has created: its name, what was written, and what else tells it from a row with a shifted id. */
   created: v.array(v.array(count)),
 });

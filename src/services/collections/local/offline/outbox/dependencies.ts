@@ -38,8 +38,8 @@ import { effectOf, insertionOf, nameHash, RunRecord, type UsedRow } from './run-
  *
  * An action that updates a promised row, and would create it if it were missing, is exempt from 2, 3 and 7 to 9:
  *
- * 10. It fails only if it writes another row that the promising action has not written. That action has lost a claim.
- *     An action that writes the row that it finds, as a counter does, leaves a share among the row's creation ids.
+ * 10. It fails only if the promising action has lost a claim: it has left another row unwritten, and has given another
+ *     result than its author saw. Any other action that finds a row leaves a share among the row's creation ids.
  */
 
 /** The work of an action under the rules above, for a transaction or a draft. `record` gets the run of a named action. */
@@ -119,7 +119,7 @@ async function checkReads(
 /** Rules 4 to 6 and 10 for a named action: the rows whose creation ids are to change after its run, and how. */
 function corrections(
   record: RunRecord,
-  { outline, created }: RunHashes,
+  { outline, answer, created }: RunHashes,
   own: string,
 ): (readonly [UsedRow, (row: StoredRow) => string[]])[] {
   const seen = new Map(created.map(([name = 0, ...marks]) => [name, marks]));
@@ -134,7 +134,10 @@ function corrections(
     awaited.every(row => row.use !== 'created' || effectOf(row) === seen.get(nameHash(row))?.[0]) &&
     record.outline(seen) === outline;
   const adopted = found.filter(({ use }) => isSameRun || use === 'replaced');
-  const shared = found.filter(row => row.writes.length > 0 && !adopted.includes(row));
+  const isAnsweredAlike = found.length > 0 && (answer === undefined || answer === record.answer());
+  const shared = found.filter(
+    row => (isAnsweredAlike || row.writes.length > 0) && !adopted.includes(row),
+  );
   const mayBeShifted = (row: UsedRow): boolean =>
     !record.marksOf(row).some((mark, at) => mark === seen.get(nameHash(row))?.[at]);
   const shifted = rows.filter(row => record.hasUnnamedKey(row) && mayBeShifted(row));
@@ -188,7 +191,7 @@ function isAnotherRow(row: StoredRow, { creation, shares }: SeenRow, own: string
   return !ids.some(id => ['', shares, shareOf(shares), own].includes(id));
 }
 
-/** Says that the action with this creation id has written a row, without making that row its own. */
+/** Says that the action with this creation id has accepted a row, without making that row its own. */
 function shareOf(creation: string): string {
   return `${creation}+`;
 }

@@ -86,8 +86,9 @@ export class Overlay {
     for (const name of await this.#upserted(action, run, kept)) {
       const { collection, id, creation, isPromised } = rows.get(name) as SeenRow;
       const creator = this.#creators.get(name);
-      // Only the commit of the row's creator tells a counter from a claim. A repeated call treats a found row as that would.
-      if (creator && isPromised && creation && written.has(name) && !repeats(action, creator)) {
+      // Only the commit of the row's creator tells a counter from a claim. The same action treats a found row as that would.
+      const isOther = creator && (creator.group !== action.group || creator.name !== action.name);
+      if (isOther && isPromised && creation && written.has(name)) {
         rows.set(name, { collection, id, creation: null, shares: creation });
       } else rows.delete(name);
     }
@@ -174,15 +175,6 @@ export class Overlay {
       .map(({ collection, id }) => rowName(collection, id))
       .filter(name => created.has(name));
   }
-}
-
-/** Whether two actions are the same call, apart from amounts. */
-function repeats(a: Action, b: Action): boolean {
-  const textOf = ({ group, name, args }: Action): string =>
-    JSON.stringify([group, name, args], (_, value: unknown) =>
-      typeof value === 'number' ? 0 : value,
-    );
-  return textOf(a) === textOf(b);
 }
 
 /** The rows that the writes of a run are based on: those that they refer to, and those that it has read by their keys. */

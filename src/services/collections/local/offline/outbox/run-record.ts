@@ -78,7 +78,19 @@ export class RunRecord {
   hashes(): RunHashes {
     const rows = [...this.rows.values()].filter(({ use }) => use === 'created');
     const created = rows.map(row => [nameHash(row), ...this.marksOf(row)]);
-    return { created, outline: rows[0] ? this.outline(new Set(rows.map(nameHash))) : 0 };
+    if (!rows[0]) return { created, outline: 0 };
+    return { created, outline: this.outline(new Set(rows.map(nameHash))), answer: this.answer() };
+  }
+
+  /** The hash of the result. It is 0 for a row that the run has used, because a "get or create" returns either one. */
+  answer(): number {
+    const hash = (value: unknown): number => hashOf(packResult(value) ?? null);
+    const answer = hash(this.result);
+    const isResult = (row?: StoredRow): boolean => !!row && hash(visible(row)) === answer;
+    const rows = [...this.rows.values()];
+    return rows.some(({ read, writes }) => isResult(read) || isResult(writes.at(-1)?.after))
+      ? 0
+      : answer;
   }
 
   /** The hash of the result, and of the writes of all rows but these. */
