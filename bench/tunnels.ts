@@ -6,7 +6,7 @@ import type { TestNetwork } from '../src/testing/index.ts';
 import { inLabs } from './lab.ts';
 import type {} from './pages/tunnels.ts';
 import { median } from './quantile.ts';
-import { table, type Row } from './table.ts';
+import { table, tell, type Row } from './table.ts';
 
 const PAGE = 'bench/pages/tunnels.html';
 const ROUND_COUNT = 5;
@@ -97,11 +97,14 @@ async function isolatedClass(lab: Lab): Promise<Row[]> {
     const bytes = (await status()).tunnelBytes - before.tunnelBytes;
     return `${(bytes / (performance.now() - beganMs)).toFixed(0)} kB/s`;
   };
+  const failures: unknown[] = [];
   const write = async (page: Page, index: number): Promise<void> => {
     for (let round = 0; round < 3; round++) {
       const pause = wait(LESSON_MS / 3);
       await wait((index * LESSON_MS) / 3 / CLASS_COUNT);
-      await page.evaluate(async key => (await window.club).ring.put(key, Date.now()), `k${index}`);
+      await page
+        .evaluate(async key => (await window.club).ring.put(key, Date.now()), `k${index}`)
+        .catch((error: unknown) => failures.push(tell(String(error).slice(0, 200))));
       await pause;
     }
   };
@@ -113,5 +116,6 @@ async function isolatedClass(lab: Lab): Promise<Row[]> {
     ['A class of 30: tunnels', String((await status()).tunnels), ''],
     ["The server's memory", `${memory()} MiB; empty ${emptyMemory} MiB`, ''],
     ['Traffic that it passes on', `${idle} idle; ${busy} with 3 writes a second`, ''],
+    ['Failed writes', `${failures.length} of ${3 * CLASS_COUNT}`, ''],
   ];
 }
