@@ -1,12 +1,11 @@
-import { execFileSync } from 'node:child_process';
-import { setTimeout as wait } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import type { Lab } from '../scripts/lab/lab.ts';
 import type { TestNetwork } from '../src/testing/index.ts';
+import { isolatedClass } from './isolated-class.ts';
 import { inLabs } from './lab.ts';
 import type {} from './pages/tunnels.ts';
 import { median } from './quantile.ts';
-import { table, tell, type Row } from './table.ts';
+import { table, type Row } from './table.ts';
 
 const PAGE = 'bench/pages/tunnels.html';
 const ROUND_COUNT = 5;
@@ -14,14 +13,10 @@ const ROUND_COUNT = 5;
 /** The delay in each direction between a person and the server. */
 const DELAY_MS = 25;
 const UPLOAD_BYTES = 20_000_000;
-const CLASS_COUNT = 30;
-
-/** The class's traffic is measured for this long. Each pupil writes three times meanwhile. */
-const LESSON_MS = 30_000;
 
 /** What tunnels cost in real tabs, with the real server. */
 export async function measure(): Promise<string> {
-  const rows = await inLabs([PAGE], [joins, upload, isolatedClass], {
+  const rows = await inLabs([PAGE], [joins, upload, lab => isolatedClass(lab, PAGE)], {
     signaling: ['--grace-ms', '0'],
   });
   return table(['With tunnels', 'Measured', 'Target'], rows);
@@ -81,41 +76,5 @@ async function upload(lab: Lab): Promise<Row[]> {
   return [
     ['`put` beside an upload', `${beside} ms, at most ${most} ms; alone ${usual} ms`, '500 ms'],
     ['That upload of 20 MB', `${state.seconds.toFixed(1)} s`, ''],
-  ];
-}
-
-async function isolatedClass(lab: Lab): Promise<Row[]> {
-  const status = async () =>
-    (await (await fetch(lab.signaling.url)).json()) as { tunnels: number; tunnelBytes: number };
-  const memory = (): string => {
-    const kibibytes = execFileSync('ps', ['-o', 'rss=', '-p', String(lab.signaling.pid)]);
-    return (Number(kibibytes) / 1_024).toFixed(0);
-  };
-  const rateOf = async (work: Promise<unknown>): Promise<string> => {
-    const [before, beganMs] = [await status(), performance.now()];
-    await work;
-    const bytes = (await status()).tunnelBytes - before.tunnelBytes;
-    return `${(bytes / (performance.now() - beganMs)).toFixed(0)} kB/s`;
-  };
-  const failures: unknown[] = [];
-  const write = async (page: Page, index: number): Promise<void> => {
-    for (let round = 0; round < 3; round++) {
-      const pause = wait(LESSON_MS / 3);
-      await wait((index * LESSON_MS) / 3 / CLASS_COUNT);
-      await page
-        .evaluate(async key => (await window.club).ring.put(key, Date.now()), `k${index}`)
-        .catch((error: unknown) => failures.push(tell(String(error).slice(0, 200))));
-      await pause;
-    }
-  };
-  const [net, emptyMemory, pages] = [await lab.network(), memory(), [] as Page[]];
-  while (pages.length < CLASS_COUNT) pages.push(await open(net, 'class', true));
-  await net.settled();
-  const [idle, busy] = [await rateOf(wait(LESSON_MS)), await rateOf(Promise.all(pages.map(write)))];
-  return [
-    ['A class of 30: tunnels', String((await status()).tunnels), ''],
-    ["The server's memory", `${memory()} MiB; empty ${emptyMemory} MiB`, ''],
-    ['Traffic that it passes on', `${idle} idle; ${busy} with 3 writes a second`, ''],
-    ['Failed writes', `${failures.length} of ${3 * CLASS_COUNT}`, ''],
   ];
 }

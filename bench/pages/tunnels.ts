@@ -1,13 +1,13 @@
 import { Tabring } from '../../src/index.ts';
 import { openFiles } from '../../src/services/files/index.ts';
 
-/** The test network replaces the address of the server. */
+/** The fragment is the address of the server, unless a test network replaces that. */
 async function open() {
   const beganMs = performance.now();
   const ring = await Tabring.join({
     network: location.search,
     secret: 'the secret of this benchmark',
-    signaling: '/signaling',
+    signaling: location.hash.slice(1) || '/signaling',
   });
   return { ring, joinMs: performance.now() - beganMs, files: () => openFiles(ring) };
 }

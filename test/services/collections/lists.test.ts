@@ -88,8 +88,9 @@ async function check(query: Readable, { rows, size, ...rest }: (typeof CASES)[nu
 }
 
 async function checkAll(tasks: ReturnType<typeof open>): Promise<void> {
-  for (const one of CASES)
+  for (const one of CASES) {
     await check(tasks.where(one.where).orderBy(one.order, { reverse: one.reverse ?? false }), one);
+  }
 }
 
 describeInLabs('the condition in', (it, lab) => {
