@@ -356,8 +356,9 @@ export class PeerLinks {
       return this.#options.count('link.formerRun');
     }
     if (channel === 'pipe') return (this.#options.onPipeFrame ?? refusePipe)(entry.pipes, bytes);
-    if (bytes[0] === PROBE) return void entry.link.send(Uint8Array.of(PROBE_ANSWER));
-    if (bytes[0] === PROBE_ANSWER) return this.#resume(entry);
+    const onlyByte = bytes.length === 1 ? bytes[0] : null;
+    if (onlyByte === PROBE) return void entry.link.send(Uint8Array.of(PROBE_ANSWER));
+    if (onlyByte === PROBE_ANSWER) return this.#resume(entry);
     const parts = unbundle(bytes) ?? [bytes]; // The peer counts what it cannot read.
     for (const traffic of [this.traffic, entry.traffic]) {
       traffic.framesIn += 1;
