@@ -84,6 +84,8 @@ async function runByMocha(file: string): Promise<void> {
  * timeouts cannot be turned off, so a test that times out ends the process without a report.
  */
 async function runByNode(file: string): Promise<void> {
+  // Started from a test of node:test, the process inherits this variable, and with it node:test runs no files.
+  delete process.env.NODE_TEST_CONTEXT;
   const child = new AbortController();
   process.once('exit', () => child.abort());
   const pattern = plan.title?.replaceAll(/[^\w ]/g, '.');
