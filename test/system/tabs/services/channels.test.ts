@@ -33,7 +33,8 @@ let lab: Lab;
 let addressCount = 0;
 
 before(async () => {
-  lab = await Lab.start(NO_GRACE);
+  // A tunnel would carry the channels that WebRTC is late for, or that the gateway refuses.
+  lab = await Lab.start({ signaling: [...NO_GRACE.signaling, '--no-tunnels'] });
   await lab.launch();
 });
 after(() => lab.close());
