@@ -19,7 +19,7 @@ import { ROOT } from '../../../support/runner/files.ts';
 import { buildPackage, DIST } from '../../../support/runner/package.ts';
 import { long } from '../../../support/scale.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from '../firefox-browser.ts';
-import { Lab, NO_GRACE, type Tab } from '../harness.ts';
+import { Lab, WEBRTC_ONLY, type Tab } from '../harness.ts';
 import type { ChannelsPage } from '../pages/channels.ts';
 
 const PAGE = '/test/system/tabs/pages/channels.html';
@@ -34,7 +34,7 @@ let addressCount = 0;
 
 before(async () => {
   // A tunnel would carry the channels that WebRTC is late for, or that the gateway refuses.
-  lab = await Lab.start({ signaling: [...NO_GRACE.signaling, '--no-tunnels'] });
+  lab = await Lab.start(WEBRTC_ONLY);
   await lab.launch();
 });
 after(() => lab.close());
