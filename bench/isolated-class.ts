@@ -59,7 +59,8 @@ async function openPupil(tools: DevTools, url: string): Promise<Pupil> {
   const attached = await ask('Target.attachToTarget', { ...target, flatten: true });
   const { sessionId } = attached as { sessionId: string };
   await tools.send(sessionId, 'Page.enable');
-  const source = 'delete window.RTCPeerConnection';
+  // The adapter of peerjs would restore the class from its prefixed name.
+  const source = 'delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection';
   await tools.send(sessionId, 'Page.addScriptToEvaluateOnNewDocument', { source });
   const loaded = new Promise(resolve => tools.on(sessionId, 'Page.loadEventFired', resolve));
   await tools.send(sessionId, 'Page.navigate', { url });
