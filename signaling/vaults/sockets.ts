@@ -92,7 +92,11 @@ class Connection {
   constructor(socket: WebSocket, stream: Duplex, shared: Shared) {
     this.#socket = socket;
     this.#shared = shared;
-    stream.prependListener('data', ({ length }: Buffer) => this.#holdPartial(length));
+    stream.prependListener('data', ({ length }: Buffer) => {
+      // On a slow line a blob takes long, so each part of it is a sign of life.
+      if (this.#admitted && !this.#isEnded) this.#deadlineMs = performance.now() + SILENCE_MS;
+      this.#holdPartial(length);
+    });
     socket.on('message', (data: Buffer) => this.#onMessage(data));
     // For an oversized or invalid frame, `ws` has already sent the reason as a close code.
     socket.on('error', () => this.#end());
@@ -149,7 +153,7 @@ class Connection {
         'the signaling server offers no vaults: start it with --vaults DIR',
       );
     }
-    const tab: Attendee = { isWanted: hello.isWanted, send: frame => this.#send(frame) };
+    const tab: Attendee = { ...hello, send: frame => this.#send(frame) };
     const left = new Promise<void>(resolve => (this.#leave = resolve));
     this.#admitted = new Promise(admit => {
       const attend = (server: VaultServer): Promise<void> => {

@@ -1,9 +1,8 @@
 import { concatBytes } from '@noble/hashes/utils.js';
 import { encode } from '../../core/kernel/codec.ts';
-import { RECORD_BYTES_MAX } from './frames.ts';
+import { RECORD_BYTES_MAX, TAG_BYTES } from './frames.ts';
 import type { VaultSite } from './vault-contract.ts';
 
-const TAG_BYTES = 16;
 const NONCE_BYTES = 12;
 const HEAD_BYTES = TAG_BYTES + NONCE_BYTES;
 

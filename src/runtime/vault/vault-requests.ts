@@ -1,0 +1,143 @@
+import { isSameBytes } from '../../core/kernel/bytes.ts';
+import {
+  BLOB_NAME_COUNT_MAX,
+  READ_BYTES,
+  TAG_BYTES,
+  VaultRefusal,
+  type BlobRequest,
+  type Done,
+  type RunnerRequest,
+} from './frames.ts';
+import type { Generation, StoredLog } from './stored-log.ts';
+
+export type Answer = Omit<Done, 'type' | 'id'>;
+
+/** Carries out the requests of one vault's tabs on its storage. `VaultServer` decides who may ask, and in which order. */
+export class VaultRequests {
+  readonly #log: StoredLog;
+  /** After the commit this is the log itself, because requests that name the staged generation may still be under way. */
+  #staged: Generation | null = null;
+
+  constructor(log: StoredLog) {
+    this.#log = log;
+  }
+
+  get isStaging(): boolean {
+    return this.#staged !== null && this.#staged !== this.#log;
+  }
+
+  /** Called between two terms. */
+  async endStaging(): Promise<void> {
+    const { isStaging } = this;
+    this.#staged = null;
+    if (isStaging) await this.#log.abandon();
+  }
+
+  /** `format` is the latest one that the runner knows. */
+  async ofRunner(request: RunnerRequest, format: number): Promise<Answer> {
+    const log = this.#log;
+    switch (request.type) {
+      case 'confirm':
+        return answerOf(log, await log.confirm());
+      case 'open':
+        return answerOf(log, await log.open(format));
+      case 'read':
+        checkNumber(request.from, [log.first, log.last]);
+        return answerOf(log, await log.read(request.from));
+      case 'replace':
+        return answerOf(log, await log.replace(request.record, { isEnd: request.isEnd, format }));
+      case 'stage':
+        await this.endStaging();
+        this.#staged = await log.stage();
+        return answerOf(this.#staged);
+      case 'commit':
+        return answerOf(log, await this.#commit(request.replaces, format));
+      default:
+        return this.#change(this.#generationOf(request), request);
+    }
+  }
+
+  /** The records from this number on; none if the log does not have that number. */
+  async follow(from: number): Promise<Answer> {
+    const log = this.#log;
+    return answerOf(log, from >= log.first && from <= log.last ? await log.read(from) : []);
+  }
+
+  async ofBlobs(request: BlobRequest): Promise<Answer> {
+    const generation = this.#generationOf(request);
+    if (request.type === 'putBlob') {
+      return answerOf(generation, await generation.putBlob(request.name, request.bytes));
+    }
+    if (request.type === 'listBlobs') {
+      const names = (await generation.listBlobs()).filter(name => name > request.after).sort();
+      return { ...answerOf(generation), names: names.slice(0, BLOB_NAME_COUNT_MAX) };
+    }
+    const blobs: (Uint8Array | null)[] = [];
+    let bytes = 0;
+    for (const name of request.names) {
+      const blob = await generation.getBlob(name);
+      blobs.push(blob);
+      bytes += blob?.length ?? 0;
+      if (bytes >= READ_BYTES) break;
+    }
+    return { ...answerOf(generation), blobs };
+  }
+
+  async #change(
+    generation: Generation,
+    request: Extract<RunnerRequest, { type: 'append' | 'trim' | 'deleteBlobs' }>,
+  ): Promise<Answer> {
+    const { first, last } = generation;
+    if (request.type === 'deleteBlobs') {
+      await generation.deleteBlobs(request.names);
+    } else if (request.type === 'trim') {
+      checkNumber(request.first, [first, last]);
+      await generation.trim(request.first);
+    } else {
+      // Only a staged generation may be empty.
+      checkNumber(request.number, [Math.max(generation === this.#log ? 2 : 1, last + 1), last + 1]);
+      await generation.append(request.record, request);
+    }
+    return answerOf(generation);
+  }
+
+  #generationOf({ isStaged }: { readonly isStaged?: boolean }): Generation {
+    const generation = isStaged ? this.#staged : this.#log;
+    if (generation) return generation;
+    throw new VaultRefusal('superseded', 'the staged generation has been removed');
+  }
+
+  async #commit(replaces: Uint8Array | null, format: number): Promise<void> {
+    if (!this.isStaging || !this.#staged?.last) {
+      throw new VaultRefusal('malformed', 'a commit needs a staged generation with a record');
+    }
+    const tag = await this.#lastTag(format);
+    if (tag && replaces ? !isSameBytes(tag, replaces) : tag !== replaces) {
+      throw new VaultRefusal('changed', 'the log has changed while its replacement was staged');
+    }
+    await this.#log.commit();
+    this.#staged = this.#log;
+  }
+
+  /** Null if the log is gone or damaged. It is opened again, because the operator may have put a folder back. */
+  async #lastTag(format: number): Promise<Uint8Array | null> {
+    const log = this.#log;
+    try {
+      await log.open(format);
+      const [record] = log.last === 0 ? [] : await log.read(log.last);
+      return record?.subarray(-TAG_BYTES) ?? null;
+    } catch (error) {
+      if (error instanceof VaultRefusal && error.code === 'damaged') return null;
+      throw error;
+    }
+  }
+}
+
+function answerOf({ first, last }: Generation, records: Uint8Array[] | void): Answer {
+  return { first, last, records: records ?? [] };
+}
+
+function checkNumber(number: number, [min, max]: readonly [number, number]): void {
+  if (number >= min && number <= max) return;
+  throw new VaultRefusal('malformed', `the record number must be ${min} to ${max}, got ${number}`);
+}
