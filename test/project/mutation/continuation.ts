@@ -1,15 +1,17 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
 const mutants = mutantsOf({
-  'src/core/replication/lineage/lineages.ts': {
+  'src/core/replication/lineage/meeting/answerer.ts': {
     'serves-the-former-network-no-more': {
-      source: `isBlocked: this.#isBlocked,`,
+      source: `isBlocked: this.#meeting.isBlocked,`,
       replacement: `isBlocked: false,`,
       why: 'The new network closes its slots for one that cannot take them: nobody serves them.',
     },
+  },
+  'src/core/replication/lineage/meeting/meeting.ts': {
     'continued-network-is-outnumbered': {
-      source: `const isYielding = isContinued || !this.#parts.isSettled(of);`,
-      replacement: `const isYielding = !this.#parts.isSettled(of);`,
+      source: `const isYielding = isContinued || !this.parts.isSettled(of);`,
+      replacement: `const isYielding = !this.parts.isSettled(of);`,
       why: 'The former network gives way, and what was changed since counts as a conflict.',
     },
   },

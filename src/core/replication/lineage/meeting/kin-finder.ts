@@ -1,9 +1,9 @@
-import { remember, type LinkOutbox, type PeerId } from '../../kernel/machine.ts';
-import type { LinkMessage } from '../../ring/link-message.ts';
-import type { LinkEvent } from '../../ring/link-table.ts';
-import type { Lineage } from '../views/view.ts';
-import type { LineageParts } from './lineage-contract.ts';
-import type { LineageKin } from './lineage-message.ts';
+import { remember, type LinkOutbox, type PeerId } from '../../../kernel/machine.ts';
+import type { LinkMessage } from '../../../ring/link-message.ts';
+import type { LinkEvent } from '../../../ring/link-table.ts';
+import type { Lineage } from '../../views/view.ts';
+import type { LineageParts } from '../lineage-contract.ts';
+import type { LineageKin } from '../lineage-message.ts';
 
 type Out = LinkOutbox<LineageKin | LinkMessage, LinkEvent>;
 

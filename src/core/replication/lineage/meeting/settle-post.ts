@@ -1,10 +1,10 @@
-import type { Outbox, PeerId } from '../../kernel/machine.ts';
+import type { Outbox, PeerId } from '../../../kernel/machine.ts';
 import type {
   LineageExchange,
   LineageExchangeOk,
   LineageSettle,
   LineageSettleOk,
-} from './lineage-message.ts';
+} from '../lineage-message.ts';
 
 export type Request = Omit<LineageSettle, 'batch'> | Omit<LineageExchange, 'batch'>;
 export type OnDone = (answer: LineageSettleOk | LineageExchangeOk | null) => void;

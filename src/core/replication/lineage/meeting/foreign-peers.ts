@@ -1,9 +1,9 @@
-import type { PeerId } from '../../kernel/machine.ts';
-import type { RingTerms } from '../../ring/ring-message.ts';
-import { compareLineages, isSameLineage, type Lineage } from '../views/view.ts';
-import type { LineageParts } from './lineage-contract.ts';
-import type { Heir, Shape } from './lineage-message.ts';
-import { lineageOf } from './lineage-tag.ts';
+import type { PeerId } from '../../../kernel/machine.ts';
+import type { RingTerms } from '../../../ring/ring-message.ts';
+import { compareLineages, isSameLineage, type Lineage } from '../../views/view.ts';
+import type { LineageParts } from '../lineage-contract.ts';
+import type { Heir, Shape } from '../lineage-message.ts';
+import { lineageOf } from '../lineage-tag.ts';
 
 /** How long an answer stays valid. */
 export const READY_MS = 4_000;
