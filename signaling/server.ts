@@ -120,6 +120,8 @@ class Signaling {
   readonly #vaultSockets: VaultSockets;
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
+  /** The network of the request that is being answered, if it has a vault. */
+  #askedVault: string | null = null;
 
   constructor(server: Server, options: SignalingOptions, vaults: Vaults | null) {
     this.#vaults = vaults;
@@ -133,7 +135,7 @@ class Signaling {
       config: options.rendezvous ?? {},
       random: Math.random,
       now: this.#startedAt,
-      isMarked: network => this.#marks.has(network) || vaults?.has(network) === true,
+      isMarked: network => this.#marks.has(network) || network === this.#askedVault,
     });
     this.#pages = this.#createPages();
     const { clientCountMax = DEFAULTS.clientCountMax, tunnels = true } = options;
@@ -255,8 +257,9 @@ class Signaling {
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
     const asked = parseRequest(body);
+    const hasVault = await this.#vaults?.has(asked.network);
+    this.#askedVault = hasVault ? asked.network : null;
     const answer = this.#answer(asked);
-    const hasVault = this.#vaults?.has(asked.network);
     sendJson(response, 200, { protocol: PROTOCOL, ...answer, ...(hasVault && { hasVault }) });
   }
 

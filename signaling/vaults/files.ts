@@ -1,10 +1,6 @@
 import { createHash } from 'node:crypto';
-import { open, readdir, stat, type FileHandle } from 'node:fs/promises';
-import { join } from 'node:path';
-import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
-
-/** The version of the names and the contents of a vault's files. */
-const FORMAT = 1;
+import { mkdir, open, readdir, stat, type FileHandle } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 
 /** What the name of a segment's file says. Each replacement of the log begins a generation. */
 export type SegmentName = {
@@ -15,43 +11,65 @@ export type SegmentName = {
 
 /** What a vault's folder holds, as far as names and sizes tell. */
 export type Listing = {
+  /** The names of all files and folders. */
+  readonly files: readonly string[];
   /** The hash of the network's name. */
   readonly network: string | null;
-  /** The segments of all generations, the oldest first. */
+  readonly format: number;
+  /** The segments of all generations that are not staged, the oldest first. */
   readonly segments: readonly SegmentName[];
-  readonly bytes: number;
+  /** The generations that are staged. */
+  readonly staged: readonly number[];
+  /** The sizes of the segments of all generations. */
+  readonly sizes: readonly number[];
 };
 
-export const NO_FILES: Listing = { network: null, segments: [], bytes: 0 };
-
 /** The label is an empty file, so it cannot be torn. */
-export const labelOf = (network: string): string => `format-${FORMAT}-network-${network}`;
+export const labelOf = (format: number, network: string): string =>
+  `format-${format}-network-${network}`;
+
+const prefixOf = (generation: number): string => String(generation).padStart(4, '0');
 
 export function fileOf({ generation, first, isEnd }: SegmentName): string {
-  return `${String(generation).padStart(4, '0')}-${String(first).padStart(12, '0')}.${isEnd ? 'end' : 'log'}`;
+  return `${prefixOf(generation)}-${String(first).padStart(12, '0')}.${isEnd ? 'end' : 'log'}`;
 }
 
+/** While this empty file exists, the generation does not count. */
+export const markerOf = (generation: number): string => `${prefixOf(generation)}.staged`;
+
+export const blobFolderOf = (generation: number): string => `${prefixOf(generation)}.blobs`;
+
+/** The generation of a segment or of a folder of blobs; NaN for any other name. */
+export const generationOf = (file: string): number =>
+  Number(/^(\d{4,})(?:-\d{12,}\.(?:log|end)|\.blobs)$/.exec(file)?.[1]);
+
 export async function listVault(folder: string): Promise<Listing> {
+  const files = (await unlessMissing(readdir(folder))) ?? [];
+  const staged = files.filter(file => /^\d{4,}\.staged$/.test(file)).map(file => parseInt(file));
   const segments: SegmentName[] = [];
+  const sizes: number[] = [];
   let network: string | null = null;
-  let bytes = 0;
-  for (const file of (await unlessMissing(readdir(folder))) ?? []) {
-    const [, format, hash] = /^format-(\d+)(?:-network-([\da-f]{64})$)?/.exec(file) ?? [];
-    if (format !== undefined && Number(format) !== FORMAT) {
-      // This is not `damaged`, because people may replace a damaged log.
-      throw new VaultRefusal(
-        'failed',
-        `the vault has format ${format}, but this server reads format ${FORMAT}`,
-      );
-    }
+  let format = 1;
+  for (const file of files) {
+    const [, label = 1, hash] = /^format-(\d+)(?:-network-([\da-f]{64})$)?/.exec(file) ?? [];
+    format = Math.max(format, Number(label));
     network = hash ?? network;
     const [, generation, first, kind] = /^(\d{4,})-(\d{12,})\.(log|end)$/.exec(file) ?? [];
     if (kind === undefined) continue;
+    sizes.push((await unlessMissing(stat(join(folder, file))))?.size ?? 0);
+    if (staged.includes(Number(generation))) continue;
     segments.push({ generation: Number(generation), first: Number(first), isEnd: kind === 'end' });
-    bytes += (await unlessMissing(stat(join(folder, file))))?.size ?? 0;
   }
   segments.sort((a, b) => a.generation - b.generation || a.first - b.first);
-  return { network, segments, bytes };
+  return { files, network, format, segments, staged, sizes };
+}
+
+/** Creates a folder durably, unless it exists. Its parent must exist. */
+export async function createFolder(path: string): Promise<void> {
+  await mkdir(path, { mode: 0o700 }).catch((error: unknown) => {
+    if (codeOf(error) !== 'EEXIST') throw error;
+  });
+  await syncFolder(dirname(path));
 }
 
 export async function withFile<Result>(

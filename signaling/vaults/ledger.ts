@@ -1,124 +1,88 @@
-import { DATA_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import { Budget } from '../budget.ts';
-import { NO_FILES, type Listing, type SegmentName } from './files.ts';
+import { Limits, NO_USAGE, sum, type Usage, type VaultLimits } from './limits.ts';
 
-export type VaultLimits = {
-  /** The limit of one vault's data, in bytes. Default 64 MiB. */
-  readonly vaultSize?: number | undefined;
-  /** The maximum number of vaults. Default 1,000. */
-  readonly vaultCount?: number | undefined;
-  /** The limit of all vaults' files together, in bytes. Default 10 GiB. */
-  readonly vaultsSize?: number | undefined;
-  /** The maximum number of new vaults in an hour. Default 100. */
-  readonly vaultRate?: number | undefined;
-};
-
-const DEFAULTS = {
-  vaultSize: DATA_BYTES_MAX,
-  vaultCount: 1_000,
-  vaultsSize: 10 * 2 ** 30,
-  vaultRate: 100,
-};
+export type { VaultLimits };
 
 /** The rest of the disk is left for deletions and compactions. */
 const FREE_BYTES_MIN = 256 * 2 ** 20;
 
-/** Even a tiny segment takes a block of the disk and some memory, so each counts this much more. */
-const SEGMENT_COST_BYTES = 16 * 1024;
+/** A vault is `new` while its first generation is being written. */
+export type Entry = Usage & {
+  /** The hash of the network's name. */
+  readonly network: string | null;
+  readonly state: 'new' | 'used' | 'ended';
+};
 
-/** Knows which vaults exist and how large they are, and applies the operator's limits. Vaults are named by their folders. */
+/** Knows which vaults a folder has and how large they are, and applies the operator's limits. Vaults are named by their folders. */
 export class Ledger {
   /** The free space on the disk, as last measured. */
   freeBytes = Infinity;
 
-  readonly #limits = { ...DEFAULTS };
+  readonly #limits: Limits;
   readonly #creations: Budget;
-  readonly #listings = new Map<string, Listing>();
+  readonly #entries = new Map<string, Entry>();
   readonly #vaultOfNetwork = new Map<string | null, string>();
   #cost = 0;
 
   constructor(limits: VaultLimits) {
-    for (const name of Object.keys(DEFAULTS) as (keyof VaultLimits)[]) {
-      const value = limits[name] ?? DEFAULTS[name];
-      if (!Number.isSafeInteger(value) || value < 0) {
-        throw new Error(`${name} must be a non-negative integer, got ${value}`);
-      }
-      this.#limits[name] = value;
-    }
+    this.#limits = new Limits(limits);
     const burst = this.#limits.vaultRate;
     this.#creations = new Budget({ burst, perSecond: burst / 3_600 }, performance.now());
   }
 
   get status(): { readonly vaults: number; readonly vaultBytes: number } {
-    const vaultBytes = [...this.#listings.values()].reduce((sum, { bytes }) => sum + bytes, 0);
-    return { vaults: this.#listings.size, vaultBytes };
+    return { vaults: this.#entries.size, vaultBytes: sum([...this.#entries.values()]).bytes };
   }
 
   get dataBytesMax(): number {
-    return this.#noSpace() === null ? this.#limits.vaultSize : 0;
+    return (this.#limits.noSpace(this.#cost) ?? this.#noDisk()) ? 0 : this.#limits.vaultSize;
   }
 
-  listingOf(vault: string): Listing {
-    return this.#listings.get(vault) ?? NO_FILES;
+  entryOf(vault: string): Entry | undefined {
+    return this.#entries.get(vault);
   }
 
   vaultOf(network: string): string | undefined {
     return this.#vaultOfNetwork.get(network);
   }
 
-  enter(vault: string, listing: Listing): void {
-    const former = this.listingOf(vault);
-    this.#cost += costOf(listing) - costOf(former);
-    if (this.#vaultOfNetwork.get(former.network) === vault) {
+  enter(vault: string, entry: Entry | null): void {
+    const former = this.#entries.get(vault);
+    this.#cost += (entry?.cost ?? 0) - (former?.cost ?? 0);
+    if (former && this.#vaultOfNetwork.get(former.network) === vault) {
       this.#vaultOfNetwork.delete(former.network);
     }
-    if (listing.segments.length === 0) return void this.#listings.delete(vault);
-    this.#listings.set(vault, listing);
-    this.#vaultOfNetwork.set(listing.network, vault);
-  }
-
-  grow(vault: string, addedBytes: number, ...added: SegmentName[]): void {
-    const { network, segments, bytes } = this.listingOf(vault);
-    this.enter(vault, { network, segments: segments.concat(added), bytes: bytes + addedBytes });
+    if (!entry) return void this.#entries.delete(vault);
+    this.#entries.set(vault, entry);
+    this.#vaultOfNetwork.set(entry.network, vault);
   }
 
   /** Why this network cannot get a vault now; null if it can. */
   noRoom(network: string): string | null {
-    const { vaultCount, vaultRate } = this.#limits;
     if (this.#vaultOfNetwork.has(network)) return 'the network has a vault with another token';
-    if (this.#listings.size >= vaultCount) {
-      return `the server has reached its limit of ${vaultCount} vaults (--vault-count)`;
-    }
-    if (this.#creations.has(1, performance.now())) return this.#noSpace();
-    return `the server creates at most ${vaultRate} vaults in an hour (--vault-rate)`;
+    const isTooFast = !this.#creations.has(1, performance.now());
+    const all = { vaults: this.#entries.size, cost: this.#cost, isTooFast };
+    return this.#limits.noRoom(all) ?? this.#noDisk();
   }
 
   /** Enters a new vault before it is written, so that concurrent ones cannot exceed a limit. Throws `full`. */
-  admit(vault: string, network: string, segment: SegmentName): void {
+  admit(vault: string, network: string): void {
     const noRoom = this.noRoom(network);
     if (noRoom !== null) throw new VaultRefusal('full', noRoom);
     this.#creations.take(1, performance.now());
-    this.enter(vault, { network, segments: [segment], bytes: 0 });
+    this.enter(vault, { network, state: 'new', ...NO_USAGE });
   }
 
-  /** Throws `full` at the hard stop. That is far above the limits, because deletions and compactions append too. */
-  checkRoom(vault: string, addedBytes: number): void {
-    const vaultBytesMax = 6 * this.#limits.vaultSize + 64 * 2 ** 20;
-    if (costOf(this.listingOf(vault)) + addedBytes > vaultBytesMax) {
-      throw new VaultRefusal('full', "the vault's files have reached their limit (--vault-size)");
-    }
-    if (this.#cost + addedBytes > this.#limits.vaultsSize + vaultBytesMax) {
-      throw new VaultRefusal('full', TOTAL_REACHED);
-    }
+  /** Enters a record or a blob before it is written. Throws `full` at the hard stop. */
+  grow(vault: string, added: Usage): void {
+    const entry = this.#entries.get(vault);
+    const total = this.#cost + added.cost;
+    this.#limits.checkRoom({ vault: (entry?.cost ?? 0) + added.cost, total });
+    if (entry) this.enter(vault, { ...entry, ...sum([entry, added]) });
   }
 
-  #noSpace(): string | null {
-    if (this.#cost >= this.#limits.vaultsSize) return TOTAL_REACHED;
+  #noDisk(): string | null {
     return this.freeBytes < FREE_BYTES_MIN ? "the server's disk is nearly full" : null;
   }
 }
-
-const TOTAL_REACHED = "the server's vaults have reached their total size (--vaults-size)";
-
-const costOf = ({ bytes, segments }: Listing): number =>
-  bytes + segments.length * SEGMENT_COST_BYTES;

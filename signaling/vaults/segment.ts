@@ -1,8 +1,9 @@
 import { constants, type Stats } from 'node:fs';
-import { rename, stat, truncate } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { RECORD_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
-import { fileOf, Queue, syncFolder, unlessMissing, withFile, type SegmentName } from './files.ts';
+import { fileOf, Queue, unlessMissing, withFile, type SegmentName } from './files.ts';
+import type { FolderLock } from './lock.ts';
 import { damaged, frameRecord, HEADER_BYTES, isZero, parseRecords } from './records.ts';
 
 /** The index has the position of one record in each stretch of this size. */
@@ -16,13 +17,16 @@ const chunkQueue = new Queue();
 export class Segment {
   readonly name: SegmentName;
   readonly path: string;
+  readonly #lock: FolderLock;
   readonly #index: { readonly number: number; readonly offset: number }[] = [];
   #last: number;
   #bytes = 0;
   /** Identifies the file as this object last left it. */
   #stamp = '';
+  #isAppending = false;
 
-  constructor(folder: string, name: SegmentName) {
+  constructor(folder: string, name: SegmentName, lock: FolderLock) {
+    this.#lock = lock;
     this.name = name;
     this.path = join(folder, fileOf(name));
     this.#last = name.first - 1;
@@ -34,19 +38,14 @@ export class Segment {
 
   /** Creates the file with its first record, atomically and durably. */
   async create(record: Uint8Array): Promise<void> {
-    const draft = join(dirname(this.path), 'draft');
-    await withFile(draft, 'w', async file => {
-      await file.writeFile(frameRecord(record, this.name.first));
-      await file.datasync();
-    });
-    await rename(draft, this.path);
-    await syncFolder(dirname(this.path));
+    await this.#lock.create(this.path, frameRecord(record, this.name.first));
     this.#stamp = stampOf(await stat(this.path));
     this.#count(record);
   }
 
   /** Verifies and indexes the file. Only the log's last segment can have a torn tail, which is dropped. */
   async scan({ isLast }: { readonly isLast: boolean }): Promise<void> {
+    if (isLast && this.#lock.hasRival) await this.#lock.detach(this.path);
     let stats = await stat(this.path);
     for (let offset = -1; offset < this.#bytes && this.#bytes < stats.size;) {
       offset = this.#bytes;
@@ -59,9 +58,12 @@ export class Segment {
       throw damaged(`record ${this.#last + 1} is incomplete`);
     }
     if (hasTail) {
-      // The operator may still be copying the file, and then it must not be cut.
-      if (stampOf(await stat(this.path)) !== stampOf(stats)) throw changed();
-      await truncate(this.path, this.#bytes);
+      await withFile(this.path, 'r+', async file => {
+        await this.#lock.check();
+        // The operator may still be copying the file, and then it must not be cut.
+        if (stampOf(await file.stat()) !== stampOf(stats)) throw changed();
+        await file.truncate(this.#bytes);
+      });
       stats = await stat(this.path);
     }
     this.#stamp = stampOf(stats);
@@ -69,7 +71,10 @@ export class Segment {
 
   async isUnchanged(): Promise<boolean> {
     const stats = await unlessMissing(stat(this.path));
-    return stats !== null && stampOf(stats) === this.#stamp;
+    if (stats === null) return false;
+    // During an append the size is in flux. The append compares it, before and after.
+    if (this.#isAppending) return this.#stamp.startsWith(`${stats.ino} `);
+    return stampOf(stats) === this.#stamp;
   }
 
   /** One or more records from this number on. */
@@ -88,6 +93,7 @@ export class Segment {
     await withFile(this.path, constants.O_WRONLY | constants.O_APPEND, async file => {
       const before = await file.stat();
       if (stampOf(before) !== this.#stamp) throw changed();
+      this.#isAppending = true;
       try {
         await file.appendFile(framed);
         if (isDurable) await file.datasync();
@@ -99,7 +105,7 @@ export class Segment {
       const after = await stat(this.path);
       if (after.ino !== before.ino || after.size !== before.size + framed.length) throw changed();
       this.#stamp = stampOf(after);
-    });
+    }).finally(() => (this.#isAppending = false));
     this.#count(record);
   }
 

@@ -75,8 +75,8 @@ export const vaultFilesArea: Area = {
         why: 'A loss of power takes an acknowledged write.',
       },
       'torn-tail-stays': {
-        source: `await truncate(this.path, this.#bytes);`,
-        replacement: ``,
+        source: `await file.truncate(this.#bytes);\n      });`,
+        replacement: `});`,
         why: 'The next record is appended behind half a record.',
       },
       'writes-to-a-deleted-file': {
@@ -85,28 +85,30 @@ export const vaultFilesArea: Area = {
         why: 'A record is acknowledged although its file has been deleted.',
       },
     },
-    'signaling/vaults/file-log.ts': {
+    'signaling/vaults/segments.ts': {
       'missing-segment-is-skipped': {
         source: `if (name.first > next) throw damaged(\`records \${next} to \${name.first - 1} are missing\`);`,
         replacement: ``,
         why: 'A log with a gap is served.',
       },
+    },
+    'signaling/vaults/file-log.ts': {
       'ended-log-stays': {
-        source: `if (!isEnd) return;`,
+        source: `if (!isEnd || generation === undefined) return;`,
         replacement: `return;`,
         why: 'The data of a removed vault stays on the server.',
       },
     },
     'signaling/vaults/ledger.ts': {
       'vaults-are-admitted-late': {
-        source: `this.enter(vault, { network, segments: [segment], bytes: 0 });`,
+        source: `this.enter(vault, { network, state: 'new', ...NO_USAGE });`,
         replacement: ``,
         why: 'Concurrent new vaults exceed the limit.',
       },
     },
     'signaling/vaults/vaults.ts': {
       'any-token-opens-a-network': {
-        source: `if (own !== network || (this.#ledger.vaultOf(network) ?? folder) !== folder) {`,
+        source: `if (own !== network || (other?.id ?? id) !== id) {`,
         replacement: `if (own !== network) {`,
         why: 'A tab with another secret is not told that its token is wrong.',
       },

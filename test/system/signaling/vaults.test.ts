@@ -230,9 +230,20 @@ describe('the folder of vaults', () => {
     assert.deepEqual((await tab.load()).records, RECORDS);
   });
 
-  test('is refused if it has a later format', async ({ folder, restart }) => {
-    fs.writeFileSync(join(folder, 'format-2'), '');
-    await assert.rejects(restart(), /has format 2/);
+  test('is served although one vault has a later format, and one is unreadable', async ({
+    vaults,
+    folder,
+    restart,
+    errors,
+  }) => {
+    fs.writeFileSync(join(folder, 'format-3'), '');
+    fs.writeFileSync(join(vaults, hashOf(helloOf('file').token)), '');
+    const server = await restart();
+    assert.match(errors.splice(0).sort().join(), /ENOTDIR.*has format 3/);
+    await assert.rejects(VaultClient.join(server), { code: 'failed', message: /has format 3/ });
+    await assert.rejects(VaultClient.join(server, helloOf('file')), /ENOTDIR/);
+    await (await VaultClient.join(server, helloOf('other'))).replace(NEXT);
+    assert.equal((await request(`${server.url}/health`)).status, 200);
   });
 
   test('fails the health check while it is gone', async ({ vaults, server }) => {
@@ -335,9 +346,9 @@ describe('the limits of vaults', () => {
       [ledger.dataBytesMax, ledger.noRoom('')],
       [0, "the server's disk is nearly full"],
     );
-    ledger.grow('a', 60 * MIB, { generation: 1, first: 1, isEnd: false });
-    ledger.checkRoom('b', 19 * MIB);
-    assert.throws(() => ledger.checkRoom('b', 20 * MIB), /--vaults-size/);
+    ledger.enter('a', { network: 'a', state: 'used', bytes: 0, cost: 60 * MIB });
+    ledger.grow('b', { bytes: 0, cost: 20 * MIB });
+    assert.throws(() => ledger.grow('b', { bytes: 0, cost: 20 * MIB + 1 }), /--vaults-size/);
   });
 });
 

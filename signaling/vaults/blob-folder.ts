@@ -1,0 +1,79 @@
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { BLOB_BYTES_MAX } from '../../src/runtime/vault/frames.ts';
+import { createFolder, syncFolder, unlessMissing } from './files.ts';
+import { blobUsage, NO_USAGE, sum, type Usage } from './limits.ts';
+import type { FolderLock } from './lock.ts';
+import { damaged } from './records.ts';
+
+/** Blobs, each in a file of its name. Calls may overlap. */
+export class BlobFolder {
+  readonly #path: string;
+  readonly #lock: FolderLock;
+  /** The last change of each blob that is being changed. */
+  readonly #changes = new Map<string, Promise<unknown>>();
+  #measured: { readonly changedMs: number; readonly usage: Usage } | null = null;
+
+  constructor(path: string, lock: FolderLock) {
+    this.#path = path;
+    this.#lock = lock;
+  }
+
+  /** Resolves when the changes so far have ended. */
+  get idle(): Promise<unknown> {
+    return Promise.allSettled(this.#changes.values());
+  }
+
+  /** Calls `reserve` before it writes, unless the blob exists. */
+  put(name: string, bytes: Uint8Array, reserve: () => void): Promise<void> {
+    return this.#change([name], async () => {
+      const path = join(this.#path, name);
+      // A killed server may have left a blob whose name is not durable yet.
+      if (await unlessMissing(stat(path))) return syncFolder(this.#path);
+      reserve();
+      await createFolder(this.#path);
+      await this.#lock.create(path, bytes);
+    });
+  }
+
+  async get(name: string): Promise<Uint8Array | null> {
+    const bytes = await unlessMissing(readFile(join(this.#path, name)));
+    if (bytes === null || (bytes.length > 0 && bytes.length <= BLOB_BYTES_MAX)) return bytes;
+    throw damaged(`blob ${name} has ${bytes.length} bytes`);
+  }
+
+  async list(): Promise<string[]> {
+    const files = (await unlessMissing(readdir(this.#path))) ?? [];
+    return files.filter(file => /^[\da-f]{32}$/.test(file));
+  }
+
+  delete(names: readonly string[]): Promise<void> {
+    return this.#change(names, async () => {
+      for (const name of names) await unlessMissing(this.#lock.remove(join(this.#path, name)));
+      await unlessMissing(syncFolder(this.#path));
+    });
+  }
+
+  async measure(): Promise<Usage> {
+    const changedMs = (await unlessMissing(stat(this.#path)))?.ctimeMs;
+    if (changedMs === undefined) return NO_USAGE;
+    if (changedMs === this.#measured?.changedMs) return this.#measured.usage;
+    const files = await Promise.all(
+      (await this.list()).map(name => unlessMissing(stat(join(this.#path, name)))),
+    );
+    const usage = sum(files.map(file => (file ? blobUsage(file.size) : NO_USAGE)));
+    this.#measured = { changedMs, usage };
+    return usage;
+  }
+
+  async #change(names: readonly string[], task: () => Promise<void>): Promise<void> {
+    const change = Promise.allSettled(names.map(name => this.#changes.get(name))).then(task);
+    for (const name of names) this.#changes.set(name, change);
+    try {
+      await change;
+    } finally {
+      this.#measured = null;
+      for (const name of names) if (this.#changes.get(name) === change) this.#changes.delete(name);
+    }
+  }
+}

@@ -1,0 +1,113 @@
+import { READ_BYTES } from '../../src/runtime/vault/frames.ts';
+import type { AppendOptions } from '../../src/runtime/vault/stored-log.ts';
+import { Queue, syncFolder, type SegmentName } from './files.ts';
+import type { FolderLock } from './lock.ts';
+import { damaged } from './records.ts';
+import { Segment } from './segment.ts';
+
+/** Each record of an answer is an object in memory, so an answer of tiny records ends before `READ_BYTES`. */
+const READ_COUNT_MAX = 8_192;
+
+/** An answer counts towards the limit of memory only when it is sent, so all vaults prepare one at a time. */
+const readQueue = new Queue();
+
+/**
+ * The records of one generation. Calls must not overlap, except `isUnchanged`.
+ *
+ * Invariant: a segment is durable before the next one exists, and before an earlier one is removed.
+ */
+export class Segments {
+  readonly generation: number;
+  /** After a failure nobody knows what the files hold, so only a new object may use them. */
+  hasFailed = false;
+
+  readonly #folder: string;
+  readonly #lock: FolderLock;
+  readonly #lockId: string;
+  readonly #segments: Segment[] = [];
+
+  constructor(folder: string, generation: number, lock: FolderLock) {
+    this.generation = generation;
+    this.#folder = folder;
+    this.#lock = lock;
+    this.#lockId = lock.id;
+  }
+
+  get first(): number {
+    return this.#segments[0]?.name.first ?? 1;
+  }
+
+  get last(): number {
+    return this.#segments.at(-1)?.last ?? 0;
+  }
+
+  get isUsable(): boolean {
+    return !this.hasFailed && this.#lockId === this.#lock.id;
+  }
+
+  /** Verifies these files, except those that `former` has verified and that have not changed since. */
+  async load(names: readonly SegmentName[], former: Segments | null): Promise<void> {
+    const verified = new Map(former?.isUsable ? former.#segments.map(one => [one.path, one]) : []);
+    for (const name of names) {
+      const next = name === names[0] ? name.first : this.last + 1;
+      if (name.first > next) throw damaged(`records ${next} to ${name.first - 1} are missing`);
+      if (name.first < next) throw damaged(`record ${name.first} is in two segments`);
+      let segment = new Segment(this.#folder, name, this.#lock);
+      const known = verified.get(segment.path);
+      if (known && (await known.isUnchanged())) segment = known;
+      else await segment.scan({ isLast: name === names.at(-1) });
+      this.#segments.push(segment);
+    }
+  }
+
+  async isUnchanged(): Promise<boolean> {
+    return this.isUsable && ((await this.#segments.at(-1)?.isUnchanged()) ?? true);
+  }
+
+  async isWhole(): Promise<boolean> {
+    return (await Promise.all(this.#segments.map(one => one.isUnchanged()))).every(Boolean);
+  }
+
+  read(from: number): Promise<Uint8Array[]> {
+    return readQueue.run(async () => {
+      const records: Uint8Array[] = [];
+      let bytes = 0;
+      for (const segment of this.#segments) {
+        while (from + records.length <= segment.last) {
+          for (const record of await segment.read(from + records.length)) {
+            records.push(record);
+            bytes += record.length;
+            if (bytes >= READ_BYTES || records.length === READ_COUNT_MAX) return records;
+          }
+        }
+      }
+      return records;
+    });
+  }
+
+  async append(
+    record: Uint8Array,
+    { beginsSegment, isDurable, isEnd = false }: AppendOptions & { readonly isEnd?: boolean },
+  ): Promise<void> {
+    const tail = this.#segments.at(-1);
+    if (tail && !beginsSegment) return tail.append(record, isDurable);
+    await this.sync();
+    const name = { generation: this.generation, first: this.last + 1, isEnd };
+    const segment = new Segment(this.#folder, name, this.#lock);
+    await segment.create(record);
+    this.#segments.push(segment);
+  }
+
+  async trim(first: number): Promise<void> {
+    await this.sync();
+    for (const segment of this.#segments.filter(({ last }) => last < first)) {
+      await this.#lock.remove(segment.path);
+      this.#segments.shift();
+      await syncFolder(this.#folder); // Removals that reached the disk out of order would leave a gap.
+    }
+  }
+
+  async sync(): Promise<void> {
+    await this.#segments.at(-1)?.sync();
+  }
+}
