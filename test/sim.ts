@@ -44,6 +44,8 @@ and --count the number of seeds (1). The layers and their options:
     --restores      backups replace the network on some days, and browsers of all earlier lineages return
     --log           print each arrival, departure, write and change of lineage
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
+  mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
+    --log           print each arrival, mishap and write
   management        a shop with all built-in loops on
     --placement P   auto (default) or spread
     --short         end 25 s after the last fault, without the check that the loops come to rest
@@ -199,6 +201,11 @@ const LAYERS: Readonly<Record<string, Layer>> = {
   },
   vault: {
     run: async seed => (await import('./runtime/vault/storm.ts')).runStorm(seed),
+  },
+  mishaps: {
+    options: ['log'],
+    run: async (seed, { log = false }) =>
+      (await import('./runtime/vault/mishaps.ts')).runMishaps(seed, { isVerbose: log }),
   },
   management: {
     options: ['short', 'verbose', 'placement'],

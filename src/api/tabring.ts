@@ -12,7 +12,7 @@ import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } fro
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
-import { checkCall, giveUpAfter } from './calls/give-up.ts';
+import { checkCall, giveUpAfter, timeoutUnlessMoving } from './calls/give-up.ts';
 import { checkTuning } from './check-tuning.ts';
 import {
   type AdoptionEvent,
@@ -151,9 +151,13 @@ export class Tabring extends RingMessaging {
     const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
-    const deadline = platform.environment.timeout(timeoutMs);
+    let parts: RingParts | undefined = undefined;
+    // A restore that is given up begins anew, so the default does not end a transfer that moves.
+    const deadline = timeoutUnlessMoving(platform.environment, timeoutMs, () =>
+      options.timeoutMs === undefined ? parts?.supervisor.vaultProgress : undefined,
+    );
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    const parts = new RingParts(checked, platform.environment, await openTab(signal));
+    parts = new RingParts(checked, platform.environment, await openTab(signal));
     const ring = new Tabring(parts);
     const mark =
       mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;

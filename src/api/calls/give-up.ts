@@ -3,6 +3,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
+import type { Environment } from '../platform/environment.ts';
 import { deadlineClock } from '../../runtime/wait.ts';
 
 /** The peer itself reports a timeout. If it is too busy to do so, the page ends the call this much later. */
@@ -94,4 +95,23 @@ export function giveUpAfter(
       cancel();
     },
   };
+}
+
+/** Fires after `timeoutMs`, but waits as long again while `progress` has a value that has changed in that time. */
+export function timeoutUnlessMoving(
+  environment: Pick<Environment, 'timeout'>,
+  timeoutMs: number,
+  progress: () => number | undefined,
+): AbortSignal {
+  const controller = new AbortController();
+  const wait = (before?: number): void => {
+    const period = environment.timeout(timeoutMs);
+    period.addEventListener('abort', () => {
+      const now = progress();
+      if (now === undefined || now === before) controller.abort(period.reason);
+      else wait(now);
+    });
+  };
+  wait();
+  return controller.signal;
 }

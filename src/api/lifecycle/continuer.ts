@@ -117,6 +117,9 @@ export class Continuer {
       const session = await this.#ports.ready();
       const isForGood = this.#forGoodCount > 0;
       const isWanted = (): boolean => isForGood === this.#forGoodCount > 0;
+      const outcome = isForGood && session.vault ? await this.#mendVault(session) : 'needless';
+      if (outcome === 'mended') return;
+      if (outcome === 'interrupted') continue;
       const result = await session.driver?.call({ type: 'gather', isForGood }, CONTINUE_TIMEOUT_MS);
       if (result === 'notBegun' || !result || !this.#ports.isCurrent(session) || !isWanted()) {
         await pause(this.#ports.environment, RETRY_MS);
@@ -125,6 +128,21 @@ export class Continuer {
       if (result.type !== 'gathered' || this.#callerCount === 0) return;
       if ((await this.#move(result, isForGood)) && (isForGood || isWanted())) return;
     }
+  }
+
+  /** An unusable vault gets a new log, whose lineage then takes in the tab's. */
+  async #mendVault(session: Session): Promise<'mended' | 'needless' | 'interrupted'> {
+    const { environment, isCurrent, ready } = this.#ports;
+    try {
+      if (!(await session.vault?.mend())) return 'needless';
+    } catch (error) {
+      if (isCurrent(session)) throw error;
+      await pause(environment, RETRY_MS);
+      return 'interrupted';
+    }
+    while (this.#callerCount > 0 && isCurrent(session)) await pause(environment, RETRY_MS);
+    await ready();
+    return 'mended';
   }
 
   /** Returns false if the page was paused before it could change its store. */

@@ -186,7 +186,7 @@ function reachableItems(
 }
 
 /** A merge repeats a write that it has not seen confirmed. If the new network delivered it too, it would be applied twice. */
-function withoutUndecidedMerges(open: readonly Open[]): Open[] {
+export function withoutUndecidedMerges(open: readonly Open[]): Open[] {
   const decided = decidedAmong(open);
   return open.filter(
     ({ id, plan }) => decided.has(textOf(id)) || !plan.items.some(({ writer }) => writer),
@@ -198,7 +198,7 @@ function decidedAmong(open: readonly Open[]): Set<string> {
 }
 
 /** The new network's founder owns all cells. */
-function ownAll(
+export function ownAll(
   { slotCount, degree }: Placement,
   terms: RingTerms,
   floors: RecoveredState['floors'],
@@ -220,7 +220,7 @@ function ownAll(
  * The latest version of each item, including the writes of transactions that a peer has agreed to and whose outcome
  * is not known: a caller may have been told that they are written.
  */
-function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
+export function latestItems(items: readonly Item[], open: readonly Open[]): Item[] {
   const latest = new Map<string, Item>();
   for (const item of [...items, ...open.flatMap(writtenBy)]) {
     if (compareVersions(item.version, latest.get(item.key)?.version ?? null) > 0) {

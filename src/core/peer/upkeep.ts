@@ -2,3 +2,8 @@
 export { ReplicaUpkeep } from '../replication/replica-upkeep.ts';
 export { FormerLeader } from '../transaction/former/leader.ts';
 export { continuationOf } from './continuation.ts';
+export { supersedes } from '../replication/lineage/ancestry.ts';
+export { Fork } from '../replication/lineage/changes/fork.ts';
+export { isRecovery } from '../replication/lineage/recovery.ts';
+export { isSameNetwork } from '../ring/ring-message.ts';
+export { compareRoots, discards, hasEnded, mendedStore, NO_DATA, sideOf } from './mending.ts';

@@ -1,4 +1,7 @@
+import type { PeerId } from '../../core/kernel/machine.ts';
 import { placeIn } from '../../core/peer/records.ts';
+import type { PeerPlace } from '../../core/peer/place.ts';
+import { isRecovery } from '../../core/replication/lineage/recovery.ts';
 import { parseBlock } from '../../core/replication/views/slot-records.ts';
 import type { StoreImage } from './peer-store.ts';
 
@@ -17,4 +20,10 @@ export function hasMajority(content: Content, { isHost = false } = {}): boolean 
     .filter(({ view }) => !view.isClosed)
     .filter(({ cells }) => cells.filter(({ state }) => state === 'holding').length >= neededCount);
   return served.length === terms.slotCount;
+}
+
+/** Whether a restore has founded the lineage of this place, with this peer. */
+export function isRestoredBy(peer: PeerId, place: PeerPlace | null | undefined): boolean {
+  if (place?.terms.founder !== peer) return false;
+  return !place.terms.replaces && isRecovery({ foundedAtMs: place.terms.foundedAtMs, id: peer });
 }

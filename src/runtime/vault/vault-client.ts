@@ -1,8 +1,10 @@
 import { messageOf, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
+import type { Order } from './log-verdict.ts';
 import { GONE } from './read-log.ts';
 import { VaultConnection } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
@@ -18,9 +20,19 @@ const RETRY_MS = { first: 100, away: 2_000, refused: 15_000 };
 /** A tab with data can show it without the vault, so a long download does not keep it from joining. */
 const LOADING_MS = 2_000;
 
-/** How long `join` waits until a new vault has its majority, and how often it looks. */
-const CREATION_MS = 10_000;
+/** How long `join` waits until the tab's lineage has merged with that of the log, and how often it looks. */
+const REUNION_MS = 10_000;
 const LOOK_MS = 50;
+
+/** A tab whose lineage has ended learns of that within so many ticks, so a longer wait beside a running vault is for good. */
+const STRANDED_TICKS = 5;
+
+/** What `loaded` needs to know of the tab's own store. */
+export type OwnState = {
+  readonly hasPlace: boolean;
+  /** Set if a restore has made the store. */
+  readonly readRestored: (() => Promise<StoreImage>) | null;
+};
 
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
@@ -37,6 +49,10 @@ export class VaultClient {
   /** Whether the server's first answer was that there is no log; null before that answer. */
   #isNew: boolean | null = null;
   #isRemoved = false;
+  /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
+  #job: { readonly order: Order; readonly done: Deferred<boolean>; isBegun: boolean } | null = null;
+  /** For how many ticks the tab has waited for other peers than that of the running vault. */
+  #strandedTicks = 0;
   #tickCount = 0;
   #told = { snapshot: '', problem: '' };
   #changed = new Deferred<void>();
@@ -50,7 +66,7 @@ export class VaultClient {
 
   /** Null if the network has no vault. */
   get snapshot(): VaultSnapshot | null {
-    const { status = 'starting', runner = null, log = null } = this.#note ?? {};
+    const { status = 'starting', runner = null, log = null, progress } = this.#note ?? {};
     if (this.#isNeedless) return null;
     const error = this.#unusable ?? this.#failure;
     if (error) {
@@ -58,7 +74,18 @@ export class VaultClient {
       return { status: kind, peer: null, runner: null, cause: error.message };
     }
     if (this.#isRemoved || status === 'removed' || status === 'needless') return null;
-    return { status, peer: log?.mark.peer ?? null, runner, cause: null };
+    return {
+      status: this.#strandedTicks >= STRANDED_TICKS ? 'starting' : status,
+      peer: log?.mark.peer ?? null,
+      runner,
+      cause: null,
+      ...(progress !== undefined && { progress }),
+    };
+  }
+
+  /** Whether this browser has seen a log, so that the network exists even while the server is down. */
+  get isKnown(): boolean {
+    return this.#site.memory.mark !== null;
   }
 
   /** The vault's peer, if this tab runs it and it is on a ring. */
@@ -71,13 +98,25 @@ export class VaultClient {
     return !this.#isOver && this.#failureCount === 0;
   }
 
-  /** Waits until it is known whether the tab can join through `run`. A tab with data waits only briefly. */
-  async loaded(hasPlace: boolean, signal: AbortSignal): Promise<void> {
-    const loading = (async () => {
-      while (this.#isLoading) await this.#changed.reached;
-    })();
-    const limits = hasPlace ? [pause(this.#site.environment, LOADING_MS)] : [];
-    await unlessAborted(Promise.race([loading, ...limits]), signal);
+  /**
+   * Waits until it is known whether the tab can join through `run`. A tab with data waits only briefly. A restore first
+   * becomes the log, so that nobody can write to it earlier; the call rejects if that fails.
+   */
+  async loaded({ hasPlace, readRestored: read }: OwnState, signal: AbortSignal): Promise<void> {
+    if (read) await unlessAborted(this.#carryOut({ type: 'restore', read }), signal);
+    const limits = hasPlace && !read ? [pause(this.#site.environment, LOADING_MS)] : [];
+    await unlessAborted(Promise.race([this.#untilLoaded(), ...limits]), signal);
+  }
+
+  /**
+   * Makes a new log from this browser's copy, and from the server's log if that is readable. False if the vault is not
+   * unusable, or if neither is whole. Rejects with `aborted` when the session ends.
+   */
+  async mend(): Promise<boolean> {
+    const { ended } = this.#site;
+    await unlessAborted(this.#untilLoaded(), ended);
+    if (this.snapshot?.status !== 'unusable') return false;
+    return unlessAborted(this.#carryOut({ type: 'mend' }), ended);
   }
 
   /** Links the tab's own peer to `run`. False if one of the two has ended. */
@@ -101,27 +140,25 @@ export class VaultClient {
   }
 
   /**
-   * For the end of `join`. A person may write and leave at once, so this waits a while until a new vault has its majority.
+   * For the end of `join`. A person may write and leave at once, so this waits until a new vault has its majority.
    * It also lets yesterday's continuation merge first. With `mayFail`, it rejects if the server cannot create the vault.
    */
   async settled(signal: AbortSignal, { mayFail = true } = {}): Promise<void> {
     const { environment } = this.#site;
     const own = this.#site.own()?.peer;
-    // A lineage without the vault is about to merge with that of the log, or to replace it.
-    const hasCells = own?.keeper?.cellsIn('active').length;
-    const isApart = Boolean(hasCells && !namesVault(own));
-    const endMs = environment.now() + CREATION_MS;
-    while (environment.now() < endMs) {
+    const isApart = Boolean(own?.keeper?.cellsIn('active').length && !namesVault(own));
+    const endMs = isApart ? environment.now() + REUNION_MS : 0;
+    for (; ; await pause(environment, LOOK_MS, signal)) {
       const error = this.#creationError;
       if (error && mayFail) throw error;
-      if (error) return;
-      if (!(this.#isNew ?? !this.#site.memory.mark) && !isApart) return;
-      if (this.#runner?.hasMajority) {
-        return unlessAborted(Promise.resolve(this.run?.flush()), signal);
-      }
-      if (!this.#expectsMajority) return;
-      await pause(environment, LOOK_MS, signal);
+      // Only a person can end the wait for missing browsers.
+      if (error || own?.keeper?.awaited().share) return;
+      if (this.#isCreating) continue;
+      const isServed = /starting|running|full/.test(this.snapshot?.status ?? '');
+      const isNear = this.#runner ? !this.#runner.hasMajority : own?.ring.state.terms?.continues;
+      if (!isServed || !isNear || environment.now() >= endMs) break;
     }
+    if (this.#isNew) await unlessAborted(Promise.resolve(this.run?.flush()), signal);
   }
 
   /** See `Tabring.removeVault`. */
@@ -132,7 +169,7 @@ export class VaultClient {
       if (error) throw error;
       const runner = this.#runner;
       if (runner?.run) return runner.remove(runner.run, givenUp);
-      if (!runner && this.#note) this.#connection?.send({ type: 'claim' });
+      if (!runner && this.#note) this.#claim();
       await Promise.race([pause(environment, TICK_MS, ended), givenUp]);
     }
   }
@@ -152,18 +189,11 @@ export class VaultClient {
     return this.#runner?.note ?? this.#server?.note ?? null;
   }
 
-  /** False if another tab is the runner, or if no cells can move to the vault. */
-  get #expectsMajority(): boolean {
-    if (this.#isNeedless) return false;
-    if (this.#isNew === null) return !this.#site.memory.mark;
-    const own = this.#site.own()?.peer;
-    const [isBlocked, isContinuation] = [
-      own?.keeper?.awaited().share,
-      own?.ring.state.terms?.continues,
-    ];
-    if (isContinuation && this.#unusable) return false;
-    const isElsewhere = this.#server && !this.#runner && !isContinuation;
-    return !isBlocked && !isElsewhere && !this.#failure && this.snapshot !== null;
+  get #isCreating(): boolean {
+    const { isWanted, memory } = this.#site;
+    const status = this.snapshot?.status;
+    const isUnderWay = status === 'starting' || (status === 'away' && isWanted);
+    return (this.#isNew ?? !memory.mark) && isUnderWay;
   }
 
   get #creationError(): TabringError | null {
@@ -182,11 +212,24 @@ export class VaultClient {
     const { status, cause, log } = this.#note ?? {};
     if (status === 'unusable') return new TabringError('vault-unusable', cause ?? '');
     // A runner on a new device cannot tell that a log is gone, and may even have created another.
-    if (this.#server?.hasLog !== false && log?.mark.generation !== 1) return null;
-    const missing = this.#site.own()?.peer.keeper?.awaited().peers ?? [];
-    return missing.some(peer => isVaultPeer(peer) && peer !== log?.mark.peer)
-      ? unusable(GONE)
-      : null;
+    const isGone = this.#server?.hasLog === false && !this.#job;
+    if (!isGone && this.#strandedTicks < STRANDED_TICKS) return null;
+    const { share = 0, peers = [] } = this.#site.own()?.peer.keeper?.awaited() ?? {};
+    const missesLog = peers.some(peer => isVaultPeer(peer) && peer !== log?.mark.peer);
+    return missesLog || (isGone && share > 0 && this.isKnown) ? unusable(GONE) : null;
+  }
+
+  async #untilLoaded(): Promise<void> {
+    while (this.#isLoading) await this.#changed.reached;
+  }
+
+  /** Resolves to whether a generation was committed for the order. Rejects if the connection or the server fails. */
+  #carryOut(order: Order): Promise<boolean> {
+    if (this.#isOver) return Promise.resolve(false);
+    if (this.#failure) return Promise.reject(this.#failure);
+    this.#job ??= { order, done: new Deferred(), isBegun: false };
+    if (!this.#job.isBegun) this.#claim();
+    return this.#job.done.reached;
   }
 
   #connect(): void {
@@ -211,6 +254,8 @@ export class VaultClient {
     let delayMs = 0;
     if (error !== undefined) {
       this.#failure = failureOf(error);
+      this.#job?.done.fail(this.#failure);
+      this.#job = null;
       const isAway = this.#failure.code === 'signaling-unreachable';
       const longestMs = isAway ? RETRY_MS.away : RETRY_MS.refused;
       delayMs = Math.min(RETRY_MS.first * 2 ** this.#failureCount++, longestMs);
@@ -225,6 +270,18 @@ export class VaultClient {
     this.#connection?.send({ type: 'renew', rank, note: this.#runner?.note ?? null });
   }
 
+  #claim(): void {
+    this.#connection?.send({ type: 'claim' });
+  }
+
+  #countStranded(): void {
+    const { status, log } = this.#note ?? {};
+    const { share = 0, peers = [] } = this.#site.own()?.peer.keeper?.awaited() ?? {};
+    const isStranded = status === 'running' && log && share > 0 && !peers.includes(log.mark.peer);
+    this.#strandedTicks = isStranded ? this.#strandedTicks + 1 : 0;
+    this.#report(this.#note);
+  }
+
   #tickLater(): void {
     this.#site.environment.after(TICK_MS, () => {
       if (this.#isOver) return;
@@ -232,6 +289,9 @@ export class VaultClient {
       this.#connection?.tick();
       this.#renew();
       this.#runner?.tick();
+      // The server ignores a claim while another tab stages a generation.
+      if (this.#job && !(this.#runner && this.#job.isBegun)) this.#claim();
+      this.#countStranded();
       if (this.#tickCount++ % PROBE_TICKS === 0 && this.#mayBeApart) this.#site.probe();
     });
   }
@@ -255,9 +315,17 @@ export class VaultClient {
       this.#runner = null;
     }
     if (isNewTerm && term !== null) {
+      const job = this.#job;
+      if (job) job.isBegun = true;
       this.#runner = new VaultRunner(this.#site, {
         ask: connection.askerOf(term),
+        order: job?.order ?? null,
         server: () => this.#server ?? state,
+        onOrderDone: isCommitted => {
+          job?.done.reach(isCommitted);
+          if (job === this.#job) this.#job = null;
+        },
+        reorder: order => void this.#carryOut(order).catch(() => {}), // `#failure` reports it.
         onChanged: () => {
           this.#renew();
           this.#update();
@@ -296,12 +364,15 @@ export class VaultClient {
       const [{ peer }, { incarnation }] = [before.mark, before];
       this.#site.own()?.step({ type: 'evidence', peer, incarnation, evidence: 'lockReleased' });
     }
-    if (!log || log.mark.number === before?.mark.number) return;
+    if (!log) return;
     // A runner on a new device cannot tell an older log. As the runner, this tab verifies it.
     if (!this.#runner && contradicts(log, memory.mark)) {
-      return this.#connection?.send({ type: 'claim' });
+      return this.#note?.status === 'starting' ? undefined : this.#claim();
     }
-    memory.mark = log.mark;
+    if (log.mark.number === before?.mark.number) return;
+    // Only the log itself tells whether another run has continued the one that this browser has seen.
+    const mayFollow = this.#server?.format !== undefined && !this.#runner;
+    if (!mayFollow || (memory.mark?.run ?? log.mark.run) === log.mark.run) memory.mark = log.mark;
     if (log.first !== before?.first) memory.trim(log.first);
   }
 
@@ -315,9 +386,9 @@ export class VaultClient {
   }
 }
 
-/** Whether the current run has begun before a record that this browser has seen of another run. */
+/** Whether the log is another one, or its run has begun before a record that this browser has seen of another run. */
 function contradicts({ mark, runFirst }: NonNullable<Note['log']>, seen: Mark | null): boolean {
-  if (seen?.peer !== mark.peer) return (seen?.generation ?? 0) > mark.generation;
+  if (seen?.peer !== mark.peer) return seen !== null;
   return seen.run !== mark.run && seen.number >= runFirst;
 }
 

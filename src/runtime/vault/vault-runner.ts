@@ -3,11 +3,16 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { PeerCommand, PeerEvent } from '../../core/peer/contract.ts';
 import type { Peer } from '../../core/peer/peer.ts';
+import type { Lineage } from '../../core/replication/views/view.ts';
+import type { RingTerms } from '../../core/ring/ring-message.ts';
 import type { Card, Profile } from '../../core/ring/traits.ts';
+import { upkeepPart } from '../late-parts.ts';
 import { Deferred, pause, throwIfAborted, unlessAborted } from '../wait.ts';
 import { fence } from './fence.ts';
 import type { Note, ServerState } from './frames.ts';
-import { isUnusable, readLog, type Log } from './read-log.ts';
+import { judgeLog, type Order, type Verdict } from './log-verdict.ts';
+import { mendLog, nextGeneration } from './mend-log.ts';
+import type { Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
 import { replaceLog, VaultStore } from './vault-store.ts';
@@ -18,6 +23,12 @@ const READ_TIMEOUT_MS = 5_000;
 
 /** The peer learns the roles of those who have just joined within this time. */
 const ROSTER_MS = 3_000;
+
+/** A lineage that has ended the log's must serve the tab within this time. Otherwise it is gone itself. */
+const HEIR_MS = 15_000;
+
+/** A start that takes less shows no progress. */
+const QUICK_MS = 1_000;
 
 /** What a value takes in the log beside its key and its bytes, at most. */
 const ITEM_BYTES = 128;
@@ -35,14 +46,19 @@ const PROFILE: Omit<Profile, 'browser'> = {
 
 type Ports = {
   readonly ask: Ask;
+  readonly order: Order | null;
   server(): ServerState;
+  /** The runner is done with `order`, and tells whether it has committed a generation for it. */
+  onOrderDone(isCommitted: boolean): void;
+  /** Asks for another term, with this order. */
+  reorder(order: Order): void;
   /** `note` or `isLoading` has changed. */
   onChanged(): void;
   /** The run cannot go on. Without an error, another one should follow at once. */
   onEnd(error?: unknown): void;
 };
 
-/** One term of this tab as the runner: reads or creates the log, and runs its peer beside the tab's own. */
+/** One term of this tab as the runner: reads, mends or creates the log, and runs its peer beside the tab's own. */
 export class VaultRunner {
   /** True until the peer is on a ring, or the runner has found that it must wait for the tab's own peer. */
   isLoading = true;
@@ -54,21 +70,28 @@ export class VaultRunner {
   #state: Pick<Note, 'status' | 'cause'> = { status: 'starting', cause: null };
   #store: VaultStore | null = null;
   #run: VaultPeer | null = null;
+  readonly #startMs: number;
+  /** From 0 to 1 while the log is read, written or filled. */
+  #progress: number | null = null;
   #isEnding = false;
+  /** Whether the peer has got its share of the cells. */
+  #isFilled = false;
 
   constructor(site: VaultSite, ports: Ports) {
     this.#site = site;
     this.#ports = ports;
+    this.#startMs = site.environment.now();
     this.#watch(this.#start());
   }
 
   get note(): Note {
     const { status, cause } = this.#state;
     return {
-      status: status === 'running' && this.#isFull(this.#run?.peer) ? 'full' : status,
+      status: status === 'running' ? this.#statusOfRun : status,
       cause,
       runner: this.#site.own()?.peer.ring.state.self.peer ?? null,
       log: this.#store?.state ?? null,
+      ...(this.#progress !== null && { progress: this.#progress }),
     };
   }
 
@@ -80,9 +103,13 @@ export class VaultRunner {
   /** Whether the vault's peer has most cells of every slot, in the lineage of the tab. */
   get hasMajority(): boolean {
     const peer = this.run?.peer;
-    if (!peer?.keeper || !isKin(peer, this.#site.own()?.peer)) return false;
-    const { majority, slotCount } = peer.keeper.placement;
-    return peer.keeper.cellsIn('active').length >= majority * slotCount;
+    return !!peer && isKin(peer, this.#site.own()?.peer) && filledShare(peer) >= 1;
+  }
+
+  get #statusOfRun(): Note['status'] {
+    const peer = this.#run?.peer;
+    if (this.#isFull(peer)) return 'full';
+    return this.#isFilled && !peer?.keeper?.awaited().share ? 'running' : 'starting';
   }
 
   stop(): void {
@@ -94,6 +121,7 @@ export class VaultRunner {
   tick(): void {
     const [{ run }, own] = [this, this.#site.own()?.peer];
     if (!run) return;
+    this.#measure(run.peer);
     void this.#store?.compact();
     // The peer has no bootstrap of its own, so it meets other rings and lineages through the tab's peer.
     const isApart = run.peer.ring.state.isAlone || own?.ring.state.isAlone || !isKin(run.peer, own);
@@ -131,37 +159,48 @@ export class VaultRunner {
   }
 
   async #start(): Promise<void> {
-    const { ask } = this.#ports;
-    let log: Log | null;
-    try {
-      log = await readLog(this.#site, ask);
-    } catch (error) {
-      if (!isUnusable(error)) throw error;
-      this.#become('unusable', error.message);
-      await this.#untilServed(own => !own.ring.state.terms?.continues && !namesVault(own));
-      // The operator may have put the right folder back meanwhile.
-      log = await readLog(this.#site, ask).catch((again: unknown) =>
-        isUnusable(again) ? this.#replace() : Promise.reject(again),
-      );
-    }
+    let log = await this.#findLog();
     if (log?.head.isEnd) return this.#become('removed');
     if (!log) await this.#untilServed(own => this.#isNeeded(own));
-    log ??= await replaceLog(this.#site, ask, { generation: 1, isEnd: false });
-    const store = (this.#store = new VaultStore(this.#site, ask, log));
+    log ??= await replaceLog(this.#site, this.#ports.ask, { generation: 1, isEnd: false });
+    const store = (this.#store = new VaultStore(this.#site, this.#ports.ask, log));
     if (!store.hasPlace) await this.#untilServed(own => this.#isNeeded(own));
     this.#run = await this.#startPeer(store, log.head.peer);
     await this.#enter(this.#run);
   }
 
-  /** The generation of a damaged log may be unknown here, so the time stands in for it. */
+  /** The log to serve, after any repair; null if the vault is new. */
+  async #findLog(): Promise<Log | null> {
+    let verdict = await this.#judge(this.#ports.order);
+    if (verdict.type === 'unusable') {
+      this.#become('unusable', verdict.error.message);
+      const by = await this.#untilServed(isSelfSufficient);
+      // The operator may have put the right folder back meanwhile.
+      verdict = await this.#judge({ type: 'replace', by });
+    }
+    if (verdict.type === 'unusable') return this.#replace();
+    return verdict.log;
+  }
+
+  async #judge(order: Order | null): Promise<Exclude<Verdict, { type: 'plan' }>> {
+    const [site, { ask }] = [this.#site, this.#ports];
+    const onProgress = (share: number): void => this.#advance(share);
+    const verdict = await judgeLog(site, ask, { order, onProgress });
+    if (verdict.type === 'plan') await mendLog(site, ask, { plan: verdict, order, onProgress });
+    throwIfAborted(this.#stopped.signal);
+    this.#advance(null);
+    if (order === this.#ports.order) this.#ports.onOrderDone(verdict.type === 'plan');
+    return verdict.type === 'plan' ? this.#judge(null) : verdict;
+  }
+
+  /** An empty log, which takes the data of the tab's lineage by ordinary moves. */
   #replace(): Promise<Log> {
-    const { environment, memory } = this.#site;
-    const generation = Math.max((memory.mark?.generation ?? 1) + 1, environment.wallMs());
+    const generation = nextGeneration(this.#site);
     return replaceLog(this.#site, this.#ports.ask, { generation, isEnd: false });
   }
 
-  /** Waits until the tab's lineage is fit, and answers a read although no tab runs a vault's peer. */
-  async #untilServed(isFit: (own: Peer) => boolean): Promise<void> {
+  /** Waits until the tab's lineage is fit, and answers a read although no tab runs a vault's peer. Returns its terms. */
+  async #untilServed(isFit: (own: Peer) => boolean): Promise<RingTerms> {
     const read = { type: 'get', key: 'any key', isLocal: false } as const;
     this.isLoading = false;
     this.#ports.onChanged();
@@ -170,7 +209,9 @@ export class VaultRunner {
       if (own?.peer.lineages.own && !own.peer.lineages.heir && isFit(own.peer)) {
         const result = await own.call(read, READ_TIMEOUT_MS);
         throwIfAborted(this.#stopped.signal);
-        if (result !== 'notBegun' && result?.type === 'value' && isFit(own.peer)) return;
+        const { terms } = own.peer.ring.state;
+        const isServed = result !== 'notBegun' && result?.type === 'value';
+        if (isServed && terms && isFit(own.peer)) return terms;
       }
       await pause(this.#site.environment, LOOK_MS, this.#stopped.signal);
     }
@@ -230,12 +271,16 @@ export class VaultRunner {
     const run = this.#run;
     if (event.type === 'replica.drained') this.#drained.reach(event.isComplete);
     if (!run || this.#isEnding) return;
+    this.#measure(run.peer);
     if (event.type === 'ring.joined') {
       this.#become('running');
       this.tick();
     }
     if (event.type === 'ring.joinFailed') this.#watch(this.#enter(run));
     if (event.type === 'ring.isolated') command(run, { type: 'actAlone' });
+    if (event.type === 'lineage.heir' && filledShare(run.peer) >= 1) {
+      this.#watch(this.#outrank(event.lineage));
+    }
     if (event.type === 'lineage.over') this.#watch(this.#leaveLineage(run, event.isSetAside));
     // The peer had no majority yet, so its lineage cannot merge. The browsers that have the other cells deliver its data.
     if (event.type === 'lineage.replaced' && run.peer.keeper?.awaited().reason === 'majority') {
@@ -243,14 +288,46 @@ export class VaultRunner {
     }
   }
 
-  /** After a merge the peer has emptied its store. After a restore the log is set aside instead. */
+  /**
+   * A lineage that has continued for good would take the data out of the log, and its tabs might close before the data is
+   * back. So the log gets a lineage that is dated before that one, which then merges into it.
+   */
+  async #outrank(heir: Lineage): Promise<void> {
+    const { isRecovery } = await this.#site.environment.external(upkeepPart.load());
+    throwIfAborted(this.#stopped.signal);
+    if (isRecovery(heir)) this.#ports.reorder({ type: 'mend', heir });
+  }
+
+  /** After a merge the peer has emptied its store. Otherwise the log stays until a lineage that works takes its place. */
   async #leaveLineage(run: VaultPeer, isSetAside = false): Promise<void> {
     this.#isEnding = true;
     await run.flush();
     this.#peerStopped.abort();
     await this.#store?.close();
-    if (isSetAside) await this.#replace();
+    if (!isSetAside) return this.#end();
+    this.#become('starting');
+    const served = this.#untilServed(own => !isKin(run.peer, own));
+    const late = pause(this.#site.environment, HEIR_MS, this.#stopped.signal);
+    if (!(await Promise.race([served, late]))) return this.#ports.reorder({ type: 'mend' });
+    await this.#replace();
     this.#end();
+  }
+
+  /** Beside an always-on peer the vault needs no majority. */
+  #measure(peer: Peer): void {
+    if (this.#isFilled) return;
+    const share = knowsAlwaysOn(peer) ? 1 : filledShare(peer);
+    this.#isFilled = share >= 1;
+    this.#advance(this.#isFilled ? null : share);
+    if (this.#isFilled) this.#ports.onChanged();
+  }
+
+  #advance(share: number | null): void {
+    const isLong = this.#site.environment.now() - this.#startMs >= QUICK_MS;
+    const progress = share !== null && isLong ? Math.floor(100 * share) / 100 : null;
+    if (progress === this.#progress) return;
+    this.#progress = progress;
+    this.#ports.onChanged();
   }
 
   #become(status: Note['status'], cause: string | null = null): void {
@@ -271,6 +348,17 @@ export class VaultRunner {
 
 function command(driver: Pick<VaultPeer, 'step'>, given: PeerCommand): void {
   driver.step({ type: 'command', command: given });
+}
+
+/** The peer's cells, as a share of a majority of every slot. */
+function filledShare({ keeper }: Peer): number {
+  if (!keeper) return 0;
+  const { majority, slotCount } = keeper.placement;
+  return keeper.cellsIn('active').length / (majority * slotCount);
+}
+
+function isSelfSufficient(own: Peer): boolean {
+  return !own.ring.state.terms?.continues && !namesVault(own);
 }
 
 function isKin(vault: Peer, own: Peer | undefined): boolean {

@@ -72,6 +72,8 @@ export type RunOwner = {
   meetVault(): Promise<boolean> | null;
   /** There is no member, and the peer has no place. Returns whether a vault keeps it from founding. */
   awaitsVault(): boolean;
+  /** Whether the browser has seen the vault's log, so that it starts from its own data while the server is down. */
+  knowsVault(): boolean;
 };
 
 /** One run of one peer, from its start to its end. */

@@ -10,6 +10,7 @@ import { OpenCalls } from '../../runtime/open-calls.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import { STORE_TABLES } from '../../runtime/store/changes.ts';
 import type { StoreImage } from '../../runtime/store/peer-store.ts';
+import { hasMajority, isRestoredBy } from '../../runtime/store/stored-majority.ts';
 import { VaultClient } from '../../runtime/vault/vault-client.ts';
 import { revealsVault } from '../../runtime/vault/vault-contract.ts';
 import { Deferred, pause, unlessAborted } from '../../runtime/wait.ts';
@@ -183,6 +184,7 @@ export class SimulatedSession implements Session {
       bringBack: () => this.#bringBack(),
       meetVault: () => this.#meetVault(),
       awaitsVault: () => this.#awaitsVault(),
+      knowsVault: () => this.vault?.isKnown ?? false,
       onMembersFound: () => void (this.refusal = null),
     };
     const world = this.#world;
@@ -227,9 +229,16 @@ export class SimulatedSession implements Session {
     if (!this.#options.wantsVault && !this.#world.hasVault() && !this.vault) return null;
     const vault = this.#openVault();
     this.#world.loop.wake();
-    return vault.loaded(Boolean(this.#page.host.peer?.formerPlace), this.#ended.signal).then(
+    const { host } = this.#page;
+    const place = host.peer?.formerPlace;
+    const isOffered = host.profile.role !== 'always-on' && isRestoredBy(host.id, place);
+    const readRestored = isOffered && hasMajority(imageOf(host)) ? async () => imageOf(host) : null;
+    return vault.loaded({ hasPlace: Boolean(place), readRestored }, this.#ended.signal).then(
       () => vault.meet(),
-      () => false, // The session has ended.
+      (error: unknown) => {
+        if (!this.#ended.signal.aborted) this.#post(() => this.#placed.fail(error));
+        return never();
+      },
     );
   }
 

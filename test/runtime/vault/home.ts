@@ -1,9 +1,18 @@
 import type { JoinOptions, Tabring, TabringError } from '../../../src/index.ts';
-import { Simulation, type SimulationOptions } from '../../../src/simulation/index.ts';
+import {
+  Simulation,
+  type SimulatedPeer,
+  type SimulationOptions,
+} from '../../../src/simulation/index.ts';
+import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
+import { restoredTab } from '../../snapshots/world.ts';
+import { Stubs } from '../../support/stubs.ts';
 
 export const WITHOUT_VAULT = { network: 'home', secret: 'the secret of this home' };
 export const HOME = { ...WITHOUT_VAULT, vault: true };
 export const DAY_MS = 86_400_000;
+
+const EPOCH_MS = 1.8e12;
 
 /** The one-way delay between tabs, and to the server. */
 export const DELAY_MS = 30;
@@ -19,14 +28,18 @@ export class Home {
       seed: 1,
       slotCount: 4,
       hasCodec: false,
-      epochMs: 1.8e12,
+      epochMs: EPOCH_MS,
       network,
       ...options,
     });
   }
 
+  get wallMs(): number {
+    return EPOCH_MS + Math.floor(this.sim.nowMs);
+  }
+
   /** Opens the page on a new device, or again in the tab of `ring`. */
-  async open(options: Partial<JoinOptions> = {}, tab?: Tabring): Promise<Tabring> {
+  async open(options: Partial<JoinOptions> = {}, tab?: Tabring | SimulatedPeer): Promise<Tabring> {
     const ring = await this.sim.join({ ...HOME, ...options }, tab && { tab });
     ring.on('problem', ({ error }) => this.problems.push(error));
     return ring;
@@ -36,6 +49,23 @@ export class Home {
   async night(...rings: Tabring[]): Promise<void> {
     for (const ring of rings) this.sim.close(ring);
     await this.sim.sleep(DAY_MS / 2);
+  }
+
+  /** Restarts the server with this folder, or with an empty one. */
+  putBack(folder?: SimulatedLog): void {
+    this.sim.stopSignaling();
+    this.sim.vault.log.putBack(folder);
+    this.sim.startSignaling();
+  }
+
+  /** Restores the snapshot into a new browser, which has not joined yet. */
+  async restore(snapshot: Uint8Array): Promise<SimulatedPeer> {
+    const { sim } = this;
+    const stubs = new Stubs();
+    stubs.replace(Date, 'now', () => this.wallMs);
+    const options = { network: HOME.network, replace: true };
+    const restoring = sim.external(restoredTab(sim, snapshot, options));
+    return (await restoring.finally(() => stubs.restore())).tab;
   }
 
   /** What a new device reads while it is alone. */

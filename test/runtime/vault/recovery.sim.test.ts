@@ -30,7 +30,7 @@ async function harmed(home: Home, harm: Harm) {
   await ann.put('k', 2);
   await home.sim.sleep(2_000);
   await home.night(ann);
-  const intact = { first: log.first, records: [...log.records] };
+  const intact = log.copy();
   harm(log, earlier);
   return { ann, intact };
 }
@@ -49,7 +49,6 @@ describe('an unusable vault', () => {
         expect(ann.snapshot().vault?.status, 'a continuation replaces no log').to.equal('unusable');
         await ann.continueWithout({ forGood: true });
         await ann.put('later', 3);
-        await home.sim.sleep(10_000);
         await home.night(ann);
         expect(await home.readAlone('k', 'later')).to.eql([2, 3]);
       }),
@@ -61,9 +60,7 @@ describe('an unusable vault', () => {
     inHome(async home => {
       const { ann, intact } = await harmed(home, HARMS['an older folder']![0]);
       const again = await home.open({}, ann);
-      home.sim.stopSignaling();
-      Object.assign(home.sim.vault.log, intact);
-      home.sim.startSignaling();
+      home.putBack(intact);
       expect(await again.get('k')).to.equal(2);
     }),
   );
@@ -99,10 +96,8 @@ describe('an unusable vault', () => {
     'is noticed although a new device has made an older log longer again',
     inHome(async home => {
       const { ann, intact } = await harmed(home, HARMS['an older folder']![0]);
-      const stranger = await home.open();
-      for (let i = 0; i < 20; i++) await stranger.put('other', i);
-      await home.night(stranger);
-      expect(home.sim.vault.log.last).to.be.above(intact.records.length);
+      while (home.sim.vault.log.last <= intact.last) await home.readAlone('k');
+      await home.readAlone('k');
       expect((await home.open({}, ann)).snapshot().vault?.cause).to.match(/older log/);
     }),
   );
@@ -128,10 +123,7 @@ describe('an unusable vault', () => {
       await stranger.put('other', 1);
       await home.night(stranger);
       const again = await home.open({}, ann);
-      expect(await codeOf(again.get('k'))).to.equal('no-majority');
-      expect(again.snapshot().vault?.cause).to.match(/no longer has its log/);
-      await again.continueWithout({ forGood: true });
-      await home.sim.sleep(60_000);
+      expect(await again.get('k')).to.equal(2);
       await home.night(again);
       expect(await home.readAlone('k', 'other')).to.eql([2, 1]);
     }),
@@ -162,7 +154,7 @@ describe('an intact vault', () => {
         expect(again.lineage.isContinuation).to.equal(false);
         await home.night(again);
         expect(await home.readAlone('first', 'only in the log', 'meanwhile')).to.eql([1, 2, 3]);
-        expect(sim.vault.log.replacedCount).to.equal(0);
+        expect(sim.vault.log.replacedCount).to.equal(Number(forGood));
       }),
     );
   }

@@ -6,7 +6,7 @@ import { addLabels, kindOf, type KeyKind, type Labels } from './key-kinds.ts';
 import { isSameState, readTrail, UNKNOWN, type State, type Trail, type Written } from './steps.ts';
 
 /** A digest that no value has, so the change conflicts with whatever else the receiver has. */
-const UNCERTAIN = '?';
+export const UNCERTAIN = '?';
 
 /** A key's step from one copy of an ordinary lineage to a later one. */
 export type Inherited = { readonly before: State; readonly after: State; readonly counter: number };

@@ -100,7 +100,10 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
 }
 
 /** The changes of rows that no collection has applied here, and those that a continuation has inherited. */
-function forwardedRecords(data: SlotData, { sender, root, delivery }: Kinship): Put[] {
+export function forwardedRecords(
+  data: SlotData,
+  { sender, root, delivery }: Pick<Kinship, 'sender' | 'root' | 'delivery'>,
+): Put[] {
   return data.items.flatMap(({ key, value }) => {
     const record = data.kindOf(key).type === 'inbox' ? parseRowRecord(value) : null;
     const partition = partitionOf(key) ?? '';

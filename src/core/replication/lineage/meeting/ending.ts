@@ -1,4 +1,5 @@
 import type { PeerId } from '../../../kernel/machine.ts';
+import { isVaultPeer } from '../../../kernel/vault-peer.ts';
 import { roleOf } from '../../../ring/traits.ts';
 import { isSameLineage, type Lineage } from '../../views/view.ts';
 import { withEndNotice } from '../end-notices.ts';
@@ -134,9 +135,10 @@ export class Ending {
       end && of && ({ type: 'lineage.met', of, heir, isOver: true, ...end } as const);
     if (endNotice) out.persist([withEndNotice(this.#parts.endNotices, endNotice)], 'strict');
     // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
-    const isWiped = this.#parts.wipe(
-      mayLoseData || (isRetired ?? !this.#parts.keeper()?.isClosing),
-    );
+    const isUnmerged = !this.#parts.keeper()?.isClosing;
+    // A vault's log may have been put back since its lineage ended, and have taken writes again.
+    const isPutBack = isUnmerged && isVaultPeer(this.#parts.ring.self.peer);
+    const isWiped = this.#parts.wipe(mayLoseData || isPutBack || (isRetired ?? isUnmerged));
     out.emit({
       type: 'lineage.over',
       lineage,

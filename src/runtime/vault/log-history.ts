@@ -1,0 +1,66 @@
+import * as v from 'valibot';
+import type { Change } from '../../core/kernel/machine.ts';
+import { count, parserOf } from '../../core/kernel/schema.ts';
+import type { Log } from './read-log.ts';
+
+/**
+ * By the id of a run, the number of its last record that a log contains. A run ends with its connection, so its records
+ * are one sequence in all copies of the log, also after a folder was put back.
+ */
+export type History = ReadonlyMap<string, number>;
+
+/** The key in the table `meta` with the history of the logs from which this generation was made. */
+const SOURCES_KEY = 'sources';
+
+/** A copy that is older than so many runs is compared without a common state. */
+const SOURCE_COUNT_MAX = 2_000;
+
+const parseSources = parserOf(v.array(v.tuple([v.string(), count])));
+
+export function sourcesOf({ content }: Log): History {
+  return new Map(parseSources(content.get('meta', SOURCES_KEY)) ?? []);
+}
+
+/** The runs of this generation, the oldest first. */
+export function runsOf({ content }: Log): [id: string, last: number][] {
+  const runs = content.runs();
+  return runs.map(({ id }, at) => [id, (runs[at + 1]?.first ?? content.last + 1) - 1]);
+}
+
+export function historyOf(log: Log): History {
+  return new Map([...sourcesOf(log), ...runsOf(log)]);
+}
+
+/** The record for a generation that contains all these. */
+export function sourcesRecord(histories: readonly History[]): Change {
+  const all = new Map<string, number>();
+  // Each history keeps its own latest runs.
+  const latest = histories.flatMap(one => [...one].slice(-SOURCE_COUNT_MAX / histories.length));
+  for (const [run, last] of latest) all.set(run, Math.max(last, all.get(run) ?? 0));
+  return { table: 'meta', key: SOURCES_KEY, value: [...all] };
+}
+
+/** Whether `log` has every write of `other`. */
+export function contains(log: Log, other: Log): boolean {
+  const [run = '', last = 0] = runsOf(other).at(-1) ?? [];
+  return (historyOf(log).get(run) ?? -1) >= last;
+}
+
+/** The number of the last record of `log` whose state `other` contains too; null if there is none. */
+export function lastCommonRecord(log: Log, other: Log): number | null {
+  const [known, runs, sources] = [historyOf(other), runsOf(log), sourcesOf(log)];
+  const [run, last = 0] = runs.findLast(([id]) => known.has(id)) ?? [];
+  if (run !== undefined) return Math.min(last, known.get(run) ?? 0);
+  // The first run of a mended generation has only written down its sources.
+  const hasFirstRun = log.head.incarnation === runs.length;
+  const hasSources = [...sources].every(([id, number]) => (known.get(id) ?? -1) >= number);
+  return sources.size > 0 && hasSources && hasFirstRun ? (runs[0]?.[1] ?? null) : null;
+}
+
+/** Whether `base` has all that the two have in common. An older state would bring back what one of them has deleted. */
+export function isLatestCommon(base: Log, logs: readonly [Log, Log]): boolean {
+  const [known, ours, theirs] = [historyOf(base), historyOf(logs[0]), historyOf(logs[1])];
+  return [...ours].every(
+    ([run, last]) => Math.min(last, theirs.get(run) ?? 0) <= (known.get(run) ?? 0),
+  );
+}

@@ -1,0 +1,233 @@
+import type { TabringError } from '../../core/kernel/errors.ts';
+import type { Lineage } from '../../core/replication/views/view.ts';
+import type { Branch } from '../../core/replication/lineage/changes/fork.ts';
+import type { Delivered, Side } from '../../core/peer/mending.ts';
+import type * as Upkeep from '../../core/peer/upkeep.ts';
+import type { RingTerms } from '../../core/ring/ring-message.ts';
+import { upkeepPart } from '../late-parts.ts';
+import type { StoreImage } from '../store/peer-store.ts';
+import type { Mark } from './frames.ts';
+import { unusable } from './log-content.ts';
+import {
+  contains,
+  historyOf,
+  isLatestCommon,
+  lastCommonRecord,
+  type History,
+} from './log-history.ts';
+import { imageOf, itemsOf } from './log-image.ts';
+import { GONE, isUnusable, keepLog, reaches, readCopy, readLog, type Log } from './read-log.ts';
+import type { Ask } from './vault-connection.ts';
+import type { VaultSite } from './vault-contract.ts';
+
+const OLDER = 'the server has an older log than this browser has seen';
+
+/** Why a runner makes a new generation although it could serve the log, or would have to wait for a person. */
+export type Order =
+  /** `heir`: a lineage in browsers, into which the log's would merge otherwise. */
+  | { readonly type: 'mend'; readonly heir?: Lineage }
+  /** `read` gives the tab's own store, whose peer has not started. */
+  | { readonly type: 'restore'; read(): Promise<StoreImage> }
+  /** The log is unusable, but the tab's lineage works without it. */
+  | { readonly type: 'replace'; readonly by: RingTerms };
+
+/** What a new generation is made from. */
+export type Plan = {
+  readonly type: 'plan';
+  readonly kept: Side;
+  readonly delivered: readonly Delivered[];
+  readonly ended: readonly RingTerms[];
+  readonly histories: readonly History[];
+  /** The server's log, if it is readable. */
+  readonly replaces: Log | null;
+};
+
+export type Verdict =
+  /** `log` is null if the server has none, and this browser has never seen one. */
+  | { readonly type: 'serve'; readonly log: Log | null }
+  | { readonly type: 'unusable'; readonly error: TabringError }
+  | Plan;
+
+/** The data of the server's log, of this browser's copy, or without a `log` of a restore. */
+type Source = {
+  readonly side: Side;
+  readonly log: Log | null;
+  /** The state as of this record. Rejects with `vault-unusable` if a compaction has removed it. */
+  replay(last: number): Promise<Log | null>;
+};
+
+/** Reads the server's log, and decides what the runner does with it. See the table in docs/internals/vault.md. */
+export async function judgeLog(
+  site: VaultSite,
+  ask: Ask,
+  { order, onProgress }: { readonly order: Order | null; onProgress(share: number): void },
+): Promise<Verdict> {
+  // Another tab of this browser may become the runner meanwhile, and move the mark past this log's end.
+  const { mark } = site.memory;
+  // The cache can hide that the server has lost a block, so it does not decide whether a log is fine after all.
+  const options = { checksMark: false, onProgress, ...(order && { usesCache: false }) } as const;
+  let [log, error]: [Log | null, TabringError | null] = [null, null];
+  try {
+    log = await readLog(site, ask, options);
+  } catch (thrown) {
+    if (!isUnusable(thrown)) throw thrown;
+    error = thrown;
+  }
+  const isFine = !error && (!mark || (log !== null && reaches(log, mark)));
+  const serve = { type: 'serve', log } as const;
+  if (isFine && (!order || order.type === 'replace' || log?.head.isEnd)) return serve;
+  const judge = new Judge(site, ask, await site.environment.external(upkeepPart.load()));
+  const verdict = await judge.decide(log, { mark, order });
+  if (log && verdict?.type === 'serve') keepLog(site, log);
+  if (verdict) return verdict;
+  if (isFine) return serve;
+  const isLost = !log || (log.head.generation === 1 && log.head.peer !== mark?.peer);
+  return { type: 'unusable', error: error ?? unusable(isLost ? GONE : OLDER) };
+}
+
+/** Compares the server's log with the data of this browser. */
+class Judge {
+  readonly #site: VaultSite;
+  readonly #ask: Ask;
+  readonly #core: typeof Upkeep;
+
+  constructor(site: VaultSite, ask: Ask, core: typeof Upkeep) {
+    this.#site = site;
+    this.#ask = ask;
+    this.#core = core;
+  }
+
+  /** Null if a person has to decide, or if no whole data is there for the order. */
+  async decide(
+    log: Log | null,
+    { mark, order }: { readonly mark: Mark | null; readonly order: Order | null },
+  ): Promise<Verdict | null> {
+    const site = this.#site;
+    if (!log && !order) return null;
+    const server = this.#sourceOf(log, last =>
+      readLog(site, this.#ask, { checksMark: false, last }),
+    );
+    const copy = this.#sourceOf(await orNull(readCopy(site)), last => readCopy(site, { last }));
+    const sources = [server, copy].filter(source => source !== null);
+    const restored = order?.type === 'restore' && this.#core.sideOf(await order.read());
+    if (restored && restored.isWhole && !(server && this.#isPast(restored, server.side))) {
+      return this.#plan([{ side: restored, log: null, replay: async () => null }, ...sources], log);
+    }
+    if (order?.type === 'mend') return this.#plan(sources, log);
+    if (order?.type === 'replace') {
+      const { supersedes, isSameNetwork } = this.#core;
+      const isInOrder = ({ side: { terms } }: Source): boolean =>
+        supersedes(order.by, terms) || isSameNetwork(order.by, terms);
+      return this.#plan(
+        sources.filter(source => !isInOrder(source)),
+        log,
+      );
+    }
+    if (!log || !mark || reaches(log, mark)) return null;
+    const { generation, peer } = log.head;
+    const isLater = generation > mark.generation;
+    // Without a copy this browser cannot add to the log of a network that a new device has founded.
+    const isOfStranger = generation === mark.generation && peer !== mark.peer;
+    if (!copy) return isLater || isOfStranger ? { type: 'serve', log } : null;
+    return server && this.#decideAlone({ server, copy }, isLater);
+  }
+
+  /** `isLater`: a person has replaced the generation of this browser's copy. */
+  async #decideAlone(
+    { server, copy }: Record<'server' | 'copy', Source>,
+    isLater: boolean,
+  ): Promise<Verdict | null> {
+    const { discards, hasEnded, Fork } = this.#core;
+    const serve = { type: 'serve', log: server.log } as const;
+    if (discards(server.side, copy.side.terms) || (isLater && has(server, copy))) return serve;
+    if (discards(copy.side, server.side.terms) || has(copy, server)) return null;
+    const base = await this.#baseOf(server, copy);
+    const addsNothing = (): boolean =>
+      new Fork({ kept: server.side, other: copy.side, base }).isEmpty;
+    if (hasEnded(server.side, copy.side.terms) && addsNothing()) return serve;
+    const isFork = isLater || this.#hasGoneOn(server, { other: copy.side, base });
+    return isFork ? this.#plan([server, copy], server.log) : null;
+  }
+
+  /** Null if none of the sources is whole. Otherwise the first that is stays, and the others are delivered to it. */
+  async #plan(sources: readonly Source[], replaces: Log | null): Promise<Plan | null> {
+    const { discards } = this.#core;
+    let left = sources.filter(one => !sources.some(({ side }) => discards(side, one.side.terms)));
+    // A restore has no runs, so it counts as one.
+    const histories = left.map(({ log, side }) =>
+      log ? historyOf(log) : new Map([[side.terms.founder, 1]]),
+    );
+    for (const one of left.toReversed()) {
+      const others = left.filter(other => other !== one);
+      if (others.some(other => other.side.isWhole && has(other, one))) left = others;
+    }
+    const [first, second] = left.filter(({ side }) => side.isWhole);
+    if (!first) return null;
+    const kept = first.log && second && (await this.#yields(first, second)) ? second : first;
+    const delivered: Delivered[] = [];
+    for (const other of left.filter(one => one !== kept)) {
+      delivered.push({ other: other.side, base: await this.#baseOf(kept, other) });
+    }
+    // Browsers have the other cells of a log that is not whole, and deliver them by themselves.
+    const ended = sources.flatMap(({ log, side }) => (log && side.isWhole ? side.terms : []));
+    return { type: 'plan', kept: kept.side, delivered, ended, histories, replaces };
+  }
+
+  /** The server's log stays, unless it is only a beginning of the copy, or of a network that was founded later. */
+  async #yields(server: Source, copy: Source): Promise<boolean> {
+    const order = this.#core.compareRoots(server.side, copy.side);
+    if (order !== 0) return order > 0;
+    return !this.#hasGoneOn(server, { other: copy.side, base: await this.#baseOf(server, copy) });
+  }
+
+  #hasGoneOn({ side }: Source, { other, base }: Delivered): boolean {
+    return new this.#core.Fork({ kept: other, other: side, base }).hasApplicationWrites;
+  }
+
+  /** Whether the log has taken this restore in already, or a later one. */
+  #isPast({ terms }: Side, server: Side): boolean {
+    return this.#core.hasEnded(server, terms) || this.#core.discards(server, terms);
+  }
+
+  /** The last common state of the two, from whichever still has it. */
+  async #baseOf(server: Source, copy: Source): Promise<Branch | null> {
+    const [ours, theirs] = [copy.log, server.log];
+    const { compareRoots, NO_DATA } = this.#core;
+    const apart = compareRoots(server.side, copy.side) === 0 ? null : NO_DATA;
+    if (!ours || !theirs) return apart;
+    const tries = [
+      { source: copy, last: lastCommonRecord(ours, theirs) },
+      { source: server, last: lastCommonRecord(theirs, ours) },
+    ];
+    for (const { source, last } of tries) {
+      const base = last === null ? null : await orNull(source.replay(last));
+      const side = base && isLatestCommon(base, [ours, theirs]) ? this.#sideOf(base) : null;
+      if (side?.isWhole) return side;
+    }
+    return apart;
+  }
+
+  /** Null for a log whose peer has no place. */
+  #sourceOf(log: Log | null, replay: Source['replay']): Source | null {
+    const side = log && this.#sideOf(log);
+    return side && { side, log, replay };
+  }
+
+  #sideOf(log: Log): Side | null {
+    const others = imageOf(log).records.filter(({ table }) => table !== 'items');
+    const items = Array.from(itemsOf(log), value => ({
+      table: 'items' as const,
+      key: value.key,
+      value,
+    }));
+    return this.#core.sideOf({ records: [...others, ...items] });
+  }
+}
+
+function has({ log }: Source, { log: other }: Source): boolean {
+  return log !== null && other !== null && contains(log, other);
+}
+
+function orNull(reading: Promise<Log | null>): Promise<Log | null> {
+  return reading.catch((error: unknown) => (isUnusable(error) ? null : Promise.reject(error)));
+}

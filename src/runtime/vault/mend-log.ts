@@ -1,0 +1,85 @@
+import type { Change, PeerId } from '../../core/kernel/machine.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import type { Peer } from '../../core/peer/peer.ts';
+import type { Item } from '../../core/replication/replica-message.ts';
+import { upkeepPart } from '../late-parts.ts';
+import { sourcesRecord } from './log-history.ts';
+import type { Order, Plan } from './log-verdict.ts';
+import { replaceLog, stageLog } from './new-log.ts';
+import { lastTagOf } from './read-log.ts';
+import type { Ask } from './vault-connection.ts';
+import type { VaultSite } from './vault-contract.ts';
+import { VaultStore } from './vault-store.ts';
+
+/** The size of one write of a staged generation, and so the step of its progress. */
+const STEP_BYTES = 128 * 1024;
+
+type Job = { readonly plan: Plan; readonly order: Order | null; onProgress(share: number): void };
+
+/** The generation of a damaged log may be unknown here, so the time stands in for it. */
+export function nextGeneration({ environment, memory }: VaultSite, known = 1): number {
+  return Math.max(Math.max(memory.mark?.generation ?? 1, known) + 1, environment.wallMs());
+}
+
+/**
+ * Writes the planned generation, and commits it. Its peer owns all cells from its first run on, and no peer runs before
+ * the commit. So a tab that closes earlier changes nothing, and one that closes later is not needed.
+ */
+export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void> {
+  const { plan, onProgress } = job;
+  const generation = nextGeneration(site, plan.replaces?.head.generation);
+  const replaces = plan.replaces?.content.lastTag ?? (await lastTagOf(ask));
+  const log = await (ask.hasBlobs
+    ? stageLog(site, ask, { generation })
+    : replaceLog(site, ask, { generation, isEnd: false }));
+  const changes = [sourcesRecord(plan.histories), ...recordsOf(site, log.head.peer, job)];
+  const store = new VaultStore(site, ask, log);
+  await store.open();
+  // A server of release 0.6.0 stages nothing, but one write is atomic there too.
+  const steps = ask.hasBlobs ? inSteps(changes) : [changes];
+  for (const [at, step] of steps.entries()) {
+    onProgress(at / steps.length);
+    await store.write(step);
+  }
+  if (ask.hasBlobs) await store.commit(replaces);
+  await store.close();
+}
+
+function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): Change[] {
+  const own = site.own()?.peer;
+  const terms = own?.ring.state.terms ?? own?.ring.state.former;
+  const heir = order?.type === 'mend' && order.heir;
+  return upkeepPart.use().mendedStore({
+    ...plan,
+    peer,
+    nowMs: site.environment.wallMs(),
+    ended: own && terms && lacksVault(own) ? [...plan.ended, terms] : plan.ended,
+    living: [
+      ...(terms ? [{ foundedAtMs: terms.foundedAtMs, id: terms.founder }] : []),
+      ...(heir ? [heir] : []),
+    ],
+    isRestore: order?.type === 'restore',
+    onConflict: site.config.onLineageConflict ?? null,
+  });
+}
+
+/** Whether the peer's lineage has lived in a log, and waits for it. */
+function lacksVault({ ring, keeper }: Peer): boolean {
+  const { share = 0, peers = [] } = keeper?.awaited() ?? {};
+  return !ring.state.terms?.continues && share > 0 && peers.some(isVaultPeer);
+}
+
+function inSteps(changes: readonly Change[]): Change[][] {
+  const steps: Change[][] = [];
+  let bytes = STEP_BYTES;
+  for (const change of changes) {
+    if (bytes >= STEP_BYTES) {
+      steps.push([]);
+      bytes = 0;
+    }
+    steps.at(-1)?.push(change);
+    const value = change.table === 'items' ? (change.value as Item).value : null;
+    bytes += change.key.length + (value?.length ?? 0);
+  }
+  return steps;
+}

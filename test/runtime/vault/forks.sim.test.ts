@@ -1,0 +1,282 @@
+// The operator puts an older folder back, or loses it, and people work on both sides. The tabs are simulated.
+import { expect } from 'chai';
+import type { Tabring } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
+import { backUp } from '../../../src/snapshots/index.ts';
+import { bytesOf } from '../../snapshots/world.ts';
+import { codeOf, inHome, type Home } from './home.ts';
+
+type Work = (ring: Tabring) => Promise<unknown>;
+
+const rowsOf = (ring: Tabring) => collection(ring, 'rows');
+
+/** One browser. It continues for good if the vault is unusable, as the guide says. */
+class Person {
+  /** How often it had to. */
+  mendCount = 0;
+  readonly #home: Home;
+  #ring: Tabring | undefined;
+
+  constructor(home: Home) {
+    this.#home = home;
+  }
+
+  async come(): Promise<Tabring> {
+    const ring = (this.#ring = await this.#home.open({}, this.#ring));
+    await this.#home.sim.sleep(5_000);
+    if (ring.snapshot().vault?.status !== 'unusable') return ring;
+    this.mendCount += 1;
+    await ring.continueWithout({ forGood: true });
+    return ring;
+  }
+
+  async visit(work?: Work): Promise<void> {
+    const ring = await this.come();
+    await work?.(ring);
+    await this.#home.sim.sleep(3_000);
+    await this.#home.night(ring);
+  }
+}
+
+/** What a new device finds: the rows, the values of these keys, and each conflict as its key and its losing value. */
+async function outcome(home: Home, ...keys: string[]) {
+  const ring = await home.open();
+  await rowsOf(ring).ready();
+  const found = {
+    rows: await rowsOf(ring).where({}).all(),
+    values: await Promise.all(keys.map(key => ring.get(key))),
+    listed: Object.fromEntries((await ring.conflicts()).map(({ key, other }) => [key, other])),
+  };
+  await home.night(ring);
+  return found;
+}
+
+/** Ann and Bob have both seen four rows and two keys. */
+async function begun(home: Home): Promise<[Person, Person]> {
+  const [ann, bob] = [new Person(home), new Person(home)];
+  await ann.visit(async ring => {
+    await rowsOf(ring).insertAll(['both', 'of Ann', 'of Bob', 'same'].map(id => ({ id })));
+    await Promise.all([ring.put('both', 'first'), ring.put('one', 'first')]);
+  });
+  await bob.visit();
+  return [ann, bob];
+}
+
+const workOf =
+  (name: string): Work =>
+  async ring => {
+    await rowsOf(ring).update('both', { [name]: true });
+    await rowsOf(ring).delete(`of ${name}`);
+    await rowsOf(ring).insert({ id: 'seat', name });
+    await ring.put('both', name);
+    if (name === 'Ann') await ring.put('one', name);
+  };
+
+/** The result of both people's work, if Bob's is in the log when Ann returns. */
+const MERGED = {
+  rows: [{ id: 'both', Ann: true, Bob: true }, { id: 'same' }, { id: 'seat', name: 'Bob' }],
+  values: ['Bob', 'Ann'],
+  listed: { both: 'Ann', seat: { id: 'seat', name: 'Ann' } },
+};
+
+/** Overwrites a large value until the log has dropped all that it has now. */
+const compacting =
+  (home: Home): Work =>
+  async ring => {
+    const { log } = home.sim.vault;
+    for (const { last } = log; log.first <= last; await home.sim.sleep(2_000)) {
+      await ring.put('ballast', new Uint8Array(150_000));
+    }
+  };
+
+describe('a fork of a vault', () => {
+  it(
+    'is merged against the last common record, without a question',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const lastNight = home.sim.vault.log.copy();
+      await ann.visit(workOf('Ann'));
+      home.putBack(lastNight);
+      await bob.visit(workOf('Bob'));
+      for (const one of [ann, bob, ann]) await one.visit();
+      expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+      expect([ann.mendCount, bob.mendCount, home.sim.vault.log.replacedCount]).to.eql([0, 0, 1]);
+      expect(home.problems).to.eql([]);
+    }),
+  );
+
+  it(
+    'is merged while the other side is online',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const lastNight = home.sim.vault.log.copy();
+      await ann.visit(workOf('Ann'));
+      home.putBack(lastNight);
+      const bobs = await bob.come();
+      await workOf('Bob')(bobs);
+      await ann.visit();
+      expect(await bobs.get('one')).to.equal('Ann');
+      await home.night(bobs);
+      expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+    }),
+  );
+
+  it(
+    'lists all that differs if both sides have compacted their common state away',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const lastNight = home.sim.vault.log.copy();
+      await ann.visit(ring => workOf('Ann')(ring).then(() => compacting(home)(ring)));
+      home.putBack(lastNight);
+      await bob.visit(ring => workOf('Bob')(ring).then(() => compacting(home)(ring)));
+      await ann.visit();
+      expect(await outcome(home, 'both', 'one')).to.eql({
+        rows: [
+          { id: 'both', Bob: true },
+          { id: 'of Ann' },
+          { id: 'of Bob' },
+          ...MERGED.rows.slice(1),
+        ],
+        values: ['Bob', 'first'],
+        listed: { ...MERGED.listed, one: 'Ann', 'of Ann': undefined, 'of Bob': undefined },
+      });
+    }),
+  );
+
+  it(
+    'is merged once, although a second browser has a beginning of the same side',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const [lastNight, cy] = [home.sim.vault.log.copy(), new Person(home)];
+      await cy.visit(ring => rowsOf(ring).insert({ id: 'short-lived' }));
+      await ann.visit(ring =>
+        rowsOf(ring)
+          .delete('short-lived')
+          .then(() => workOf('Ann')(ring)),
+      );
+      home.putBack(lastNight);
+      await bob.visit(workOf('Bob'));
+      for (const one of [ann, cy]) await one.visit();
+      expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+    }),
+  );
+
+  it(
+    'is merged if the log was lost twice, and each side has mended it once',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      home.putBack();
+      await ann.visit(workOf('Ann'));
+      home.putBack();
+      await bob.visit(workOf('Bob'));
+      await ann.visit();
+      expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+    }),
+  );
+
+  it(
+    'is merged if a missing volume is back after a browser has mended the log',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      await bob.visit(workOf('Bob'));
+      const volume = home.sim.vault.log.copy();
+      home.putBack();
+      await ann.visit(workOf('Ann'));
+      home.putBack(volume);
+      await ann.visit();
+      expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+    }),
+  );
+
+  it(
+    'is none if people have only read the older log: a person decides, and nothing is listed',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const lastNight = home.sim.vault.log.copy();
+      await ann.visit(workOf('Ann'));
+      home.putBack(lastNight);
+      await bob.visit(ring => rowsOf(ring).where({}).all());
+      for (const one of [ann, bob]) await one.visit();
+      const { values, listed } = await outcome(home, 'both', 'one');
+      expect([values, listed, ann.mendCount, bob.mendCount]).to.eql([['Ann', 'Ann'], {}, 1, 0]);
+    }),
+  );
+});
+
+describe('a new generation of a vault', () => {
+  /** A snapshot with the value 'restored', and a log with 'former'. The uplink takes some seconds for it. */
+  async function beforeRestore(home: Home) {
+    const ann = await home.open();
+    for (let i = 0; i < 8; i++) await ann.put(`ballast ${i}`, new Uint8Array(50_000));
+    await ann.put('k', 'restored');
+    const snapshot = await bytesOf(backUp(ann));
+    await ann.put('k', 'former');
+    await home.sim.sleep(3_000);
+    home.sim.vault.kbps.up = 500;
+    return { ann, tab: await home.restore(snapshot) };
+  }
+
+  it(
+    'has a restore when its join resolves, even after the default timeout',
+    inHome(async home => {
+      const { ann, tab } = await beforeRestore(home);
+      await home.night(ann);
+      home.sim.vault.kbps.up = 80;
+      home.sim.crash(await home.open({}, tab));
+      expect(await home.readAlone('k')).to.eql(['restored']);
+      expect(await (await home.open({}, ann)).get('k')).to.equal('restored');
+    }),
+  );
+
+  it(
+    'changes nothing if the restorer leaves early, and shows its progress to the others',
+    inHome(async home => {
+      const { ann, tab } = await beforeRestore(home);
+      void home.open({}, tab);
+      await home.sim.sleep(5_000);
+      expect(ann.snapshot().vault?.progress).to.be.within(0.1, 0.9);
+      home.sim.crash(tab);
+      expect(await ann.get('k', { timeoutMs: 20_000 })).to.equal('former');
+      expect(home.sim.vault.log.replacedCount).to.equal(0);
+    }),
+  );
+
+  it(
+    'is made again if the tab closes while it mends the log',
+    inHome(async home => {
+      const { ann } = await beforeRestore(home);
+      home.putBack();
+      await home.sim.sleep(8_000);
+      void codeOf(ann.continueWithout({ forGood: true }));
+      await home.sim.sleep(500);
+      await home.night(ann);
+      expect(home.sim.vault.log.exists).to.equal(false);
+      const again = await home.open({}, ann);
+      await again.continueWithout({ forGood: true });
+      home.sim.crash(again);
+      expect(await home.readAlone('k')).to.eql(['former']);
+    }),
+  );
+});
+
+describe('a page with a copy', () => {
+  it(
+    'opens while the server is down, shows its data, and continues',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('k', 1);
+      await home.sim.sleep(3_000);
+      await home.night(ann);
+      home.sim.stopSignaling();
+      expect(await codeOf(home.open())).to.equal('signaling-unreachable');
+      const again = await home.open({}, ann);
+      expect(await again.get('k', { consistency: 'local' })).to.equal(1);
+      await again.continueWithout();
+      await again.put('k', 2);
+      home.sim.startSignaling();
+      await home.sim.sleep(30_000);
+      await home.night(again);
+      expect(await home.readAlone('k')).to.eql([2]);
+    }),
+  );
+});
