@@ -1,13 +1,19 @@
 import { concatBytes } from '@noble/hashes/utils.js';
 import { encode } from '../../core/kernel/codec.ts';
-import { RECORD_BYTES_MAX, TAG_BYTES } from './frames.ts';
+import { TAG_BYTES } from './frames.ts';
 import type { VaultSite } from './vault-contract.ts';
 
 const NONCE_BYTES = 12;
 const HEAD_BYTES = TAG_BYTES + NONCE_BYTES;
 
-/** The most content that fits into a record. */
-export const CONTENT_BYTES_MAX = RECORD_BYTES_MAX - HEAD_BYTES - TAG_BYTES;
+/** A tab writes no larger record or blob. At 64 kbit/s one takes two seconds, and a renewal may wait behind it. */
+export const PIECE_BYTES = 16 * 1024;
+
+/** The most content that a tab puts into a record or a blob. */
+export const CONTENT_BYTES_MAX = PIECE_BYTES - HEAD_BYTES - TAG_BYTES;
+
+/** Records are numbered from 1, so no blob passes for a record. */
+const BLOB_NUMBER = 0;
 
 /** Stands before the first record of a log. */
 export const NO_TAG: Uint8Array = new Uint8Array(TAG_BYTES);
@@ -54,6 +60,16 @@ export class RecordCipher {
       return this.#apply('decrypt', place, record.subarray(HEAD_BYTES)).catch(() => null);
     });
     return this.#site.environment.external(Promise.all(contents));
+  }
+
+  /** A blob is sealed as a record without a place. Only its tag, which the log names, says where it belongs. */
+  sealBlob(content: Uint8Array): Promise<Uint8Array> {
+    return this.seal(content, { number: BLOB_NUMBER, previous: NO_TAG });
+  }
+
+  /** Null unless the blob is authentic. */
+  async openBlob(blob: Uint8Array): Promise<Uint8Array | null> {
+    return (await this.open([blob], BLOB_NUMBER))[0] ?? null;
   }
 
   async #apply(

@@ -43,7 +43,7 @@ export class VaultRequests {
         return answerOf(log, await log.open(format));
       case 'read':
         checkNumber(request.from, [log.first, log.last]);
-        return answerOf(log, await log.read(request.from));
+        return this.follow(request);
       case 'replace':
         return answerOf(log, await log.replace(request.record, { isEnd: request.isEnd, format }));
       case 'stage':
@@ -58,9 +58,22 @@ export class VaultRequests {
   }
 
   /** The records from this number on; none if the log does not have that number. */
-  async follow(from: number): Promise<Answer> {
+  async follow({
+    from,
+    bytesMax = READ_BYTES,
+  }: {
+    from: number;
+    bytesMax?: number;
+  }): Promise<Answer> {
     const log = this.#log;
-    return answerOf(log, from >= log.first && from <= log.last ? await log.read(from) : []);
+    const records: Uint8Array[] = [];
+    let bytes = 0;
+    for (const record of from >= log.first && from <= log.last ? await log.read(from) : []) {
+      records.push(record);
+      bytes += record.length;
+      if (bytes >= bytesMax) break;
+    }
+    return answerOf(log, records);
   }
 
   async ofBlobs(request: BlobRequest): Promise<Answer> {

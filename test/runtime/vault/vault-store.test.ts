@@ -6,18 +6,20 @@ import { replaceLog, VaultStore } from '../../../src/runtime/vault/vault-store.t
 /** A browser, and a server that acknowledges every request. `appended` has the numbers of the records. */
 async function newLog() {
   const environment = {
+    now: () => 0,
     wallMs: () => 0,
     randomBytes: (bytes: Uint8Array<ArrayBuffer>) => crypto.getRandomValues(bytes),
     external: <T>(work: Promise<T>) => work,
   };
-  const memory = { mark: null, put: () => {}, trim: () => {} };
+  const memory = { mark: null, keep: () => {} };
   const keys = { key: new Uint8Array(32) };
   const site = { environment, network: 'home', keys, memory } as unknown as LogSite;
   const appended: number[] = [];
-  const ask: Ask = request => {
+  const send = (request: Parameters<Ask>[0]) => {
     if (request.type === 'append') appended.push(request.number);
     return Promise.resolve({} as Awaited<ReturnType<Ask>>);
   };
+  const ask: Ask = Object.assign(send, { hasBlobs: true });
   const log = await replaceLog(site, ask, { generation: 1, isEnd: false });
   return { site, ask, log, appended };
 }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { pushTo, type Change } from '../../kernel/machine.ts';
 import { count } from '../../kernel/schema.ts';
+import type { UnreadItem } from '../content/unread-item.ts';
 import { SlotGroups, slotRuns, slotsOf } from './slot-runs.ts';
 import { accepted, ballot, view, type View } from './view.ts';
 
@@ -113,10 +114,10 @@ export function parseBlock(key: string, value: unknown): SlotRecord[] | null {
 
 /** Changes that delete these items and slots from the store. */
 export function deletionOf(
-  items: Iterable<{ readonly key: string }>,
+  items: Iterable<Pick<UnreadItem, 'key' | 'group'>>,
   slots: Iterable<{ readonly slot: number }>,
 ): Change[] {
-  const keys = new Set([...items].map(({ key }) => key));
+  const keys = new Set([...items].flatMap(({ key, group }) => group?.keys() ?? key));
   const blocks = new Set([...slots].map(({ slot }) => blockOf(slot)));
   return [
     ...[...keys].map((key): Change => ({ table: 'items', key, value: undefined })),
