@@ -70,7 +70,7 @@ export interface AskOptions extends CallOptions {
 
 /** Options of `Tabring.join`. */
 export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
-  /** Timeout for joining, in milliseconds. Default 30,000. */
+  /** Timeout for joining, in milliseconds. Default 30,000, which begins again while a vault's log is arriving. */
   readonly timeoutMs?: number;
   /** Name of the network, 1 to 128 bytes. All tabs with the same name form one ring. */
   readonly network: string;

@@ -10,6 +10,7 @@ import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
+import { joinDeadline } from './lifecycle/join-deadline.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
 import { checkCall, giveUpAfter } from './calls/give-up.ts';
@@ -151,9 +152,11 @@ export class Tabring extends RingMessaging {
     const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
-    const deadline = platform.environment.timeout(timeoutMs);
+    let movedCount = (): number => 0;
+    const deadline = joinDeadline(platform.environment, timeoutMs, () => movedCount());
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
     const parts = new RingParts(checked, platform.environment, await openTab(signal));
+    if (options.timeoutMs === undefined) movedCount = () => parts.supervisor.movedCount;
     const ring = new Tabring(parts);
     const mark =
       mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;

@@ -35,6 +35,8 @@ export interface Session {
   readonly holder: PeerId | null;
   /** Null unless the tab wants a vault, or has learned of one. */
   readonly vault: VaultClient | null;
+  /** The browser's copy of the vault; null in a page that cannot use a vault. */
+  vaultCopy(): Promise<VaultClient['copy'] | null>;
   /** The content of the holder's store; null if there is no holder, or it is the tab's own peer. */
   readHolder(): Promise<StoreImage | null>;
   /** Resolves when the peer is on a ring. If it rejects, the session is over. */

@@ -2,14 +2,16 @@ import { deleteDB } from 'idb';
 import type { Tabring } from '../api/tabring.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
+import type { Session } from '../runtime/session-contract.ts';
 import { withinDeadline } from '../runtime/store/deadline.ts';
 import { IndexedDbStore } from '../runtime/store/indexeddb-store.ts';
+import { lineageInLog, withLogCopy } from '../runtime/store/log-export.ts';
 import { storeError } from '../runtime/store/peer-database.ts';
+import type { StoreImage } from '../runtime/store/peer-store.ts';
 import { isRetired, takeBack } from '../runtime/store/set-aside.ts';
 import { listStores } from '../runtime/store/store-claims.ts';
-import { STORE_FILE_TYPE } from '../runtime/store/store-file.ts';
+import { STORE_FILE_TYPE, writeStoreFile } from '../runtime/store/store-file.ts';
 import { storeNameOf } from '../runtime/store/store-name.ts';
-import { exportStore } from '../runtime/store/transfer.ts';
 import { partsOf } from './back-up.ts';
 
 /** The store of a peer whose network a restore has replaced, or a rollback has set back. It may have later writes. */
@@ -26,32 +28,43 @@ export interface RetiredStore {
  * discarded, or `Tabring.forget` is called. Empty for a tab that keeps nothing in IndexedDB.
  */
 export async function retiredStores(ring: Tabring): Promise<RetiredStore[]> {
-  const { network, storagePrefix } = partsOf(ring).tab;
+  const { tab, supervisor } = partsOf(ring);
+  const { network, storagePrefix } = tab;
   const peers = storagePrefix ? await listStores(network) : [];
   return peers
     .filter(peer => isRetired(network, peer))
     .map(peer => ({
       peer,
-      export: () => exportRetired(network, peer),
-      discard: () => discard(network, peer),
+      export: () => exportRetired(network, peer, supervisor.session),
+      discard: () => discard(network, peer, supervisor.session),
     }));
 }
 
-async function exportRetired(network: string, peer: PeerId): Promise<Blob> {
+/** Null if the store has been discarded. */
+async function read(network: string, peer: PeerId): Promise<StoreImage | null> {
   const store = new IndexedDbStore({ network, peer });
   try {
-    if (!(await store.connect({ mayCreate: false }))) {
-      throw new TabringError('store-failed', 'the store has been discarded');
-    }
+    if (!(await store.connect({ mayCreate: false }))) return null;
     await store.open();
-    const bytes = await exportStore(store, { network });
-    return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
+    return await store.read();
   } finally {
     await store.close();
   }
 }
 
-async function discard(network: string, peer: PeerId): Promise<void> {
+async function exportRetired(network: string, peer: PeerId, session: Session | null): Promise<Blob> {
+  const image = await read(network, peer);
+  if (!image) throw new TabringError('store-failed', 'the store has been discarded');
+  const whole = await withLogCopy(image, session);
+  const bytes = writeStoreFile({ ...whole, network, madeAtMs: Date.now() });
+  return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
+}
+
+async function discard(network: string, peer: PeerId, session: Session | null): Promise<void> {
+  // A store that cannot be read must still be deleted.
+  const image = await read(network, peer).catch(() => null);
+  const lineage = image && lineageInLog(image);
+  if (lineage) await (await session?.vaultCopy())?.discard(lineage);
   try {
     await withinDeadline('deleting the store', deleteDB(storeNameOf(network, peer)));
   } catch (error) {

@@ -185,6 +185,11 @@ function reachableItems(
   return [...stored.filter(isLater), ...[...copies.values()].flatMap(({ items }) => items)];
 }
 
+/** The writes of these transactions that a new network would begin with. */
+export function openWrites(open: readonly Open[]): Item[] {
+  return latestItems([], withoutUndecidedMerges(open));
+}
+
 /** A merge repeats a write that it has not seen confirmed. If the new network delivered it too, it would be applied twice. */
 function withoutUndecidedMerges(open: readonly Open[]): Open[] {
   const decided = decidedAmong(open);

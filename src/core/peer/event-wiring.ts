@@ -3,6 +3,7 @@ import type { PeerEvent } from './contract.ts';
 import type { PeerModules } from './modules.ts';
 import { movingNotices } from './moving-notices.ts';
 import type { PeerPlace } from './place.ts';
+import { isBulk } from './protocol.ts';
 
 /** Passes an event of one module to the modules that depend on it. */
 export function onEvent(modules: PeerModules, event: PeerEvent): void {
@@ -97,7 +98,8 @@ export function onEvent(modules: PeerModules, event: PeerEvent): void {
 }
 
 /** Tells the peers that wait for large messages that these are moving. */
-export function onBulk({ ring, router, out }: PeerModules, report: BulkReport): void {
+export function onBulk({ ring, router, keeper, out }: PeerModules, report: BulkReport): void {
+  if ([...report.moving, ...report.arrived].some(isBulk)) keeper?.onCopyMoving(out.now);
   for (const notice of movingNotices(report, ring.state.self.peer)) router.answer(notice, out);
 }
 

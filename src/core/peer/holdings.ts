@@ -10,7 +10,7 @@ import {
 } from '../replication/replica-contract.ts';
 import { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
-import { REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
+import { IN_LOG_KEY, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { View } from '../replication/views/view.ts';
 import {
@@ -82,8 +82,8 @@ export class Holdings {
   }
 
   get #hasData(): boolean {
-    const { copy } = this.#records.replicas.standby;
-    return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
+    const { copy, isInLog } = this.#records.replicas.standby;
+    return isInLog || copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
   }
 
   /** The views that this peer knows; null if it has neither replicas nor a standby copy. */
@@ -179,7 +179,7 @@ export class Holdings {
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
     const keys = [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY];
-    for (const key of [...keys, CONFIRMATIONS_KEY, REPLICA_AGE_KEY, ...copy.keys()]) {
+    for (const key of [...keys, CONFIRMATIONS_KEY, REPLICA_AGE_KEY, IN_LOG_KEY, ...copy.keys()]) {
       changes.push({ table: 'meta', key, value: undefined });
     }
     const ofTransactions = [

@@ -9,7 +9,7 @@ import {
 } from '../replication/views/last-words-message.ts';
 import { ACQUAINTANCES_KEY, parseAcquaintances } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY, parseNotes, type NotesRecord } from '../replication/lineage/lineage-notes.ts';
-import { isStandbyRecord, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
+import { IN_LOG_KEY, isStandbyRecord, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   FORGOTTEN_KEY,
@@ -139,7 +139,10 @@ function standbyRecordsOf({ records, damaged = [] }: StoredContent) {
   for (const { key } of damaged.filter(isStandbyRecord)) copy.set(key ?? '', null);
   for (const { key, value } of records.filter(isStandbyRecord)) copy.set(key, value);
   const age = records.find(({ table, key }) => table === 'meta' && key === REPLICA_AGE_KEY);
-  return { copy, replicaAge: age?.value };
+  const isInLog = [...records, ...damaged].some(
+    ({ table, key }) => table === 'meta' && key === IN_LOG_KEY,
+  );
+  return { copy, replicaAge: age?.value, isInLog };
 }
 
 function damageOf(lost: readonly { table: string; key: string | null }[]) {

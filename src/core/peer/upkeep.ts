@@ -2,3 +2,4 @@
 export { ReplicaUpkeep } from '../replication/replica-upkeep.ts';
 export { FormerLeader } from '../transaction/former/leader.ts';
 export { continuationOf } from './continuation.ts';
+export { itemsOfLog, layoutOfLog, standbyRecordsOf } from './log-copy.ts';

@@ -14,6 +14,8 @@ const NEEDED_FACTOR = 10;
  * therefore counts as progress, too.
  */
 export class Drain {
+  /** When a link last carried more of a portion. On a slow line one portion takes longer than the peer's patience. */
+  movedMs = -Infinity;
   readonly #parts: ReplicaParts;
   readonly #ports: KeeperPorts;
   readonly #steward: Steward;
@@ -62,7 +64,7 @@ export class Drain {
     const isComplete = isTaken && !this.#ports.isNeeded();
     // Coming back for the sake of a transaction would disturb all peers, so it rather waits for the outcome.
     const patienceMs = config.drainMs * (isTaken ? NEEDED_FACTOR : 1);
-    const idleMs = out.now - Math.max(this.#progress.phaseMs, this.#copies.sentMs);
+    const idleMs = out.now - Math.max(this.#progress.phaseMs, this.#copies.sentMs, this.movedMs);
     const isStuck = !this.#ports.isConnected() || idleMs >= patienceMs;
     if (!isComplete && !isStuck) {
       // The peer that should take a cell over may not know that this peer owns it.

@@ -5,6 +5,7 @@ import type { ModuleRouter } from '../routing/router.ts';
 import type { MissingPeer } from './lineage/unknown-slots.ts';
 import type { ObserveEvent } from './observation/observe-contract.ts';
 import type { Item, ReplicaRequest, ReplicaRouted } from './replica-message.ts';
+import type { FindLogCopies } from './standby/log-copies.ts';
 import type { Accepted, Ballot, View } from './views/view.ts';
 
 export type ReplicaEvent =
@@ -113,6 +114,8 @@ export type ReplicaConfig = {
   readonly memoryBytesMax: number;
   /** The peer of a vault also refuses while this returns its limit in bytes, which it has then reached. */
   readonly reachedVaultLimit?: () => number | undefined;
+  /** Beside a vault, the browser's cache of its log takes the place of a standby copy. */
+  readonly logCopies?: FindLogCopies;
   /** No standby copy is kept of more data than this. */
   readonly standbyBytesMax: number;
 };
@@ -218,7 +221,7 @@ export type StandbyState = {
   readonly isCurrent: boolean;
   /** It has all writes that are older than this. */
   readonly ageMs: number;
-  /** The size of its items. */
+  /** The size of its items. Beside a vault, their size on disk. */
   readonly bytes: number;
 };
 

@@ -111,7 +111,7 @@ export function handleDelivery(
     case 'standby.ask':
       return upkeep.run(({ standby }) => standby?.onAsk(delivery));
     case 'standby.read':
-      return upkeep.run(({ standby }) => standby?.onRead(payload, delivery));
+      return upkeep.run(({ standby }) => standby?.onRead(payload, delivery, out));
     case 'observe.subscribe':
       return servers.observed.onSubscribe(payload, delivery, out);
     case 'observe.recall':

@@ -237,7 +237,7 @@ export class ReplicaKeeper {
     const notes = new LineageNotes(lineage, records.notes ?? null);
     const tools = { absences, changer: this.#changer, copier, finder, notes, register, rollCall };
     const { write, wallMs = () => 0, nowMs = () => 0 } = ports;
-    const { standby: ofCopy = { copy: new Map(), replicaAge: null } } = records;
+    const { standby: ofCopy = { copy: new Map(), replicaAge: null, isInLog: false } } = records;
     const standby = placing
       ? { lineage, roster: placing.roster, records: ofCopy, wallMs, nowMs }
       : null;
@@ -476,6 +476,11 @@ export class ReplicaKeeper {
     if (this.#planner?.isOutdated(slots)) this.#wake(out);
     this.observed.onSlotsChanged(slots, out);
     this.observing.onSlotsChanged(slots, out);
+  }
+
+  /** A link has carried more of a copy that this peer sends. */
+  onCopyMoving(nowMs: number): void {
+    this.#drain.movedMs = nowMs;
   }
 
   /** The peer has left its range: it stays until other peers have taken over its data. */

@@ -28,7 +28,11 @@ import type { View } from './views/view.ts';
 export interface StandbyPort {
   /** This peer's copy; null without a consistent one. Only for reads that may be outdated. */
   readonly table: { readonly items: ItemTable; floorOf(slot: number): number } | null;
+  /** The same, if transactions may read it. */
+  readonly committed: StandbyPort['table'];
   readonly state: StandbyState | null;
+  /** Calls back once `table` has the items of a copy that is on disk, unless the read is over by then. */
+  loadFor(read: { readonly slot: number; isOver(): boolean; go(): void }, out: ReplicaOut): void;
   /** The outcome is about to be applied to the part. */
   onDecided(part: Part, outcome: Outcome, out: ReplicaOut): void;
   /** Fills those of the slots that are empty here from the copy, before they are copied from their owners. */

@@ -12,6 +12,8 @@ export type StandbyRecords = {
   /** The records of a standby copy. Its store keeps the keys up to date. */
   readonly copy: Map<string, unknown>;
   readonly replicaAge: unknown;
+  /** The store has the record `IN_LOG_KEY`. */
+  isInLog: boolean;
 };
 
 /** The contents of the store, and which of its records are damaged. */

@@ -8,7 +8,7 @@ const REMOVE_ATTEMPTS = 70;
 const REMOVE_PAUSE_MS = 100;
 
 /** The databases of the package's own layers, for Firefox before 126, which cannot list databases. */
-const LAYERS = ['files', 'grants', 'offline', 'vault'];
+const LAYERS = ['files', 'grants', 'offline', 'vault', 'vault-copy'];
 
 /** See `Tabring.storagePrefix`. A hash, because the network's name need not be a valid file name. */
 export function storagePrefixOf(network: string): string {

@@ -2,11 +2,14 @@ import { parseSignalingAddress } from '../bootstrap/signaling-address.ts';
 import { pageClock } from '../clock.ts';
 import type { PagePeerOptions } from '../driver.ts';
 import type { HostedPeer } from '../hosted-peer.ts';
+import { upkeepPart } from '../late-parts.ts';
 import type { openStore } from '../open-store.ts';
 import type { PagePeers } from '../page-peers.ts';
 import { throwIfAborted } from '../wait.ts';
 import { VAULT_PATH } from './frames.ts';
-import { PageMemory } from './page-memory.ts';
+import { LogMemory } from './log-memory.ts';
+import { PageShelf } from './page-shelf.ts';
+import { EmptyShelf } from './shelf.ts';
 import { VaultClient } from './vault-client.ts';
 import type { VaultPeer, VaultPeerOptions, VaultSite, VaultSocket } from './vault-contract.ts';
 
@@ -33,17 +36,20 @@ export function openVault(options: PageVaultOptions): VaultClient {
   const { signaling, storagePrefix, ended, profile, config = {} } = options;
   const url = parseSignalingAddress(signaling).url.replace(/^http/, 'ws') + VAULT_PATH;
   const isLasting = profile?.current.isLasting ?? false;
+  const environment: VaultSite['environment'] = {
+    now: () => performance.now(),
+    after: (delayMs, callback) => pageClock().after(delayMs, callback),
+    wallMs: () => Date.now(),
+    randomBytes: bytes => crypto.getRandomValues(bytes),
+    external: work => work,
+  };
+  const shelf = storagePrefix ? new PageShelf(storagePrefix, ended) : new EmptyShelf();
   return new VaultClient({
     ...options,
     config,
-    environment: {
-      now: () => performance.now(),
-      after: (delayMs, callback) => pageClock().after(delayMs, callback),
-      wallMs: () => Date.now(),
-      randomBytes: bytes => crypto.getRandomValues(bytes),
-      external: work => work,
-    },
-    memory: new PageMemory(storagePrefix, ended),
+    environment,
+    memory: new LogMemory({ environment }, shelf),
+    upkeep: () => upkeepPart.load(),
     connect: listener => connect(url, listener),
     rank: () => 2 * Number(isLasting) + Number(!document.hidden),
     own: () => options.own()?.driver ?? null,

@@ -1,6 +1,7 @@
 import { messageOf, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
+import { BrowserCopy } from './browser-copy.ts';
 import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { GONE } from './read-log.ts';
@@ -24,6 +25,7 @@ const LOOK_MS = 50;
 
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
+  readonly copy: BrowserCopy;
   readonly #site: VaultSite;
   #connection: VaultConnection | null = null;
   /** Null while there is no connection. */
@@ -43,6 +45,12 @@ export class VaultClient {
 
   constructor(site: VaultSite) {
     this.#site = site;
+    this.copy = new BrowserCopy(site, {
+      mark: () => (this.#server && this.#note?.log?.mark) ?? null,
+      ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
+      isRemoved: () => this.#isRemoved,
+      claim: () => this.#runner ?? this.#connection?.send({ type: 'claim' }),
+    });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
     this.#connect();
     this.#tickLater();
@@ -280,9 +288,9 @@ export class VaultClient {
     if (note?.status === 'removed') {
       this.#isRemoved = true;
       this.#site.memory.mark = null;
-      this.#site.memory.trim(Infinity);
       this.#disconnect();
     }
+    this.copy.update();
     this.#report(note);
     this.#changed.reach();
     this.#changed = new Deferred();
@@ -302,7 +310,6 @@ export class VaultClient {
       return this.#connection?.send({ type: 'claim' });
     }
     memory.mark = log.mark;
-    if (log.first !== before?.first) memory.trim(log.first);
   }
 
   #report(note: Note | null): void {

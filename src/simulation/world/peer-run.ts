@@ -1,3 +1,4 @@
+import type { FindLogCopies } from '../../core/replication/standby/log-copies.ts';
 import type { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerConfig, PeerEvent, PeerInput, PeerResult } from '../../core/peer/contract.ts';
@@ -48,6 +49,7 @@ export type RunOwner = {
   readonly meter: TrafficMeter;
   /** Whether the owner has told the peer to leave, and ends the run itself. */
   isLeaving: boolean;
+  readonly logCopies: FindLogCopies;
   onEvent(event: PeerEvent): void;
   onMedia(from: PeerId, bytes: Uint8Array): void;
   onPipeFrame(link: PipeLink, frame: Uint8Array): void;

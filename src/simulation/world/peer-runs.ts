@@ -7,6 +7,7 @@ import type {
   PeerEvent,
 } from '../../core/peer/contract.ts';
 import * as upkeep from '../../core/peer/upkeep.ts';
+import type { FindLogCopies } from '../../core/replication/standby/log-copies.ts';
 import { Peer } from '../../core/peer/peer.ts';
 import type { Profile, Tenure } from '../../core/ring/traits.ts';
 import { FirstContacts } from './first-contacts.ts';
@@ -135,7 +136,8 @@ export class PeerRuns {
     return [run, ...this.holders.siblingsOf(run)].flatMap(({ owner }) => owner ?? []);
   }
 
-  #configOf(owner: RunOwner | null, { onLineageConflict }: SimulatedPeer): PeerConfig {
+  #configOf(owner: RunOwner | null, host: SimulatedPeer): PeerConfig {
+    const { onLineageConflict } = host;
     const { config: base = {} } = this.#parts.options;
     if (this.#parts.pages.count === 0) return base;
     // Among pages, a bare peer is like an adopted one: it has no handlers.
@@ -144,7 +146,20 @@ export class PeerRuns {
       ...(onLineageConflict && { onLineageConflict }),
     };
     const broadcast = { ...base.messaging?.broadcast, ...own.messaging?.broadcast };
-    return { ...base, ...own, messaging: { ...base.messaging, ...own.messaging, broadcast } };
+    const { replicas } = { ...base, ...own };
+    const logCopies: FindLogCopies = isNeeded => {
+      const page = owner ?? this.#ownerIn(host.profile.browser);
+      return page ? page.logCopies(isNeeded) : null;
+    };
+    const messaging = { ...base.messaging, ...own.messaging, broadcast };
+    return { ...base, ...own, messaging, replicas: { ...replicas, logCopies } };
+  }
+
+  #ownerIn(browser: string): RunOwner | null {
+    for (const { owner, host } of this.byId.values()) {
+      if (owner && host.profile.browser === browser) return owner;
+    }
+    return null;
   }
 
   /** Ends the peer's run, but not its page. */

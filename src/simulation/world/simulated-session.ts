@@ -74,6 +74,10 @@ export class SimulatedSession implements Session {
     return (this.#run && this.#world.holderOf(this.#run)?.id) ?? null;
   }
 
+  async vaultCopy(): Promise<VaultClient['copy']> {
+    return this.#openVault().copy;
+  }
+
   readHolder(): Promise<StoreImage | null> {
     const holder = this.#run && this.#world.holderOf(this.#run);
     return Promise.resolve(holder && holder !== this.#page.host ? imageOf(holder) : null);
@@ -169,6 +173,10 @@ export class SimulatedSession implements Session {
       isReturning,
       meter: new TrafficMeter(),
       isLeaving: false,
+      logCopies: isNeeded => {
+        if (this.vault || !isNeeded) return this.vault?.copy ?? null;
+        return void this.#post(() => this.#openVault());
+      },
       onEvent: event => this.#post(() => this.#onEvent(event)),
       onMedia: (from, bytes) => this.#post(() => listener.onMedia?.(from, bytes)),
       onPipeFrame: (link, frame) => this.#post(() => listener.onPipeFrame?.(link, frame)),

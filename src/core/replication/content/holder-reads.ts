@@ -151,7 +151,9 @@ export class HolderReads {
   }
 
   #getOwn(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
-    this.#withStandby(onResult, end => this.#register.getLocal(key, timeoutMs, end, out));
+    this.#withStandby({ key, timeoutMs, onResult }, out, (leftMs, end) =>
+      this.#register.getLocal(key, leftMs, end, out),
+    );
   }
 
   #readOwnRange(
@@ -160,27 +162,33 @@ export class HolderReads {
     onResult: (result: RangeResult) => void,
     out: ReplicaOut,
   ): void {
-    this.#withStandby(onResult, end => this.#partitions.readRange(query, timeoutMs, end, out));
+    this.#withStandby({ key: query.partition, timeoutMs, onResult }, out, (leftMs, end) =>
+      this.#partitions.readRange(query, leftMs, end, out),
+    );
   }
 
   /**
-   * The code of standby copies loads just after `join`, so a page's first read finds no copy and asks the owners. They
-   * may all be away, so the read is repeated when that code arrives. The first result counts.
+   * The code of standby copies loads just after `join`, and the copy of a vault stays on disk. So a read may find no copy,
+   * and ask the owners. They may all be away, so the read is repeated when the copy is there. The first result counts.
    */
   #withStandby<Result>(
-    onResult: (result: Result) => void,
-    read: (end: (result: Result) => void) => void,
+    { key, timeoutMs, onResult }: { key: string; timeoutMs: number; onResult(of: Result): void },
+    out: ReplicaOut,
+    read: (leftMs: number, end: (result: Result) => void) => void,
   ): void {
-    const upkeep = this.#upkeep();
-    if (upkeep.value) return read(onResult);
+    const [slot, deadlineMs] = [this.#parts.placement.slotOf(key), out.now + timeoutMs];
     let isDone = false;
     const end = (result: Result): void => {
       if (isDone) return;
       isDone = true;
       onResult(result);
     };
-    read(end);
-    if (!isDone) upkeep.run(() => void (isDone || read(end)));
+    read(timeoutMs, end);
+    if (isDone) return;
+    const go = (): void => read(Math.max(0, deadlineMs - out.now), end);
+    this.#upkeep().run(() =>
+      this.#parts.standby?.()?.loadFor({ slot, isOver: () => isDone, go }, out),
+    );
   }
 
   #lineageOf(key: string): Lineage | undefined {

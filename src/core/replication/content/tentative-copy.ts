@@ -74,7 +74,7 @@ function copyOf(parts: ReplicaParts, slot: number): Copy | null {
   if (holdingReplicas(known).length > 0) {
     return isActiveHere(parts, slot) ? { items, collected: known.collected, age: {} } : null;
   }
-  const { table, state } = parts.standby?.() ?? {};
+  const { committed: table, state } = parts.standby?.() ?? {};
   if (!table || !state?.isCurrent) return null;
   return { items: table.items, collected: table.floorOf(slot), age: { ageMs: state.ageMs } };
 }

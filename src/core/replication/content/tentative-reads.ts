@@ -52,7 +52,7 @@ export class TentativeReads {
 
   /** Whether transactions of this peer may read a standby copy. */
   get usesStandby(): boolean {
-    return Boolean(this.#parts.standby?.()?.table) || this.#hasHolderStandby();
+    return Boolean(this.#parts.standby?.()?.committed) || this.#hasHolderStandby();
   }
 
   /** Reads this peer's own copy. Returns false, and does nothing, if that is not fit for the read. */

@@ -65,7 +65,7 @@ export class CopyStore {
   }
 
   /** Writes the changed items, all or none. */
-  save({ table, atMs }: StandbyCopy, out: ReplicaOut): void {
+  save({ table, atMs }: StandbyCopy, out: Pick<ReplicaOut, 'persist'>): void {
     const names = new Set<string>();
     const keys = this.isEmpty ? Array.from(table.items.all(), one => one.item.key) : table.changed;
     for (const key of keys) {

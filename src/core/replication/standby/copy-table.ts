@@ -3,6 +3,7 @@ import { isInMemory } from '../content/large-values.ts';
 import { compareVersions, type Version } from '../content/version.ts';
 import type { Item } from '../replica-message.ts';
 import type { Placement } from '../views/placement.ts';
+import type { CopyItems } from './log-copies.ts';
 import type { Floors } from './standby-message.ts';
 
 /** The items of a standby copy. They are kept apart from the peer's replicas, so no vote or quorum can see them. */
@@ -13,8 +14,15 @@ export class CopyTable {
   /** Keys whose items differ from those on disk. */
   readonly changed = new Set<string>();
 
-  constructor(placement: Placement) {
-    this.items = new ItemTable(placement);
+  constructor(placement: Placement, items = new ItemTable(placement)) {
+    this.items = items;
+  }
+
+  /** Shares the items. */
+  static of({ items, floors }: CopyItems): CopyTable {
+    const table = new CopyTable(items.placement, items);
+    for (const [slot, floor] of floors) table.floors.set(slot, floor);
+    return table;
   }
 
   in(slot: number): Item[] {

@@ -8,5 +8,8 @@ export function isStandbyRecord(record: {
   return record.table === 'meta' && record.key?.startsWith(STANDBY_PREFIX) === true;
 }
 
+/** The record in `meta` which says that the peer's standby copy is its browser's cache of a vault's log. */
+export const IN_LOG_KEY = 'standbyInLog';
+
 /** The record in `meta` of when an owner's replicas were last known to be up to date. */
 export const REPLICA_AGE_KEY = 'replicaAge';

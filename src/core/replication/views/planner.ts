@@ -1,5 +1,6 @@
 import { distance, SPACE } from '../../kernel/identifier.ts';
 import { isSameList, type PeerId } from '../../kernel/machine.ts';
+import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Roster } from '../../ring/roster.ts';
 import { eldestCandidates } from '../../ring/shortlist.ts';
 import { isEligible, type Card, type Traits } from '../../ring/traits.ts';
@@ -330,6 +331,7 @@ export class Planner {
     const presences = view.owners.map((owner, replica) =>
       vacant.includes(replica) ? 'absent' : this.census.presenceOf(owner, nowMs),
     );
+    const isInVault = isCompact && this.#isInVault(view, presences);
     const seats = view.owners.map((owner, replica): Seat => {
       const since = view.since[replica] ?? view.epoch;
       // By its own rule such a peer has no cell in another peer's range, and it never says that it is leaving.
@@ -340,7 +342,8 @@ export class Planner {
       ) {
         return { owner, since, traits: null, openTo: 'all' };
       }
-      return { owner, since, ...this.#standingOf(owner, presences[replica] === 'absent') };
+      const { traits, openTo } = this.#standingOf(owner, presences[replica] === 'absent');
+      return { owner, since, traits: isInVault && traits ? besideVault(traits) : traits, openTo };
     });
     const cards = [this.#roster.own, ...this.#roster.candidates];
     for (const owner of view.owners) {
@@ -352,6 +355,7 @@ export class Planner {
       .map(card => this.#roster.cardOf(card.ref.peer) ?? card)
       .filter(({ ref }) => this.census.presenceOf(ref.peer, nowMs) === 'present')
       .filter(({ traits }) => isEligible(traits))
+      .filter(({ traits }) => !isInVault || traits.role === 'always-on')
       .sort((a, b) => away(a) - away(b));
     const { candidates, lastSlot } = isCompact
       ? withoutHomes(eldestCandidates(present, placement.degree, view.owners))
@@ -373,6 +377,15 @@ export class Planner {
       isUnsure: presences.includes('unsure'),
       isImprovable: rivals.some(peer => peer !== move?.peer),
     };
+  }
+
+  /** Whether a vault that stays has most cells. Browsers then take none, because they have its log. */
+  #isInVault({ owners }: View, presences: readonly string[]): boolean {
+    const staying = owners.filter((owner, replica) => {
+      const traits = isVaultPeer(owner) && this.#roster.cardOf(owner)?.traits;
+      return traits && isEligible(traits) && presences[replica] !== 'absent';
+    });
+    return staying.length >= this.#parts.placement.majority;
   }
 
   #movesIn(situation: Situation): Moves {
@@ -429,6 +442,13 @@ function fits(verdict: Verdict, slot: number, view: View, hosted: readonly numbe
     (view === verdict.view || viewKey(view) === viewKey(verdict.view)) &&
     isSameList(hosted, verdict.hosted)
   );
+}
+
+/** A browser keeps its cell until it has another copy. Then it counts as a visitor, whose cell goes to the vault. */
+function besideVault(traits: Traits): Traits {
+  if (traits.role !== 'member' || !traits.hasStandby) return traits;
+  const { isHost: _, ...rest } = traits;
+  return { ...rest, role: 'probation' };
 }
 
 /** An owner without a card counts as a member with a browser of its own. */

@@ -71,7 +71,7 @@ export class Meeting {
   /** Whether this peer keeps data of any slot. */
   hasPart(): boolean {
     const keeper = this.parts.keeper();
-    return Boolean(keeper?.standby?.table) || [...(keeper?.parts.slots.parts() ?? [])].length > 0;
+    return Boolean(keeper?.standby?.hasCopy) || [...(keeper?.parts.slots.parts() ?? [])].length > 0;
   }
 
   isReplacedBy(lineage: Lineage): boolean {

@@ -1,0 +1,139 @@
+import { isVaultPeer } from '../../kernel/vault-peer.ts';
+import type { ReplicaOut } from '../replica-contract.ts';
+import type { StandbyRecords } from '../replica-records.ts';
+import { adoptViews, type ReplicaParts } from '../replica-parts.ts';
+import type { Lineage } from '../views/view.ts';
+import { CopyTable } from './copy-table.ts';
+import type { CopyItems, LogCopy } from './log-copies.ts';
+import { IN_LOG_KEY } from './standby-key.ts';
+
+/** The items stay in memory this long after they were last needed, unless slots are blocked. */
+const LOADED_MS = 30_000;
+
+/** The same for the items of an earlier state. Another peer that reads them in pages needs one state. */
+const OUTDATED_MS = 2_000;
+
+type Waiter = { readonly dueMs: number; isOver(): boolean; go(): void };
+
+type Tools = { readonly lineage: Lineage; readonly records: StandbyRecords };
+
+/** `items` is undefined while they are being read, and null if that has failed. */
+type Loading = {
+  readonly copy: LogCopy;
+  items?: CopyItems | null;
+  table?: CopyTable;
+};
+
+/**
+ * The browser's cache of a vault's log, in the role of this peer's standby copy. Its items are read only when a call needs
+ * them. A record in the peer's store says that it relies on the cache, so that the store does not count as empty.
+ */
+export class LogStandby {
+  readonly #parts: ReplicaParts;
+  readonly #tools: Tools;
+  #loading: Loading | null = null;
+  #neededMs = -Infinity;
+  #waiters: Waiter[] = [];
+  /** False while the browser's copy is that of another peer. */
+  isUsed: boolean;
+
+  constructor(parts: ReplicaParts, tools: Tools) {
+    this.#parts = parts;
+    this.#tools = tools;
+    this.isUsed = tools.records.isInLog;
+  }
+
+  /** Undefined until it is known whether there is one. */
+  get copy(): LogCopy | null | undefined {
+    const copies = this.isUsed ? this.#copies : null;
+    return copies && copies.find(this.#tools.lineage);
+  }
+
+  /** The items of `copy` or of a state shortly before it, while they are in memory. */
+  get table(): CopyTable | null {
+    return this.#loading?.table ?? null;
+  }
+
+  get isRelied(): boolean {
+    return this.#tools.records.isInLog;
+  }
+
+  /** False in a page that cannot open the cache. A later page of the browser may. */
+  get isKnown(): boolean {
+    return this.#copies?.isRead ?? false;
+  }
+
+  get isWaitedFor(): boolean {
+    return this.#waiters.length > 0;
+  }
+
+  /** Whether a vault has most cells of the known slots, and the cache follows its log or is about to. */
+  get isFollowed(): boolean {
+    const { slots, placement } = this.#parts;
+    const copies = this.isUsed ? this.#copies : null;
+    if (copies === null || copies?.canFollow === false) return false;
+    const isInVault = (owners: readonly string[]): boolean =>
+      owners.filter(isVaultPeer).length >= placement.majority;
+    return slots.alike().every(({ view }) => isInVault(view.owners));
+  }
+
+  get #copies(): ReturnType<NonNullable<ReplicaParts['config']['logCopies']>> {
+    const { logCopies } = this.#parts.config;
+    return logCopies ? logCopies(this.isRelied) : null;
+  }
+
+  follow(): void {
+    this.#copies?.follow();
+  }
+
+  rely(isRelied: boolean, out: ReplicaOut): void {
+    if (isRelied === this.isRelied) return;
+    this.#tools.records.isInLog = isRelied;
+    out.persist([{ table: 'meta', key: IN_LOG_KEY, value: isRelied || undefined }], 'relaxed');
+  }
+
+  /** The peer has the data in its own store, or needs none. */
+  releaseIfRemoved(): void {
+    const copies = this.#copies;
+    if (copies?.isRemoved) copies.release(this.#tools.lineage);
+  }
+
+  /** A peer stores only the views in which it had a part. Without the others it could not tell that it misses a vault. */
+  adoptViews(out: ReplicaOut): void {
+    const { slots, placement } = this.#parts;
+    if (slots.size < placement.slotCount) adoptViews(this.#parts, this.copy?.views ?? [], out);
+  }
+
+  /** Calls `go` when `table` is there, or cannot be had. The items are not read before `dueMs`. */
+  wait(waiter: Waiter): void {
+    this.#waiters.push(waiter);
+  }
+
+  /** Loads and drops the items. */
+  advance(isBlocked: boolean, out: ReplicaOut): void {
+    const { copy } = this;
+    const loading = this.#loading;
+    if (loading?.items && !loading.table) {
+      loading.table = CopyTable.of(loading.items);
+      this.#neededMs = out.now;
+    }
+    const keptMs = loading?.copy !== copy ? OUTDATED_MS : isBlocked ? Infinity : LOADED_MS;
+    const isOver = loading?.items !== undefined && this.#neededMs + keptMs <= out.now;
+    if (isOver || !copy) this.#loading = null;
+    this.#waiters = this.#waiters.filter(waiter => !waiter.isOver());
+    if (copy === undefined || !this.isWaitedFor) return;
+    if (copy && this.#loading?.items === undefined) {
+      if (this.#waiters.some(({ dueMs }) => dueMs <= out.now)) this.#load(copy, out);
+      return;
+    }
+    this.#neededMs = out.now;
+    for (const waiter of this.#waiters.splice(0)) waiter.go();
+  }
+
+  #load(copy: LogCopy, out: ReplicaOut): void {
+    if (this.#loading) return;
+    const loading: Loading = (this.#loading = { copy });
+    out.count('standby.logLoaded');
+    copy.load(items => void (loading.items = items));
+  }
+}
