@@ -52,7 +52,11 @@ async function read(network: string, peer: PeerId): Promise<StoreImage | null> {
   }
 }
 
-async function exportRetired(network: string, peer: PeerId, session: Session | null): Promise<Blob> {
+async function exportRetired(
+  network: string,
+  peer: PeerId,
+  session: Session | null,
+): Promise<Blob> {
   const image = await read(network, peer);
   if (!image) throw new TabringError('store-failed', 'the store has been discarded');
   const whole = await withLogCopy(image, session);

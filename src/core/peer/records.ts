@@ -9,7 +9,11 @@ import {
 } from '../replication/views/last-words-message.ts';
 import { ACQUAINTANCES_KEY, parseAcquaintances } from '../replication/lineage/acquaintances.ts';
 import { NOTES_KEY, parseNotes, type NotesRecord } from '../replication/lineage/lineage-notes.ts';
-import { IN_LOG_KEY, isStandbyRecord, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
+import {
+  IN_LOG_KEY,
+  isStandbyRecord,
+  REPLICA_AGE_KEY,
+} from '../replication/standby/standby-key.ts';
 import { Placement } from '../replication/views/placement.ts';
 import {
   FORGOTTEN_KEY,

@@ -65,15 +65,14 @@ export class BrowserCopy implements LogCopies {
   }
 
   release(lineage: Lineage): void {
-    if (this.#ofLineage(lineage)) this.discard(lineage).catch(error => this.#report(error));
+    if (!this.#known?.some(known => this.#isOver(known, lineage))) return;
+    this.discard(lineage).catch((error: TabringError) => this.#report(error));
   }
 
   /** Deletes the copies of this lineage, unless the vault goes on with one. Rejects with a `TabringError`. */
   async discard(lineage: Lineage): Promise<void> {
-    const running = this.#ports.mark()?.peer;
-    for (const { stored, layout } of await this.#read()) {
-      const isOver = layout && isSame(layout.lineage, lineage) && stored.mark.peer !== running;
-      if (isOver) await this.#site.memory.release(stored);
+    for (const known of await this.#read()) {
+      if (this.#isOver(known, lineage)) await this.#site.memory.release(known.stored);
     }
     await this.#read();
   }
@@ -130,6 +129,12 @@ export class BrowserCopy implements LogCopies {
     if (known[0]?.layout && !this.#known?.[0]?.layout) memory.dropFormer();
     this.isRead = true;
     return (this.#known = known);
+  }
+
+  /** The last state of a removed vault has no data of any lineage. */
+  #isOver({ stored, layout }: Known, lineage: Lineage): boolean {
+    if (!layout) return this.isRemoved;
+    return isSame(layout.lineage, lineage) && stored.mark.peer !== this.#ports.mark()?.peer;
   }
 
   #ofLineage(lineage: Lineage): Known | undefined {

@@ -30,7 +30,8 @@ export type KeyRange = readonly [from: string, to: string];
 export const KEYS = {
   /** The list of copies, the newest first. */
   copies: 'copies',
-  record: (id: string, number: number): string => `record ${id} ${String(number).padStart(16, '0')}`,
+  record: (id: string, number: number): string =>
+    `record ${id} ${String(number).padStart(16, '0')}`,
   records: (id: string, from = 0, to = Number.MAX_SAFE_INTEGER): KeyRange => [
     KEYS.record(id, from),
     KEYS.record(id, to),

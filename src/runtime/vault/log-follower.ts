@@ -79,9 +79,14 @@ export class LogFollower {
   /** Rejects if the disk fails. */
   async advance(readNewest: () => Promise<StoredCopy | undefined>): Promise<void> {
     const { environment } = this.#site;
-    const [mark, ask, atMs] = [this.#ports.mark(), this.#ports.ask(), environment.wallMs() - NOTE_MS];
+    const [mark, ask, atMs] = [
+      this.#ports.mark(),
+      this.#ports.ask(),
+      environment.wallMs() - NOTE_MS,
+    ];
     const confirm = (copy: Pick<StoredCopy, 'id' | 'mark'> | null | undefined): boolean => {
-      if (!mark || !copy || copy.mark.run !== mark.run || copy.mark.number < mark.number) return false;
+      if (!mark || !copy || copy.mark.run !== mark.run || copy.mark.number < mark.number)
+        return false;
       this.#confirmed = { id: copy.id, mark: copy.mark, atMs };
       this.#failureCount = 0;
       return true;
@@ -95,7 +100,8 @@ export class LogFollower {
     if (!log) return;
     const stored = await readNewest();
     confirm(stored);
-    this.#trustsCache = stored?.mark.peer === log.head.peer && stored.mark.number >= log.content.last;
+    this.#trustsCache =
+      stored?.mark.peer === log.head.peer && stored.mark.number >= log.content.last;
     if (this.#trustsCache) return this.#onVerified(stored?.mark);
     // An unfinished write is stored with its end.
     if (log.content.unfinished) this.#trustsCache = true;
@@ -105,7 +111,8 @@ export class LogFollower {
   #isDue(copy: StoredCopy | undefined): boolean {
     const { environment, memory, own } = this.#site;
     const nowMs = environment.now();
-    if (!memory.isOnDisk || nowMs > this.#wantedMs + WANTED_MS || nowMs < this.#retryMs) return false;
+    if (!memory.isOnDisk || nowMs > this.#wantedMs + WANTED_MS || nowMs < this.#retryMs)
+      return false;
     const isReading = Boolean(own()?.peer.calls.load('normal').reads.running);
     return copy !== undefined || !isReading || nowMs >= this.#firstWantedMs + POSTPONE_MS;
   }
