@@ -10,9 +10,10 @@ import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
+import { joinDeadline } from './lifecycle/join-deadline.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
-import { checkCall, giveUpAfter, timeoutUnlessMoving } from './calls/give-up.ts';
+import { checkCall, giveUpAfter } from './calls/give-up.ts';
 import { checkTuning } from './check-tuning.ts';
 import {
   type AdoptionEvent,
@@ -151,13 +152,11 @@ export class Tabring extends RingMessaging {
     const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
-    let parts: RingParts | undefined = undefined;
-    // A restore that is given up begins anew, so the default does not end a transfer that moves.
-    const deadline = timeoutUnlessMoving(platform.environment, timeoutMs, () =>
-      options.timeoutMs === undefined ? parts?.supervisor.vaultProgress : undefined,
-    );
+    let movedCount = (): number => 0;
+    const deadline = joinDeadline(platform.environment, timeoutMs, () => movedCount());
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
-    parts = new RingParts(checked, platform.environment, await openTab(signal));
+    const parts = new RingParts(checked, platform.environment, await openTab(signal));
+    if (options.timeoutMs === undefined) movedCount = () => parts.supervisor.movedCount;
     const ring = new Tabring(parts);
     const mark =
       mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;

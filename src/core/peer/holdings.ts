@@ -10,7 +10,7 @@ import {
 } from '../replication/replica-contract.ts';
 import { ReplicaKeeper } from '../replication/replica-keeper.ts';
 import type { ReplicaRouted } from '../replication/replica-message.ts';
-import { REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
+import { IN_LOG_KEY, REPLICA_AGE_KEY } from '../replication/standby/standby-key.ts';
 import { deletionOf, FORGOTTEN_KEY } from '../replication/views/slot-records.ts';
 import type { View } from '../replication/views/view.ts';
 import {
@@ -82,6 +82,11 @@ export class Holdings {
   }
 
   get #hasData(): boolean {
+    return Boolean(this.#records.replicas.standby.isInLog) || this.#hasOwnData;
+  }
+
+  /** Without the browser's copy of a vault's log. */
+  get #hasOwnData(): boolean {
     const { copy } = this.#records.replicas.standby;
     return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
   }
@@ -168,10 +173,11 @@ export class Holdings {
    * Deletes everything in the store but the peer's identity, in one write. Returns false if it has left the store as it
    * is instead, for the driver to set it aside.
    */
-  wipe(mayLoseData: boolean): boolean {
+  wipe(mayLoseData: boolean, { isLogMerged = false } = {}): boolean {
     this.isWiped = true;
     const { copy } = this.#records.replicas.standby;
-    if (mayLoseData && this.#hasData && this.#environment.canSetAside) return false;
+    const hasData = isLogMerged ? this.#hasOwnData : this.#hasData;
+    if (mayLoseData && hasData && this.#environment.canSetAside) return false;
     const { items, unread, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
     const changes = deletionOf(
@@ -179,7 +185,7 @@ export class Holdings {
       [...slots, ...damagedSlots.map(slot => ({ slot })), ...(this.keeper?.slots() ?? [])],
     );
     const keys = [PLACE_KEY, NOTES_KEY, ACQUAINTANCES_KEY, LAST_WORDS_KEY, FORGOTTEN_KEY];
-    for (const key of [...keys, CONFIRMATIONS_KEY, REPLICA_AGE_KEY, ...copy.keys()]) {
+    for (const key of [...keys, CONFIRMATIONS_KEY, REPLICA_AGE_KEY, IN_LOG_KEY, ...copy.keys()]) {
       changes.push({ table: 'meta', key, value: undefined });
     }
     const ofTransactions = [

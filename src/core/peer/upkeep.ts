@@ -7,3 +7,4 @@ export { Fork } from '../replication/lineage/changes/fork.ts';
 export { isRecovery } from '../replication/lineage/recovery.ts';
 export { isSameNetwork } from '../ring/ring-message.ts';
 export { compareRoots, discards, hasEnded, mendedStore, NO_DATA, sideOf } from './mending.ts';
+export { itemsOfLog, layoutOfLog, standbyRecordsOf } from './log-copy.ts';

@@ -2,9 +2,8 @@ import type { TabringError } from '../../core/kernel/errors.ts';
 import type { Lineage } from '../../core/replication/views/view.ts';
 import type { Branch } from '../../core/replication/lineage/changes/fork.ts';
 import type { Delivered, Side } from '../../core/peer/mending.ts';
-import type * as Upkeep from '../../core/peer/upkeep.ts';
+import type { Upkeep } from '../../core/peer/contract.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
-import { upkeepPart } from '../late-parts.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import type { Mark } from './frames.ts';
 import { unusable } from './log-content.ts';
@@ -43,8 +42,8 @@ export type Plan = {
 };
 
 export type Verdict =
-  /** `log` is null if the server has none, and this browser has never seen one. */
-  | { readonly type: 'serve'; readonly log: Log | null }
+  /** `log` is null if the server has none, and this browser has never seen one. `spent`: of a copy that adds nothing. */
+  | { readonly type: 'serve'; readonly log: Log | null; readonly spent?: History }
   | { readonly type: 'unusable'; readonly error: TabringError }
   | Plan;
 
@@ -76,7 +75,7 @@ export async function judgeLog(
   const isFine = !error && (!mark || (log !== null && reaches(log, mark)));
   const serve = { type: 'serve', log } as const;
   if (isFine && (!order || order.type === 'replace' || log?.head.isEnd)) return serve;
-  const judge = new Judge(site, ask, await site.environment.external(upkeepPart.load()));
+  const judge = new Judge(site, ask, await site.upkeep());
   const verdict = await judge.decide(log, { mark, order });
   if (log && verdict?.type === 'serve') keepLog(site, log);
   if (verdict) return verdict;
@@ -89,9 +88,9 @@ export async function judgeLog(
 class Judge {
   readonly #site: VaultSite;
   readonly #ask: Ask;
-  readonly #core: typeof Upkeep;
+  readonly #core: Upkeep;
 
-  constructor(site: VaultSite, ask: Ask, core: typeof Upkeep) {
+  constructor(site: VaultSite, ask: Ask, core: Upkeep) {
     this.#site = site;
     this.#ask = ask;
     this.#core = core;
@@ -107,7 +106,7 @@ class Judge {
     const server = this.#sourceOf(log, last =>
       readLog(site, this.#ask, { checksMark: false, last }),
     );
-    const copy = this.#sourceOf(await orNull(readCopy(site)), last => readCopy(site, { last }));
+    const copy = this.#sourceOf(await this.#readCopy(), last => readCopy(site, { last }));
     const sources = [server, copy].filter(source => source !== null);
     const restored = order?.type === 'restore' && this.#core.sideOf(await order.read());
     if (restored && restored.isWhole && !(server && this.#isPast(restored, server.side))) {
@@ -144,7 +143,9 @@ class Judge {
     const base = await this.#baseOf(server, copy);
     const addsNothing = (): boolean =>
       new Fork({ kept: server.side, other: copy.side, base }).isEmpty;
-    if (hasEnded(server.side, copy.side.terms) && addsNothing()) return serve;
+    if (copy.log && hasEnded(server.side, copy.side.terms) && addsNothing()) {
+      return { ...serve, spent: historyOf(copy.log) };
+    }
     const isFork = isLater || this.#hasGoneOn(server, { other: copy.side, base });
     return isFork ? this.#plan([server, copy], server.log) : null;
   }
@@ -205,6 +206,12 @@ class Judge {
       if (side?.isWhole) return side;
     }
     return apart;
+  }
+
+  /** A copy that a failure of the disk has hidden would never be delivered, so the call then rejects. */
+  #readCopy(): Promise<Log | null> {
+    const { memory } = this.#site;
+    return orNull(readCopy(this.#site).catch((error: unknown) => Promise.reject(memory.failure ?? error)));
   }
 
   /** Null for a log whose peer has no place. */

@@ -2,11 +2,10 @@ import type { Change, PeerId } from '../../core/kernel/machine.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { Peer } from '../../core/peer/peer.ts';
 import type { Item } from '../../core/replication/replica-message.ts';
-import { upkeepPart } from '../late-parts.ts';
-import { sourcesRecord } from './log-history.ts';
+import { sourcesOf, sourcesRecord, type History } from './log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
 import { replaceLog, stageLog } from './new-log.ts';
-import { lastTagOf } from './read-log.ts';
+import { lastTagOf, type Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultSite } from './vault-contract.ts';
 import { VaultStore } from './vault-store.ts';
@@ -32,7 +31,7 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
   const log = await (ask.hasBlobs
     ? stageLog(site, ask, { generation })
     : replaceLog(site, ask, { generation, isEnd: false }));
-  const changes = [sourcesRecord(plan.histories), ...recordsOf(site, log.head.peer, job)];
+  const changes = [sourcesRecord(plan.histories), ...(await recordsOf(site, log.head.peer, job))];
   const store = new VaultStore(site, ask, log);
   await store.open();
   // A server of release 0.6.0 stages nothing, but one write is atomic there too.
@@ -45,11 +44,22 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
   await store.close();
 }
 
-function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): Change[] {
+/** Deletes the browser's older copies that `log` has taken in. That of a restored network stays, as a retired store. */
+export async function releaseCopies({ memory }: VaultSite, log: Log, spent: History = new Map()): Promise<void> {
+  const known = new Map([...sourcesOf(log), ...spent]);
+  const [newest, ...older] = known.size > 0 ? await memory.copies() : [];
+  if (newest?.mark.peer !== log.head.peer) return;
+  for (const copy of older) {
+    if ((known.get(copy.mark.run) ?? 0) >= copy.mark.number) await memory.release(copy);
+  }
+}
+
+async function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): Promise<Change[]> {
+  const { mendedStore } = await site.upkeep();
   const own = site.own()?.peer;
   const terms = own?.ring.state.terms ?? own?.ring.state.former;
   const heir = order?.type === 'mend' && order.heir;
-  return upkeepPart.use().mendedStore({
+  return mendedStore({
     ...plan,
     peer,
     nowMs: site.environment.wallMs(),

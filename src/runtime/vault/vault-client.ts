@@ -2,6 +2,7 @@ import { messageOf, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
+import { BrowserCopy } from './browser-copy.ts';
 import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import type { Order } from './log-verdict.ts';
@@ -36,6 +37,7 @@ export type OwnState = {
 
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
+  readonly copy: BrowserCopy;
   readonly #site: VaultSite;
   #connection: VaultConnection | null = null;
   /** Null while there is no connection. */
@@ -59,6 +61,12 @@ export class VaultClient {
 
   constructor(site: VaultSite) {
     this.#site = site;
+    this.copy = new BrowserCopy(site, {
+      mark: () => (this.#server && this.#note?.log?.mark) ?? null,
+      ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
+      isRemoved: () => this.#isRemoved,
+      claim: () => this.#runner ?? this.#claim(),
+    });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
     this.#connect();
     this.#tickLater();
@@ -348,9 +356,9 @@ export class VaultClient {
     if (note?.status === 'removed') {
       this.#isRemoved = true;
       this.#site.memory.mark = null;
-      this.#site.memory.trim(Infinity);
       this.#disconnect();
     }
+    this.copy.update();
     this.#report(note);
     this.#changed.reach();
     this.#changed = new Deferred();
@@ -373,7 +381,6 @@ export class VaultClient {
     // Only the log itself tells whether another run has continued the one that this browser has seen.
     const mayFollow = this.#server?.format !== undefined && !this.#runner;
     if (!mayFollow || (memory.mark?.run ?? log.mark.run) === log.mark.run) memory.mark = log.mark;
-    if (log.first !== before?.first) memory.trim(log.first);
   }
 
   #report(note: Note | null): void {

@@ -6,12 +6,11 @@ import type { Peer } from '../../core/peer/peer.ts';
 import type { Lineage } from '../../core/replication/views/view.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
 import type { Card, Profile } from '../../core/ring/traits.ts';
-import { upkeepPart } from '../late-parts.ts';
 import { Deferred, pause, throwIfAborted, unlessAborted } from '../wait.ts';
 import { fence } from './fence.ts';
 import type { Note, ServerState } from './frames.ts';
 import { judgeLog, type Order, type Verdict } from './log-verdict.ts';
-import { mendLog, nextGeneration } from './mend-log.ts';
+import { mendLog, nextGeneration, releaseCopies } from './mend-log.ts';
 import type { Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
@@ -179,7 +178,10 @@ export class VaultRunner {
       verdict = await this.#judge({ type: 'replace', by });
     }
     if (verdict.type === 'unusable') return this.#replace();
-    return verdict.log;
+    const { log, spent } = verdict;
+    // The browser's copy reports a disk that fails, and the next run tries again.
+    if (log) releaseCopies(this.#site, log, spent).catch(() => {});
+    return log;
   }
 
   async #judge(order: Order | null): Promise<Exclude<Verdict, { type: 'plan' }>> {
@@ -293,7 +295,7 @@ export class VaultRunner {
    * back. So the log gets a lineage that is dated before that one, which then merges into it.
    */
   async #outrank(heir: Lineage): Promise<void> {
-    const { isRecovery } = await this.#site.environment.external(upkeepPart.load());
+    const { isRecovery } = await this.#site.upkeep();
     throwIfAborted(this.#stopped.signal);
     if (isRecovery(heir)) this.#ports.reorder({ type: 'mend', heir });
   }

@@ -138,7 +138,10 @@ export class Ending {
     const isUnmerged = !this.#parts.keeper()?.isClosing;
     // A vault's log may have been put back since its lineage ended, and have taken writes again.
     const isPutBack = isUnmerged && isVaultPeer(this.#parts.ring.self.peer);
-    const isWiped = this.#parts.wipe(mayLoseData || isPutBack || (isRetired ?? isUnmerged));
+    // A vault founds a lineage when its log is mended. Each browser then merges its copy of the former log by itself.
+    const isLogMerged = end !== undefined && !isRetired && isVaultPeer(lineage.id);
+    const isAtRisk = mayLoseData || isPutBack || (isRetired ?? isUnmerged);
+    const isWiped = this.#parts.wipe(isAtRisk, { isLogMerged });
     out.emit({
       type: 'lineage.over',
       lineage,
