@@ -70,7 +70,7 @@ export interface AskOptions extends CallOptions {
 
 /** Options of `Tabring.join`. */
 export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
-  /** Timeout for joining, in milliseconds. Default 30,000. */
+  /** Timeout for joining, in milliseconds. Default 30,000, and longer while the vault's data keeps arriving. */
   readonly timeoutMs?: number;
   /** Name of the network, 1 to 128 bytes. All tabs with the same name form one ring. */
   readonly network: string;
@@ -158,6 +158,8 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
    * route nor a tunnel (`unreachable`); or an always-on peer that is not online (`always-on-away`).
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
+  /** Called while the join waits for a long download of the vault's data, with the part that is done, from 0 to 1. */
+  readonly onProgress?: ((share: number) => void) | undefined;
   /**
    * Whether the browser asks before it unloads the page while a write is neither saved nor committed, or while the page
    * has the only copy of a file. Default true.
@@ -194,6 +196,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly confirmClose: boolean;
   readonly version: string | null;
   readonly onObstacle: ((error: TabringError) => void) | null;
+  readonly onProgress: ((share: number) => void) | null;
   readonly onMerge: MergeHandler | null;
   readonly onLineageConflict: LineageConflictHandler | null;
   /** Null: waits without limit. */
@@ -221,6 +224,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   mayFound: true,
   version: true,
   onObstacle: true,
+  onProgress: true,
   confirmClose: true,
   config: true,
   signal: true,
@@ -250,10 +254,11 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   const localLinks = options.localLinks ?? 'auto';
   if (isInPage) checkPlatform({ localLinks, hasSignaling: options.signaling !== undefined });
   checkIceServers(iceServers);
-  const { onMerge = null } = options;
+  const { onMerge = null, onProgress = null } = options;
   if (onMerge !== null) checkFunction('onMerge', onMerge);
   if (onLineageConflict !== null) checkFunction('onLineageConflict', onLineageConflict);
   if (onObstacle !== null) checkFunction('onObstacle', onObstacle);
+  if (onProgress !== null) checkFunction('onProgress', onProgress);
   if (options.signalingToken !== undefined && options.role !== 'always-on') {
     throw invalid("signalingToken needs the role 'always-on'");
   }
@@ -278,6 +283,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     confirmClose: confirmClose && isInPage,
     version: checkVersion(options.version),
     onObstacle,
+    onProgress,
     onMerge,
     onLineageConflict,
     continueAfterMs: checkMajorityLoss(options),

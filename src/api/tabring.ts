@@ -26,6 +26,7 @@ import {
   type TransactionEvent,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
+import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
@@ -151,9 +152,13 @@ export class Tabring extends RingMessaging {
     const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
-    const deadline = platform.environment.timeout(timeoutMs);
+    let joining: RingParts | null = null;
+    const deadline = timeoutUnlessMoving(platform.environment, timeoutMs, () =>
+      options.timeoutMs === undefined ? (joining?.supervisor.progress ?? null) : null,
+    );
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
     const parts = new RingParts(checked, platform.environment, await openTab(signal));
+    joining = parts;
     const ring = new Tabring(parts);
     const mark =
       mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;

@@ -22,7 +22,7 @@ export const JOINING: RingState = { ring: null, error: null };
  */
 const CLOSE_AFTER_MS = 1_000;
 
-const CALLBACKS = ['onObstacle', 'onMerge', 'onLineageConflict'] as const;
+const CALLBACKS = ['onObstacle', 'onProgress', 'onMerge', 'onLineageConflict'] as const;
 
 type Join = (options: JoinOptions) => Promise<Tabring>;
 

@@ -41,6 +41,16 @@ describe('the vault in <ring-status>', () => {
     }
   });
 
+  it('shows the progress of a long download', async () => {
+    const vault = { status: 'starting', peer: null, runner: null, cause: null } as const;
+    ring.change({ ...ring.state, vault: { ...vault, progress: 0.4 } });
+    await update(element);
+    expect(titles()).to.deep.equal(['Loading the data from the server.']);
+    expect(one(element, 'progress')).to.include({ value: 0.4, max: 1 });
+    await become('running');
+    expect(all(element, 'progress')).to.have.length(0);
+  });
+
   for (const [status, title, offered] of [
     ['starting', 'Loading the data from the server.', []],
     ['running', 'Waiting for the data on the server.', []],

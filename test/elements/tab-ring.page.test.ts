@@ -81,6 +81,7 @@ describe('<tab-ring>', () => {
     const {
       signal,
       onObstacle: _,
+      onProgress: _progress,
       onMerge: _merge,
       onLineageConflict: _conflict,
       ...options
@@ -112,6 +113,7 @@ describe('<tab-ring>', () => {
       'onLineageConflict',
       'onMerge',
       'onObstacle',
+      'onProgress',
       'signal',
     );
   });
@@ -125,6 +127,7 @@ describe('<tab-ring>', () => {
       'onLineageConflict',
       'onMerge',
       'onObstacle',
+      'onProgress',
       'signal',
     );
   });
@@ -394,6 +397,20 @@ describe('<tab-ring>', () => {
     Reflect.apply(onLineageConflict!, undefined, []);
     expect(heard).to.deep.equal(['new obstacle', 'new conflict']);
     expect(config).to.deep.equal({ degree: 3 });
+  });
+
+  it('shows in <ring-status> how much of the vault its join has loaded', async () => {
+    const open = joins.hold();
+    const element = make();
+    const status = element.appendChild(document.createElement('ring-status'));
+    const shown = () => status.shadowRoot!.querySelector('progress')?.value;
+    page.add(element);
+    await until(() => joins.asked.length === 1, 'asked');
+    joins.asked[0]!.onProgress!(0.25);
+    await until(() => shown() === 0.25, 'a quarter');
+    expect(textOf(one(status, '[role=status]'))).to.include('Connecting');
+    open();
+    await until(() => shown() === undefined, 'no bar');
   });
 
   it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {

@@ -66,7 +66,7 @@ export class CodedError<Code extends string = string> extends Error {
  * - `rolled-back`: reported as a `problem` when an always-on peer has gone back to an earlier state, and has lost
  *   confirmed writes. No call rejects with it.
  * - `vault-refused`: thrown by `join` when it should create a vault, and the server offers none or has no room. Reported
- *   as a `problem` when no vault is created beside an always-on peer, or when the server cannot write.
+ *   as a `problem` when no vault is created beside an always-on peer, or when the server cannot write or needs an upgrade.
  * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated or gone. Keys wait then. Thrown by
  *   `join` in a browser that has no data, and finds no other tab.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.

@@ -17,11 +17,15 @@ export function missesVault(
 /** Says what is wrong with the vault. `missing` is null unless keys wait for the vault. */
 export function renderVault(
   vault: VaultSnapshot | undefined,
-  view: Omit<MissingView, 'missing'> & { readonly missing: MissingTabs | null },
+  view: Omit<MissingView, 'missing'> & {
+    readonly missing: MissingTabs | null;
+    readonly progress: number | undefined;
+  },
 ): TemplateResult | typeof nothing {
-  const { missing, isOfflineEnabled, words } = view;
-  const { status = 'running', cause = null } = vault ?? {};
-  if (!missing && (status === 'running' || status === 'starting')) return nothing;
+  const { missing, isOfflineEnabled, progress, words } = view;
+  const { status = progress === undefined ? 'running' : 'starting', cause = null } = vault ?? {};
+  const isQuiet = status === 'running' || (status === 'starting' && progress === undefined);
+  if (!missing && isQuiet) return nothing;
   const state = status === 'running' || (missing && status === 'full') ? 'waiting' : status;
   const title = words.text(state === 'unusable' ? 'error.vault-unusable' : `vault.${state}Title`);
   const advice = words.text(state === 'unusable' ? 'advice.vault-unusable' : `vault.${state}`);
@@ -34,6 +38,7 @@ export function renderVault(
       <strong>${words.text('problem.title', { title })}</strong>
       ${canWait && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
     </p>
+    ${progress === undefined ? nothing : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`}
     ${cause && status === 'unusable' ? html`<small>${words.text('problem.details', { message: cause, code: 'vault-unusable' })}</small>` : nothing}
     ${
       canWait && choices !== nothing

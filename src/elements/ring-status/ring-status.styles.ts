@@ -80,6 +80,10 @@ export const styles = css`
     text-wrap: pretty;
   }
 
+  .waiting progress {
+    inline-size: 100%;
+  }
+
   .waiting ul {
     margin: 0.3em 0 0;
     padding-inline-start: 1.1em;

@@ -37,6 +37,7 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart problem - One problem, which the user can dismiss.
  * @csspart waiting - The message that keys wait for peers that are away.
  * @csspart vault - The message that the vault is starting, out of reach, full or unusable.
+ * @csspart progress - The bar that shows how much of a long transfer of the vault's data is done.
  * @csspart risk - The risk of continuing without them.
  * @csspart continue - The button that calls `continueWithout`.
  * @csspart continuation - The message that this tab works in a continuation.
@@ -184,7 +185,8 @@ export class RingStatusElement extends BaseElement {
     };
     // A new vault cannot start while keys wait for browsers, so the user must be able to end that wait.
     const canEnd = this.ring?.role !== 'guest' && (vault?.status !== 'starting' || ofTabs !== null);
-    return html`${renderVault(vault, { ...view, missing: ofVault })}
+    const progress = this.ring ? vault?.progress : this.#source.joinProgress;
+    return html`${renderVault(vault, { ...view, missing: ofVault, progress })}
     ${ofTabs ? renderMissing({ ...view, missing: ofTabs }) : nothing}
     ${view.isContinuation ? renderContinuation(view, canEnd) : nothing}`;
   }

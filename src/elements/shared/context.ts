@@ -7,7 +7,10 @@ export const ringContext = createContext<Tabring | undefined>(Symbol.for('tabrin
 /** The state of the enclosing `<tab-ring>`; undefined outside of one. */
 export type JoinState = 'idle' | 'joining' | 'joined' | 'failed' | 'left';
 
-/** Tells elements that have no ring yet whether there will be one. `waiting`: joining, but the always-on peer is away. */
-export const joinStateContext = createContext<JoinState | 'waiting' | undefined>(
+/**
+ * Tells elements that have no ring yet whether there will be one. `waiting`: joining, but the always-on peer is away. A
+ * number: joining, with the progress of the vault's download.
+ */
+export const joinStateContext = createContext<JoinState | 'waiting' | number | undefined>(
   Symbol.for('tabring.joinState'),
 );

@@ -24,7 +24,7 @@ export class RingController implements ReactiveController {
   readonly #stateConsumer: ContextConsumer<typeof joinStateContext, LitElement>;
   #own: Tabring | undefined;
   #provided: Tabring | undefined;
-  #joinState: JoinState | 'waiting' | undefined;
+  #joinState: JoinState | 'waiting' | number | undefined;
   #followed: Tabring | undefined;
   /** Whether the host was removed from the page, and has found no enclosing ring since. */
   #isLoose = false;
@@ -59,7 +59,13 @@ export class RingController implements ReactiveController {
 
   /** The state of the enclosing `<tab-ring>`, which shows whether there will be a ring. */
   get joinState(): JoinState | undefined {
-    return this.#joinState === 'waiting' ? 'joining' : this.#joinState;
+    const state = this.#joinState;
+    return state === 'waiting' || typeof state === 'number' ? 'joining' : state;
+  }
+
+  /** How much of a long download the join of the enclosing `<tab-ring>` has, from 0 to 1. */
+  get joinProgress(): number | undefined {
+    return typeof this.#joinState === 'number' ? this.#joinState : undefined;
   }
 
   /** Whether the join of the enclosing `<tab-ring>` waits for the always-on peer. */

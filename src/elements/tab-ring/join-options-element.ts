@@ -94,7 +94,10 @@ export abstract class JoinOptionsElement extends BaseElement {
       throw new TabringError('invalid-argument', text);
     }
     // The type makes the compiler check that no option is missing. The server's token does not belong in a page.
-    type Name = Exclude<keyof JoinOptions, 'signal' | 'onObstacle' | 'signalingToken'>;
+    type Name = Exclude<
+      keyof JoinOptions,
+      'signal' | 'onObstacle' | 'onProgress' | 'signalingToken'
+    >;
     const options: Record<Name, unknown> = {
       network: this.network,
       signaling: this.signaling || undefined,

@@ -201,7 +201,11 @@ export class TabRing extends JoinOptionsElement {
   #wanted(): JoinOptions | TabringError | 'deferred' {
     try {
       if (readValue(this.defer, 'defer', TRUE_OR_FALSE)) return 'deferred';
-      return { ...this.joinOptions(), onObstacle: obstacle => this.#onObstacle(obstacle) };
+      return {
+        ...this.joinOptions(),
+        onObstacle: obstacle => this.#onObstacle(obstacle),
+        onProgress: share => this.#onProgress(share),
+      };
     } catch (thrown) {
       return toTabringError(thrown);
     }
@@ -221,6 +225,10 @@ export class TabRing extends JoinOptionsElement {
     if (this.#standing.mode !== 'joining') return;
     this.#become({ mode: 'joining', obstacle });
     this.onObstacle?.(obstacle);
+  }
+
+  #onProgress(share: number): void {
+    if (this.#standing.mode === 'joining') this.#joinState.setValue(share);
   }
 
   readonly #show = (): void => {

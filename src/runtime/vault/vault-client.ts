@@ -22,6 +22,8 @@ const LOADING_MS = 2_000;
 const CREATION_MS = 10_000;
 const LOOK_MS = 50;
 
+const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault is not compressed';
+
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
   readonly #site: VaultSite;
@@ -50,7 +52,7 @@ export class VaultClient {
 
   /** Null if the network has no vault. */
   get snapshot(): VaultSnapshot | null {
-    const { status = 'starting', runner = null, log = null } = this.#note ?? {};
+    const { status = 'starting', runner = null, log = null, progress } = this.#note ?? {};
     if (this.#isNeedless) return null;
     const error = this.#unusable ?? this.#failure;
     if (error) {
@@ -58,7 +60,9 @@ export class VaultClient {
       return { status: kind, peer: null, runner: null, cause: error.message };
     }
     if (this.#isRemoved || status === 'removed' || status === 'needless') return null;
-    return { status, peer: log?.mark.peer ?? null, runner, cause: null };
+    const peer = log?.mark.peer ?? null;
+    const cause = this.#server && !this.#server.format ? OLD_SERVER : null;
+    return { status, peer, runner, cause, ...(progress !== undefined && { progress }) };
   }
 
   /** The vault's peer, if this tab runs it and it is on a ring. */
@@ -307,7 +311,9 @@ export class VaultClient {
 
   #report(note: Note | null): void {
     const cause = this.#site.isWanted && note?.status === 'needless' && note.cause;
-    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : null);
+    const hint =
+      this.snapshot?.cause === OLD_SERVER ? new TabringError('vault-refused', OLD_SERVER) : null;
+    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : hint);
     const before = this.#told;
     this.#told = { snapshot: JSON.stringify(this.snapshot), problem: problem?.message ?? '' };
     if (this.#told.snapshot !== before.snapshot) this.#site.onChanged();

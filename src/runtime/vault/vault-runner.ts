@@ -7,9 +7,11 @@ import type { Card, Profile } from '../../core/ring/traits.ts';
 import { Deferred, pause, throwIfAborted, unlessAborted } from '../wait.ts';
 import { fence } from './fence.ts';
 import type { Note, ServerState } from './frames.ts';
+import { whenSlow } from './progress.ts';
 import { isUnusable, readLog, type Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
+import { isAtLimit, wouldFill } from './vault-size.ts';
 import { replaceLog, VaultStore } from './vault-store.ts';
 
 /** Interval of the checks whether the network can take a new vault. */
@@ -18,9 +20,6 @@ const READ_TIMEOUT_MS = 5_000;
 
 /** The peer learns the roles of those who have just joined within this time. */
 const ROSTER_MS = 3_000;
-
-/** What a value takes in the log beside its key and its bytes, at most. */
-const ITEM_BYTES = 128;
 
 const PROFILE: Omit<Profile, 'browser'> = {
   role: 'always-on',
@@ -55,6 +54,7 @@ export class VaultRunner {
   #store: VaultStore | null = null;
   #run: VaultPeer | null = null;
   #isEnding = false;
+  #progress: number | null = null;
 
   constructor(site: VaultSite, ports: Ports) {
     this.#site = site;
@@ -67,6 +67,7 @@ export class VaultRunner {
     return {
       status: status === 'running' && this.#isFull(this.#run?.peer) ? 'full' : status,
       cause,
+      ...(status === 'starting' && this.#progress !== null && { progress: this.#progress }),
       runner: this.#site.own()?.peer.ring.state.self.peer ?? null,
       log: this.#store?.state ?? null,
     };
@@ -134,7 +135,7 @@ export class VaultRunner {
     const { ask } = this.#ports;
     let log: Log | null;
     try {
-      log = await readLog(this.#site, ask);
+      log = await readLog(this.#site, ask, { onProgress: this.#reporter() });
     } catch (error) {
       if (!isUnusable(error)) throw error;
       this.#become('unusable', error.message);
@@ -187,8 +188,11 @@ export class VaultRunner {
   }
 
   #isFull(peer: Peer | undefined): boolean {
-    const { bytes = 0, valueCount = 0 } = peer?.keeper?.items ?? {};
-    return bytes + ITEM_BYTES * valueCount >= this.#ports.server().dataBytesMax;
+    const [items, { dataBytesMax }] = [peer?.keeper?.items, this.#ports.server()];
+    if (!items) return dataBytesMax === 0;
+    return this.#store && peer === this.#run?.peer
+      ? isAtLimit(items, this.#store.blockTotals, dataBytesMax)
+      : wouldFill(items, dataBytesMax, this.#ports.ask.hasBlobs);
   }
 
   #startPeer(store: VaultStore, id: PeerId): Promise<VaultPeer> {
@@ -258,6 +262,14 @@ export class VaultRunner {
     this.#state = { status, cause };
     this.isLoading = false;
     this.#ports.onChanged();
+  }
+
+  /** Puts the progress of a transfer that begins now into the note. */
+  #reporter(): (share: number) => void {
+    return whenSlow(this.#site.environment, share => {
+      this.#progress = share;
+      this.#ports.onChanged();
+    });
   }
 
   #watch(work: Promise<void>): void {

@@ -1,11 +1,19 @@
 // A vault is created, filled, compacted and removed, in simulated tabs.
 import { expect } from 'chai';
+import type { Tabring } from '../../../src/index.ts';
 import { collection, outbox } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
-import { codeOf, DAY_MS, HOME, inHome, type Home } from './home.ts';
+import { codeOf, DAY_MS, HOME, inHome, isRunner, type Home } from './home.ts';
 
 const logBytes = ({ sim }: Home): number =>
-  sim.vault.log.records.reduce((sum, { length }) => sum + length, 0);
+  [...sim.vault.log.records, ...sim.vault.log.blobs.values()].reduce(
+    (sum, { length }) => sum + length,
+    0,
+  );
+
+/** Bytes that cannot be compressed. */
+const noise = ({ sim }: Home, length: number): Uint8Array =>
+  new Uint8Array(length).map(() => sim.random.below(256));
 
 describe('a vault', () => {
   it(
@@ -87,7 +95,7 @@ describe('a vault', () => {
       const [ann, bob] = [await home.open(), await home.open()];
       const notes = collection(bob, 'notes', { indexes: { n: ['n'] } });
       await notes.insertAll(Array.from({ length: 200 }, (_, n) => ({ id: `r${n}`, n })));
-      await ann.put('large', new Uint8Array(400_000));
+      await ann.put('large', noise(home, 400_000));
       const writes = [ann.put('k', 1), bob.put('l', 1), notes.insert({ id: 'x', n: 0 })];
       expect(await Promise.all(writes.map(codeOf))).to.eql(writes.map(() => 'store-full'));
       await home.sim.sleep(2_000);
@@ -129,7 +137,7 @@ describe('a vault', () => {
         expect(outbox(ann).state.pending).to.eql([]);
         return outbox(ann).state.rejected;
       };
-      await decided(notes.insert({ id: 'large', text: 'x'.repeat(120_000) }));
+      await decided(notes.insert({ id: 'large', bytes: noise(home, 120_000) }));
       const [rejected] = await decided(notes.insert({ id: 'small' }));
       expect(rejected?.error).to.deep.include({
         code: 'store-full',
@@ -145,16 +153,15 @@ describe('a vault', () => {
     'keeps its log bounded although each runner leaves right after a write',
     inHome(async home => {
       let ring = await home.open();
-      for (let i = 0; i < 10; i++) await ring.put(`k${i}`, new Uint8Array(50_000));
+      const bytes = noise(home, 50_000);
+      for (let i = 0; i < 10; i++) await ring.put(`k${i}`, bytes);
       for (let i = 0; i < 50; i++) {
-        await ring.put('k0', new Uint8Array(50_000).fill(i));
+        await ring.put('k0', bytes.with(0, i));
         ring = await home.open({}, ring);
         expect(logBytes(home)).to.be.below(5 * 500_000);
       }
       await home.night(ring);
-      expect(await home.readAlone('k0', 'k9')).to.eql(
-        [49, 0].map(n => new Uint8Array(50_000).fill(n)),
-      );
+      expect(await home.readAlone('k0', 'k9')).to.eql([bytes.with(0, 49), bytes]);
     }),
   );
 
@@ -162,7 +169,7 @@ describe('a vault', () => {
     'drops a deleted value from its log at the first visit a day later',
     inHome(async home => {
       const ann = await home.open();
-      await ann.put('private', new Uint8Array(50_000));
+      await ann.put('private', noise(home, 50_000));
       await ann.delete('private');
       await home.sim.sleep(5_000);
       home.sim.close(ann);
@@ -178,7 +185,7 @@ describe('a vault', () => {
     'sends a returning browser only the new records',
     inHome(async home => {
       const ann = await home.open();
-      await ann.put('large', new Uint8Array(500_000));
+      await ann.put('large', noise(home, 500_000));
       await home.sim.sleep(5_000);
       await home.night(ann);
       const bob = await home.open();
@@ -187,6 +194,56 @@ describe('a vault', () => {
       const before = home.sim.vault.sentBytes;
       expect(await (await home.open({}, ann)).get('k')).to.equal(1);
       expect(home.sim.vault.sentBytes - before).to.be.below(50_000);
+    }),
+  );
+});
+
+describe('a vault on a slow line', () => {
+  async function fill(home: Home, count: number): Promise<Tabring> {
+    const ring = await home.open();
+    const bytes = noise(home, 10_000);
+    await Promise.all(Array.from({ length: count }, (_, i) => ring.put(`k${i}`, bytes)));
+    await home.sim.sleep(5_000);
+    return ring;
+  }
+
+  it(
+    'commits writes during a compaction at 64 kbit/s, and keeps its runner',
+    inHome(async home => {
+      const { vault } = home.sim;
+      const ann = await fill(home, 12);
+      const bob = await home.open();
+      vault.kbps.up = 64;
+      const first = vault.log.first;
+      await ann.put('large', noise(home, 100_000), { timeoutMs: 120_000 });
+      await bob.put('note', 'behind the large value', { timeoutMs: 120_000 });
+      let count = 0;
+      for (; vault.log.first === first; count++) {
+        await bob.put('note', count, { timeoutMs: 10_000 });
+        expect([isRunner(ann), count < 50]).to.eql([true, true]);
+        await home.sim.sleep(1_000);
+      }
+      expect(count).to.be.above(2);
+      expect(home.problems).to.eql([]);
+    }),
+  );
+
+  it(
+    "lets a new device join after a long download, shows its progress, and keeps the caller's timeout",
+    inHome(async home => {
+      await home.night(await fill(home, 80));
+      home.sim.vault.kbps.down = 64;
+      expect(await codeOf(home.open({ timeoutMs: 30_000 }))).to.equal('timeout');
+      const [startMs, shares] = [home.sim.nowMs, [] as number[]];
+      const bob = await home.open({ onProgress: share => shares.push(share) });
+      expect(home.sim.nowMs - startMs).to.be.above(90_000);
+      expect(shares).to.have.length.above(10);
+      expect(shares).to.eql(shares.toSorted((a, b) => a - b));
+      expect(bob.snapshot().vault)
+        .to.include({ status: 'running' })
+        .and.not.have.property('progress');
+      expect(await bob.get('k79')).to.have.length(10_000);
+      expect(home.problems).to.eql([]);
     }),
   );
 });

@@ -7,6 +7,7 @@ describe('transactions with a vault under faults', () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);
+      expect(counts['finishedCompactions']).to.be.above(0);
     });
   }
 

@@ -1,5 +1,6 @@
 // Three people run transactions on lists through a vault, while its runner is cut off, sleeps or crashes, and the server
-// restarts. The history must be strictly serializable. Afterwards each tab must commit, and so must a lone new device.
+// restarts. A large value keeps the log compacting. The history must be strictly serializable. Afterwards each tab must
+// commit, and so must a lone new device.
 import { TabringError, type Tabring } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
@@ -43,6 +44,7 @@ class VaultStorm {
   async run(): Promise<void> {
     const { sim } = this.home;
     for (let i = 0; i < 3; i++) await this.#open();
+    this.#keepCompacting().catch((error: unknown) => this.violations.push(String(error)));
     for (const [name, fault] of this.#random.sample(Object.entries(this.#faults()), FAULT_COUNT)) {
       await sim.sleep(this.#random.between(500, 5_000));
       const rings = [...this.#rings];
@@ -74,6 +76,11 @@ class VaultStorm {
       cutsFromBoth: ring => cut(ring, { server: true, tabs: true }),
       sleeps: ring => cut(ring, { sleeps: true }),
       sleepsCutOff: ring => cut(ring, { server: true, tabs: true, sleeps: true }),
+      slowsDown: async () => {
+        Object.assign(sim.vault.kbps, { up: 256, down: 512 });
+        await sim.sleep(this.#random.between(3_000, 9_000));
+        Object.assign(sim.vault.kbps, { up: Infinity, down: Infinity });
+      },
       restarts: () => this.#restartServer(),
       closes: ring => this.#replace(ring, 'close'),
       crashes: ring => this.#replace(ring, 'crash'),
@@ -83,6 +90,19 @@ class VaultStorm {
         await (this.#random.next() < 0.7 ? this.#replace(ring, 'crash') : this.#restartServer());
       },
     };
+  }
+
+  async #keepCompacting(): Promise<void> {
+    const { sim } = this.home;
+    const log: StoredLog = sim.vault.log;
+    const trim = log.trim.bind(log);
+    log.trim = first => (this.#count('finishedCompactions'), trim(first));
+    while (!this.#isOver) {
+      const ring = this.#random.pick([...this.#rings]);
+      const put = ring.put('ballast', new Uint8Array(60_000), { timeoutMs: 4_000 });
+      put.catch(expected).catch((error: unknown) => this.violations.push(String(error)));
+      await sim.sleep(this.#random.between(2_000, 6_000));
+    }
   }
 
   async #restartServer(): Promise<void> {
@@ -96,7 +116,7 @@ class VaultStorm {
   #beginCompaction(ring: Tabring): Promise<boolean> {
     const log: StoredLog = this.home.sim.vault.log;
     const append = log.append.bind(log);
-    let [hasBegun, leftCount] = [false, this.#random.below(3)];
+    let [hasBegun, leftCount] = [false, this.#random.below(4)];
     return new Promise((resolve, reject) => {
       log.append = (record, options) => {
         hasBegun ||= options.beginsSegment;
