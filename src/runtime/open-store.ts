@@ -1,6 +1,12 @@
 import { readInSteps, type StoredRecords } from '../core/peer/records.ts';
 import { Slices } from './slices.ts';
-import { isOnDemand, supersededError, type LazyImage, type PeerStore } from './store/peer-store.ts';
+import {
+  isOnDemand,
+  isRemote,
+  supersededError,
+  type LazyImage,
+  type PeerStore,
+} from './store/peer-store.ts';
 
 /** A peer reads so many records within one of its steps. */
 const FEW_COUNT = 1_024;
@@ -19,6 +25,6 @@ export async function openStore(store: PeerStore, { isLazy = true } = {}): Promi
   for (; !step.done; step = steps.next()) if (slices.isOver) await slices.next();
   await slices.next();
   // The page may have been suspended between two slices.
-  if (!(await store.isCurrent())) throw supersededError();
+  if (!isRemote(store) && !(await store.isCurrent())) throw supersededError();
   return { ...image, parsed: step.value };
 }

@@ -31,12 +31,18 @@ const PENDING_WRITES_MAX = 10_000;
 /** Maximum number of promises that wait for a full store: their receivers will repeat the request. */
 const HELD_COUNT_MAX = 1_000;
 
+/** With a store that `overlaps`, writes are gathered for this long, and so many may be under way. */
+const OVERLAP_MS = 5;
+const OVERLAP_COUNT_MAX = 8;
+
 type OnWritten = (error: TabringError | null) => void;
 
 /** The store of one run of a peer. A write makes all changes or none, and calls back later, exactly once. */
 export interface GateStore {
   /** Called when the store is lost while no write is under way. */
   onLost: OnWritten | null;
+  /** The store is far away, so a write should not wait for the last one. They end in order, and never with `store-full`. */
+  readonly overlaps?: boolean;
   write(changes: readonly Change[], durability: Durability, onDone: OnWritten): void;
   /** Takes the store over again, which it requires after a refusal, and writes; does nothing once `isOver`. */
   writeAgain(changes: readonly Change[], isOver: () => boolean, onDone: OnWritten): void;
@@ -88,8 +94,9 @@ export class WriteGate {
   #count = 0;
   #durableCount = 0;
   #cancelIssue: (() => void) | null = null;
-  /** Whether the store is writing, and the durability of the next write. */
-  #isWriting = false;
+  #cancelOverlap: (() => void) | null = null;
+  /** The tickets of the store's writes under way, and the durability of the next write. */
+  readonly #underWay: number[] = [];
   #next: Durability | null = null;
   /** Callbacks that wait until the store has all earlier writes. */
   #waiting: Waiting[] = [];
@@ -182,6 +189,7 @@ export class WriteGate {
     this.#isStopped = true;
     this.#cancelRetry();
     this.#cancelIssue?.();
+    this.#cancelOverlap?.();
     this.#pending = [];
     this.#held = [];
     this.#tellWaiting();
@@ -193,27 +201,35 @@ export class WriteGate {
    * unanswered requests, and each repetition leads to a write.
    */
   #issue(durability: Durability): void {
-    const isStrict = durability === 'strict';
-    if (this.#isWriting) {
-      if (this.#next !== 'strict') this.#next = durability;
-      return;
-    }
-    const ticket = this.#count;
+    if (this.#underWay.length === 0) return this.#begin(durability);
+    if (this.#next !== 'strict') this.#next = durability;
+    if (!this.#options.store.overlaps || this.#underWay.length >= OVERLAP_COUNT_MAX) return;
+    this.#cancelOverlap ??= this.#options.after(OVERLAP_MS, () => {
+      this.#cancelOverlap = null;
+      if (this.#next && this.#underWay.at(-1) !== this.#count) this.#begin('strict');
+    });
+  }
+
+  #begin(wanted: Durability): void {
+    const { store } = this.#options;
+    const [ticket, isStrict] = [this.#count, wanted === 'strict' || store.overlaps === true];
     if (isStrict ? this.#durableCount === ticket : this.#pending.length === 0) return;
     this.#cancelIssue?.();
-    this.#cancelIssue = null;
-    this.#isWriting = true;
-    this.#options.store.write(this.#latestChanges(), durability, error => {
-      this.#isWriting = false;
+    this.#cancelIssue = this.#next = null;
+    const changes = this.#latestChanges(this.#underWay.at(-1));
+    this.#underWay.push(ticket);
+    store.write(changes, isStrict ? 'strict' : wanted, error => {
+      this.#underWay.shift();
       if (error) this.#onFailed(error);
       else this.#onWritten(ticket, isStrict);
       this.#tellWaiting();
     });
   }
 
-  #latestChanges(): Change[] {
+  #latestChanges(afterTicket = 0): Change[] {
     const latest = new Map<string, Change>();
-    for (const { changes } of this.#pending) {
+    for (const { ticket, changes } of this.#pending) {
+      if (ticket <= afterTicket) continue;
       for (const change of changes) latest.set(`${change.table} ${change.key}`, change);
     }
     return [...latest.values()];

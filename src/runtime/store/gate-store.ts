@@ -1,7 +1,13 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { assert, type Change, type Durability } from '../../core/kernel/machine.ts';
 import type { GateStore } from '../../core/peer/write-gate.ts';
-import { isOnDemand, supersededError, type PeerStore, type StoreImage } from './peer-store.ts';
+import {
+  isOnDemand,
+  isRemote,
+  supersededError,
+  type PeerStore,
+  type StoreImage,
+} from './peer-store.ts';
 
 type OnWritten = (error: TabringError | null) => void;
 
@@ -10,12 +16,14 @@ const READ_AGAIN_MS = 2_000;
 /** Adapts a page's store to the core's write gate, which uses callbacks instead of promises. */
 export class PageGateStore implements GateStore {
   readonly makeRoom?: GateStore['writeAgain'];
+  readonly overlaps: boolean;
   readonly #store: PeerStore;
   readonly #knowsOfLoss: boolean;
 
   /** `image`: what this run of the peer has found in the store. */
   constructor(store: PeerStore, image?: StoreImage) {
     this.#store = store;
+    this.overlaps = isRemote(store);
     this.#knowsOfLoss = image !== undefined && hasLostKeys(image);
     const makeRoom = store.makeRoom?.bind(store);
     if (!makeRoom) return;

@@ -100,6 +100,11 @@ export function isOnDemand(store: PeerStore): store is OnDemandStore {
   return store.kind === 'indexeddb' && 'readItem' in store;
 }
 
+/** Whether the store is a vault's. Each of its requests takes a round trip, and all that its peer says is fenced. */
+export function isRemote(store: PeerStore): boolean {
+  return 'isVault' in store;
+}
+
 /** The content from which a store can be created: all data of a peer that outlives its tab. */
 export interface StoreContent {
   readonly peer: PeerId;

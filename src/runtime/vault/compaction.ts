@@ -139,7 +139,7 @@ export class Compaction {
     const { content, head } = writer;
     if (head.completeFrom > content.first) return writer.trim();
     if (!this.#isUnfinished) {
-      return writer.write(() => ({
+      return writer.writeAfterAll(() => ({
         head: { compactsFrom: content.last + 1, deletedMs: null },
         beginsSegment: true,
       }));
@@ -216,7 +216,7 @@ export class Compaction {
     const describe = () => ({
       entries: writer.content.entriesBefore(writer.head.compactsFrom, bytes),
     });
-    await pace.begin(bytes, () => writer.write(describe));
+    await pace.begin(bytes, () => writer.writeAfterAll(describe));
     await pace.finish();
     this.#doneBytes += bytes;
   }

@@ -3,7 +3,7 @@ import { REQUEST_COUNT_MAX, type Note } from './frames.ts';
 import { contentsOf, entryOf, type Entry, type Head, type LogContent } from './log-content.ts';
 import { randomName } from './new-log.ts';
 import { keepLog, type Log, type LogSite } from './read-log.ts';
-import { RecordCipher } from './record-cipher.ts';
+import { RecordCipher, tagOf } from './record-cipher.ts';
 import type { Ask } from './vault-connection.ts';
 
 export type LogWrite = {
@@ -15,7 +15,13 @@ export type LogWrite = {
   readonly onApplied?: () => void;
 };
 
-/** Appends the writes of one run, one after the other. It moves the browser's mark and cache, unless the log is staged. */
+/** Requests that are under way. `finish` is called when they and all earlier ones are acknowledged. */
+type Sent = { readonly done: Promise<unknown>; readonly finish: () => void };
+
+/**
+ * Appends the writes of one run in order. The content has only acknowledged writes, and so have the browser's mark and
+ * cache. These two stay as they are while the log is staged.
+ */
 export class LogWriter {
   readonly run: string;
   readonly runFirst: number;
@@ -26,8 +32,13 @@ export class LogWriter {
   readonly #log: Log;
   #isStaged: boolean;
   #state: Note['log'] = null;
+  /** The end of the log with the writes that are not acknowledged yet. */
+  #sent: { readonly head: Head; readonly last: number; readonly lastTag: Uint8Array };
+  /** The answers to the latest records. */
+  readonly #underWay: Promise<unknown>[] = [];
+  #sending: Promise<unknown> = Promise.resolve();
   /** Stays rejected after a failure, because the log's end is unknown then. */
-  #turn: Promise<void> = Promise.resolve();
+  #finished: Promise<void> = Promise.resolve();
 
   constructor(site: LogSite, ask: Ask, log: Log) {
     this.#site = site;
@@ -35,6 +46,7 @@ export class LogWriter {
     this.#log = log;
     this.#isStaged = log.isStaged ?? false;
     this.content = log.content;
+    this.#sent = { head: log.head, last: log.content.last, lastTag: log.content.lastTag };
     this.cipher = new RecordCipher(site);
     this.run = randomName(site);
     this.runFirst = log.content.last + 1;
@@ -58,47 +70,49 @@ export class LogWriter {
     return this.#isStaged ? { isStaged: true } : {};
   }
 
-  get idle(): Promise<void> {
-    return this.#turn;
+  /** Sends a write without waiting for the earlier ones. `describe` gets the head as they leave it. Rejects with `store-failed`. */
+  write(describe: (head: Head) => LogWrite): Promise<void> {
+    return this.#inTurn(() => this.#send(describe(this.#sent.head)));
   }
 
-  /** `describe` is called when the earlier writes are acknowledged. Rejects with `store-failed`. */
-  write(describe: () => LogWrite): Promise<void> {
-    return this.#inTurn(async () => {
-      const { entries: own = [], head: changes, beginsSegment = false, onApplied } = describe();
-      const head = { ...this.head, ...changes };
-      const isSame = JSON.stringify(head) === JSON.stringify(this.head);
-      const entries = isSame ? own : [...own, entryOf('log', 'head', head)];
-      if (entries.length === 0) return;
-      await this.#append(contentsOf(entries), beginsSegment);
-      this.content.apply(entries);
-      this.#log.head = head;
-      onApplied?.();
-      this.#publish();
-    });
+  /** The same, but `describe` is called when the content has all earlier writes. */
+  writeAfterAll(describe: () => LogWrite): Promise<void> {
+    return this.#afterAll(() => this.#send(describe()));
   }
 
   /** Lets the server drop the records that a finished compaction has made needless. */
   trim(): Promise<void> {
     return this.#inTurn(async () => {
       const first = this.head.completeFrom;
-      await this.#ask({ type: 'trim', first, ...this.generation });
-      this.content.trim(first);
-      this.#publish();
+      const done = this.#ask({ type: 'trim', first, ...this.generation });
+      return { done, finish: () => this.content.trim(first) };
     });
   }
 
   commit(replaces: Uint8Array | null): Promise<void> {
-    return this.#inTurn(async () => {
-      await this.#ask({ type: 'commit', replaces });
-      this.#isStaged = false;
-      this.#publish();
+    return this.#afterAll(async () => {
+      const done = this.#ask({ type: 'commit', replaces });
+      await done; // If it is refused, later writes must not follow.
+      return { done, finish: () => (this.#isStaged = false) };
     });
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    this.#turn = this.#turn.then(() => work().catch(failStore));
-    return this.#turn;
+  #afterAll(send: () => Promise<Sent>): Promise<void> {
+    const earlier = this.#finished;
+    return this.#inTurn(() => earlier.then(send));
+  }
+
+  #inTurn(send: () => Promise<Sent>): Promise<void> {
+    const sent = this.#sending.then(send);
+    this.#sending = sent;
+    const acknowledged = sent.then(({ done, finish }) => done.then(() => finish));
+    this.#finished = Promise.all([acknowledged, this.#finished])
+      .then(([finish]) => {
+        finish();
+        this.#publish();
+      })
+      .catch(failStore);
+    return this.#finished;
   }
 
   #publish(): void {
@@ -110,22 +124,38 @@ export class LogWriter {
     keepLog(this.#site, this.#log);
   }
 
-  async #append(contents: readonly Uint8Array[], beginsSegment: boolean): Promise<void> {
-    const log = this.content;
-    const underWay: Promise<unknown>[] = [];
+  async #send({
+    entries: own = [],
+    head: changes,
+    beginsSegment,
+    onApplied,
+  }: LogWrite): Promise<Sent> {
+    const head = { ...this.#sent.head, ...changes };
+    const isSame = JSON.stringify(head) === JSON.stringify(this.#sent.head);
+    const entries = isSame ? own : [...own, entryOf('log', 'head', head)];
+    const contents = contentsOf(entries);
+    const [records, answers]: [Uint8Array[], Promise<unknown>[]] = [[], []];
     for (const [i, content] of contents.entries()) {
-      const number = log.last + 1;
-      const record = await this.cipher.seal(content, { number, previous: log.lastTag });
-      log.addRecord(record);
+      const number = this.#sent.last + 1;
+      const record = await this.cipher.seal(content, { number, previous: this.#sent.lastTag });
+      this.#sent = { head, last: number, lastTag: tagOf(record) };
       const ends = {
-        beginsSegment: beginsSegment && i === 0,
+        beginsSegment: beginsSegment === true && i === 0,
         isDurable: i === contents.length - 1,
       };
-      const stored = this.#ask({ type: 'append', number, record, ...ends, ...this.generation });
-      stored.catch(() => {}); // It is awaited below, unless an earlier one fails.
-      if (underWay.push(stored) >= REQUEST_COUNT_MAX) await underWay.shift();
+      const answer = this.#ask({ type: 'append', number, record, ...ends, ...this.generation });
+      answer.catch(() => {}); // It is awaited later, unless an earlier one fails.
+      records.push(record);
+      answers.push(answer);
+      if (this.#underWay.push(answer) >= REQUEST_COUNT_MAX) await this.#underWay.shift();
     }
-    await Promise.all(underWay);
+    const finish = (): void => {
+      for (const record of records) this.content.addRecord(record);
+      this.content.apply(entries);
+      this.#log.head = head;
+      onApplied?.();
+    };
+    return { done: Promise.all(answers), finish };
   }
 }
 

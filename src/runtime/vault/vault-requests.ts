@@ -42,7 +42,8 @@ export class VaultRequests {
       case 'open':
         return answerOf(log, await log.open(format));
       case 'read':
-        checkNumber(request.from, [log.first, log.last]);
+        // A tab that names `bytesMax` may ask before it knows the log's numbers.
+        if (request.bytesMax === undefined) checkNumber(request.from, [log.first, log.last]);
         return this.follow(request);
       case 'replace':
         return answerOf(log, await log.replace(request.record, { isEnd: request.isEnd, format }));

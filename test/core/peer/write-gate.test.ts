@@ -81,6 +81,27 @@ describe('WriteGate', () => {
     expect(sent).to.have.length(3);
   });
 
+  it('overlaps the writes to a vault, and holds each promise until its own', async () => {
+    const underWay: { keys: string[]; end: () => void }[] = [];
+    const write = (changes: readonly Change[]) =>
+      new Promise<void>(end => underWay.push({ keys: changes.map(({ key }) => key), end }));
+    const vault = Object.assign(new SwitchedStore(), { isVault: true, write });
+    const { gate, send, sent, clock } = await setUp(vault);
+    for (const key of ['a', 'b', 'c']) {
+      gate.write([change(key)], 'strict');
+      send(OTHER, writeOk(key));
+    }
+    clock.ring();
+    expect(underWay.map(({ keys }) => keys)).to.eql([['a'], ['b', 'c']]);
+    for (const [i, count] of [1, 3].entries()) {
+      underWay[i]!.end();
+      await turn();
+      expect(sent).to.have.length(count);
+    }
+    clock.ring();
+    expect(underWay).to.have.length(2);
+  });
+
   it('reports a full store only if freeing its deleted values does not help', async () => {
     for (const problemAfter of [null, FULL]) {
       const store = new ReservedStore();

@@ -152,6 +152,19 @@ describe('a compaction', () => {
     expect(await lab.holds(secret.value!)).to.equal(false);
   });
 
+  it('names a block only when the server has it', async () => {
+    const [lab, run, items] = await compacted(someKeys);
+    await run.store.write([put((items[0] = lab.item('a', 10)))]);
+    lab.onRequest = async ({ type }) => {
+      if (type !== 'putBlob') return;
+      await run.store.write([put(lab.item('b', 10))]);
+      await run.store.write([put(items[1]!)]);
+      lab.crash();
+    };
+    await lab.compact(run);
+    expect(textsOf((await lab.items()).values())).to.eql(textsOf(items));
+  });
+
   it('of a replaced runner stores no blob', async () => {
     const [lab, run] = await compacted(someKeys);
     const before = [...lab.disk.blobs.keys()];
@@ -282,6 +295,21 @@ describe("the vault's peer", () => {
     const { table } = tableIn(run);
     expect(isAtLimit(table, run.store.blockTotals, 50_000)).to.equal(false);
     expect([true, false].map(packs => wouldFill(table, 50_000, packs))).to.eql([false, true]);
+  });
+});
+
+describe('overlapping writes', () => {
+  it('end in order, also a confirmation that the server answers first', async () => {
+    const [lab, { store }] = await compacted(someKeys);
+    const ended: string[] = [];
+    const writes = { large: [put(lab.item('a', 400_000))], empty: [], small: [drop('a')] };
+    await Promise.all(
+      Object.entries(writes).map(([name, changes]) =>
+        store.write(changes).then(() => ended.push(name)),
+      ),
+    );
+    expect(ended).to.eql(Object.keys(writes));
+    expect([...(await lab.items()).keys()]).to.eql(['b', 'c']);
   });
 });
 
