@@ -27,6 +27,7 @@ export const vaultStoreArea: Area = {
   name: 'vault-store',
   tests: [
     'test/runtime/vault/vault-store.test.ts',
+    'test/runtime/vault/blocks.test.ts',
     'test/runtime/vault/runner.test.ts',
     'test/runtime/vault/life.sim.test.ts',
     'test/runtime/vault/recovery.sim.test.ts',
@@ -35,29 +36,98 @@ export const vaultStoreArea: Area = {
   mutants: mutantsOf({
     'src/runtime/vault/vault-store.ts': {
       'runs-share-an-incarnation': {
-        source: `[this.#head, this.#head.incarnation + 1];`,
-        replacement: `[this.#head, 1];`,
+        source: `const incarnation = head.incarnation + 1;`,
+        replacement: `const incarnation = 1;`,
         why: 'Other peers cannot tell a new runner from the one that it has replaced.',
       },
-      'compaction-copies-nothing': {
-        source: `content.entriesBefore(head.compactsFrom,`,
-        replacement: `content.entriesBefore(0,`,
-        why: 'The server drops the old segments, and with them the only copy of their entries.',
+      'confirmation-passes-a-write': {
+        source: `return this.#endInOrder(this.isCurrent());`,
+        replacement: `return this.isCurrent().then(() => {});`,
+        why: 'The peer makes a promise before the write that it depends on is durable.',
       },
+    },
+    'src/runtime/vault/log-writer.ts': {
       'log-is-never-trimmed': {
-        source: `await this.#ask({ type: 'trim', first });`,
-        replacement: ``,
+        source: `this.#ask({ type: 'trim', first, ...this.generation });`,
+        replacement: `Promise.resolve();`,
         why: 'The server keeps every record for good.',
-      },
-      'deleted-value-stays-in-the-log': {
-        source: ` || ageMs >= DAY_MS;`,
-        replacement: `;`,
-        why: 'A deleted value stays on the server until the log has grown enough.',
       },
       'browser-keeps-no-mark': {
         source: `this.#site.memory.mark = mark;`,
         replacement: ``,
         why: 'A runner does not notice that the server has lost its writes.',
+      },
+      'staged-log-moves-the-mark': {
+        source: `if (this.#isStaged) return;`,
+        replacement: ``,
+        why: 'After a crash during staging, the browser takes the intact log for an older one.',
+      },
+    },
+    'src/runtime/vault/compaction.ts': {
+      'compaction-copies-nothing': {
+        source: `content.entriesBefore(head.compactsFrom, 1)`,
+        replacement: `content.entriesBefore(0, 1)`,
+        why: 'The server drops the old segments, and with them the only copy of their entries.',
+      },
+      'deleted-value-stays-in-the-log': {
+        source: `return head.deletedMs !== null &&`,
+        replacement: `return false &&`,
+        why: 'A deleted value stays on the server until the log has grown enough.',
+      },
+      'log-names-a-block-too-early': {
+        source: `await this.#pace.finish();\n    const namesIn`,
+        replacement: `const namesIn`,
+        why: 'A crash leaves a log whose block never reached the server.',
+      },
+      'stray-blobs-stay': {
+        source: `await this.#delete(names.filter(name => !named.has(name)));`,
+        replacement: ``,
+        why: 'A deleted value stays in the blob of an interrupted upload.',
+      },
+      'unchanged-block-is-deleted': {
+        source: `before.filter(name => !kept.has(name))`,
+        replacement: `before`,
+        why: 'A compaction deletes the blocks of a slot that it has not rewritten.',
+      },
+    },
+    'src/runtime/vault/log-content.ts': {
+      'block-swallows-newer-writes': {
+        source: `if (one.number <= named.through)`,
+        replacement: `if (one.number <= this.last)`,
+        why: 'A write during the upload of its slot is lost.',
+      },
+      'rewritten-key-hides-its-deletion': {
+        source: `tail.names.add(nameOf(entry));`,
+        replacement: `tail.names.add(nameOf(entry));\n    tail.since = number;`,
+        why: 'A deleted value stays in its block if its key is written during the compaction.',
+      },
+    },
+    'src/runtime/vault/log-image.ts': {
+      'digest-ignores-the-tail': {
+        source: `for (const key of newer) sums.delete(partitionOf(key) ?? '');`,
+        replacement: ``,
+        why: 'An outdated copy of a partition passes for current.',
+      },
+    },
+    'src/runtime/vault/read-blocks.ts': {
+      'swapped-block-is-accepted': {
+        source: `if (tag !== name)`,
+        replacement: `if (!tag)`,
+        why: 'The server can put any block of the vault in the place of another.',
+      },
+    },
+    'src/runtime/vault/read-log.ts': {
+      'replaced-runner-misses-a-block': {
+        source: `await ask({ type: 'confirm' });`,
+        replacement: ``,
+        why: 'A replaced runner calls an intact log unusable.',
+      },
+    },
+    'src/runtime/vault/vault-server.ts': {
+      'replaced-runner-stores-blobs': {
+        source: `if ('forTerm' in request) this.#hearRunner(request.forTerm);`,
+        replacement: ``,
+        why: 'A runner that wakes up brings deleted values back to the server.',
       },
     },
   }),
