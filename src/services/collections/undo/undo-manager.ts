@@ -56,9 +56,10 @@ export interface UndoState {
 
 interface Step {
   changes: readonly RowChange[];
-  /** Whether an action has made the changes, so that undo and redo go through the outbox, too. */
-  readonly isAction: boolean;
-  /** The id of that action, until its first undo. Its commit may delete or overwrite other data than `changes` names. */
+  /**
+   * If an action has made the changes, undo and redo go through the outbox too, and this is the id of the last of them.
+   * Its commit may delete or overwrite other data than `changes` names.
+   */
   actionId: string | null;
 }
 
@@ -172,7 +173,7 @@ export class UndoManager extends Handle {
   }
 
   #add(changes: readonly RowChange[], actionId: string | null = null): void {
-    const step = { changes: effective(changes), isAction: actionId !== null, actionId };
+    const step = { changes: effective(changes), actionId };
     if (step.changes.length === 0) return;
     this.#undone.length = 0;
     this.#done.push(step);
@@ -198,12 +199,13 @@ export class UndoManager extends Handle {
       };
       try {
         const changes = changesOf(step.changes);
-        if (step.isAction) {
-          const shown = await withEngine(this.#store, engine =>
-            engine.applyChanges(changes, step.actionId, options),
+        const { actionId } = step;
+        if (actionId !== null) {
+          const { id, shown } = await withEngine(this.#store, engine =>
+            engine.applyChanges(changes, actionId, options),
           );
           step.changes = changesOf(shown);
-          step.actionId = null;
+          step.actionId = id;
         } else await applyChanges(this.#store, changes, callOptions(options));
       } catch (error) {
         if (FINAL_CODES.has(codeOf(error))) drop();

@@ -20,6 +20,40 @@ const EXPECTED = [
 
 /** Programs that have shown a fault of the library or of the model. */
 const KEPT: Record<string, Program> = {
+  'a redo succeeds although a failed attempt of its action has seen an older row': {
+    seed: 102,
+    schema: {
+      hasTransform: true,
+      unique: {},
+      indexes: ['from'],
+      renamed: 'code',
+      hasNewActions: true,
+    },
+    modes: ['offline peer'],
+    steps: [
+      {
+        tab: 1,
+        style: 'changed',
+        type: 'live',
+        query: { by: 'price', room: 'hall', range: { from: 500 } },
+      },
+      { tab: 0, type: 'put', row: { id: 'd', room: 'hall', note: 'roof' } },
+      { tab: 1, type: 'reconnect' },
+      {
+        tab: 0,
+        type: 'put',
+        row: { id: 'd', room: 'hall', list: 2, price: 5, tags: ['fuel', 'fuel'], from: 15, to: 16 },
+      },
+      {
+        tab: 1,
+        type: 'action',
+        operations: [{ type: 'update', row: { id: 'd', note: 'cellar' } }],
+        isUndoable: true,
+      },
+      { type: 'undo' },
+      { type: 'redo' },
+    ],
+  },
   'a live function that shows a row does not show a pending insert of its key': {
     seed: 66,
     schema: { indexes: ['price'] },

@@ -260,6 +260,28 @@ describe('the outbox', () => {
       ]);
     }));
 
+  it('redoes an action whose commit has overwritten a value that its author had not seen', () =>
+    Household.withHost(async household => {
+      const [[, ring], [, other]] = [await household.open('ann'), await household.open('bob')];
+      const [ann, bob, undo] = [openApp(ring), openApp(other), new UndoManager(ring)];
+      const { rename } = actions(ring, 'seats', {
+        rename: (tx, token: string) => ann.seats.in(tx).update(1, { token }),
+      });
+      await ann.calls.book({ who: 'ann', token: 'seen', seat: 1 }).committed;
+      await household.sim.sleep(2_000);
+      await goOffline(household, ring);
+      await bob.seats.update(1, { token: 'unseen' });
+      await undo.action(rename('new'));
+      await undo.undo();
+      await undo.redo();
+      household.sim.heal();
+      await ann.outbox.flush();
+      expect([await ann.seats.get(1), ann.outbox.state.rejected]).to.deep.equal([
+        { id: 1, token: 'new' },
+        [],
+      ]);
+    }));
+
   it('lists the same rejections in every tab while they are added and dismissed', () =>
     Household.withHost(async household => {
       const [browser, ring] = await household.open('ann');

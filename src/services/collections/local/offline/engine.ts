@@ -229,19 +229,18 @@ export class Engine {
   }
 
   /**
-   * Saves an undo or a redo, and returns the changes that it shows. Rejects with `changed` if the local rows do not allow
-   * it. `undone` is the id of the action that the changes take back, as its author saw it.
+   * Saves an undo or a redo, and returns its id and the changes that it shows. Rejects with `changed` if the local rows do
+   * not allow it. `undone` is the id of the action or the undo that the changes take back, as its author saw it.
    */
   async applyChanges(
     changes: readonly RowChange[],
-    undone: string | null,
+    undone: string,
     options: WaitOptions,
-  ): Promise<readonly RowChange[]> {
+  ): Promise<{ readonly id: string; readonly shown: readonly RowChange[] }> {
     const remote = remoteOf(this.#ring);
     if (remote) throw remote.needsRing('undo');
-    let shown = changes;
-    await this.#intake.write(async () => {
-      if (undone === null) return undoIntent(changes);
+    let [id, shown] = ['', changes];
+    const prepare = async (): Promise<Intent> => {
       // While the action is pending, the local rows do not have its committed changes yet.
       const isPending = this.#mirror.actions.some(action => idOf(action) === undone);
       const stored = isPending ? undefined : await this.#undoLog.latest(undone);
@@ -249,8 +248,9 @@ export class Engine {
       if (!committed) return { ...undoIntent(changes), undoes: { id: undone } };
       shown = inverse(committed);
       return { ...undoIntent(shown), undoes: { id: undone, seen: storedChanges(changes) } };
-    }, options);
-    return shown;
+    };
+    await this.#intake.write(prepare, options, given => (id = given));
+    return { id, shown };
   }
 
   /** Whether this browser keeps a copy of the collection. */

@@ -102,7 +102,7 @@ export class Intake {
   write(
     prepare: () => Intent | Promise<Intent>,
     options: WaitOptions,
-    onShown = (): void => {},
+    onShown: (id: string) => void = () => {},
   ): Promise<DraftRun> {
     return withTimeout(this.#ports.environment, options, CollectionError, signal => {
       const intent = unlessAborted(Promise.resolve(prepare()), signal);

@@ -174,7 +174,7 @@ export class Sender {
         return true;
       },
       run: async (tx, action, _, keep) => {
-        const changes = action.deletes === undefined ? [] : recordChanges(tx);
+        const changes = action.deletes === undefined && !action.undoes ? [] : recordChanges(tx);
         const result = await guarded(
           action,
           works.get(action) as ActionWork,

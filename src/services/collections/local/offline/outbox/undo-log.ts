@@ -76,9 +76,11 @@ function isAsSeen({ deletes, replaces }: SavedAction, changes: readonly RowChang
  * 1. An attempt that differs in this from the first local run saves its changes on disk, where all tabs find them.
  * 2. It also writes a mark in its transaction. So the ring tells which attempt has committed, also after a crash.
  * 3. The commit of an undo reads the mark, and takes back the changes that it names. Without them, the undo is rejected.
+ * 4. The undo of an action with saved changes saves its own in the same way, because a redo takes them back.
  */
 export class UndoLog {
   readonly #device: Device;
+  readonly #logged = new WeakSet<SavedAction>();
 
   constructor(device: Device) {
     this.#device = device;
@@ -91,7 +93,13 @@ export class UndoLog {
     changes: readonly RowChange[],
     { browser, pending }: { readonly browser: string; readonly pending: readonly SavedAction[] },
   ): Promise<void> {
-    if (isAsSeen(action, changes)) return;
+    const { undoes } = action;
+    const differs = undoes
+      ? typeof (await tx.partition(marksName(browser)).get(undoes.id)) === 'number'
+      : !isAsSeen(action, changes);
+    // An earlier attempt may have read an outdated row, and its changes must not stay the latest.
+    if (!differs && !this.#logged.has(action)) return;
+    this.#logged.add(action);
     const stored = storedChanges(effective(changes));
     // A retry has a new id, but stands for the same step.
     const entry = { id: action.creation ?? idOf(action), hash: hashOf(stored as never) };
