@@ -39,7 +39,7 @@ describe('storms', () => {
     }
   }
 
-  // Each of these left a peer without a place, a range that nobody claimed, or one that two did.
+  // The seeds are arbitrary. test/core/ring/missing-links.test.ts scripts the faults that such storms have found.
   for (const { faults, seed, workload } of [
     { faults: ['crash'], seed: 12, workload: 'none' },
     { faults: ['crash'], seed: 20, workload: 'lookup' },
