@@ -118,6 +118,41 @@ const KEPT: Record<string, Program> = {
       { tab: 0, type: 'put', row: { id: 'a' } },
     ],
   },
+  'a retry sends the edits that depend on its row again': {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'insert', row: { id: 'a', room: 'hall' } },
+      { type: 'update', row: { id: 'a', note: 'roof' } },
+      { tab: 0, type: 'put', row: { id: 'a', room: 'attic' } },
+      { tab: 1, type: 'reconnect' },
+      { tab: 0, type: 'delete', id: 'a' },
+      { tab: 1, type: 'retry' },
+    ],
+  },
+  "an edit does not reach the winner's row after a lost claim that has written another row": {
+    seed: 1,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      {
+        type: 'action',
+        operations: [
+          {
+            type: 'claim',
+            row: { id: 'a', room: 'hall', count: 1 },
+            lost: [{ type: 'put', row: { id: 'b', room: 'hall' } }],
+          },
+        ],
+      },
+      { type: 'update', row: { id: 'a', note: 'roof' } },
+      { tab: 0, type: 'put', row: { id: 'a', room: 'attic' } },
+      { tab: 1, type: 'reconnect' },
+    ],
+  },
   'an old page shows its pending put while that waits for a new page': {
     seed: 1580,
     hasReplicas: true,
