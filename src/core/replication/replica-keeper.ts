@@ -238,8 +238,9 @@ export class ReplicaKeeper {
     const tools = { absences, changer: this.#changer, copier, finder, notes, register, rollCall };
     const { write, wallMs = () => 0, nowMs = () => 0 } = ports;
     const { standby: ofCopy = { copy: new Map(), replicaAge: null, isInLog: false } } = records;
+    const isFetching = (): boolean => this.#mover.isFetching;
     const standby = placing
-      ? { lineage, roster: placing.roster, records: ofCopy, wallMs, nowMs }
+      ? { lineage, roster: placing.roster, records: ofCopy, isFetching, wallMs, nowMs }
       : null;
     this.upkeep = parts.upkeep.map(
       code => new code.ReplicaUpkeep(this.parts, { ...tools, write, onLineageConflict, standby }),

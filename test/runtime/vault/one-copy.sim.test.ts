@@ -271,6 +271,23 @@ describe('a line of 64 kbit/s', () => {
   );
 
   it(
+    'carries the data of a new owner once',
+    inHome(
+      async home => {
+        const { sim } = home;
+        const ann = await home.open({ vault: false });
+        for (let i = 0; i < 8; i++) await ann.put(`large ${i}`, noise(home, 40_000));
+        const before = sim.messageBytes;
+        const bob = await home.open({ ...MEMBER, vault: false });
+        await sim.sleep(100_000);
+        expect(storedBy(home, bob)).to.eql(['cells', 'items']);
+        expect(sim.messageBytes - before).to.be.within(320_000, 480_000);
+      },
+      { network, hasCodec: true },
+    ),
+  );
+
+  it(
     "lets a new device join after more than the default timeout, but not after the caller's",
     inHome(async home => {
       const { sim } = home;

@@ -184,7 +184,7 @@ export class HolderReads {
       onResult(result);
     };
     read(timeoutMs, end);
-    if (isDone) return;
+    if (isDone || this.#parts.standby?.()?.table) return;
     const go = (): void => read(Math.max(0, deadlineMs - out.now), end);
     this.#upkeep().run(() =>
       this.#parts.standby?.()?.loadFor({ slot, isOver: () => isDone, go }, out),

@@ -1,10 +1,11 @@
 import { isVaultPeer } from '../../kernel/vault-peer.ts';
+import type { Roster } from '../../ring/roster.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type { StandbyRecords } from '../replica-records.ts';
 import { adoptViews, type ReplicaParts } from '../replica-parts.ts';
 import type { Lineage } from '../views/view.ts';
 import { CopyTable } from './copy-table.ts';
-import type { CopyItems, LogCopy } from './log-copies.ts';
+import type { CopyItems, FindLogCopies, LogCopy } from './log-copies.ts';
 import { IN_LOG_KEY } from './standby-key.ts';
 
 /** The items stay in memory this long after they were last needed, unless slots are blocked. */
@@ -13,9 +14,20 @@ const LOADED_MS = 30_000;
 /** The same for the items of an earlier state. Another peer that reads them in pages needs one state. */
 const OUTDATED_MS = 2_000;
 
+/** The peer relies on the cache for this long after it has stopped following, or is no longer due a copy. */
+const GRACE_MS = 10_000;
+
+/** A vault that is in reach gets this long to answer a local read. Reading the cache takes longer than asking. */
+const VAULT_ANSWER_MS = 300;
+
 type Waiter = { readonly dueMs: number; isOver(): boolean; go(): void };
 
-type Tools = { readonly lineage: Lineage; readonly records: StandbyRecords };
+type Tools = {
+  readonly lineage: Lineage;
+  readonly roster: Roster;
+  readonly records: StandbyRecords;
+  readonly nowMs: () => number;
+};
 
 /** `items` is undefined while they are being read, and null if that has failed. */
 type Loading = {
@@ -33,14 +45,18 @@ export class LogStandby {
   readonly #tools: Tools;
   #loading: Loading | null = null;
   #neededMs = -Infinity;
+  #followedMs = -Infinity;
+  #wantedMs: number;
   #waiters: Waiter[] = [];
   /** False while the browser's copy is that of another peer. */
   isUsed: boolean;
+  hasMetVault = false;
 
   constructor(parts: ReplicaParts, tools: Tools) {
     this.#parts = parts;
     this.#tools = tools;
     this.isUsed = tools.records.isInLog;
+    this.#wantedMs = tools.nowMs();
   }
 
   /** Undefined until it is known whether there is one. */
@@ -58,50 +74,65 @@ export class LogStandby {
     return this.#tools.records.isInLog;
   }
 
-  /** False in a page that cannot open the cache. A later page of the browser may. */
-  get isKnown(): boolean {
-    return this.#copies?.isRead ?? false;
-  }
-
   get isWaitedFor(): boolean {
     return this.#waiters.length > 0;
   }
 
+  /** Whether the cache has the present state of the lineage, and keeps following it. */
+  get isCurrent(): boolean {
+    return this.#isFollowed && this.copy?.isCurrent === true;
+  }
+
   /** Whether a vault has most cells of the known slots, and the cache follows its log or is about to. */
-  get isFollowed(): boolean {
+  get #isFollowed(): boolean {
     const { slots, placement } = this.#parts;
-    const copies = this.isUsed ? this.#copies : null;
+    const copies = this.isUsed && (this.hasMetVault || this.isRelied) ? this.#copies : null;
     if (copies === null || copies?.canFollow === false) return false;
     const isInVault = (owners: readonly string[]): boolean =>
       owners.filter(isVaultPeer).length >= placement.majority;
     return slots.alike().every(({ view }) => isInVault(view.owners));
   }
 
-  get #copies(): ReturnType<NonNullable<ReplicaParts['config']['logCopies']>> {
+  get #copies(): ReturnType<FindLogCopies> {
     const { logCopies } = this.#parts.config;
     return logCopies ? logCopies(this.isRelied) : null;
   }
 
-  follow(): void {
-    this.#copies?.follow();
+  /** Whether the peer needs no copy in its store. */
+  covers(nowMs: number): boolean {
+    return nowMs < this.#followedMs + GRACE_MS;
   }
 
-  rely(isRelied: boolean, out: ReplicaOut): void {
-    if (isRelied === this.isRelied) return;
-    this.#tools.records.isInLog = isRelied;
-    out.persist([{ table: 'meta', key: IN_LOG_KEY, value: isRelied || undefined }], 'relaxed');
+  /** Decides whether the peer relies on the cache. `hasOwn`: its store has the data as well. */
+  review({ isBlocked, hasOwn }: { isBlocked: boolean; hasOwn: boolean }, out: ReplicaOut): void {
+    const [{ roster, lineage }, { slots, placement }] = [this.#tools, this.#parts];
+    const { role, isInMemory } = roster.own.traits;
+    this.hasMetVault ||= roster.linked.some(({ ref }) => isVaultPeer(ref.peer));
+    const mayKeep = (role === 'member' || role === 'probation') && !isInMemory;
+    const isDue = mayKeep && roster.placement === 'compact';
+    const isWanted = isDue && this.#copies !== null;
+    // While slots are blocked, the copy may be the only one.
+    if (isDue || isBlocked) this.#wantedMs = out.now;
+    const isOver = this.#wantedMs + GRACE_MS <= out.now;
+    this.isUsed = isWanted || (this.isRelied && !isOver);
+    if (isWanted) this.#copies?.follow();
+    const [{ copy }, isFollowed] = [this, this.#isFollowed];
+    if (isFollowed || (isBlocked && copy)) this.#followedMs = out.now;
+    // A peer stores only the views in which it had a part. Without the others it could not tell that it misses a vault.
+    if (isBlocked && copy && slots.size < placement.slotCount)
+      adoptViews(this.#parts, copy.views, out);
+    const isGone = copy === null && this.#copies?.isRead === true;
+    if (isFollowed && isWanted) this.#rely(true, out);
+    else if (isOver || isGone || (hasOwn && !this.covers(out.now))) this.#rely(false, out);
+    const isNeedless = !this.isRelied && !isBlocked && roster.holder === null;
+    if (isNeedless && this.#copies?.isRemoved) this.#copies.release(lineage);
   }
 
-  /** The peer has the data in its own store, or needs none. */
-  releaseIfRemoved(): void {
-    const copies = this.#copies;
-    if (copies?.isRemoved) copies.release(this.#tools.lineage);
-  }
-
-  /** A peer stores only the views in which it had a part. Without the others it could not tell that it misses a vault. */
-  adoptViews(out: ReplicaOut): void {
-    const { slots, placement } = this.#parts;
-    if (slots.size < placement.slotCount) adoptViews(this.#parts, this.copy?.views ?? [], out);
+  /** How long a local read waits for the owners before the cache is read. */
+  patienceMs(slot: number): number {
+    const { slots, post } = this.#parts;
+    const owners = slots.view(slot)?.owners ?? this.#tools.roster.linked.map(({ ref }) => ref.peer);
+    return owners.some(owner => isVaultPeer(owner) && !post.isGone(owner)) ? VAULT_ANSWER_MS : 0;
   }
 
   /** Calls `go` when `table` is there, or cannot be had. The items are not read before `dueMs`. */
@@ -128,6 +159,12 @@ export class LogStandby {
     }
     this.#neededMs = out.now;
     for (const waiter of this.#waiters.splice(0)) waiter.go();
+  }
+
+  #rely(isRelied: boolean, out: ReplicaOut): void {
+    if (isRelied === this.isRelied) return;
+    this.#tools.records.isInLog = isRelied;
+    out.persist([{ table: 'meta', key: IN_LOG_KEY, value: isRelied || undefined }], 'relaxed');
   }
 
   #load(copy: LogCopy, out: ReplicaOut): void {

@@ -53,6 +53,11 @@ export class Mover {
     this.#ports = ports;
   }
 
+  /** Whether the items of some slot are on their way to this peer. */
+  get isFetching(): boolean {
+    return [...this.#copies.values()].some(({ state }) => state === 'running');
+  }
+
   /** Whether the slot's items are here because this peer is about to own it. */
   isCopying(slot: number): boolean {
     return this.#copies.has(slot);

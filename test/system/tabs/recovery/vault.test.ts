@@ -122,7 +122,7 @@ describe('a vault', () => {
         assert.ok(!stored.includes(text), text);
       }
 
-      const names = `indexedDB.databases().then(all => [...all.map(one => one.name), ...Object.keys(localStorage)].filter(name => name.endsWith('vault')).length)`;
+      const names = `indexedDB.databases().then(all => [...all.map(one => one.name), ...Object.keys(localStorage)].filter(name => name.includes('vault')).length)`;
       assert.equal(await run(bob, names), 2);
       await run(bob, `Tabring.forget({ network: 'home', secret: '${SECRET}' })`);
       assert.equal(await run(bob, names), 0);
