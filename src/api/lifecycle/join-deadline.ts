@@ -1,21 +1,20 @@
 import type { Environment } from '../platform/environment.ts';
 
-/**
- * Fires after a whole period of `timeoutMs` in which `movedCount` has stayed the same. A first download of a vault can
- * take minutes on a slow line.
- */
-export function joinDeadline(
+/** Fires at the end of the first period of `timeoutMs` in which `progress` has not changed. */
+export function timeoutUnlessMoving(
   environment: Pick<Environment, 'timeout'>,
   timeoutMs: number,
-  movedCount: () => number,
+  progress: () => number | null,
 ): AbortSignal {
-  const deadline = new AbortController();
-  const wait = (before: number): void => {
+  const controller = new AbortController();
+  const wait = (before: number | null): void => {
     const period = environment.timeout(timeoutMs);
-    const onEnd = (): void =>
-      movedCount() === before ? deadline.abort(period.reason) : wait(movedCount());
-    period.addEventListener('abort', onEnd, { once: true });
+    period.addEventListener('abort', () => {
+      const now = progress();
+      if (now === null || now === before) controller.abort(period.reason);
+      else wait(now);
+    });
   };
-  wait(movedCount());
-  return deadline.signal;
+  wait(null);
+  return controller.signal;
 }

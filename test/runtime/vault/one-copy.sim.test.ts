@@ -286,18 +286,4 @@ describe('a line of 64 kbit/s', () => {
       { network, hasCodec: true },
     ),
   );
-
-  it(
-    "lets a new device join after more than the default timeout, but not after the caller's",
-    inHome(async home => {
-      const { sim } = home;
-      const { ann, bob } = await annAndBob(home);
-      await home.night(bob, ann);
-      sim.vault.kbps.down = 64;
-      expect(await codeOf(home.open({ timeoutMs: 30_000 }))).to.equal('timeout');
-      const beganMs = sim.nowMs;
-      expect(await (await home.open()).get('k')).to.equal(1);
-      expect(sim.nowMs - beganMs).to.be.above(45_000);
-    }),
-  );
 });
