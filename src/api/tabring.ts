@@ -10,7 +10,6 @@ import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
-import { joinDeadline } from './lifecycle/join-deadline.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
 import { checkCall, giveUpAfter } from './calls/give-up.ts';
@@ -27,6 +26,7 @@ import {
   type TransactionEvent,
 } from './events.ts';
 import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
+import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
@@ -152,11 +152,13 @@ export class Tabring extends RingMessaging {
     const loaded = platform.load(checked);
     loaded.catch(() => {}); // Handled by the supervisor, unless the page is never opened.
     const openTab = await platform.prepare(checked, options.signal);
-    let movedCount = (): number => 0;
-    const deadline = joinDeadline(platform.environment, timeoutMs, () => movedCount());
+    let joining: RingParts | null = null;
+    const deadline = timeoutUnlessMoving(platform.environment, timeoutMs, () =>
+      options.timeoutMs === undefined ? (joining?.supervisor.progress ?? null) : null,
+    );
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
     const parts = new RingParts(checked, platform.environment, await openTab(signal));
-    if (options.timeoutMs === undefined) movedCount = () => parts.supervisor.movedCount;
+    joining = parts;
     const ring = new Tabring(parts);
     const mark =
       mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;

@@ -35,6 +35,8 @@ export type OwnState = {
   readonly readRestored: (() => Promise<StoreImage>) | null;
 };
 
+const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault is not compressed';
+
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
   readonly copy: BrowserCopy;
@@ -51,6 +53,7 @@ export class VaultClient {
   /** Whether the server's first answer was that there is no log; null before that answer. */
   #isNew: boolean | null = null;
   #isRemoved = false;
+  #hasTriedCopy = false;
   /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
   #job: { readonly order: Order; readonly done: Deferred<boolean>; isBegun: boolean } | null = null;
   /** For how many ticks the tab has waited for other peers than that of the running vault. */
@@ -86,7 +89,7 @@ export class VaultClient {
       status: this.#strandedTicks >= STRANDED_TICKS ? 'starting' : status,
       peer: log?.mark.peer ?? null,
       runner,
-      cause: null,
+      cause: this.#server && !this.#server.format ? OLD_SERVER : null,
       ...(progress !== undefined && { progress }),
     };
   }
@@ -142,6 +145,12 @@ export class VaultClient {
    * Throws if the tab would wait in vain, or would found a network without the vault that it wants.
    */
   hasNetwork(): boolean {
+    // Such a tab cannot show a person the choice. A mended log takes in any other that turns up, so nothing is lost.
+    if (this.#unusable && this.isKnown && !this.#hasTriedCopy) {
+      this.#hasTriedCopy = true;
+      this.#order({ type: 'mend' });
+    }
+    if (this.#job) return true;
     const error = this.#unusable ?? this.#creationError;
     if (error) throw error;
     return !this.#isRemoved && (this.#server?.hasLog ?? true);
@@ -240,6 +249,10 @@ export class VaultClient {
     return this.#job.done.reached;
   }
 
+  #order(order: Order): void {
+    this.#carryOut(order).catch(() => {}); // `#failure` reports it.
+  }
+
   #connect(): void {
     if (this.#isOver) return;
     const connection: VaultConnection = new VaultConnection(this.#site, {
@@ -333,7 +346,7 @@ export class VaultClient {
           job?.done.reach(isCommitted);
           if (job === this.#job) this.#job = null;
         },
-        reorder: order => void this.#carryOut(order).catch(() => {}), // `#failure` reports it.
+        reorder: order => this.#order(order),
         onChanged: () => {
           this.#renew();
           this.#update();
@@ -385,7 +398,9 @@ export class VaultClient {
 
   #report(note: Note | null): void {
     const cause = this.#site.isWanted && note?.status === 'needless' && note.cause;
-    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : null);
+    const hint =
+      this.snapshot?.cause === OLD_SERVER ? new TabringError('vault-refused', OLD_SERVER) : null;
+    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : hint);
     const before = this.#told;
     this.#told = { snapshot: JSON.stringify(this.snapshot), problem: problem?.message ?? '' };
     if (this.#told.snapshot !== before.snapshot) this.#site.onChanged();

@@ -14,6 +14,7 @@ import { mendLog, nextGeneration, releaseCopies } from './mend-log.ts';
 import type { Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
+import { isAtLimit, wouldFill } from './vault-size.ts';
 import { replaceLog, VaultStore } from './vault-store.ts';
 
 /** Interval of the checks whether the network can take a new vault. */
@@ -26,11 +27,8 @@ const ROSTER_MS = 3_000;
 /** A lineage that has ended the log's must serve the tab within this time. Otherwise it is gone itself. */
 const HEIR_MS = 15_000;
 
-/** A start that takes less shows no progress. */
-const QUICK_MS = 1_000;
-
-/** What a value takes in the log beside its key and its bytes, at most. */
-const ITEM_BYTES = 128;
+/** A shorter transfer is not worth a message, and a longer one is reported this often. */
+const REPORT_MS = 500;
 
 const PROFILE: Omit<Profile, 'browser'> = {
   role: 'always-on',
@@ -69,7 +67,7 @@ export class VaultRunner {
   #state: Pick<Note, 'status' | 'cause'> = { status: 'starting', cause: null };
   #store: VaultStore | null = null;
   #run: VaultPeer | null = null;
-  readonly #startMs: number;
+  #reportedMs: number;
   /** From 0 to 1 while the log is read, written or filled. */
   #progress: number | null = null;
   #isEnding = false;
@@ -79,7 +77,7 @@ export class VaultRunner {
   constructor(site: VaultSite, ports: Ports) {
     this.#site = site;
     this.#ports = ports;
-    this.#startMs = site.environment.now();
+    this.#reportedMs = site.environment.now();
     this.#watch(this.#start());
   }
 
@@ -230,8 +228,11 @@ export class VaultRunner {
   }
 
   #isFull(peer: Peer | undefined): boolean {
-    const { bytes = 0, valueCount = 0 } = peer?.keeper?.items ?? {};
-    return bytes + ITEM_BYTES * valueCount >= this.#ports.server().dataBytesMax;
+    const [items, { dataBytesMax }] = [peer?.keeper?.items, this.#ports.server()];
+    if (!items) return dataBytesMax === 0;
+    return this.#store && peer === this.#run?.peer
+      ? isAtLimit(items, this.#store.blockTotals, dataBytesMax)
+      : wouldFill(items, dataBytesMax, this.#ports.ask.hasBlobs);
   }
 
   #startPeer(store: VaultStore, id: PeerId): Promise<VaultPeer> {
@@ -320,15 +321,16 @@ export class VaultRunner {
     if (this.#isFilled) return;
     const share = knowsAlwaysOn(peer) ? 1 : filledShare(peer);
     this.#isFilled = share >= 1;
-    this.#advance(this.#isFilled ? null : share);
+    // The cells of a log that has them all become active at once.
+    this.#advance(this.#isFilled || share === 0 ? null : share);
     if (this.#isFilled) this.#ports.onChanged();
   }
 
-  #advance(share: number | null): void {
-    const isLong = this.#site.environment.now() - this.#startMs >= QUICK_MS;
-    const progress = share !== null && isLong ? Math.floor(100 * share) / 100 : null;
-    if (progress === this.#progress) return;
-    this.#progress = progress;
+  #advance(progress: number | null): void {
+    const nowMs = this.#site.environment.now();
+    const isDue = progress === null || nowMs >= this.#reportedMs + REPORT_MS;
+    if (!isDue || progress === this.#progress) return;
+    [this.#progress, this.#reportedMs] = [progress, nowMs];
     this.#ports.onChanged();
   }
 
@@ -339,6 +341,7 @@ export class VaultRunner {
     this.#ports.onChanged();
   }
 
+  /** Puts the progress of a transfer that begins now into the note. */
   #watch(work: Promise<void>): void {
     work.catch((error: unknown) => this.#end(error));
   }

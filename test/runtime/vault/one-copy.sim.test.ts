@@ -271,16 +271,19 @@ describe('a line of 64 kbit/s', () => {
   );
 
   it(
-    "lets a new device join after more than the default timeout, but not after the caller's",
-    inHome(async home => {
-      const { sim } = home;
-      const { ann, bob } = await annAndBob(home);
-      await home.night(bob, ann);
-      sim.vault.kbps.down = 64;
-      expect(await codeOf(home.open({ timeoutMs: 30_000 }))).to.equal('timeout');
-      const beganMs = sim.nowMs;
-      expect(await (await home.open()).get('k')).to.equal(1);
-      expect(sim.nowMs - beganMs).to.be.above(45_000);
-    }),
+    'carries the data of a new owner once',
+    inHome(
+      async home => {
+        const { sim } = home;
+        const ann = await home.open({ vault: false });
+        for (let i = 0; i < 8; i++) await ann.put(`large ${i}`, noise(home, 40_000));
+        const before = sim.messageBytes;
+        const bob = await home.open({ ...MEMBER, vault: false });
+        await sim.sleep(100_000);
+        expect(storedBy(home, bob)).to.eql(['cells', 'items']);
+        expect(sim.messageBytes - before).to.be.within(320_000, 480_000);
+      },
+      { network, hasCodec: true },
+    ),
   );
 });
