@@ -45,14 +45,14 @@ describe('the vault in <ring-status>', () => {
     const vault = { status: 'starting', peer: null, runner: null, cause: null } as const;
     ring.change({ ...ring.state, vault: { ...vault, progress: 0.4 } });
     await update(element);
-    expect(titles()).to.deep.equal(['Loading the data from the server.']);
+    expect(titles()).to.deep.equal(['Transferring the data.']);
     expect(one(element, 'progress')).to.include({ value: 0.4, max: 1 });
     await become('running');
     expect(all(element, 'progress')).to.have.length(0);
   });
 
   for (const [status, title, offered] of [
-    ['starting', 'Loading the data from the server.', []],
+    ['starting', 'Transferring the data.', []],
     ['running', 'Waiting for the data on the server.', []],
     ['away', 'The server is not available.', ['Continue without the server']],
     ['unusable', 'The data on the server cannot be used.', ['Continue for good']],
@@ -61,7 +61,7 @@ describe('the vault in <ring-status>', () => {
       await become(status, VAULT, ANN);
       expect(titles()).to.deep.equal([title]);
       expect(buttons()).to.deep.equal(offered);
-      expect(all(element, 'details').length > 0).to.equal(status !== 'starting');
+      expect(all(element, 'button').map(textOf), 'a way out').to.include('Continue for good');
       expect(text()).not.to.match(/other browser|private window|Vault|\bthe[my]\b/);
     });
   }

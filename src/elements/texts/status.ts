@@ -63,8 +63,8 @@ export const STATUS_TEXTS = {
     'If you continue for good, everything works again at once, but without the data that only they have. If they return after all, their changes are still combined with yours. Where both sides changed the same thing, your side’s value stays, and theirs is listed. This cannot be undone.',
   'continue.forGoodButton': 'Continue for good',
 
-  'vault.startingTitle': 'Loading the data from the server',
-  'vault.starting': 'This page continues automatically.',
+  'vault.startingTitle': 'Transferring the data',
+  'vault.starting': 'Keep this page open. It continues automatically.',
   'vault.waitingTitle': 'Waiting for the data on the server',
   'vault.waiting': 'It comes through another tab, which cannot be reached yet.',
   'vault.awayTitle': 'The server is not available',
@@ -80,7 +80,7 @@ export const STATUS_TEXTS = {
     'When the missing data is back, your changes are combined with it. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'vault.forGoodTitle': 'If the missing data will never be back',
   'vault.forGoodRisk':
-    'If you continue for good, everything works again at once, but only with the data that is here. This cannot be undone.',
+    'If you continue for good, everything works again at once, with the data that this browser and the server still have. Other browsers add theirs when they return. This cannot be undone.',
 
   'conflicts.title': {
     one: '{count} item was changed in two places.',

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Change } from '../../core/kernel/machine.ts';
 import { count, parserOf } from '../../core/kernel/schema.ts';
+import type { Mark, Note } from './frames.ts';
 import type { Log } from './read-log.ts';
 
 /**
@@ -63,4 +64,13 @@ export function isLatestCommon(base: Log, logs: readonly [Log, Log]): boolean {
   return [...ours].every(
     ([run, last]) => Math.min(last, theirs.get(run) ?? 0) <= (known.get(run) ?? 0),
   );
+}
+
+/** Whether the log is another one, or its run has begun before a record that this browser has seen of another run. */
+export function contradicts(
+  { mark, runFirst }: NonNullable<Note['log']>,
+  seen: Mark | null,
+): boolean {
+  if (seen?.peer !== mark.peer) return seen !== null;
+  return seen.run !== mark.run && seen.number >= runFirst;
 }

@@ -1,14 +1,16 @@
-import { messageOf, TabringError } from '../../core/kernel/errors.ts';
+import { TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { BrowserCopy } from './browser-copy.ts';
-import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.ts';
+import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
+import { contradicts } from './log-history.ts';
 import type { Order } from './log-verdict.ts';
 import { GONE } from './read-log.ts';
 import { VaultConnection } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
+import { failureOf, notCreated } from './vault-errors.ts';
 import { knowsAlwaysOn, namesVault, VaultRunner } from './vault-runner.ts';
 
 /** The page itself renews its claim, because the WebSocket of a frozen page still answers pings. */
@@ -406,23 +408,4 @@ export class VaultClient {
     if (this.#told.snapshot !== before.snapshot) this.#site.onChanged();
     if (problem && problem.message !== before.problem) this.#site.onProblem(problem);
   }
-}
-
-/** Whether the log is another one, or its run has begun before a record that this browser has seen of another run. */
-function contradicts({ mark, runFirst }: NonNullable<Note['log']>, seen: Mark | null): boolean {
-  if (seen?.peer !== mark.peer) return seen !== null;
-  return seen.run !== mark.run && seen.number >= runFirst;
-}
-
-function notCreated(cause: string): TabringError {
-  return new TabringError('vault-refused', `no vault is created: ${cause}`);
-}
-
-function failureOf(error: unknown): TabringError {
-  const cause =
-    error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
-  if (cause instanceof TabringError) return cause;
-  return cause instanceof VaultRefusal
-    ? new TabringError('vault-refused', `the vault's server has refused: ${cause.message}`)
-    : new TabringError('store-failed', `the vault has stopped: ${messageOf(error)}`, { cause });
 }

@@ -44,7 +44,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
-import { vaultArea, vaultFilesArea, vaultStoreArea } from './vault.ts';
+import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -81,6 +81,7 @@ export const AREAS: readonly Area[] = [
   observersArea,
   alwaysOnArea,
   vaultArea,
+  vaultForksArea,
   vaultStoreArea,
   vaultFilesArea,
   storeArea,

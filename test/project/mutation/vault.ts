@@ -22,6 +22,28 @@ export const vaultArea: Area = {
   }),
 };
 
+/** Merges a browser's copy with a log that has gone on without it. */
+export const vaultForksArea: Area = {
+  name: 'vault-forks',
+  tests: ['test/runtime/vault/mishaps.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/runtime/vault/log-history.ts': {
+      'every-log-contains-the-copy': {
+        source: `(historyOf(log).get(run) ?? -1) >= last;`,
+        replacement: `(historyOf(log).get(run) ?? last) >= last;`,
+        why: 'A log that has never had a run counts as containing it, so the writes of one side vanish.',
+      },
+    },
+    'src/core/replication/lineage/changes/fork.ts': {
+      'fork-overwrites': {
+        source: `? null : { before, after, isBlind: false };`,
+        replacement: `? null : { before: theirs, after, isBlind: false };`,
+        why: "A delivered value replaces the other side's without a conflict.",
+      },
+    },
+  }),
+};
+
 /** Writes and compacts the log of a vault. */
 export const vaultStoreArea: Area = {
   name: 'vault-store',

@@ -1,5 +1,14 @@
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
@@ -82,17 +91,6 @@ const shows = (tab: Tab, status: string) =>
     arg: status,
     state: () => window.ring?.snapshot().vault,
   });
-
-/** Waits until the vault has three cells of every slot in the tab's lineage. */
-const untilKept = (tab: Tab) =>
-  tab.waitFor(
-    async () => {
-      const members = (await window.ring?.survey().catch(() => null)) ?? [];
-      const vault = members.find(({ ref }) => ref.peer === window.ring?.snapshot().vault?.peer);
-      return (vault?.cells ?? 0) >= 3 * 1_024;
-    },
-    { state: () => window.ring?.snapshot().vault },
-  );
 
 const inFamily = (test: (family: Family) => Promise<void>) => () =>
   withBrowser({ ...NO_GRACE, pages: { [OLD]: releasedPage('56a692f7') } }, (browser, lab) =>
@@ -226,11 +224,44 @@ describe('a vault', () => {
         assert.match(String(await run(ann, 'ring.snapshot().vault.cause')), cause);
         await ann.waitFor(() => window.ring?.missing?.canContinue);
         await run(ann, 'ring.continueWithout({ forGood: true })');
-        await untilKept(ann);
         await run(ann, `ring.put('after', ${i})`);
       }
       await ann.close();
       assert.deepEqual(await family.readAlone('k0', 'k1', 'k2', 'after'), [0, 1, 2, 2]);
+    }),
+  );
+
+  it(
+    'merges the writes on both sides of a folder that was put back, also those without the server',
+    inFamily(async family => {
+      const [folder, lastNight] = [family.lab.vaultsFolder, mkdtempSync(join(tmpdir(), 'vaults-'))];
+      const ann = await family.browser.newContext();
+      const write = async (tab: Tab, name: string): Promise<void> => {
+        await run(tab, `Promise.all(['both', '${name}'].map(key => ring.put(key, '${name}')))`);
+        await run(tab, 'ring.close()');
+        await tab.close();
+      };
+      await write(await family.open(ann), 'first');
+      await family.whileStopped(() => cpSync(folder, lastNight, { recursive: true }));
+      await write(await family.open(ann), 'Ann');
+      await family.lab.stopSignaling();
+      const offline = await family.open(ann, { vault: false });
+      assert.equal(await run(offline, `ring.get('both', { consistency: 'local' })`), 'Ann');
+      await offline.waitFor(() => window.ring?.missing?.canContinue);
+      await run(offline, `ring.continueWithout().then(() => ring.put('offline', true))`);
+      await offline.close();
+      rmSync(folder, { recursive: true });
+      renameSync(lastNight, folder);
+      await family.lab.startSignaling();
+      await write(await family.open(), 'Bob');
+      const back = await family.open(ann);
+      await back.waitFor(() => window.ring?.lineage.isContinuation === false);
+      assert.deepEqual(
+        await run(back, 'ring.conflicts().then(all => all.map(({ key, other }) => [key, other]))'),
+        [['both', 'Ann']],
+      );
+      await back.close();
+      assert.deepEqual(await family.readAlone('both', 'Ann', 'offline'), ['Bob', 'Ann', true]);
     }),
   );
 
@@ -257,7 +288,7 @@ describe('a vault', () => {
         restorer,
         `restore(new Blob([${bytes}]), { network: 'home', secret: '${SECRET}', replace: true })`,
       );
-      await untilKept(await family.join(restorer));
+      await family.join(restorer);
       await run(restorer, `ring.put('after', 1)`);
       await restorer.close();
       assert.deepEqual(await family.readAlone('k', 'after'), ['in the backup', 1]);

@@ -1,0 +1,16 @@
+import { messageOf, TabringError } from '../../core/kernel/errors.ts';
+import { VaultRefusal } from './frames.ts';
+
+export function notCreated(cause: string): TabringError {
+  return new TabringError('vault-refused', `no vault is created: ${cause}`);
+}
+
+/** Why a connection or a run has ended, as the page is told. */
+export function failureOf(error: unknown): TabringError {
+  const cause =
+    error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
+  if (cause instanceof TabringError) return cause;
+  return cause instanceof VaultRefusal
+    ? new TabringError('vault-refused', `the vault's server has refused: ${cause.message}`)
+    : new TabringError('store-failed', `the vault has stopped: ${messageOf(error)}`, { cause });
+}
