@@ -7,12 +7,10 @@ import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.t
 import { unusable } from './log-content.ts';
 import type { Order } from './log-verdict.ts';
 import { GONE } from './read-log.ts';
-import { VaultConnection } from './vault-connection.ts';
+import { TICK_MS, VaultConnection, type Renewal } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
 import { knowsAlwaysOn, namesVault, VaultRunner } from './vault-runner.ts';
 
-/** The page itself renews its claim, because the WebSocket of a frozen page still answers pings. */
-const TICK_MS = 1_000;
 const PROBE_TICKS = 5;
 
 /** The pause before the next connection doubles from the first value. A refusal lasts longer than a restart. */
@@ -273,9 +271,13 @@ export class VaultClient {
   }
 
   #renew(): void {
+    this.#connection?.renew(this.#renewal);
+  }
+
+  get #renewal(): Renewal {
     // A tab on the ring goes first: in any other, the vault's peer would begin as a ring of its own.
     const rank = this.#site.rank() + (this.#site.own()?.peer.ring.state.terms ? 4 : 0);
-    this.#connection?.send({ type: 'renew', rank, note: this.#runner?.note ?? null });
+    return { type: 'renew', rank, note: this.#runner?.note ?? null };
   }
 
   #claim(): void {
@@ -294,8 +296,7 @@ export class VaultClient {
     this.#site.environment.after(TICK_MS, () => {
       if (this.#isOver) return;
       this.#tickLater();
-      this.#connection?.tick();
-      this.#renew();
+      this.#connection?.tick(this.#renewal);
       this.#runner?.tick();
       // The server ignores a claim while another tab stages a generation.
       if (this.#job && !(this.#runner && this.#job.isBegun)) this.#claim();
@@ -308,7 +309,9 @@ export class VaultClient {
   get #mayBeApart(): boolean {
     const [own, vault] = [this.#site.own()?.peer, this.#note?.log?.mark.peer];
     if (!own?.ring.state.isOnRing || !vault) return false;
-    if (this.#runner) return this.#tickCount === 1 || own.links.openLinks.size <= 1;
+    // Tabs that do not connect to the vault look for this one themselves.
+    const mayHaveOthers = !this.#server?.isAlone && own.links.openLinks.size <= 1;
+    if (this.#runner) return this.#tickCount === 1 || mayHaveOthers;
     const needsVault = own.ring.state.terms?.continues ?? own.keeper?.awaited().share;
     return Boolean(needsVault) && !own.links.isOpen(vault);
   }

@@ -61,6 +61,25 @@ describe('the runner of a vault', () => {
   }
 
   it(
+    'renews seldom while it is alone and idle, and stays the runner when another tab comes',
+    inHome(async home => {
+      const { sim } = home;
+      const ann = await home.open();
+      await ann.put('k', 1);
+      await sim.sleep(120_000);
+      const { server } = sim.vault;
+      const [receive, types] = [server.receive.bind(server), [] as string[]];
+      server.receive = (tab, frame) => (types.push(frame.type), receive(tab, frame));
+      await sim.sleep(600_000);
+      expect(types.filter(type => type === 'renew')).to.have.length.within(30, 60);
+      const bob = await home.open();
+      await sim.sleep(10_000);
+      expect([await bob.get('k'), isRunner(ann)]).to.eql([1, true]);
+      expect(types.filter(type => type === 'open')).to.eql([]);
+    }),
+  );
+
+  it(
     'needs one round trip to the server for a put',
     inHome(async home => {
       const ann = await home.open();
