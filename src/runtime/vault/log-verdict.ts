@@ -102,7 +102,7 @@ class Judge {
     { mark, order }: { readonly mark: Mark | null; readonly order: Order | null },
   ): Promise<Verdict | null> {
     const site = this.#site;
-    if (!log && !order) return null;
+    if (!this.#ask.hasBlobs || (!log && !order)) return withoutCopy(log, mark);
     const server = this.#sourceOf(log, last =>
       readLog(site, this.#ask, { checksMark: false, last }),
     );
@@ -123,12 +123,8 @@ class Judge {
       );
     }
     if (!log || !mark || reaches(log, mark)) return null;
-    const { generation, peer } = log.head;
-    const isLater = generation > mark.generation;
-    // Without a copy this browser cannot add to the log of a network that a new device has founded.
-    const isOfStranger = generation === mark.generation && peer !== mark.peer;
-    if (!copy) return isLater || isOfStranger ? { type: 'serve', log } : null;
-    return server && this.#decideAlone({ server, copy }, isLater);
+    if (!copy) return withoutCopy(log, mark);
+    return server && this.#decideAlone({ server, copy }, log.head.generation > mark.generation);
   }
 
   /** `isLater`: a person has replaced the generation of this browser's copy. */
@@ -229,6 +225,15 @@ class Judge {
     }));
     return this.#core.sideOf({ records: [...others, ...items] });
   }
+}
+
+/**
+ * For a browser without a copy, or at a server of release 0.6.0, which stages nothing. The runner serves a later generation,
+ * and the log of a network that a new device has founded.
+ */
+function withoutCopy(log: Log | null, mark: Mark | null): Verdict | null {
+  if (!log || !mark || log.head.peer === mark.peer) return null;
+  return log.head.generation >= mark.generation ? { type: 'serve', log } : null;
 }
 
 function has({ log }: Source, { log: other }: Source): boolean {

@@ -4,7 +4,7 @@ import type { Peer } from '../../core/peer/peer.ts';
 import type { Item } from '../../core/replication/replica-message.ts';
 import { sourcesOf, sourcesRecord, type History } from './log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
-import { replaceLog, stageLog } from './new-log.ts';
+import { stageLog } from './new-log.ts';
 import { lastTagOf, type Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultSite } from './vault-contract.ts';
@@ -28,19 +28,16 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
   const { plan, onProgress } = job;
   const generation = nextGeneration(site, plan.replaces?.head.generation);
   const replaces = plan.replaces?.content.lastTag ?? (await lastTagOf(ask));
-  const log = await (ask.hasBlobs
-    ? stageLog(site, ask, { generation })
-    : replaceLog(site, ask, { generation, isEnd: false }));
+  const log = await stageLog(site, ask, { generation });
   const changes = [sourcesRecord(plan.histories), ...(await recordsOf(site, log.head.peer, job))];
   const store = new VaultStore(site, ask, log);
   await store.open();
-  // A server of release 0.6.0 stages nothing, but one write is atomic there too.
-  const steps = ask.hasBlobs ? inSteps(changes) : [changes];
+  const steps = inSteps(changes);
   for (const [at, step] of steps.entries()) {
     onProgress(at / steps.length);
     await store.write(step);
   }
-  if (ask.hasBlobs) await store.commit(replaces);
+  await store.commit(replaces);
   await store.close();
 }
 

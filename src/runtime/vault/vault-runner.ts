@@ -298,7 +298,7 @@ export class VaultRunner {
   async #outrank(heir: Lineage): Promise<void> {
     const { isRecovery } = await this.#site.upkeep();
     throwIfAborted(this.#stopped.signal);
-    if (isRecovery(heir)) this.#ports.reorder({ type: 'mend', heir });
+    if (isRecovery(heir) && this.#ports.ask.hasBlobs) this.#ports.reorder({ type: 'mend', heir });
   }
 
   /** After a merge the peer has emptied its store. Otherwise the log stays until a lineage that works takes its place. */

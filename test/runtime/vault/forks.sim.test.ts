@@ -4,6 +4,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
+import { long } from '../../support/scale.ts';
 import { codeOf, inHome, type Home } from './home.ts';
 
 type Work = (ring: Tabring) => Promise<unknown>;
@@ -105,7 +106,7 @@ describe('a fork of a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'is merged while the other side is online',
     inHome(async home => {
       const [ann, bob] = await begun(home);
@@ -174,7 +175,7 @@ describe('a fork of a vault', () => {
     }),
   );
 
-  it(
+  long(it)(
     'is merged if a missing volume is back after a browser has mended the log',
     inHome(async home => {
       const [ann, bob] = await begun(home);
@@ -216,7 +217,7 @@ describe('a new generation of a vault', () => {
     return { ann, tab: await home.restore(snapshot) };
   }
 
-  it(
+  long(it)(
     'has a restore when its join resolves, even after the default timeout',
     inHome(async home => {
       const { ann, tab } = await beforeRestore(home);

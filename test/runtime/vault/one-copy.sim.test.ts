@@ -192,9 +192,10 @@ describe("a browser's copy of a vault", () => {
       await sim.sleep(2_000);
       await home.night(bob, ann);
       const kept = new Map(shelfOf(home, bob).pieces);
+      const { last } = sim.vault.log;
       sim.vault.log.records = earlier;
-      const stranger = await home.open();
-      for (let i = 0; i < 20; i++) await stranger.put('other', i);
+      while (sim.vault.log.last <= last) await home.readAlone('k');
+      await home.open();
       const again = await home.open(MEMBER, bob);
       await sim.sleep(20_000);
       expect(shelfOf(home, again).pieces).to.eql(kept);
