@@ -5,13 +5,13 @@ import type { PeerId } from '../core/kernel/machine.ts';
 import type { Session } from '../runtime/session-contract.ts';
 import { withinDeadline } from '../runtime/store/deadline.ts';
 import { IndexedDbStore } from '../runtime/store/indexeddb-store.ts';
-import { lineageInLog, withLogCopy } from '../runtime/store/log-export.ts';
+import { lineageInLog } from '../runtime/store/log-export.ts';
 import { storeError } from '../runtime/store/peer-database.ts';
-import type { StoreImage } from '../runtime/store/peer-store.ts';
 import { isRetired, takeBack } from '../runtime/store/set-aside.ts';
 import { listStores } from '../runtime/store/store-claims.ts';
-import { STORE_FILE_TYPE, writeStoreFile } from '../runtime/store/store-file.ts';
+import { STORE_FILE_TYPE } from '../runtime/store/store-file.ts';
 import { storeNameOf } from '../runtime/store/store-name.ts';
+import { exportStore } from '../runtime/store/transfer.ts';
 import { partsOf } from './back-up.ts';
 
 /** The store of a peer whose network a restore has replaced, or a rollback has set back. It may have later writes. */
@@ -40,13 +40,18 @@ export async function retiredStores(ring: Tabring): Promise<RetiredStore[]> {
     }));
 }
 
-/** Null if the store has been discarded. */
-async function read(network: string, peer: PeerId): Promise<StoreImage | null> {
+async function withStore<T>(
+  network: string,
+  peer: PeerId,
+  use: (store: IndexedDbStore) => Promise<T>,
+): Promise<T> {
   const store = new IndexedDbStore({ network, peer });
   try {
-    if (!(await store.connect({ mayCreate: false }))) return null;
+    if (!(await store.connect({ mayCreate: false }))) {
+      throw new TabringError('store-failed', 'the store has been discarded');
+    }
     await store.open();
-    return await store.read();
+    return await use(store);
   } finally {
     await store.close();
   }
@@ -57,16 +62,13 @@ async function exportRetired(
   peer: PeerId,
   session: Session | null,
 ): Promise<Blob> {
-  const image = await read(network, peer);
-  if (!image) throw new TabringError('store-failed', 'the store has been discarded');
-  const whole = await withLogCopy(image, session);
-  const bytes = writeStoreFile({ ...whole, network, madeAtMs: Date.now() });
+  const bytes = await withStore(network, peer, store => exportStore(store, { network, session }));
   return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
 }
 
 async function discard(network: string, peer: PeerId, session: Session | null): Promise<void> {
   // A store that cannot be read must still be deleted.
-  const image = await read(network, peer).catch(() => null);
+  const image = await withStore(network, peer, store => store.read()).catch(() => null);
   const lineage = image && lineageInLog(image);
   if (lineage) await (await session?.vaultCopy())?.discard(lineage);
   try {

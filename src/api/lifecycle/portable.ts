@@ -4,12 +4,12 @@ import { closedNetwork } from '../../runtime/closed-network.ts';
 import { announceStore } from '../../runtime/lifecycle/siblings.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
 import type { Session } from '../../runtime/session-contract.ts';
-import { withLogCopy } from '../../runtime/store/log-export.ts';
-import type { PeerStore, StoreImage } from '../../runtime/store/peer-store.ts';
+import type { PeerStore } from '../../runtime/store/peer-store.ts';
 import { makeStoreOf } from '../../runtime/store/store-claims.ts';
-import { STORE_FILE_TYPE, writeStoreFile } from '../../runtime/store/store-file.ts';
+import { STORE_FILE_TYPE } from '../../runtime/store/store-file.ts';
 import { isPeerIdOfStore } from '../../runtime/store/store-name.ts';
 import {
+  exportStore,
   importStore,
   isPortable,
   openFile,
@@ -24,17 +24,13 @@ export async function exportPeer(
   network: string,
 ): Promise<Blob> {
   // The own store of a sibling is empty.
-  const image = (await session?.readHolder()) ?? (await read(store));
-  const whole = await withLogCopy(image, session);
-  return fileOf(writeStoreFile({ ...whole, network, madeAtMs: Date.now() }));
-}
-
-function read(store: PeerStore | null): Promise<StoreImage> {
+  const held = await session?.readHolder();
+  if (held) return fileOf(await exportStore({ read: async () => held }, { network, session }));
   if (!store) throw new TabringError('store-failed', 'the store is not open');
   if (!isPortable(store)) {
     throw invalid('a custom store must have a read method to be exported');
   }
-  return store.read();
+  return fileOf(await exportStore(store, { network, session }));
 }
 
 function fileOf(bytes: Uint8Array): Blob {

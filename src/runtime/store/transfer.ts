@@ -3,6 +3,8 @@ import { SETTLED_PREFIX } from '../../core/transaction/ledger.ts';
 import { CASES_LOST_KEY } from '../../core/transaction/transaction-records.ts';
 import { LAST_WORDS_KEY } from '../../core/replication/views/last-words-message.ts';
 import { FORGOTTEN_KEY } from '../../core/replication/views/slot-records.ts';
+import type { Session } from '../session-contract.ts';
+import { withLogCopy } from './log-export.ts';
 import type { PortableStore, PeerStore, StoreRecord } from './peer-store.ts';
 // Imported from the module that a joining page loads: otherwise bundlers would create another file for the shared
 // code.
@@ -32,10 +34,10 @@ export function isPortable(store: PeerStore): store is PortableStore {
  * `store-failed` or `superseded`.
  */
 export async function exportStore(
-  store: PortableStore,
-  { network }: { readonly network: string },
+  store: Pick<PortableStore, 'read'>,
+  { network, session = null }: { readonly network: string; readonly session?: Session | null },
 ): Promise<Uint8Array> {
-  const image = await store.read();
+  const image = await withLogCopy(await store.read(), session);
   return writeStoreFile({ ...image, network, madeAtMs: Date.now() });
 }
 

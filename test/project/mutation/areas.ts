@@ -44,6 +44,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
+import { vaultCopyArea } from './vault-copy.ts';
 import { vaultArea, vaultFilesArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
@@ -82,6 +83,7 @@ export const AREAS: readonly Area[] = [
   alwaysOnArea,
   vaultArea,
   vaultStoreArea,
+  vaultCopyArea,
   vaultFilesArea,
   storeArea,
   transactionsArea,
