@@ -5,7 +5,7 @@ import type { SurveyMember } from '../core/messaging/messaging-message.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
 import type { Role } from '../core/ring/traits.ts';
 import { Part } from '../runtime/part.ts';
-import { forgetNetwork } from '../runtime/store/forget-network.ts';
+import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
@@ -25,7 +25,7 @@ import {
   type TraceEvent,
   type TransactionEvent,
 } from './events.ts';
-import { checkForget, type ForgetOptions } from './lifecycle/forget.ts';
+import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
@@ -193,9 +193,21 @@ export class Tabring extends RingMessaging {
    */
   static async forget(options: ForgetOptions): Promise<void> {
     // Not a part that is loaded on demand: a logout must work offline, too.
-    const { network, secret } = checkForget(options);
+    const { network, secret } = checkStored('forget', options);
     const closed = await closedNetworkOf(network, secret);
     await forgetNetwork(closed?.network ?? network, options.force === true);
+  }
+
+  /**
+   * Counts the offline edits that this browser has saved for a network, and that are neither committed nor rejected. It
+   * does not join. To send them, join the network and open their collections and actions.
+   *
+   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the outbox cannot be read.
+   */
+  static async pending(options: PendingOptions): Promise<number> {
+    const { network, secret } = checkStored('pending', options);
+    const closed = await closedNetworkOf(network, secret);
+    return countUnsent(closed?.network ?? network);
   }
 
   private constructor(parts: RingParts) {
@@ -473,7 +485,7 @@ export class Tabring extends RingMessaging {
 
   /**
    * Ends this ring as a closing tab does: the store stays in this browser for the next `join`. Writes and transactions
-   * that were already called finish first, within the timeout. A tab without a disk, or a host with an odd replication
+   * that were already called finish first, and the outbox is sent while the network answers, within the timeout. A tab without a disk, or a host with an odd replication
    * degree, then hands its data over. All services of this ring are closed, and `status` becomes `'left'`.
    *
    * A further `close` or `leave` only waits for the first. Throws TabringError `invalid-argument`.

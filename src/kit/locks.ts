@@ -1,1 +1,1 @@
-export { beginLockWait, waitForLock } from '../runtime/page-locks.ts';
+export { beginLockWait, heldLocks, waitForLock } from '../runtime/page-locks.ts';

@@ -1,8 +1,8 @@
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
-import type { ViewError } from './errors.ts';
-import { afterWrites } from './writes.ts';
+import { codeOf, isRetryable, type ViewError } from './errors.ts';
+import { afterWrites, writesOf } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
@@ -10,7 +10,7 @@ import { afterWrites } from './writes.ts';
 export interface RingState {
   /** The ring; null until the tab has joined. */
   readonly ring: Tabring | null;
-  /** Why the tab could not join; null otherwise. Components that are mounted later try again. */
+  /** Why the tab could not join; null otherwise. It stays while a join that may succeed later is repeated. */
   readonly error: ViewError | null;
 }
 
@@ -21,6 +21,10 @@ export const JOINING: RingState = { ring: null, error: null };
  * finds the same ring.
  */
 const CLOSE_AFTER_MS = 1_000;
+
+/** The pause before a failed join is repeated doubles up to this maximum. */
+const RETRY_MS = 1_000;
+const RETRY_MS_MAX = 15_000;
 
 const CALLBACKS = ['onObstacle', 'onMerge', 'onLineageConflict'] as const;
 
@@ -55,6 +59,16 @@ export function keyOf(options: JoinOptions): string {
   });
 }
 
+/** Equal for options whose rings use the same stores and the same outbox. */
+function placeOf({ network, secret }: JoinOptions): string {
+  return keyOf({ network, secret });
+}
+
+/** Whether a join may succeed later by itself. A store that fails needs the user. */
+function isPassing(error: unknown): boolean {
+  return isRetryable(error) && !String(codeOf(error)).startsWith('store-');
+}
+
 function isLabel(label: JoinOptions['label']): boolean {
   try {
     checkLabel(label);
@@ -73,7 +87,7 @@ export function enter(
 ): Membership {
   for (const [its, other] of memberships) {
     // After a change of options, the new ring needs the store that the former one still has.
-    const isObsolete = its === key ? other.isOver : other.network === options.network;
+    const isObsolete = its === key ? other.isOver : other.place === placeOf(options);
     if (isObsolete && !other.isUsed) other.close();
   }
   const membership = memberships.get(key) ?? new Membership(key, options, join);
@@ -82,7 +96,7 @@ export function enter(
   return membership;
 }
 
-/** One ring, from its first component until shortly after its last. Each component is known by its listener. */
+/** One ring, from its first component until shortly after its last, or until it has sent its outbox. Each component is known by its listener. */
 export class Membership {
   state: RingState = JOINING;
   /** The problem that has ended the ring; null while it runs, and if the page has ended it. */
@@ -95,6 +109,8 @@ export class Membership {
   #joining: AbortController | null = null;
   #stops: (() => void)[] = [];
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #failureCount = 0;
+  #cancelRetry = (): void => {};
 
   constructor(key: string, options: JoinOptions, join: Join) {
     this.#key = key;
@@ -102,8 +118,8 @@ export class Membership {
     this.#join = join;
   }
 
-  get network(): string {
-    return this.#options.network;
+  get place(): string {
+    return placeOf(this.#options);
   }
 
   get isUsed(): boolean {
@@ -122,7 +138,9 @@ export class Membership {
     this.#components.set(listener, options);
     this.update(listener, options);
     // A failed join is repeated, for all components that wait for it.
-    if (!this.state.ring && !this.#joining) void this.#begin();
+    if (this.state.ring || this.#joining) return;
+    this.state = JOINING;
+    void this.#begin();
   }
 
   /** Takes the label and callbacks of a component's latest rendering. Other components supply those that it lacks. */
@@ -135,7 +153,7 @@ export class Membership {
     this.#applyLabel();
   }
 
-  /** Removes a component. The ring is closed when its writes have paused, unless another component comes before. */
+  /** Removes a component. The ring is closed when its writes have paused and its edits are sent, unless another component comes before. */
   remove(listener: () => void): void {
     if (!this.#components.delete(listener) || this.isUsed) return;
     const closeIfUnused = (): void => {
@@ -147,8 +165,16 @@ export class Membership {
     ));
   }
 
+  /** The only component turns to other options. The ring is closed at once, unless it has edits that no other ring will send. */
+  giveWay(listener: () => void, next: JoinOptions | null): void {
+    const hasEdits = writesOf(this.state.ring ?? undefined)?.unsent?.has(false);
+    if (hasEdits && (!next || placeOf(next) !== this.place)) this.remove(listener);
+    else this.close();
+  }
+
   /** Closes the ring, or cancels the join, without a delay. */
   close(): void {
+    this.#cancelRetry();
     clearTimeout(this.#timer);
     this.#timer = undefined;
     memberships.delete(this.#key);
@@ -159,7 +185,7 @@ export class Membership {
   }
 
   async #begin(): Promise<void> {
-    this.state = JOINING;
+    this.#cancelRetry();
     const { signal: closed } = (this.#joining = new AbortController());
     const state = await this.#attempt(closed).then(
       ring => ({ ring, error: null }),
@@ -167,10 +193,24 @@ export class Membership {
     );
     this.#joining = null;
     if (closed.aborted) return state.ring?.close(); // It may have joined before the abort took effect.
+    if (isPassing(state.error)) this.#retryLater();
+    if (state.error && this.state.error?.message === state.error.message) return; // The components show it.
     this.state = state;
     if (state.ring) this.#watch(state.ring);
     this.#applyLabel();
     this.#tell();
+  }
+
+  #retryLater(): void {
+    const retry = (): void => void this.#begin();
+    const pauseMs = Math.min(RETRY_MS * 2 ** this.#failureCount++, RETRY_MS_MAX);
+    // At different times, because an outage ends for all pages at once.
+    const timer = setTimeout(retry, pauseMs * (0.5 + Math.random() / 2));
+    globalThis.addEventListener?.('online', retry);
+    this.#cancelRetry = () => {
+      clearTimeout(timer);
+      globalThis.removeEventListener?.('online', retry);
+    };
   }
 
   /** Joins with callbacks that call those of the latest rendering. */

@@ -1,13 +1,15 @@
-import { BY_LIBRARY, writesOf } from '../api/lifecycle/open-writes.ts';
+import { BY_LIBRARY, writesOf, type OpenWrites } from '../api/lifecycle/open-writes.ts';
 import type { CallOptions } from '../index.ts';
 
 export {
   beginWrite,
   countWrites,
+  hasWrites,
   isByLibrary,
   trackWrite,
   writesEnded,
   writesOf,
+  type Unsent,
 } from '../api/lifecycle/open-writes.ts';
 export { downloadTests, guardUnload } from '../api/lifecycle/unload-guard.ts';
 
@@ -17,6 +19,9 @@ const QUIET_MS = 1_000;
 /** How long a removed component may keep writing. A forgotten timer must not keep a peer in the page for ever. */
 const LAST_WRITES_MS = 60_000;
 
+/** By the name of an outbox, what closes the handle that stays open only to send it. */
+const senders = /* @__PURE__ */ new Map<string, () => void>();
+
 /** The options for a public write that a service makes in the background. It delays neither `close` nor an unload. */
 export function byLibrary(options: CallOptions = {}): CallOptions {
   return Object.assign({ [BY_LIBRARY]: true }, options);
@@ -24,7 +29,8 @@ export function byLibrary(options: CallOptions = {}): CallOptions {
 
 /**
  * Closes what a removed component has used, once its writes have paused. The component's code may still be in a loop of
- * awaited writes, and closing would end that loop halfway. Returns a function that closes at once.
+ * awaited writes, and closing would end that loop halfway. A ring or a client then stays open while it has edits to send.
+ * Returns a function that ends the wait for the writes.
  */
 export function afterWrites(
   handle: (object & { readonly files?: object }) | undefined,
@@ -36,7 +42,7 @@ export function afterWrites(
   let timer: ReturnType<typeof setTimeout> | undefined;
   const closeNow = (): void => {
     clearTimeout(timer);
-    if (isOpen) close();
+    if (isOpen) afterEdits(writes, close);
     isOpen = false;
   };
   const check = (): void => {
@@ -48,4 +54,19 @@ export function afterWrites(
   };
   check();
   return closeNow;
+}
+
+/** One handle for each outbox is enough. Otherwise a page would gain one with each change of its route while offline. */
+function afterEdits(writes: OpenWrites | undefined, close: () => void): void {
+  const unsent = writes?.unsent;
+  if (!unsent?.has(false)) return close();
+  const { sharedName } = unsent;
+  if (sharedName !== null) {
+    senders.get(sharedName)?.();
+    senders.set(sharedName, close);
+  }
+  void unsent.sent(false).then(() => {
+    if (sharedName !== null && senders.get(sharedName) === close) senders.delete(sharedName);
+    close();
+  });
 }

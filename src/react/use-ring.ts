@@ -6,7 +6,7 @@ import { useStableStore } from './use-stable-store.ts';
 export type { RingState };
 
 /**
- * Joins a network, and closes the ring after the last component that uses it is unmounted. Components with equal options
+ * Joins a network, and closes the ring after the last component that uses it is unmounted and its edits are sent. Components with equal options
  * share one ring; other options give another ring. Callbacks, `label` and `signal` are not compared, and a `store` object is
  * compared by identity. If the component creates a new `store` on every render, the first one is used. Pass null while the
  * options are not known.

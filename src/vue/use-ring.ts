@@ -7,12 +7,12 @@ import { enter, JOINING, keyOf } from '../kit/memberships.ts';
 export interface RingRefs {
   /** The ring; null until the tab has joined. */
   readonly ring: Readonly<Ref<Tabring | null>>;
-  /** Why the tab could not join; null otherwise. Components that are mounted later try again. */
+  /** Why the tab could not join; null otherwise. It stays while a join that may succeed later is repeated. */
   readonly error: Readonly<Ref<ViewError | null>>;
 }
 
 /**
- * Joins a network, and closes the ring after the last component that uses it is unmounted. Components with equal options share
+ * Joins a network, and closes the ring after the last component that uses it is unmounted and its edits are sent. Components with equal options share
  * one ring; other options give another ring. Pass null while the options are not known.
  */
 export function useRing(options: MaybeRefOrGetter<JoinOptions | null | undefined>): RingRefs {

@@ -313,6 +313,31 @@ describe('<tab-ring>', () => {
     expect(element.ring).not.to.equal(undefined);
   });
 
+  it('repeats a join that may succeed later, and shows its error meanwhile', async () => {
+    joins.failure = new TabringError('signaling-unreachable', 'No answer');
+    const element = page.add(make());
+    await tabringErrorOf(element.ready);
+    joins.failure = undefined;
+    const answer = joins.hold();
+    await until(() => joins.asked.length === 2, 'a second attempt');
+    expect(textOf(one(element, '[role=alert]'))).to.include('No answer');
+    answer();
+    await until(() => element.ring !== undefined, 'the ring');
+    expect(await element.ready).to.equal(element.ring);
+  });
+
+  it('repeats no join that would fail again, and none after its removal', async () => {
+    for (const code of ['invalid-argument', 'signaling-unreachable'] as const) {
+      joins.failure = new TabringError(code, 'No');
+      const element = page.add(make());
+      await tabringErrorOf(element.ready);
+      if (code === 'signaling-unreachable') element.remove();
+      await frames();
+      dispatchEvent(new Event('online'));
+    }
+    expect(joins.asked).to.have.length(2);
+  });
+
   it('keeps the focus on its button when the next attempt fails too', async () => {
     joins.failure = new TabringError('signaling-unreachable', 'No answer');
     const element = page.add(make());

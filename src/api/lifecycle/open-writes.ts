@@ -21,6 +21,18 @@ export interface OpenWrites {
   readonly parent?: OpenWrites | undefined;
   /** When the latest write ended, by `performance.now`. */
   endedMs?: number;
+  /** Set once the owner has an outbox. */
+  unsent?: Unsent;
+}
+
+/** The saved edits that an owner can send. Those that wait for another page or another network do not count. */
+export interface Unsent {
+  /** Equal for owners that can send each other's edits; null if no other owner can. */
+  readonly sharedName: string | null;
+  /** Whether there are any. With `whileOnline`, there are none while the network does not answer. */
+  has(whileOnline: boolean): boolean;
+  /** Resolves when `has` is false, or the owner has ended. */
+  sent(whileOnline: boolean): Promise<void>;
 }
 
 /** Makes `owner`, such as a ring or a client, count its writes. */
@@ -75,11 +87,18 @@ export async function trackWrite<T>(
   }
 }
 
+/** Whether `writesEnded` has anything to wait for. */
+export function hasWrites({ ends, unsent }: OpenWrites): boolean {
+  return ends.size > 0 || (unsent?.has(true) ?? false);
+}
+
 /**
  * Resolves when the present writes have ended, and those that began meanwhile: an edit that is saved only in memory is
- * followed by its commit. It waits no longer, because a page may write without a pause.
+ * followed by its commit. It waits for no later ones, because a page may write without a pause. Then it waits for the
+ * outbox, while the network answers.
  */
-export async function writesEnded({ ends }: OpenWrites): Promise<void> {
-  await Promise.all(ends);
-  await Promise.all(ends);
+export async function writesEnded(writes: OpenWrites): Promise<void> {
+  await Promise.all(writes.ends);
+  await Promise.all(writes.ends);
+  await writes.unsent?.sent(true);
 }

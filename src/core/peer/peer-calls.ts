@@ -120,6 +120,11 @@ export class PeerCalls {
     if (isTentative && this.#parts.replicas()?.keeper.tentativeReads.readOwn(op, end, out)) {
       return this.#reads.count(op.priority ?? 'normal');
     }
+    const renew: Renew = () => {
+      out.emit({ type: 'call.renewed', call });
+      return out.now + timeoutMs;
+    };
+    if (op.type === 'observeCatchUp') return this.#carryOutOnReplicas(op, timeoutMs, end, renew);
     const queue = this.#queueOf(op);
     if (!queue) return this.#carryOut(op, timeoutMs, end);
     const begin = (): void => {
@@ -137,9 +142,9 @@ export class PeerCalls {
       };
       if (op.type !== 'put' || !op.isPatient) return this.#carryOut(op, timeoutMs, onResult);
       this.#carryOutOnReplicas(op, timeoutMs, onResult, () => {
-        out.emit({ type: 'call.renewed', call });
+        const deadlineMs = renew();
         queue.onProgress(out.now);
-        return out.now + timeoutMs;
+        return deadlineMs;
       });
     };
     const key = op.type === 'put' ? op.key : null;
@@ -323,7 +328,8 @@ export class PeerCalls {
         return observing.read(op.key, timeoutMs, done, out);
       case 'observeCatchUp': {
         const range = observing.rangeOf(op.observation);
-        return range ? range.catchUp(out, done) : done({ type: 'observing', isAccepted: false });
+        if (!range) return done({ type: 'observing', isAccepted: false });
+        return range.catchUp(out, done, renew);
       }
       case 'observeEnd':
         observing.end(op.observation, out);

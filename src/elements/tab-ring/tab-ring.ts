@@ -34,7 +34,8 @@ const joinRing = (options: JoinOptions): Promise<Tabring> => Tabring.join(option
  * Holds one peer: joins the ring when it is inserted into a document, and provides the peer to the elements inside it.
  * The ring is closed a second after the element's removal and its last write, unless an element with equal options takes
  * it over. Its attributes and properties are the options of `Tabring.join`; when their content changes, it closes the
- * old ring and joins the new one.
+ * old ring and joins the new one. A ring stays open while it has offline edits to send. A join that may succeed later is
+ * repeated, and its error is shown meanwhile.
  *
  * @summary Joins a ring of tabs and provides it to the elements inside.
  * @slot - Elements that use the ring, and anything else.
@@ -186,7 +187,7 @@ export class TabRing extends JoinOptionsElement {
       return;
     }
     this.#key = key;
-    this.#membership?.close();
+    this.#membership?.giveWay(this.#show, hasOptions ? wanted : null);
     this.#membership = null;
     this.#ready.begin();
     this.#become({ mode: 'joining' });
@@ -235,6 +236,7 @@ export class TabRing extends JoinOptionsElement {
       this.#ready.begin();
       return fatal ? this.#fail(fatal) : this.#become({ mode: 'left' });
     }
+    if (this.#standing.mode === 'failed') this.#ready.begin();
     this.#become({ mode: 'joined', ring });
     this.#ready.resolve(ring);
     this.dispatchEvent(new RingReadyEvent(ring));

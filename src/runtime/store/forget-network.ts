@@ -44,8 +44,18 @@ export async function forgetNetwork(network: string, isForced: boolean): Promise
   }
 }
 
+/** The number of pending actions. Rejects with `TabringError` `store-failed`. */
+export async function countUnsent(network: string): Promise<number> {
+  if (isStorageRefused() || !pageLocks()) return 0; // Such a page keeps no outbox on disk.
+  try {
+    return await withinDeadline('reading the outbox', countPendingActions(network));
+  } catch (error) {
+    throw storeError(error, 'the outbox cannot be read');
+  }
+}
+
 async function checkOutbox(network: string): Promise<void> {
-  const count = await withinDeadline('reading the outbox', countPendingActions(network));
+  const count = await countUnsent(network);
   if (count === 0) return;
   const text = `the outbox has pending actions (${count}): wait until they are committed, or pass force: true to discard them`;
   throw new TabringError('busy', text);

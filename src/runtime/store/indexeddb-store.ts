@@ -5,6 +5,7 @@ import type { Value } from '../../core/kernel/value.ts';
 import { parsePlace, PLACE_KEY, type PeerPlace } from '../../core/peer/place.ts';
 import { BLOCKS } from './blocks.ts';
 import { STORE_TABLES } from './changes.ts';
+import { isDisconnected, reopening, type Reopen } from './connection.ts';
 import { withinDeadline } from './deadline.ts';
 import {
   emptyRecord,
@@ -71,6 +72,7 @@ const FOLD_AFTER_MS = 10_000;
  * 4. Items and transactions are added only while the store has its reserve, except by `makeRoom`.
  * 5. Chromium closes the database when the disk is full, and cannot open it then. That is no loss: the store refuses
  *    writes, and its peer goes on with what it has in memory.
+ * 6. A connection that is closed without an event is replaced by the first request that fails on it.
  */
 export class IndexedDbStore implements PortableStore, OnDemandStore {
   readonly kind = 'indexeddb';
@@ -79,6 +81,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   readonly #name: string;
   readonly #layout: Layout;
   #database: PeerDatabase | null = null;
+  /** What has replaced each connection that was found closed. */
+  readonly #successors = new WeakMap<PeerDatabase, Promise<PeerDatabase>>();
   #writes: WriteQueue<SealedChange> | null = null;
   #journal: Journal | null = null;
   /** The journal whose compaction is running: two at once would rewrite the same blocks. */
@@ -123,17 +127,39 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   async connect(options: Pick<DatabaseOptions, 'mayCreate' | 'isLook'>): Promise<boolean> {
     if (this.#isClosed) throw closedError();
     if (this.#database !== null) return true;
-    let database: PeerDatabase | null = null;
-    const onLost: DatabaseOptions['onLost'] = why => void this.#onLost(database, why);
-    const onMade = (): void => void (this.#isNew = true);
-    const { peer } = this;
-    database = await openPeerDatabase({ ...options, name: this.#name, onLost, peer, onMade });
+    const database = await this.#openDatabase(options);
     // Closed, or connected by another call, in the meantime.
     if (this.#isClosed || this.#database !== null) database?.close();
     else this.#database = database;
     this.#wasConnected ||= database !== null;
     return this.#database !== null;
   }
+
+  async #openDatabase(options: Pick<DatabaseOptions, 'mayCreate'>): Promise<PeerDatabase | null> {
+    let database: PeerDatabase | null = null;
+    const onLost: DatabaseOptions['onLost'] = why => void this.#onLost(database, why);
+    const onMade = (): void => void (this.#isNew = true);
+    const { peer } = this;
+    database = await openPeerDatabase({ ...options, name: this.#name, onLost, peer, onMade });
+    return database;
+  }
+
+  /** See 6. A loss that the browser has reported is handled by `#onLost`. */
+  readonly #reopen: Reopen<PeerDatabase> = async (closed, error) => {
+    if (!isDisconnected(error)) throw error;
+    const replace = async (): Promise<PeerDatabase> => {
+      const database = await this.#openDatabase({ mayCreate: false });
+      const isWanted = this.#database === closed;
+      (isWanted ? closed : database)?.close();
+      if (!database || !isWanted) throw error;
+      return (this.#database = database);
+    };
+    const successor = this.#successors.get(closed) ?? (this.#database === closed && replace());
+    if (!successor) throw error;
+    this.#successors.set(closed, successor);
+    successor.catch(() => this.#successors.delete(closed)); // The next request tries again.
+    return successor;
+  };
 
   /**
    * The place on a ring to which the peer can return, if any. Changes nothing, and may be called while another
@@ -155,13 +181,15 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     // A database that has disappeared is not created again: the same identity would start without its data.
     const isThere = await this.connect({ mayCreate: !this.#wasConnected });
     if (!isThere) throw lostError();
-    const database = this.#connected();
+    const takeOverIn = (own: PeerDatabase): ReturnType<typeof takeOver> =>
+      withinDeadline('taking the store over', takeOverEvenIfFull(own, this.peer));
     const isNew = this.#isNew;
     this.#isNew = false;
     try {
       const { incarnation, number } = isNew
         ? { incarnation: 1, number: 0 }
-        : await withinDeadline('taking the store over', takeOverEvenIfFull(database, this.peer));
+        : await reopening(this.#connected(), this.#reopen, takeOverIn);
+      const database = this.#connected();
       this.#incarnation = incarnation; // This run owns the store from now on, even while it is still being read.
       this.#isFlushDue ||= isNew;
       // No other page's writes can come in between: they are refused by now.
@@ -185,8 +213,9 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       this.#isDiskFull = false;
       this.#journal = journal;
       this.#foldSoon();
+      const opener = { peer: this.peer, incarnation, journal, reopen: this.#reopen };
       this.#writes = new WriteQueue((changes, durability) =>
-        this.#commit({ database, peer: this.peer, incarnation, journal, changes, durability }),
+        this.#commit({ ...opener, database: this.#database ?? database, changes, durability }),
       );
       return { peer: this.peer, incarnation, ...found, ...(unread.length > 0 && { unread }) };
     } catch (error) {
@@ -202,10 +231,10 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   }
 
   async readItem(key: string): Promise<Value | undefined> {
-    const [[, sealed] = []] = await readNow(
+    const [[, sealed] = []] = await reopening(
       this.#database ?? (await this.#reconnected()),
-      'items',
-      [key],
+      this.#reopen,
+      database => readNow(database, 'items', [key]),
     );
     return unseal('items', key, sealed)?.value;
   }
@@ -236,7 +265,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
   async #isOwner(): Promise<boolean> {
     const database = this.#database ?? (await this.#reconnected());
     try {
-      return (await readIncarnation(database, this.peer)) === this.#incarnation;
+      const found = await reopening(database, this.#reopen, own => readIncarnation(own, this.peer));
+      return found === this.#incarnation;
     } catch (error) {
       throw await this.#failure(error, 'the store cannot be read');
     }
@@ -338,7 +368,9 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     journal.fold();
     while (journal.isFolding && this.#journal === journal && !writes.failure) {
       const wanted = journal.wanted(this.#isTight);
-      const blocks = await readNow(database, BLOCKS, wanted).catch(() => null);
+      const blocks = await reopening(this.#database ?? database, this.#reopen, own =>
+        readNow(own, BLOCKS, wanted),
+      ).catch(() => null);
       if (this.#journal !== journal || writes.failure) break;
       if (blocks && journal.offer(blocks, this.#isTight)) {
         // The queue keeps an error, and rejects the peer's next write with it.

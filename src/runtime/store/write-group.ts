@@ -1,6 +1,7 @@
 import { unwrap } from 'idb';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Durability, PeerId } from '../../core/kernel/machine.ts';
+import { reopening, type Reopen } from './connection.ts';
 import { commitEarly } from './early-commit.ts';
 import type { Journal, StoreRequest } from './journal.ts';
 import { FLUSH_KEY, incarnationOf, nameOf, SELF_KEY, type PeerDatabase } from './peer-database.ts';
@@ -32,6 +33,7 @@ export type Group = {
   readonly isFlush?: boolean;
   /** When this opener last owned the store for certain, by `Date.now()`; unknown if missing. */
   readonly ownedAtMs?: number;
+  readonly reopen?: Reopen<PeerDatabase>;
 };
 
 /** Functions that abort the writes of this page, of all stores, that cannot end without the page. */
@@ -62,26 +64,40 @@ export async function writeGroup(group: Group): Promise<void> {
   let isInterrupted = false;
   const interrupt = (): void => void (isInterrupted = true);
   interruptions.add(interrupt);
-  const incarnation = await readIncarnation(group.database, group.peer).finally(() =>
-    interruptions.delete(interrupt),
-  );
+  const incarnation = await reopening(group.database, group.reopen, database =>
+    readIncarnation(database, group.peer),
+  ).finally(() => interruptions.delete(interrupt));
   if (isInterrupted) throw interruptedError();
   if (incarnation !== group.incarnation) throw supersededError();
   return transact({ ...group, ownedAtMs });
+}
+
+/** Only a transaction that could not begin is tried again: any other may have been committed. */
+function transact(group: Group): Promise<void> {
+  const requests = [...group.journal.write(group.changes), ...(group.reserve ?? [])];
+  // All transactions share the table `self`, so they run one after the other; each further table costs some time.
+  const tables = [...new Set(['self', ...requests.map(({ table }) => table)])];
+  const begin = (database: PeerDatabase): IDBTransaction =>
+    unwrap(database).transaction(tables, 'readwrite', { durability: group.durability });
+  try {
+    return run(begin(group.database), requests, group);
+  } catch (error) {
+    if (!group.reopen) throw error;
+    return group.reopen(group.database, error).then(again => run(begin(again), requests, group));
+  }
 }
 
 /**
  * Uses plain requests: every commit waits for this at each owner, and a promise for each request would cost more than
  * its record.
  */
-function transact(group: Group): Promise<void> {
+function run(
+  transaction: IDBTransaction,
+  requests: readonly StoreRequest[],
+  group: Group,
+): Promise<void> {
   return new Promise((resolve, reject) => {
-    const { database, peer, incarnation, journal, changes, durability, isFlush = false } = group;
-    const requests = journal.write(changes);
-    if (group.reserve) requests.push(...group.reserve);
-    // All transactions share the table `self`, so they run one after the other; each further table costs some time.
-    const tables = new Set(['self', ...requests.map(({ table }) => table)]);
-    const transaction = unwrap(database).transaction([...tables], 'readwrite', { durability });
+    const { peer, incarnation, isFlush = false } = group;
     /** The first reason; an abort makes all other requests fail, too. */
     let failure: unknown = null;
     const abort = (reason: unknown): void => {

@@ -31,6 +31,8 @@ export type RangeQuery = {
   readonly isLocal?: true;
   /** The caller confirms the rows later, so this browser's copy will do: see `TentativeReads`. */
   readonly willConfirm?: boolean;
+  /** Called while rows are arriving. With it, the timeout counts silence, not the time of the whole read. */
+  readonly onMoving?: () => void;
 };
 
 export type RangeRow = {
@@ -66,7 +68,8 @@ type ReadPost = { together(begin: () => void): void };
 type Told = Ok['elements'][number];
 
 type Reading = RangeQuery & {
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
+  deadlineMs: number;
   /** Sets are read with the request that earlier releases know. */
   readonly isSet: boolean;
   readonly rows: RangeRow[];
@@ -130,13 +133,13 @@ export class PartitionReader {
 
   /**
    * Whether some, and whether all replicas of a majority have exactly this content in the range: see
-   * `ItemTable.rangeContent`. Null if no majority answers.
+   * `ItemTable.rangeContent`. Null if no majority answers; `failure` then has the counts.
    */
   compare(
     known: Pick<RangeQuery, 'partition' | 'range'> & { readonly content: string },
     timeoutMs: number,
     out: ReplicaOut,
-    onResult: (isSame: boolean | null, isCurrent: boolean) => void,
+    onResult: (isSame: boolean | null, isCurrent: boolean, failure?: NoMajority) => void,
   ): void {
     const { placement } = this.#parts;
     const query = { ...known, isReverse: false, countMax: 1, wantsValues: false };
@@ -151,7 +154,9 @@ export class PartitionReader {
       const same = [...answers.values()].filter(
         one => one.type === 'replica.readRangeOk' && one.isSame === true,
       );
-      onResult(answers.size < majority ? null : same.length > 0, same.length >= majority);
+      if (answers.size >= majority) return onResult(same.length > 0, same.length >= majority);
+      const counts = { answerCount: answers.size, neededCount: majority };
+      onResult(null, false, { type: 'noMajority', ...counts });
     };
     const count = this.#comparisons.push(() => this.#quorums.ask(question, out, onAnswers));
     if (count === 1) this.after(0, () => this.#beginComparisons(), out);
@@ -163,8 +168,9 @@ export class PartitionReader {
     });
   }
 
-  after(delayMs: number, go: () => void, out: ReplicaOut): void {
-    this.#quorums.after(delayMs, go, out);
+  /** Returns what cancels it. */
+  after(delayMs: number, go: () => void, out: ReplicaOut): () => void {
+    return this.#quorums.after(delayMs, go, out);
   }
 
   /** Returns false if this peer has no whole copy of the partition. */
@@ -193,12 +199,13 @@ export class PartitionReader {
     const deadlineMs = out.now + timeoutMs;
     const left = query.range;
     const begun = { rows: [], left, portionCount: 0 };
-    this.#ask({ ...query, isSet, deadlineMs, onResult, ...begun }, 'one', out);
+    this.#ask({ ...query, isSet, timeoutMs, deadlineMs, onResult, ...begun }, 'one', out);
   }
 
   /** `valued`: which replicas send values. Those of one replica are enough if it is up to date. */
   #ask(reading: Reading, valued: 'one' | 'all', out: ReplicaOut): void {
-    const { partition, deadlineMs } = reading;
+    if (reading.onMoving) reading.deadlineMs = out.now + reading.timeoutMs;
+    const { partition, deadlineMs, onMoving } = reading;
     const slot = this.#parts.placement.slotOf(partition);
     const drawn = out.random();
     const sources = new Map<View, PeerId | undefined>();
@@ -211,6 +218,7 @@ export class PartitionReader {
         slot,
         neededCount: this.#neededCount(reading),
         deadlineMs,
+        onMoving,
         ...(valued === 'one' && !reading.wantsSize && { sourceIn }),
         request: (view, replicas) => {
           const isSource = replicas.some(i => view.owners[i] === sourceIn(view));
@@ -261,6 +269,7 @@ export class PartitionReader {
     const isEnough = rows.length >= reading.countMax;
     if (!isEnough && until !== null) {
       reading.left = behind(reading.left, until, isReverse);
+      reading.onMoving?.();
       return this.#ask(reading, 'one', out);
     }
     const end = isEnough ? (wanted.at(-1)?.element ?? null) : null;

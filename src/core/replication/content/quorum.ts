@@ -1,5 +1,6 @@
 import { Alarm } from '../../kernel/alarm.ts';
 import type { PeerId } from '../../kernel/machine.ts';
+import { MOVING_MS } from '../../routing/routing-message.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
 import type {
   ReplicaNo,
@@ -33,6 +34,8 @@ export type QuorumQuestion = {
   request(view: View, replicas: number[]): ReplicaRequest;
   /** The owner that sends the data. If the others are faster, it is awaited for as long again as they took. */
   sourceIn?(view: View): PeerId | undefined;
+  /** Called while a large answer is on its way. With it, the question does not end before that answer has stalled. */
+  readonly onMoving?: (() => void) | undefined;
 };
 
 /** By replica; fewer than needed if the deadline has passed, or the other replicas have refused for good. */
@@ -125,6 +128,8 @@ class Asking {
   readonly #pauses: (() => void)[] = [];
   #view: View | null = null;
   #beganMs = 0;
+  /** Until this time a large answer counts as being on its way. */
+  #movingMs = -Infinity;
   #isDone = false;
   #isFinding = false;
 
@@ -144,6 +149,10 @@ class Asking {
     return this.#question.slot;
   }
 
+  get #deadlineMs(): number {
+    return Math.max(this.#question.deadlineMs, this.#movingMs);
+  }
+
   onViewKnown(out: ReplicaOut): void {
     const known = this.#parts.slots.view(this.slot);
     if (!this.#isDone && known && this.#view && isNewer(known, this.#view)) this.#begin(known, out);
@@ -155,7 +164,7 @@ class Asking {
 
   start(out: ReplicaOut): void {
     const { slot, deadlineMs } = this.#question;
-    this.#after(Math.max(0, deadlineMs - out.now), () => this.#finish(), out);
+    this.#afterMoving(Math.max(0, deadlineMs - out.now), () => this.#finish(), out);
     const known = this.#parts.slots.view(slot);
     if (known) this.#begin(known, out);
     else this.#find(null, out);
@@ -163,6 +172,13 @@ class Asking {
 
   #after(delayMs: number, go: () => void, out: ReplicaOut): void {
     this.#pauses.push(this.#quorums.after(delayMs, go, out));
+  }
+
+  /** Like `#after`, but not while a large answer is on its way. */
+  #afterMoving(delayMs: number, go: () => void, out: ReplicaOut): void {
+    const onDue = (): void =>
+      this.#movingMs > out.now ? this.#afterMoving(this.#movingMs - out.now, go, out) : go();
+    this.#after(delayMs, onDue, out);
   }
 
   #finish(): void {
@@ -184,8 +200,7 @@ class Asking {
   #find(than: View | null, out: ReplicaOut): void {
     if (this.#isFinding) return;
     this.#isFinding = true;
-    const { slot, deadlineMs } = this.#question;
-    this.#quorums.finder.find(slot, than, deadlineMs, out, view => {
+    this.#quorums.finder.find(this.slot, than, this.#deadlineMs, out, view => {
       this.#isFinding = false;
       if (this.#isDone) return;
       if (view && (!this.#view || isNewer(view, this.#view))) return this.#begin(view, out);
@@ -195,7 +210,7 @@ class Asking {
 
   #askOwner(owner: PeerId, view: View, out: ReplicaOut): void {
     if (this.#isDone || this.#view !== view) return;
-    const { deadlineMs, slot } = this.#question;
+    const [deadlineMs, { slot, onMoving }] = [this.#deadlineMs, this.#question];
     const replicas = replicasOf(view, owner).filter(replica => !this.#answers.has(replica));
     const timeoutMs = deadlineMs - out.now;
     if (replicas.length === 0 || timeoutMs <= 0) return;
@@ -207,7 +222,12 @@ class Asking {
       if (!this.#isDone && this.#view === view) this.#onAnswer(owner, view, answer, out);
     };
     const request = this.#question.request(view, replicas);
-    post.ask(owner, cell, request, timeoutMs, onAnswer, () => (this.#quorums.unknownMs = out.now));
+    const onUnknown = (): void => void (this.#quorums.unknownMs = out.now);
+    const postpone = (): void => {
+      this.#movingMs = out.now + MOVING_MS;
+      onMoving?.();
+    };
+    post.ask(owner, cell, request, timeoutMs, onAnswer, onUnknown, onMoving && postpone);
     // The owner may only be slow, or it may be gone and replaced.
     const lookIn = (delayMs: number): void => {
       if (deadlineMs - out.now <= delayMs) return;
@@ -247,7 +267,7 @@ class Asking {
       // The count may have been restarted meanwhile.
       if (this.#answers.size >= this.#question.neededCount) this.#finish();
     };
-    this.#after(Math.min(out.now - this.#beganMs, SOURCE_MS_MAX), giveUp, out);
+    this.#afterMoving(Math.min(out.now - this.#beganMs, SOURCE_MS_MAX), giveUp, out);
   }
 
   #onRefusal(owner: PeerId, view: View, answer: ReplicaNo, out: ReplicaOut): void {

@@ -55,9 +55,10 @@ export class ReadPost extends OwnerPost<ReplicaRequest, ReplicaRouted> {
     timeoutMs: number,
     onAnswer: OnAnswer,
     onUnknown?: () => void,
+    onMoving?: () => void,
   ): void {
     if (!this.#asked || !(payload.type === 'replica.read' || isComparison(payload))) {
-      return super.ask(owner, near, payload, timeoutMs, onAnswer, onUnknown);
+      return super.ask(owner, near, payload, timeoutMs, onAnswer, onUnknown, onMoving);
     }
     pushTo(this.#asked, owner, { read: payload, near, timeoutMs, onAnswer, onUnknown });
   }

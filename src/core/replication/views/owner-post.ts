@@ -50,7 +50,7 @@ export class OwnerPost<Request, Routed> {
     this.#whereabouts.link?.(peer);
   }
 
-  /** Asks this peer only; null if it has not answered in time. `onUnknown`: as in `RequestOptions`. */
+  /** Asks this peer only; null if it has not answered in time. `onUnknown`, `onMoving`: as in `RequestOptions`. */
   ask(
     owner: PeerId,
     near: Cell,
@@ -58,9 +58,10 @@ export class OwnerPost<Request, Routed> {
     timeoutMs: number,
     onAnswer: (answer: Routed | null) => void,
     onUnknown?: () => void,
+    onMoving?: () => void,
   ): void {
     const anchor = this.#whereabouts.positionOf?.(owner) ?? this.placement.anchor(near);
-    const to = { only: owner, ...(onUnknown && { onUnknown }) };
+    const to = { only: owner, ...(onUnknown && { onUnknown }), ...(onMoving && { onMoving }) };
     if (!this.isGone(owner) || timeoutMs <= ANCHOR_MS) {
       return this.#router.request(anchor, payload, { timeoutMs, ...to }, onAnswer);
     }

@@ -5,7 +5,7 @@ import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
 import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
-import { countWrites, trackWrite, writesEnded, writesOf } from '../../../kit/writes.ts';
+import { countWrites, hasWrites, trackWrite, writesEnded, writesOf } from '../../../kit/writes.ts';
 import type { PendingAction } from '../../collections/index.ts';
 import {
   isSameValue,
@@ -266,11 +266,11 @@ export class Client extends Resource {
     });
   }
 
-  /** Lets the writes that were already called finish, within ten seconds, and ends the link. Saved actions stay in the outbox. */
+  /** Lets the writes that were already called finish and sends the outbox, within ten seconds, and ends the link. Offline, saved actions stay in the outbox. */
   close(): Closing {
     if (this.#closing) return this.#closing;
     const writes = writesOf(this);
-    if (this.#stopped || !writes?.ends.size) return this.#stop();
+    if (this.#stopped || !writes || !hasWrites(writes)) return this.#stop();
     const wait = { signal: this.#parts.gateway?.closed, timeoutMs: TIMEOUT_MS };
     const stop = (): Closing => this.#stop(); // Writes that are late reject with `aborted`.
     this.#closing = closing(

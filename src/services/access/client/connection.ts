@@ -47,6 +47,8 @@ interface Request {
   frame(): ClientFrame;
   /** A long answer has begun. Items that this takes out of the list are left out of the answer. */
   onItems?(items: Value[]): void;
+  /** A part of a long answer has arrived, to this request or to one that may be ahead of it. */
+  onMoving?(): void;
   /** The frame is large, and travels until this promise resolves. */
   onSending?(sent: Promise<void>): void;
   /** See the frame `moment`. */
@@ -112,7 +114,7 @@ export class Connection {
     return this.#call(call, options, false);
   }
 
-  /** Rejects with `unreachable` if the link ends, or there is none after the first attempt. Its deadline always pauses. */
+  /** Rejects with `unreachable` if the link ends, or there is none after the first attempt. Its deadline counts silence. */
   async callOnce(call: Call, options: WaitOptions): Promise<Answer> {
     await this.reach();
     return this.#call(call, options, true);
@@ -194,6 +196,11 @@ export class Connection {
       remove = this.#add(id, {
         frame: () => ({ type: 'call', id, call }),
         onItems: pause,
+        onMoving: () => {
+          if (!isOnce || !cancel) return;
+          pause();
+          resume();
+        },
         onSending: sent => {
           pause();
           void sent.then(resume);
@@ -335,6 +342,9 @@ export class Connection {
   }
 
   #onFrame(frame: GatewayFrame): void {
+    if (frame.type === 'piece' || frame.type === 'items') {
+      this.#requests.forEach(entry => entry.onMoving?.());
+    }
     if (frame.type === 'piece' || frame.type === 'got') {
       const bytes = this.#pieces?.take(frame) ?? 'invalid';
       if (bytes === 'more') return;

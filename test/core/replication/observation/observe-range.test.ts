@@ -10,6 +10,7 @@ import {
 } from '../../../../src/core/replication/observation/observe-contract.ts';
 import type { ObserveCommit } from '../../../../src/core/replication/observation/observe-message.ts';
 import { ObservedRange } from '../../../../src/core/replication/observation/observe-range.ts';
+import type { LineRead } from '../../../../src/core/replication/observation/read-line.ts';
 import type { ReplicaOut } from '../../../../src/core/replication/replica-contract.ts';
 
 type Row = readonly [key: string, counter: number, isDeletion?: boolean];
@@ -31,8 +32,6 @@ class HandmadeRange {
 
   constructor(after: ObservedRows | null = null) {
     const reader = {
-      readRange: (_: unknown, __: number, onResult: (result: RangeResult) => void) =>
-        this.#reads.push(onResult),
       compare: (
         _: unknown,
         __: number,
@@ -41,9 +40,13 @@ class HandmadeRange {
       ) => this.#comparisons.push(onResult),
       after: (_: number, go: () => void) => go(),
     } as unknown as PartitionReader;
+    const line = {
+      read: ({ onResult }: LineRead) => void this.#reads.push(onResult),
+      isMoving: () => false,
+    };
     const of = { partition: '', range: { from: null, to: null }, after };
-    this.range = new ObservedRange(of, reader, OBSERVE_CONFIG, (items, rows) => {
-      this.rows = rows;
+    this.range = new ObservedRange(of, { reader, line }, OBSERVE_CONFIG, (items, rows) => {
+      this.rows = rows!;
       const names = items.map(({ key, version, value, isGap }) => {
         return `${value ? '' : '-'}${key}${version.counter}${isGap ? '?' : ''}`;
       });

@@ -50,6 +50,7 @@ export class Device {
   async load(offline = true): Promise<void> {
     const keys = this.#guest?.keys ?? (await this.#club.newKeys());
     const user = this.#guest?.client.user ?? null;
+    this.cut(); // A page that ends does not send its outbox first, as `close` does.
     await this.#guest?.client.close();
     const none = async (): Promise<void> => {};
     const identity = { keys, user, storagePrefix: null, records: this.disk };

@@ -93,6 +93,18 @@ describe('the offline copy of a client', () => {
       await expectCopy(device, post);
     }));
 
+  it('arrives over a line on which it takes six minutes', () =>
+    Club.run(async (club, post) => {
+      await post.db.comments.insertAll(many(180, 'peer', 4_000));
+      const device = await Device.admit(club, post, 'reader');
+      device.bytesPerMs = 2;
+      await device.load();
+      const statuses = new Set<string>();
+      outbox(device.client).observe(({ status }) => statuses.add(status));
+      expect(await device.db.comments.localRows({ timeoutMs: 600_000 })).to.have.length(180);
+      expect([...statuses]).not.to.include('offline');
+    }));
+
   it('has nothing of a commit if the line breaks between its collections', () =>
     Club.run(async (club, post) => {
       const device = await Device.admit(club, post, 'reader');

@@ -31,7 +31,7 @@ async function reload(browser: SimulatedBrowser, former: Tabring, fields = FIELD
         work({
           ...tx,
           list(from, to) {
-            isSlow ||= from.startsWith('row/');
+            isSlow ||= from.startsWith('pack/');
             return tx.list(from, to);
           },
         }),

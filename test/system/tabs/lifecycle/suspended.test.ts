@@ -3,7 +3,10 @@ import { describe, it } from 'node:test';
 import { sleep } from '../../../support/promises.ts';
 import { long } from '../../../support/scale.ts';
 import { withBrowser, type Tab } from '../harness.ts';
+import type {} from '../pages/offline.ts';
 import { get, openPeer, put, runOf, untilPerfect, withServer } from '../rings.ts';
+
+const OFFLINE = '/test/system/tabs/pages/offline.html';
 
 /**
  * Stops the page without an event, and with its locks held, as Safari does to a tab in the background. Resolves to a
@@ -103,6 +106,28 @@ describe('a tab in a long task', () => {
 });
 
 describe('a suspended tab that keeps its locks', () => {
+  it('loses the lock of the outbox when the next tab finds it suspended', () =>
+    withBrowser({ profile: true }, async browser => {
+      const back = await browser.openTab(OFFLINE);
+      await back.waitFor(() => window.household?.outbox.state.status === 'online', {
+        what: 'the first tab is online',
+      });
+      await back.evaluate(async () => {
+        const name = `${window.household.ring.storagePrefix}offline`;
+        await new Promise(resolve => {
+          navigator.locks.request(name, () => new Promise(() => resolve(null))).catch(() => {});
+        });
+      });
+      await suspend(back);
+      const front = await browser.openTab(OFFLINE);
+      await front.waitFor(() => 'household' in window, { what: 'the next tab has joined' });
+      // Without the check, the lock is taken only after 45 s.
+      await front.evaluate(async () => {
+        await window.household.expenses.insert({ id: 'fuel' });
+        await window.household.outbox.flush({ timeoutMs: 30_000 });
+      });
+    }));
+
   for (const [when, stop, placement] of [
     ['between two writes', betweenTransactions, 'auto'],
     ['during a write', inWriteAfterPause, 'auto'],

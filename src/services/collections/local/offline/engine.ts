@@ -2,6 +2,7 @@ import type { Environment, Tabring } from '../../../../index.ts';
 import { onLeave } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
+import { writesOf } from '../../../../kit/writes.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
@@ -29,6 +30,7 @@ import { Synchronizer } from './synchronizer.ts';
 import { selectRows } from './copy/local-rows.ts';
 import { Table } from './copy/table.ts';
 import { UndoLog } from './outbox/undo-log.ts';
+import { isLinked, UnsentEdits } from './unsent-edits.ts';
 
 /** A `Tabring` or a client has these, too; another store may lack them. */
 type Ring = PartitionStore &
@@ -91,6 +93,8 @@ export class Engine {
     };
     const mirror = new Mirror({
       ...parts,
+      // A client of an earlier release holds no lock, so nothing shows that it is open.
+      mayPack: async () => !remote && ((await device.isAlone?.()) ?? true),
       hasUndo: () => storesWithUndo.has(ring),
       onChange: () => this.#onChange(),
     });
@@ -117,6 +121,7 @@ export class Engine {
     });
     device.listen(() => void this.#catchUp());
     this.#watchRing();
+    this.#offerUnsent();
     void this.#catchUp();
     this.#synchronizer.wake();
   }
@@ -389,6 +394,19 @@ export class Engine {
     loading?.catch(() => {});
     this.#intake.onChange();
     this.listeners.emit();
+  }
+
+  #offerUnsent(): void {
+    const [ring, writes] = [this.#ring, writesOf(this.#ring)];
+    if (!writes) return;
+    // A gateway runs the actions, so any client of a device can send them.
+    writes.unsent = new UnsentEdits((remoteOf(ring) && ring.storagePrefix) ?? null, {
+      mirror: this.#mirror,
+      synchronizer: this.#synchronizer,
+      listeners: this.listeners,
+      hasLeft: () => this.#hasLeft,
+      isLinked: () => isLinked(ring),
+    });
   }
 
   #watchRing(): void {

@@ -182,9 +182,8 @@ export class OfflineCollection implements Rows {
       const first = this.#firstCopy().catch((error: unknown) => {
         if (!table.isTooLarge) throw error;
       });
-      // A client's copy takes as long as its size needs. A link that is silent ends by itself.
-      const limitMs = timeoutMs ?? (this.#context.isRemote ? undefined : TIMEOUT_MS);
-      await inTime(environment, first, { signal, timeoutMs: limitMs });
+      // A copy takes as long as its size needs. A transfer that is silent ends by itself.
+      await inTime(environment, first, { signal, timeoutMs });
     }
   }
 

@@ -1,7 +1,8 @@
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
-import { unlessAborted, within } from '../../support/waiting.ts';
+import { lineageOf } from '../../support/store.ts';
+import { unlessAborted } from '../../support/waiting.ts';
 import { remoteOf } from '../remote.ts';
 import type { Caller, OutboxStatus } from './disk/contract.ts';
 import { Companion, type Copy } from './copy/copy.ts';
@@ -13,12 +14,11 @@ import { companionsOf } from './disk/joins.ts';
 import { lostRowsOf } from './copy/lost-rows.ts';
 import { idOf, type Rejection, type SavedAction } from './disk/records.ts';
 import { RingCopy } from './copy/ring-copy.ts';
-import { checkLineage, lineageOf, Sender, type Round, type SenderPorts } from './outbox/sender.ts';
+import { Downloads, type Send } from './outbox/downloads.ts';
+import { checkLineage, Sender, type Round, type SenderPorts } from './outbox/sender.ts';
 import type { Table } from './copy/table.ts';
 
 const RETRY_MS = 1_000;
-/** While a copy arrives, the outbox is looked at this often. */
-const LOOK_MS = 250;
 
 export interface SynchronizerPorts extends SenderPorts {
   readonly device: Device;
@@ -32,7 +32,8 @@ export interface SynchronizerPorts extends SenderPorts {
  *    pending actions itself. It stores the rows only if they were read after all commits that the receipts list. So the
  *    stored rows include exactly the settled actions.
  * 2. Actions and rows are exchanged only with a lineage that has this browser's history, or that continues one.
- * 3. A client sends its actions before it asks for rows, and while they arrive, unless its copies are of another lineage.
+ * 3. Actions are sent before rows are asked for, and while a copy is brought up to date. Only a client whose copies are
+ *    of another lineage waits for its rows.
  * 4. A round also reads the closed copies that live functions have joined to the open ones.
  * 5. The lock saves work and keeps the views steady. Exactly-once rests on the receipts alone.
  */
@@ -45,6 +46,7 @@ export class Synchronizer {
   running: Promise<void> | undefined;
   readonly sender: Sender;
   readonly #ports: SynchronizerPorts;
+  readonly #downloads: Downloads;
   /** The lineage with which each copy was compared last, in case that a restore has founded it. */
   readonly #compared = new WeakMap<Copy, string>();
   /** Resolved after the next round that begins. */
@@ -53,6 +55,7 @@ export class Synchronizer {
   #isRunning = false;
   #isSuspended = false;
   #hasSendFailed = false;
+  #formerError: unknown = null;
   #round: AbortController | undefined;
   #pause: AbortController | undefined;
   /** A lineage that the user has chosen although it lacks this browser's history. */
@@ -63,6 +66,7 @@ export class Synchronizer {
   constructor(ports: SynchronizerPorts) {
     this.#ports = ports;
     this.sender = new Sender(ports);
+    this.#downloads = new Downloads(ports, this.sender);
   }
 
   /** Whether this tab can send the first pending action. */
@@ -76,6 +80,11 @@ export class Synchronizer {
     const { error } = this;
     const isPassing = isTransient(error) || error instanceof DOMException;
     return this.status === 'online' || isDiskError(error) || !isPassing ? error : null;
+  }
+
+  /** Whether a round has failed, and the ring's state has not changed since. */
+  get hasFailed(): boolean {
+    return this.error !== null && this.error !== this.#formerError;
   }
 
   wake(): void {
@@ -94,6 +103,7 @@ export class Synchronizer {
   /** The ring's state has changed. `isReachable` is false if the majority may be lost. */
   onRingChange(isReachable: boolean): void {
     this.#isSuspended = false;
+    this.#formerError = this.error;
     this.sender.release();
     if (!isReachable && this.status !== 'other-network') this.#setStatus('offline', this.error);
     this.#pause?.abort();
@@ -171,7 +181,7 @@ export class Synchronizer {
     const isRetry = this.#hasSendFailed;
     if (isRetry) await this.sender.receipts(meta, signal);
     this.#hasSendFailed = false;
-    const send = (pending: readonly SavedAction[]): Promise<readonly SavedAction[]> =>
+    const send: Send = pending =>
       this.sender.send(pending, round).catch((error: unknown) => {
         this.#hasSendFailed = true;
         if (!isRetry || signal.aborted) return unlessDiskFails(error);
@@ -181,8 +191,10 @@ export class Synchronizer {
     const sent = [...(await send(mirror.actions))];
     const opening = opened ? Promise.resolve(opened) : this.#openTables(round);
     opening.catch(() => {}); // It is awaited below, unless the round fails before.
-    if (!opened) sent.push(...(await this.#sendDuring(opening, sent, send, round)));
+    const sending = { round, sent, send: this.#hasSendFailed ? null : send };
+    if (!opened) await this.#downloads.sendDuring(opening, sending);
     const tables = await opening;
+    if (!user) await this.#downloads.read(tables, this.status === 'online', sending);
     const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
       // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
       if (endsCopy(error) && tables.some(({ ring }) => !ring.isRead)) return null;
@@ -215,37 +227,6 @@ export class Synchronizer {
       tables.map(({ name }) => name),
     );
     this.#noted = user;
-  }
-
-  /** Sends further actions while rows arrive, and returns the committed ones. A rejection has to be settled first. */
-  async #sendDuring(
-    arrival: Promise<unknown>,
-    sentBefore: readonly SavedAction[],
-    send: (pending: readonly SavedAction[]) => Promise<readonly SavedAction[]>,
-    { meta, signal }: Round,
-  ): Promise<readonly SavedAction[]> {
-    const { catalog, environment, mirror } = this.#ports;
-    const sent: SavedAction[] = [];
-    const lastOf = (): number => (sent.at(-1) ?? sentBefore.at(-1))?.position ?? 0;
-    const pending = (): SavedAction[] =>
-      mirror.actions.filter(({ position }) => position > lastOf());
-    if (this.#hasSendFailed || (await within(environment, arrival, LOOK_MS, signal))) return sent;
-    if (meta.tried > Math.max(meta.settled, lastOf())) {
-      // An earlier round may have committed actions, and lost its link before their rows arrived.
-      const receipts = await this.sender.receipts(meta, signal);
-      for (const action of pending()) {
-        if (receipts.verdictOf(action, meta.doubted) !== 'committed') break;
-        sent.push(action);
-      }
-      for (const { ring } of catalog.copies) ring.suspect();
-    }
-    do {
-      const actions = pending();
-      const committed = actions.length > 0 ? await send(actions) : null;
-      if (committed?.length === 0) break;
-      sent.push(...(committed ?? []));
-    } while (!(await within(environment, arrival, pending().length > 0 ? 0 : LOOK_MS, signal)));
-    return sent;
   }
 
   /** Null while the tab is in a lineage that lacks this browser's history. */

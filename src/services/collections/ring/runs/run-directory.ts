@@ -103,6 +103,18 @@ export class RunDirectory {
     return runs;
   }
 
+  /** The same from the directory's entries as they were reported. Null unless these have each key of the range once. */
+  listIn(entries: ReadonlyMap<string, Value>, from: string, to: string): RunEntry[] | null {
+    const runs = Array.from(entries, entry => readDirectoryEntry(...entry))
+      .filter(({ low, high }) => compareKeys(low, to) < 0 && compareKeys(high, from) > 0)
+      .sort((a, b) => compareKeys(a.low, b.low));
+    const [first, last] = [runs[0], runs.at(-1)];
+    if (!first || !last || !isWithin(from, first) || !isWithin(to, last, true)) return null;
+    if (runs.some((run, at) => at > 0 && run.low !== runs[at - 1]?.high)) return null;
+    for (const run of runs) this.#learn(run);
+    return runs;
+  }
+
   forget({ low, high }: RunEntry): void {
     const first = this.#firstAbove(low);
     let end = first;

@@ -193,6 +193,11 @@ export class SortedMap {
     return this.#directory.list(from, to, options);
   }
 
+  /** See `RunDirectory.listIn`. */
+  runsIn(entries: ReadonlyMap<string, Value>, from: string, to: string): RunEntry[] | null {
+    return this.#directory.listIn(entries, from, to);
+  }
+
   /** The run of a key as far as this tab knows. It may have been split since. */
   knownRunOf(key: string): Promise<RunEntry> {
     return this.#directory.find(key, false, {});

@@ -12,8 +12,8 @@ import {
   tableOf,
   writeTable,
   type LatestPort,
-  type RowChanges,
   type TableNews,
+  type TableWrite,
 } from './disk-tables.ts';
 import { OutboxError } from './errors.ts';
 import { putJoin, putReading, readJoins, type Joins, type Reading } from './joins.ts';
@@ -85,8 +85,7 @@ export interface Settlement {
   readonly actions: readonly SavedAction[];
   readonly rejections: readonly Rejection[];
   readonly results: readonly Result[];
-  /** The changed rows of each table, and the revision that they follow. */
-  readonly tables: ReadonlyMap<string, { readonly revision: number; readonly rows: RowChanges }>;
+  readonly tables: ReadonlyMap<string, TableWrite>;
   /** All copies that were read, with their revisions after this write. */
   readonly reading: Reading;
 }

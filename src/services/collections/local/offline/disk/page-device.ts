@@ -3,12 +3,13 @@ import type { Environment } from '../../../../../index.ts';
 import { CollectionError } from '../../../model/errors.ts';
 import type { Device, DiskTransaction } from './device.ts';
 import { leftError, OutboxError } from './errors.ts';
-import { waitForLock } from '../../../../../kit/locks.ts';
+import { isDisconnected } from '../../../../../kit/connection.ts';
+import { heldLocks, waitForLock } from '../../../../../kit/locks.ts';
 
 /** `Tabring.forget` knows this name and that of the database, and that the keys of pending actions begin with `action/`. */
 const STORE = 'records';
 
-/** A tab that holds the lock for this long is suspended: it is longer than the timeout of a transaction. */
+/** A tab that holds the lock for this long may be suspended. A peer that finds it suspended frees the lock sooner. */
 const STEAL_AFTER_MS = 45_000;
 
 /** IndexedDB, a Web Lock and a broadcast channel, all of one name. */
@@ -34,7 +35,7 @@ export class PageDevice implements Device {
   ): Promise<T> {
     if (this.#isClosed) throw leftError();
     try {
-      return await transact(await this.#open(), mode, work);
+      return await this.#transact(mode, work);
     } catch (cause) {
       if (cause instanceof CollectionError || cause instanceof OutboxError) throw cause;
       if (cause instanceof DOMException && cause.name === 'QuotaExceededError') {
@@ -62,6 +63,12 @@ export class PageDevice implements Device {
     }
   }
 
+  async isAlone(): Promise<boolean> {
+    const held = await heldLocks(navigator.locks);
+    const own = held.find(({ name }) => name === this.#name)?.clientId;
+    return !!own && held.every(one => one.clientId === own || !one.name?.startsWith('tabring'));
+  }
+
   announce(): void {
     if (!this.#isClosed) this.#channel.postMessage(null);
   }
@@ -75,6 +82,26 @@ export class PageDevice implements Device {
     this.#channel.close();
     this.#patience?.abort();
     this.#disconnect();
+  }
+
+  /** Tries once more if the connection was closed without an event, unless the transaction may have been committed. */
+  async #transact<T>(
+    mode: 'readonly' | 'readwrite',
+    work: (tx: DiskTransaction) => Promise<T>,
+  ): Promise<T> {
+    const opening = this.#open();
+    let isIssued = false;
+    try {
+      return await transact(await opening, mode, async tx => {
+        const result = await work(tx);
+        isIssued = mode === 'readwrite';
+        return result;
+      });
+    } catch (error) {
+      if (isIssued || this.#isClosed || !isDisconnected(error)) throw error;
+      if (this.#database === opening) this.#disconnect();
+      return transact(await this.#open(), mode, work);
+    }
   }
 
   #open(): Promise<IDBPDatabase> {

@@ -2,7 +2,7 @@ import type { Environment, Value } from '../../../../../index.ts';
 import { reportOnce } from '../../../../../kit/transactions.ts';
 import { CollectionError, needsNewPage } from '../../../model/errors.ts';
 import { recordChanges } from '../../../support/row-changes.ts';
-import type { PartitionStore, StorePage } from '../../../support/store.ts';
+import { lineageOf, type PartitionStore, type StorePage } from '../../../support/store.ts';
 import { remoteOf, type Outgoing } from '../../remote.ts';
 import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
 import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
@@ -212,10 +212,6 @@ export class Sender {
     }
     return { ...batch, actions };
   }
-}
-
-export function lineageOf(store: PartitionStore): string {
-  return store.lineage?.id ?? 'only';
 }
 
 /** Called after a read, which has waited until the tab is on a ring. */

@@ -1,0 +1,1 @@
+export { isDisconnected } from '../runtime/store/connection.ts';

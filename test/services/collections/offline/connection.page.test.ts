@@ -1,0 +1,39 @@
+import { expect } from 'chai';
+import { Tabring } from '../../../../src/index.ts';
+import { collection, outbox } from '../../../../src/services/collections/index.ts';
+import { Stubs } from '../../../support/stubs.ts';
+
+describe('a page whose IndexedDB connections were closed without an event', () => {
+  const [network, stubs] = [`connection-${crypto.randomUUID()}`, new Stubs()];
+  afterEach(() => stubs.restore());
+  after(() => Tabring.forget({ network }));
+
+  it('saves and commits its next edit and its next write, without a restart', async function () {
+    this.timeout(60_000);
+    const used = new Set<IDBDatabase>();
+    const { transaction } = IDBDatabase.prototype;
+    stubs.replace(IDBDatabase.prototype, 'transaction', function (this: IDBDatabase, ...args) {
+      used.add(this);
+      return transaction.apply(this, args);
+    });
+    const closeAll = (): void => used.forEach(database => database.close());
+    const ring = await Tabring.join({ network });
+    const [notes, events] = [collection(ring, 'notes', { offline: true }), [] as string[]];
+    ring.on('problem', ({ error }) => events.push(error.message));
+    ring.on('statuschange', ({ status }) => events.push(status));
+    await notes.localRows();
+
+    closeAll();
+    await notes.insert({ id: 'a' });
+    await outbox(ring).flush();
+    closeAll();
+    await ring.put('key', 1);
+    expect(events).to.deep.equal([]);
+
+    await ring.close();
+    const back = await Tabring.join({ network });
+    expect(await collection(back, 'notes').get('a')).to.deep.equal({ id: 'a' });
+    expect(await back.get('key')).to.equal(1);
+    await back.close();
+  });
+});

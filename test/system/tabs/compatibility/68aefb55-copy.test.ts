@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { Collection } from '../../../../src/services/collections/index.ts';
+import { OLD, withRelease } from '../../releases/page.ts';
+import type { Tab } from '../harness.ts';
+import type {} from '../pages/collections.ts';
+
+/* Goal: a tab of release 68aefb55, which cannot read packed rows, shares an offline copy and an outbox with today's. */
+
+const TODAY = '/test/system/tabs/pages/as-released.html';
+
+declare const notes: Collection<{ id: string }>;
+declare const drawings: string[];
+
+async function openNotes(): Promise<void> {
+  const ring = (window.ring = await window.Tabring.join({ network: 'copy' }));
+  const own = window.collections.collection<{ id: string }>(ring, 'notes', { offline: true });
+  const shown: string[] = [];
+  own
+    .where({})
+    .observe(rows => shown.push(rows.map(({ id }) => id).join('')), { optimistic: true });
+  Object.assign(window, { notes: own, drawings: shown });
+}
+
+/** Today's tab cannot send this edit, because it does not know the action. */
+async function addByAction(id: string): Promise<void> {
+  const desk = window.collections.actions(window.ring!, 'desk', {
+    add: (tx, given: string) => notes.in(tx).insert({ id: given }),
+  });
+  await desk.add(id).committed;
+}
+
+const add = (tab: Tab, id: string): Promise<void> =>
+  tab.evaluate(async given => {
+    await notes.insert({ id: given });
+    await window.collections.outbox(window.ring!).flush();
+  }, id);
+
+const untilShown = (tab: Tab, ids: string): Promise<unknown> =>
+  tab.waitFor(wanted => drawings.at(-1) === wanted, {
+    arg: ids,
+    what: `${tab.name} shows ${ids}`,
+    state: () => drawings,
+  });
+
+/** The kinds of records that hold rows. */
+async function formsOnDisk(): Promise<string[]> {
+  const done = <T>(request: IDBRequest<T>): Promise<T> =>
+    new Promise(resolve => (request.onsuccess = () => resolve(request.result)));
+  const database = await done(indexedDB.open(`${window.ring!.storagePrefix}offline`));
+  const keys = await done(database.transaction('records').objectStore('records').getAllKeys());
+  database.close();
+  return ['pack', 'row'].filter(form => keys.some(key => (key as string).startsWith(`${form}/`)));
+}
+
+describe('an open tab of release 68aefb55', () => {
+  it('misses no row and loses no edit beside today’s, which packs their copy when it is alone', () =>
+    withRelease('68aefb55', { profile: true }, async browser => {
+      const open = async (path: string): Promise<Tab> => {
+        const tab = await browser.openTab(path);
+        await tab.evaluate(openNotes);
+        return tab;
+      };
+      const old = await open(`${OLD}?wait`);
+      await add(old, 'a');
+      assert.deepEqual(await old.evaluate(formsOnDisk), ['row']);
+
+      const today = await open(TODAY);
+      await add(today, 'b');
+      await old.evaluate(addByAction, 'c');
+      await add(today, 'd');
+      for (const tab of [old, today]) {
+        await untilShown(tab, 'abcd');
+        const shown = await tab.evaluate(() => drawings);
+        const isGrowing = shown.every((ids, at) => ids.length >= (shown[at - 1]?.length ?? 0));
+        assert.ok(isGrowing, `rows have vanished for a moment: ${shown.join()}`);
+      }
+      assert.deepEqual(await today.evaluate(formsOnDisk), ['row']);
+
+      await Promise.all([old.close(), today.close()]);
+      const alone = await open(TODAY);
+      await add(alone, 'e');
+      await untilShown(alone, 'abcde');
+      assert.deepEqual(await alone.evaluate(formsOnDisk), ['pack']);
+
+      const late = await open(`${OLD}?wait`);
+      await untilShown(late, 'abcde');
+      assert.deepEqual([...new Set(await late.evaluate(() => drawings))], ['abcde']);
+    }));
+});
