@@ -55,6 +55,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./member/damages.ts')).measure(options.seed, countOf('SEEDS') ?? 100),
     soak: async () => (await import('./member/soak.ts')).measure(countOf('MINUTES') ?? undefined),
     vault: async () => (await import('./vault.ts')).measure(),
+    visits: async () =>
+      (await import('./visits/measure.ts')).measure(integer('ROWS', words[0], [100, 100_000])),
     tunnels: async () => (await import('./tunnels.ts')).measure(),
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
     standby: async () => (await import('./standby.ts')).measure(),
