@@ -26,7 +26,7 @@ const CLOSE_AFTER_MS = 1_000;
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 15_000;
 
-const CALLBACKS = ['onObstacle', 'onMerge', 'onLineageConflict'] as const;
+const CALLBACKS = ['onObstacle', 'onProgress', 'onMerge', 'onLineageConflict'] as const;
 
 type Join = (options: JoinOptions) => Promise<Tabring>;
 

@@ -1,6 +1,7 @@
 import { messageOf, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
+import { BrowserCopy } from './browser-copy.ts';
 import { VaultRefusal, type Mark, type Note, type ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { GONE } from './read-log.ts';
@@ -22,8 +23,11 @@ const LOADING_MS = 2_000;
 const CREATION_MS = 10_000;
 const LOOK_MS = 50;
 
+const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault is not compressed';
+
 /** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
 export class VaultClient {
+  readonly copy: BrowserCopy;
   readonly #site: VaultSite;
   #connection: VaultConnection | null = null;
   /** Null while there is no connection. */
@@ -43,6 +47,12 @@ export class VaultClient {
 
   constructor(site: VaultSite) {
     this.#site = site;
+    this.copy = new BrowserCopy(site, {
+      mark: () => (this.#server && this.#note?.log?.mark) ?? null,
+      ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
+      isRemoved: () => this.#isRemoved,
+      claim: () => this.#runner ?? this.#connection?.send({ type: 'claim' }),
+    });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
     this.#connect();
     this.#tickLater();
@@ -50,7 +60,7 @@ export class VaultClient {
 
   /** Null if the network has no vault. */
   get snapshot(): VaultSnapshot | null {
-    const { status = 'starting', runner = null, log = null } = this.#note ?? {};
+    const { status = 'starting', runner = null, log = null, progress } = this.#note ?? {};
     if (this.#isNeedless) return null;
     const error = this.#unusable ?? this.#failure;
     if (error) {
@@ -58,7 +68,9 @@ export class VaultClient {
       return { status: kind, peer: null, runner: null, cause: error.message };
     }
     if (this.#isRemoved || status === 'removed' || status === 'needless') return null;
-    return { status, peer: log?.mark.peer ?? null, runner, cause: null };
+    const peer = log?.mark.peer ?? null;
+    const cause = this.#server && !this.#server.format ? OLD_SERVER : null;
+    return { status, peer, runner, cause, ...(progress !== undefined && { progress }) };
   }
 
   /** The vault's peer, if this tab runs it and it is on a ring. */
@@ -280,9 +292,9 @@ export class VaultClient {
     if (note?.status === 'removed') {
       this.#isRemoved = true;
       this.#site.memory.mark = null;
-      this.#site.memory.trim(Infinity);
       this.#disconnect();
     }
+    this.copy.update();
     this.#report(note);
     this.#changed.reach();
     this.#changed = new Deferred();
@@ -302,12 +314,13 @@ export class VaultClient {
       return this.#connection?.send({ type: 'claim' });
     }
     memory.mark = log.mark;
-    if (log.first !== before?.first) memory.trim(log.first);
   }
 
   #report(note: Note | null): void {
     const cause = this.#site.isWanted && note?.status === 'needless' && note.cause;
-    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : null);
+    const hint =
+      this.snapshot?.cause === OLD_SERVER ? new TabringError('vault-refused', OLD_SERVER) : null;
+    const problem = this.#unusable ?? this.#failure ?? (cause ? notCreated(cause) : hint);
     const before = this.#told;
     this.#told = { snapshot: JSON.stringify(this.snapshot), problem: problem?.message ?? '' };
     if (this.#told.snapshot !== before.snapshot) this.#site.onChanged();
