@@ -14,6 +14,9 @@ import type { TabStore } from '../platform/platform.ts';
 /** Default timeout of `continueWithout`, which copies all reachable data. */
 const CONTINUE_TIMEOUT_MS = 60_000;
 
+/** A copy may take minutes on a slow line. Its requests end when they stop moving, and callers have their own timeouts. */
+const GATHER_MS = 2 ** 30;
+
 /** Pause before an interrupted attempt is repeated. */
 const RETRY_MS = 100;
 
@@ -117,7 +120,7 @@ export class Continuer {
       const session = await this.#ports.ready();
       const isForGood = this.#forGoodCount > 0;
       const isWanted = (): boolean => isForGood === this.#forGoodCount > 0;
-      const result = await session.driver?.call({ type: 'gather', isForGood }, CONTINUE_TIMEOUT_MS);
+      const result = await session.driver?.call({ type: 'gather', isForGood }, GATHER_MS);
       if (result === 'notBegun' || !result || !this.#ports.isCurrent(session) || !isWanted()) {
         await pause(this.#ports.environment, RETRY_MS);
         continue;

@@ -73,9 +73,10 @@ export function baseOf(
   const isInLog = ({ number, run }: Mark): boolean =>
     (runs.findLast(({ first }) => first <= number)?.id ?? run) === run;
   const isAhead = ({ mark }: StoredCopy): boolean =>
-    mark.number > last && seen?.peer === peer && seen.number > last;
+    seen?.peer === mark.peer &&
+    (mark.peer === peer ? Math.min(mark.number, seen.number) > last : mark.generation > generation);
   const base = kin.find(({ mark }) => mark.number <= last && isInLog(mark));
-  return base ?? (kin.some(isAhead) ? 'behind' : null);
+  return base ?? (copies.some(isAhead) ? 'behind' : null);
 }
 
 /** Whether the steps' records, with those of the base, are all records of the log. */

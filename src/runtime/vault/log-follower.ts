@@ -85,8 +85,9 @@ export class LogFollower {
       environment.wallMs() - NOTE_MS,
     ];
     const confirm = (copy: Pick<StoredCopy, 'id' | 'mark'> | null | undefined): boolean => {
-      if (!mark || !copy || copy.mark.run !== mark.run || copy.mark.number < mark.number)
+      if (!mark || !copy || copy.mark.run !== mark.run || copy.mark.number < mark.number) {
         return false;
+      }
       this.#confirmed = { id: copy.id, mark: copy.mark, atMs };
       this.#failureCount = 0;
       return true;
@@ -111,8 +112,9 @@ export class LogFollower {
   #isDue(copy: StoredCopy | undefined): boolean {
     const { environment, memory, own } = this.#site;
     const nowMs = environment.now();
-    if (!memory.isOnDisk || nowMs > this.#wantedMs + WANTED_MS || nowMs < this.#retryMs)
+    if (!memory.isOnDisk || nowMs > this.#wantedMs + WANTED_MS || nowMs < this.#retryMs) {
       return false;
+    }
     const isReading = Boolean(own()?.peer.calls.load('normal').reads.running);
     return copy !== undefined || !isReading || nowMs >= this.#firstWantedMs + POSTPONE_MS;
   }
@@ -139,7 +141,13 @@ export class LogFollower {
     const { memory } = this.#site;
     const seen = memory.mark;
     this.#failureCount = 0;
-    if (end && (seen?.peer !== end.peer || seen.number < end.number)) memory.mark = end;
+    if (!end) return;
+    // Another tab of this browser may have moved the mark further meanwhile.
+    const isLater =
+      seen?.peer === end.peer
+        ? seen.number < end.number
+        : (seen?.generation ?? 0) <= end.generation;
+    if (isLater) memory.mark = end;
   }
 
   #onFailed(): void {

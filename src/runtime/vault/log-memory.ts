@@ -123,8 +123,9 @@ export class LogMemory implements VaultMemory {
     for (const record of records) steps.records.push(record);
     for (const [name, bytes] of blobs) steps.blobs.set(name, bytes);
     // A step without new records may follow a gap, if a compaction has removed those in between.
-    if (before && before.last + records.length !== last)
+    if (before && before.last + records.length !== last) {
       steps.records.splice(0, Infinity, ...records);
+    }
     this.#steps.set(content, steps);
     if (names) this.#unsavedNames.set(content, names);
     this.#saveSoon();
@@ -229,8 +230,9 @@ export class LogMemory implements VaultMemory {
       for (const name of names) {
         const [key, bytes] = [KEYS.blob(name), steps.blobs.get(name)];
         if (!bytes && !stored.has(key)) return true;
-        if (bytes && !(stored.has(key) && this.#written.has(name)))
+        if (bytes && !(stored.has(key) && this.#written.has(name))) {
           write.puts.set(key, alone(bytes));
+        }
       }
       write.puts.set(KEYS.names(copy.id), names);
     }

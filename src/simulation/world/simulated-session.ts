@@ -175,7 +175,8 @@ export class SimulatedSession implements Session {
       isLeaving: false,
       logCopies: isNeeded => {
         if (this.vault || !isNeeded) return this.vault?.copy ?? null;
-        return void this.#post(() => this.#openVault());
+        this.#post(() => this.#openVault());
+        return undefined;
       },
       onEvent: event => this.#post(() => this.#onEvent(event)),
       onMedia: (from, bytes) => this.#post(() => listener.onMedia?.(from, bytes)),

@@ -271,6 +271,26 @@ describe('a line of 64 kbit/s', () => {
   );
 
   it(
+    'carries a copy to a tab that continues, for longer than the default timeout',
+    inHome(
+      async home => {
+        const timeoutMs = 600_000;
+        const ann = await home.open();
+        for (let i = 0; i < 6; i++) {
+          await ann.put(`large ${i}`, noise(home, 100_000), { timeoutMs });
+        }
+        const visitor = await home.open({ store: 'memory' });
+        home.sim.stopSignaling();
+        expect(await codeOf(visitor.get('k'))).to.equal('no-majority');
+        await visitor.continueWithout({ timeoutMs });
+        expect(visitor.lineage.isContinuation).to.equal(true);
+        expect(await visitor.get('large 5')).to.have.length(100_000);
+      },
+      { network },
+    ),
+  );
+
+  it(
     'carries the data of a new owner once',
     inHome(
       async home => {

@@ -119,8 +119,9 @@ export class LogStandby {
     const [{ copy }, isFollowed] = [this, this.#isFollowed];
     if (isFollowed || (isBlocked && copy)) this.#followedMs = out.now;
     // A peer stores only the views in which it had a part. Without the others it could not tell that it misses a vault.
-    if (isBlocked && copy && slots.size < placement.slotCount)
+    if (isBlocked && copy && slots.size < placement.slotCount) {
       adoptViews(this.#parts, copy.views, out);
+    }
     const isGone = copy === null && this.#copies?.isRead === true;
     if (isFollowed && isWanted) this.#rely(true, out);
     else if (isOver || isGone || (hasOwn && !this.covers(out.now))) this.#rely(false, out);

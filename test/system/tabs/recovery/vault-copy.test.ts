@@ -78,8 +78,9 @@ describe("a browser's copy of a vault", () => {
       );
       const snapshot = snapshotOfStore(Uint8Array.from(exported as number[]));
       const values = [];
-      for await (const { value } of readSnapshot(new Blob(snapshot as BlobPart[])))
+      for await (const { value } of readSnapshot(new Blob(snapshot as BlobPart[]))) {
         values.push(value);
+      }
       assert.deepEqual(values, ['later']);
     }));
 });
