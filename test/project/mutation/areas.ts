@@ -44,6 +44,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
+import { vaultCopyArea } from './vault-copy.ts';
 import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
@@ -83,6 +84,7 @@ export const AREAS: readonly Area[] = [
   vaultArea,
   vaultForksArea,
   vaultStoreArea,
+  vaultCopyArea,
   vaultFilesArea,
   storeArea,
   transactionsArea,
