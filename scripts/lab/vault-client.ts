@@ -5,16 +5,17 @@ import { WebSocket } from 'ws';
 import { encode } from '../../src/core/kernel/codec.ts';
 import {
   parseServerFrame,
+  VAULT_FORMAT,
   VaultRefusal,
   type Done,
   type Hello,
-  type RunnerRequest,
   type ServerFrame,
   type ServerState,
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
 
-type Body<Request = RunnerRequest> = Request extends unknown ? Omit<Request, 'id' | 'term'> : never;
+type Request = Extract<TabFrame, { id: number }>;
+type Body<One = Request> = One extends unknown ? Omit<One, 'id' | 'term'> : never;
 type Server = { readonly url: string };
 
 /** The hello of the network with this name. */
@@ -26,6 +27,11 @@ export function helloOf(name: string): Hello {
   const network = `closed ${hash('network').toString('hex')}`;
   return { type: 'hello', network, token: new Uint8Array(hash('token')), isWanted: true };
 }
+
+/** The same for a tab that knows blobs and staged generations. */
+export const latestHelloOf = (name: string): Hello => ({ ...helloOf(name), format: VAULT_FORMAT });
+
+export const blobNameOf = (seed: number | string): string => recordOf(seed, 16).toString('hex');
 
 /** Bytes that depend only on the seed. */
 export function recordOf(seed: number | string, length = 100): Buffer {
@@ -90,7 +96,8 @@ export class VaultClient {
 
   ask(body: Body): Promise<Done> {
     const id = this.#id++;
-    this.send({ ...body, id, term: this.term });
+    const request = { ...body, id, term: this.term }; // The server ignores a term where it needs none.
+    this.send(request);
     return this.#take(frame => 'id' in frame && frame.id === id) as Promise<Done>;
   }
 
@@ -101,9 +108,9 @@ export class VaultClient {
   append(
     number: number,
     record: Uint8Array,
-    { beginsSegment = false, isDurable = true } = {},
+    { beginsSegment = false, isDurable = true, isStaged = false } = {},
   ): Promise<Done> {
-    return this.ask({ type: 'append', number, record, beginsSegment, isDurable });
+    return this.ask({ type: 'append', number, record, beginsSegment, isDurable, isStaged });
   }
 
   /** Opens the log, and reads all of it. */
@@ -113,6 +120,14 @@ export class VaultClient {
       log.records.push(...(await this.ask({ type: 'read', from })).records);
     }
     return log;
+  }
+
+  /** All blobs of the log, by their names. */
+  async blobs(): Promise<Record<string, Uint8Array | null | undefined>> {
+    const { names = [] } = await this.ask({ type: 'listBlobs', after: '' });
+    const blobOf = async (name: string) =>
+      [name, (await this.ask({ type: 'getBlobs', names: [name] })).blobs?.[0]] as const;
+    return Object.fromEntries(await Promise.all(names.map(blobOf)));
   }
 
   close(): Promise<number> {

@@ -67,7 +67,8 @@ export class BlobFolder {
   }
 
   async #change(names: readonly string[], task: () => Promise<void>): Promise<void> {
-    const change = Promise.allSettled(names.map(name => this.#changes.get(name))).then(task);
+    const earlier = names.flatMap(name => this.#changes.get(name) ?? []);
+    const change = Promise.allSettled(earlier).then(task);
     for (const name of names) this.#changes.set(name, change);
     try {
       await change;

@@ -5,7 +5,7 @@ import { FileLog } from './file-log.ts';
 import { codeOf, unlessMissing } from './files.ts';
 import { Ledger } from './ledger.ts';
 import { FolderLock } from './lock.ts';
-import type { Storage, StorageOptions, VaultName } from './storage.ts';
+import { LogsInUse, type Storage, type StorageOptions } from './storage.ts';
 import type { Disk } from './vault-folder.ts';
 
 /** The vaults in the operator's folder. A vault's `FileLog` stays while it has a log, so that its files are verified once. */
@@ -13,14 +13,18 @@ export class FileStorage implements Storage {
   readonly isNew: boolean;
   readonly #path: string;
   readonly #disk: Disk;
-  readonly #vaults = new Map<string, { readonly log: FileLog; userCount: number }>();
+  readonly #logs: LogsInUse<FileLog>;
   /** The vaults that the last survey could not read. */
-  readonly #unreadable = new Map<string, Error>();
+  readonly #unreadable = new Set<string>();
 
   private constructor(path: string, disk: Disk, isNew: boolean) {
     this.#path = path;
     this.#disk = disk;
     this.isNew = isNew;
+    this.#logs = new LogsInUse(
+      id => new FileLog(join(path, id), disk),
+      (log, id) => log.exists || this.#unreadable.has(id),
+    );
   }
 
   /** Creates the folder if necessary. Rejects if it cannot be read and written, or if another server uses it. */
@@ -46,35 +50,19 @@ export class FileStorage implements Storage {
   }
 
   async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
-    const { ledger } = this.#disk;
+    const { ledger, lock } = this.#disk;
+    await lock.check(); // Another server may have created it.
     const folder = ledger.vaultOf(network);
     if (folder === undefined) return null;
     return { id: basename(folder), isInUse: ledger.entryOf(folder)?.state === 'used' };
   }
 
-  async list(): Promise<VaultName[]> {
-    for (const error of this.#unreadable.values()) throw error;
-    return [...this.#vaults.keys()].map(id => {
-      const network = this.#disk.ledger.entryOf(join(this.#path, id))?.network;
-      if (!network) throw new Error(`the vault ${id} has no label`);
-      return { id, network };
-    });
+  async list(): Promise<string[]> {
+    return [...this.#logs.all.keys()];
   }
 
-  async use<Result>(id: string, use: (log: FileLog) => Promise<Result>): Promise<Result> {
-    const vault = this.#vaults.get(id) ?? {
-      log: new FileLog(join(this.#path, id), this.#disk),
-      userCount: 0,
-    };
-    this.#vaults.set(id, vault);
-    vault.userCount += 1;
-    try {
-      return await use(vault.log);
-    } finally {
-      vault.userCount -= 1;
-      const isKept = vault.log.exists || this.#unreadable.has(id);
-      if (vault.userCount === 0 && !isKept) this.#vaults.delete(id);
-    }
+  use<Result>(id: string, use: (log: FileLog) => Promise<Result>): Promise<Result> {
+    return this.#logs.use(id, use);
   }
 
   async fault(): Promise<string | null> {
@@ -83,7 +71,7 @@ export class FileStorage implements Storage {
     } catch (error) {
       return error instanceof VaultRefusal ? error.message : codeOf(error);
     }
-    const failing = await Promise.all([...this.#vaults.values()].map(({ log }) => log.isFailing()));
+    const failing = await Promise.all([...this.#logs.all.values()].map(log => log.isFailing()));
     return failing.includes(true) ? "a write to a vault's files has failed" : null;
   }
 
@@ -93,7 +81,7 @@ export class FileStorage implements Storage {
     if (disk) this.#disk.ledger.freeBytes = disk.bavail * disk.bsize;
     const names = (await unlessMissing(readdir(this.#path))) ?? [];
     const found = names.filter(name => /^[\da-f]{64}$/.test(name));
-    for (const id of new Set([...this.#vaults.keys(), ...found])) {
+    for (const id of new Set([...this.#logs.all.keys(), ...found])) {
       await this.use(id, log =>
         log.refresh({ isQuick }).then(
           () => void this.#unreadable.delete(id),
@@ -109,9 +97,8 @@ export class FileStorage implements Storage {
 
   #noteUnreadable(id: string, cause: Error): void {
     if (this.#unreadable.has(id)) return;
-    const error = new Error(`${cause.message} (${join(this.#path, id)})`, { cause });
-    this.#unreadable.set(id, error);
-    this.#disk.onError(error);
+    this.#unreadable.add(id);
+    this.#disk.onError(new Error(`${cause.message} (${join(this.#path, id)})`, { cause }));
   }
 
   async #probe(): Promise<void> {

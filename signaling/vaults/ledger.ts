@@ -1,6 +1,7 @@
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import { Budget } from '../budget.ts';
 import { Limits, NO_USAGE, sum, type Usage, type VaultLimits } from './limits.ts';
+import { OTHER_TOKEN } from './storage.ts';
 
 export type { VaultLimits };
 
@@ -60,7 +61,7 @@ export class Ledger {
 
   /** Why this network cannot get a vault now; null if it can. */
   noRoom(network: string): string | null {
-    if (this.#vaultOfNetwork.has(network)) return 'the network has a vault with another token';
+    if (this.#vaultOfNetwork.has(network)) return OTHER_TOKEN;
     const isTooFast = !this.#creations.has(1, performance.now());
     const all = { vaults: this.#entries.size, cost: this.#cost, isTooFast };
     return this.#limits.noRoom(all) ?? this.#noDisk();

@@ -20,6 +20,12 @@ const STALE_BEAT_COUNT = 5;
 
 const IN_USE = 'another signaling server uses this folder';
 
+export class LockLost extends VaultRefusal {
+  constructor() {
+    super('failed', IN_USE);
+  }
+}
+
 /**
  * Keeps other servers off the folder of vaults, also those of other containers. The lock is a folder in it.
  *
@@ -69,7 +75,7 @@ export class FolderLock {
     if (await unlessMissing(stat(this.#path))) return;
     const others = await unlessMissing(this.#others());
     if (others === null) return; // The whole folder is gone, so it has nothing to read, and writes fail.
-    if (others.length > 0) throw new VaultRefusal('failed', IN_USE);
+    if (others.length > 0) throw new LockLost();
     await this.#take();
   }
 
@@ -151,7 +157,7 @@ export class FolderLock {
     // Of two servers that start together, at least one sees the other's lock here.
     if ((await this.#others()).every(other => other === path)) return void (this.#path = path);
     await rm(path, { recursive: true, force: true });
-    throw new VaultRefusal('failed', IN_USE);
+    throw new LockLost();
   }
 
   /** Looks for a change and not at the time, because the clocks of two containers may differ. */
@@ -163,7 +169,7 @@ export class FolderLock {
       await sleep(BEAT_MS);
       const now = await touchedMs();
       if (now === undefined) return;
-      if (now !== first || this.#isReleased) throw new VaultRefusal('failed', IN_USE);
+      if (now !== first || this.#isReleased) throw new LockLost();
     }
     this.hasRival = true;
   }

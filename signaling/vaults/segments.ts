@@ -22,23 +22,26 @@ export class Segments {
   hasFailed = false;
 
   readonly #folder: string;
+  readonly #start: SegmentName;
   readonly #lock: FolderLock;
   readonly #lockId: string;
   readonly #segments: Segment[] = [];
 
-  constructor(folder: string, generation: number, lock: FolderLock) {
-    this.generation = generation;
+  /** `start` names the first segment that `append` creates. */
+  constructor(folder: string, start: SegmentName, lock: FolderLock) {
+    this.generation = start.generation;
+    this.#start = start;
     this.#folder = folder;
     this.#lock = lock;
     this.#lockId = lock.id;
   }
 
   get first(): number {
-    return this.#segments[0]?.name.first ?? 1;
+    return this.#segments[0]?.name.first ?? this.#start.first;
   }
 
   get last(): number {
-    return this.#segments.at(-1)?.last ?? 0;
+    return this.#segments.at(-1)?.last ?? this.#start.first - 1;
   }
 
   get isUsable(): boolean {
@@ -49,7 +52,7 @@ export class Segments {
   async load(names: readonly SegmentName[], former: Segments | null): Promise<void> {
     const verified = new Map(former?.isUsable ? former.#segments.map(one => [one.path, one]) : []);
     for (const name of names) {
-      const next = name === names[0] ? name.first : this.last + 1;
+      const next = this.last + 1;
       if (name.first > next) throw damaged(`records ${next} to ${name.first - 1} are missing`);
       if (name.first < next) throw damaged(`record ${name.first} is in two segments`);
       let segment = new Segment(this.#folder, name, this.#lock);
@@ -85,14 +88,11 @@ export class Segments {
     });
   }
 
-  async append(
-    record: Uint8Array,
-    { beginsSegment, isDurable, isEnd = false }: AppendOptions & { readonly isEnd?: boolean },
-  ): Promise<void> {
+  async append(record: Uint8Array, { beginsSegment, isDurable }: AppendOptions): Promise<void> {
     const tail = this.#segments.at(-1);
     if (tail && !beginsSegment) return tail.append(record, isDurable);
     await this.sync();
-    const name = { generation: this.generation, first: this.last + 1, isEnd };
+    const name = { ...(tail?.name ?? this.#start), first: this.last + 1 };
     const segment = new Segment(this.#folder, name, this.#lock);
     await segment.create(record);
     this.#segments.push(segment);

@@ -1,6 +1,5 @@
 import { rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { VAULT_FORMAT, VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import { BlobFolder } from './blob-folder.ts';
 import {
   blobFolderOf,
@@ -17,6 +16,7 @@ import {
 import type { Entry, Ledger } from './ledger.ts';
 import { recordUsage, sum } from './limits.ts';
 import type { FolderLock } from './lock.ts';
+import { checkFormat } from './storage.ts';
 
 /** What the vaults of one folder share. */
 export type Disk = {
@@ -61,10 +61,8 @@ export class VaultFolder {
     let state: Entry['state'] | null = staged.length > 0 ? 'new' : null;
     if (this.tail) state = this.tail.isEnd ? 'ended' : 'used';
     this.#disk.ledger.enter(this.path, state && { network, state, ...sum(usages) });
-    if (format <= VAULT_FORMAT) return listing;
-    // This is not `damaged`, because people may replace a damaged log.
-    const message = `the vault has format ${format}, but this server reads up to format ${VAULT_FORMAT}`;
-    throw new VaultRefusal('failed', message);
+    checkFormat(format);
+    return listing;
   }
 
   /** The new label is durable before the former one goes. Of two labels the higher one counts. */

@@ -3,7 +3,8 @@ import { VaultServer, type Attendee } from '../../src/runtime/vault/vault-server
 import { FileStorage } from './file-storage.ts';
 import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';
-import type { Storage, VaultLog } from './storage.ts';
+import { PgStorage } from './postgres/pg-storage.ts';
+import type { Storage, StorageOptions, VaultLog } from './storage.ts';
 
 /** How often the storage looks for changes by others. */
 const SURVEY_MS = 10_000;
@@ -14,16 +15,35 @@ type Options = VaultLimits & {
   readonly onSuperseded?: ((network: string) => void) | undefined;
 };
 
+export const isDatabase = (place: string): boolean => /^postgres(ql)?:\/\//.test(place);
+
+/** Opens a folder, or the database at a `postgres://` address. No error contains an address, which may have a password. */
+export async function openStorage(place: string, options: StorageOptions): Promise<Storage> {
+  if (!isDatabase(place) && place.includes('://')) {
+    throw new Error(
+      'The place of the vaults must be a folder, or an address that begins with postgres://',
+    );
+  }
+  try {
+    return await (isDatabase(place) ? PgStorage : FileStorage).open(place, options);
+  } catch (cause) {
+    const name = isDatabase(place) ? 'the database' : place;
+    throw new Error(`Cannot keep vaults in ${name}: ${(cause as Error).message}`, { cause });
+  }
+}
+
 /** Admits tabs to the vaults of a storage. Each log has one `VaultServer`. */
 export class Vaults {
   readonly #storage: Storage;
+  readonly #options: Options;
   readonly #servers = new WeakMap<VaultLog, VaultServer>();
   readonly #visits = new Set<Promise<unknown>>();
   readonly #timer: ReturnType<typeof setInterval>;
   #surveying: Promise<unknown> | null = null;
   #probing: Promise<string | null> | null = null;
 
-  private constructor(storage: Storage, onError: (error: unknown) => void) {
+  private constructor(storage: Storage, options: Options) {
+    this.#options = options;
     this.#storage = storage;
     let hasFailed = false;
     this.#timer = setInterval(() => {
@@ -31,21 +51,22 @@ export class Vaults {
         .survey()
         .then(() => (hasFailed = false))
         .catch((error: unknown) => {
-          if (!hasFailed) onError(error);
+          if (!hasFailed) options.onError?.(error);
           hasFailed = true;
         })
         .finally(() => (this.#surveying = null));
     }, SURVEY_MS);
   }
 
-  /** Creates the folder if necessary. Rejects if it cannot be read and written, or if another server uses it. */
+  /** Creates the folder or the tables if necessary. Rejects if they cannot be written, or if another server uses the folder. */
   static async open(place: string, options: Options): Promise<Vaults> {
     const onError = (error: unknown): void => options.onError?.(error);
-    try {
-      return new Vaults(await FileStorage.open(place, { ...options, onError }), onError);
-    } catch (cause) {
-      throw new Error(`Cannot keep vaults in ${place}: ${(cause as Error).message}`, { cause });
-    }
+    return new Vaults(await openStorage(place, { ...options, onError }), options);
+  }
+
+  /** Whether other processes may serve the same vaults. */
+  get isShared(): boolean {
+    return this.#storage instanceof PgStorage;
   }
 
   /** Whether the folder or the tables had to be created. */
@@ -84,6 +105,7 @@ export class Vaults {
         throw new VaultRefusal('wrong-token', "the token does not match the network's vault");
       }
       log.network = network;
+      log.onSuperseded = () => this.#options.onSuperseded?.(hello.network);
       server.add(tab);
       await attend(server);
       server.remove(tab);

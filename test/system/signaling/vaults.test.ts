@@ -223,11 +223,8 @@ describe("a vault's files", () => {
 });
 
 describe('the folder of vaults', () => {
-  test('has one server, and its copy may have another', async ({ vaults, start }) => {
+  test('has one server', async ({ start }) => {
     await assert.rejects(start(), /another signaling server uses this folder/);
-    fs.cpSync(vaults, `${vaults}.copy`, { recursive: true });
-    const tab = await VaultClient.join(await start({ vaults: `${vaults}.copy` }));
-    assert.deepEqual((await tab.load()).records, RECORDS);
   });
 
   test('is served although one vault has a later format, and one is unreadable', async ({
@@ -239,7 +236,7 @@ describe('the folder of vaults', () => {
     fs.writeFileSync(join(folder, 'format-3'), '');
     fs.writeFileSync(join(vaults, hashOf(helloOf('file').token)), '');
     const server = await restart();
-    assert.match(errors.splice(0).sort().join(), /ENOTDIR.*has format 3/);
+    assert.match(errors.splice(0).map(String).sort().join(), /ENOTDIR.*has format 3/);
     await assert.rejects(VaultClient.join(server), { code: 'failed', message: /has format 3/ });
     await assert.rejects(VaultClient.join(server, helloOf('file')), /ENOTDIR/);
     await (await VaultClient.join(server, helloOf('other'))).replace(NEXT);

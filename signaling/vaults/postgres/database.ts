@@ -1,0 +1,94 @@
+import pg from 'pg';
+import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+
+/** Runs one statement. `bigint` columns arrive as text. */
+export type Query = <Row = object>(text: string, ...values: unknown[]) => Promise<Row[]>;
+
+/**
+ * An expression that makes the commit of its transaction wait for the disk, whatever the database's default is. A setting
+ * of the session would not pass a pooler.
+ */
+export const SYNCHRONOUS = `case current_setting('synchronous_commit')
+  when 'off' then set_config('synchronous_commit', 'on', true) end`;
+
+/** A process that is paused in a transaction must not keep its locks. */
+const BEGIN = `begin isolation level read committed;
+  set local idle_in_transaction_session_timeout = '5s'; select ${SYNCHRONOUS}`;
+
+const DISK_FULL = '53100';
+
+/** A full disk may still take a trial write, so it fails the health check for this long. */
+const FULL_MS = 30_000;
+
+/** The connections to PostgreSQL. Calls reject with a `VaultRefusal`, and no error contains the address. */
+export class Database {
+  readonly #pool: pg.Pool;
+  readonly #onError: (error: Error) => void;
+  #reported = '';
+  #fullAtMs = -Infinity;
+
+  constructor(connectionString: string, onError: (error: Error) => void) {
+    // Such an address has a part of its password where errors expect the name of a host or a database.
+    if (/^\w+:\/\/[^/?#]*[/?#].*@/s.test(connectionString)) {
+      throw new Error('the address must have @ / ? and # in its values as %40 %2F %3F and %23');
+    }
+    this.#onError = onError;
+    this.#pool = new pg.Pool({
+      connectionString,
+      fallback_application_name: 'tabring-signaling',
+      connectionTimeoutMillis: 10_000,
+      query_timeout: 30_000,
+      keepAlive: true,
+    });
+    // The pool drops a broken connection, and a statement under way gets the error too.
+    this.#pool.on('error', () => {}).on('connect', client => client.on('error', () => {}));
+  }
+
+  get isFull(): boolean {
+    return performance.now() - this.#fullAtMs < FULL_MS;
+  }
+
+  readonly query: Query = (text, ...values) => this.#use(query => query(text, ...values));
+
+  transaction<Result>(task: (query: Query) => Promise<Result>): Promise<Result> {
+    return this.#use(async query => {
+      await query(BEGIN);
+      const result = await task(query).catch(async (error: unknown) => {
+        if (error instanceof VaultRefusal) await query('rollback');
+        throw error;
+      });
+      await query('commit');
+      this.#reported = '';
+      return result;
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#pool.end();
+  }
+
+  async #use<Result>(task: (query: Query) => Promise<Result>): Promise<Result> {
+    let client: pg.PoolClient | undefined;
+    let isBroken = false;
+    try {
+      const own = (client = await this.#pool.connect());
+      return await task(async (text, ...values) => (await own.query(text, values)).rows);
+    } catch (error) {
+      if (error instanceof VaultRefusal) throw error;
+      isBroken = true;
+      throw this.#refusalFor(error as NodeJS.ErrnoException);
+    } finally {
+      client?.release(isBroken);
+    }
+  }
+
+  /** Tabs get only the code. The operator gets the message once, but not the error, whose fields may hold the address. */
+  #refusalFor({ code = 'no connection', message }: NodeJS.ErrnoException): VaultRefusal {
+    if (code === DISK_FULL) this.#fullAtMs = performance.now();
+    const cause = new Error(`PostgreSQL: ${message || code}`);
+    if (this.#reported !== code) this.#onError(cause);
+    this.#reported = code;
+    const refusal = new VaultRefusal('failed', `the server cannot use its database: ${code}`);
+    return Object.assign(refusal, { cause });
+  }
+}

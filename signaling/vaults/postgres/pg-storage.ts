@@ -1,0 +1,89 @@
+import { LogsInUse, type Storage, type StorageOptions } from '../storage.ts';
+import { Database } from './database.ts';
+import { PgLog } from './pg-log.ts';
+import { deleteGeneration, migrate, recount, type VaultRow } from './tables.ts';
+import { Totals } from './totals.ts';
+
+/** No process knows whether the others still run. A staged generation that has not grown for this long is abandoned. */
+const ABANDONED = `staged is not null and written_at < now() - interval '10 minutes'`;
+
+/** The vaults in a PostgreSQL database, which several processes may share. */
+export class PgStorage implements Storage {
+  isNew = false;
+  readonly #database: Database;
+  readonly #totals: Totals;
+  readonly #logs: LogsInUse<PgLog>;
+
+  private constructor(database: Database, totals: Totals) {
+    this.#database = database;
+    this.#totals = totals;
+    this.#logs = new LogsInUse(id => new PgLog(id, database, totals));
+  }
+
+  /** Creates or upgrades the tables. */
+  static async open(address: string, options: StorageOptions): Promise<PgStorage> {
+    let isOpen = false; // Until then the caller gets the error.
+    const totals = new Totals(options);
+    const database = new Database(address, error => isOpen && options.onError(error));
+    const storage = new PgStorage(database, totals);
+    try {
+      storage.isNew = await database.transaction(migrate);
+      await storage.survey();
+      isOpen = true;
+      return storage;
+    } catch (error) {
+      await database.close();
+      throw (error as Error).cause ?? error;
+    }
+  }
+
+  get status(): Storage['status'] {
+    return this.#totals.status;
+  }
+
+  async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
+    const [vault] = await this.#database.query<{ id: string; isInUse: boolean }>(
+      `select id, generation is not null and not is_ended as "isInUse" from tabring_vaults where network = $1`,
+      network,
+    );
+    return vault ?? null;
+  }
+
+  async list(): Promise<string[]> {
+    const sql = 'select id from tabring_vaults where generation is not null order by id';
+    return (await this.#database.query<{ id: string }>(sql)).map(row => row.id);
+  }
+
+  use<Result>(id: string, use: (log: PgLog) => Promise<Result>): Promise<Result> {
+    return this.#logs.use(id, use);
+  }
+
+  async fault(): Promise<string | null> {
+    try {
+      await this.#database.transaction(query =>
+        query('update tabring_server set version = version'),
+      );
+      return this.#database.isFull ? "the database's disk is full" : null;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
+  async survey(): Promise<void> {
+    const database = this.#database;
+    await database.transaction(async query => {
+      const sql = `select * from tabring_vaults where ${ABANDONED} for no key update skip locked`;
+      for (const row of await query<VaultRow>(sql)) {
+        await deleteGeneration(query, row, row.staged);
+        await recount(query, row);
+      }
+    });
+    await this.#totals.measure(database.query);
+    // Tabs may be waiting here for a log that another process has created.
+    for (const log of this.#logs.all.values()) if (!log.exists) await log.refresh();
+  }
+
+  close(): Promise<void> {
+    return this.#database.close();
+  }
+}

@@ -1,0 +1,110 @@
+import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+import { blobUsage } from '../limits.ts';
+import type { Query } from './database.ts';
+
+/** A row and its entry in the index take about this much beside the record. */
+export const RECORD_COST_BYTES = 128;
+
+/** Entry N takes the tables from version N to the next one. */
+const MIGRATIONS = [
+  `create table tabring_server (
+    version int not null,
+    -- The new vaults that still count towards the hourly limit, and when that was.
+    creations float8 not null default 0,
+    created_at timestamptz not null default now()
+  );
+  insert into tabring_server (version) values (0);
+  create sequence tabring_generations;
+  create table tabring_vaults (
+    key bigint generated always as identity primary key,
+    id text not null unique,
+    network text not null unique,
+    fence bigint not null default 0,
+    format int not null default 1,
+    generation bigint,
+    is_ended bool not null default false,
+    staged bigint,
+    written_at timestamptz not null default now(),
+    bytes bigint not null default 0,
+    cost bigint not null default 0
+  );
+  create table tabring_records (
+    vault bigint references tabring_vaults on delete cascade,
+    generation bigint,
+    number bigint,
+    bytes bytea not null,
+    primary key (vault, generation, number)
+  );
+  create table tabring_blobs (
+    vault bigint references tabring_vaults on delete cascade,
+    generation bigint,
+    name text,
+    bytes bytea not null,
+    primary key (vault, generation, name)
+  );
+  -- Sealed bytes do not compress.
+  alter table tabring_records alter bytes set storage external;
+  alter table tabring_blobs alter bytes set storage external`,
+];
+
+/** A row of `tabring_vaults`. `generation` is the log, and it is null while the first one is staged. */
+export type VaultRow = {
+  readonly key: string;
+  readonly network: string;
+  readonly fence: string;
+  readonly format: number;
+  readonly generation: string | null;
+  readonly is_ended: boolean;
+  readonly staged: string | null;
+  readonly bytes: string;
+  readonly cost: string;
+};
+
+/** Creates or upgrades the tables, in a transaction. Resolves with whether there were none. */
+export async function migrate(query: Query): Promise<boolean> {
+  await query(`select pg_advisory_xact_lock(hashtext('tabring_server'))`);
+  const found = await query(`select where to_regclass('tabring_server') is not null`);
+  const [{ version } = { version: 0 }] =
+    found.length > 0 ? await query<{ version: number }>('select version from tabring_server') : [];
+  if (version > MIGRATIONS.length) {
+    const message = `the tables have version ${version}, but this server knows up to version ${MIGRATIONS.length}`;
+    throw new VaultRefusal('failed', message);
+  }
+  for (const migration of MIGRATIONS.slice(version)) await query(migration);
+  await query('update tabring_server set version = $1', MIGRATIONS.length);
+  return version === 0;
+}
+
+/** The caller has locked the vault's row, and calls `recount` afterwards. */
+export async function deleteGeneration(
+  query: Query,
+  { key }: VaultRow,
+  generation: string | null,
+): Promise<void> {
+  if (generation === null) return;
+  await query(
+    `with records as (delete from tabring_records where vault = $1 and generation = $2),
+      blobs as (delete from tabring_blobs where vault = $1 and generation = $2)
+    update tabring_vaults set staged = nullif(staged, $2) where key = $1`,
+    key,
+    generation,
+  );
+}
+
+/** Measures the vault, or deletes its row if it has no generation. */
+export async function recount(query: Query, { key }: VaultRow): Promise<VaultRow | undefined> {
+  await query(
+    'delete from tabring_vaults where key = $1 and coalesce(generation, staged) is null',
+    key,
+  );
+  const [row] = await query<VaultRow>(
+    `update tabring_vaults set (bytes, cost) = (
+      select coalesce(sum(size), 0), coalesce(sum(size + extra), 0) from (
+        select length(bytes), ${RECORD_COST_BYTES} from tabring_records where vault = $1 union all
+        select length(bytes), ${blobUsage(0).cost} from tabring_blobs where vault = $1
+      ) as pieces (size, extra)
+    ) where key = $1 returning *`,
+    key,
+  );
+  return row;
+}

@@ -1,0 +1,71 @@
+import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+import { Limits, type Usage, type VaultLimits } from '../limits.ts';
+import type { Query } from './database.ts';
+
+/** A process looks at what the others have written after it has written this much itself. */
+const UNSEEN_BYTES_MAX = 4 * 2 ** 20;
+
+/** What is left of `creations` now, at the hourly rate `$1`. */
+const CREATIONS = `greatest(0, creations - $1::float8 * extract(epoch from clock_timestamp() - created_at) / 3600)`;
+
+/**
+ * Applies the operator's limits to all vaults of a database. The total size is an estimate, because an exact counter would
+ * be one row that all writes wait for.
+ */
+export class Totals {
+  readonly #limits: Limits;
+  #all = { vaults: 0, bytes: 0, cost: 0, creations: 0 };
+  #unseenCost = 0;
+
+  constructor(limits: VaultLimits) {
+    this.#limits = new Limits(limits);
+  }
+
+  get status(): { readonly vaults: number; readonly vaultBytes: number } {
+    return { vaults: this.#all.vaults, vaultBytes: this.#all.bytes };
+  }
+
+  get dataBytesMax(): number {
+    return this.#limits.noSpace(this.#all.cost) === null ? this.#limits.vaultSize : 0;
+  }
+
+  get noRoom(): string | null {
+    const isTooFast = this.#all.creations + 1 > this.#limits.vaultRate;
+    return this.#limits.noRoom({ ...this.#all, isTooFast });
+  }
+
+  async measure(query: Query): Promise<void> {
+    this.#unseenCost = 0;
+    const [all] = await query<Totals['status'] & Usage & { creations: number }>(
+      `select count(*)::int as vaults, coalesce(sum(bytes), 0)::float8 as bytes, coalesce(sum(cost), 0)::float8 as cost,
+        (select ${CREATIONS} from tabring_server) as creations from tabring_vaults`,
+      this.#limits.vaultRate,
+    );
+    if (all) this.#all = all;
+  }
+
+  /** Called in the transaction that creates a vault. All processes take turns here, so the count is exact. Throws `full`. */
+  async admit(query: Query): Promise<void> {
+    await query('select from tabring_server for update');
+    await this.measure(query);
+    const { noRoom } = this;
+    if (noRoom !== null) throw new VaultRefusal('full', noRoom);
+    const { vaults, creations } = this.#all;
+    await query(
+      'update tabring_server set creations = $1, created_at = clock_timestamp()',
+      creations + 1,
+    );
+    this.#all = { ...this.#all, vaults: vaults + 1, creations: creations + 1 };
+  }
+
+  /** Throws `full` if a vault of this cost may not grow by that much. */
+  async checkRoom(query: Query, vaultCost: number, { cost }: Usage): Promise<void> {
+    this.#unseenCost += cost;
+    if (this.#unseenCost > UNSEEN_BYTES_MAX) await this.measure(query);
+    this.#limits.checkRoom({ vault: vaultCost + cost, total: this.#all.cost + cost });
+  }
+
+  grow({ bytes, cost }: Usage): void {
+    this.#all = { ...this.#all, bytes: this.#all.bytes + bytes, cost: this.#all.cost + cost };
+  }
+}

@@ -1,0 +1,324 @@
+import assert from 'node:assert/strict';
+import { describe, it, type TestContext } from 'node:test';
+import { blobNameOf, recordOf } from '../../../scripts/lab/vault-client.ts';
+import { hashOf } from '../../../signaling/vaults/files.ts';
+import type { VaultLimits } from '../../../signaling/vaults/limits.ts';
+import type { Storage, VaultLog } from '../../../signaling/vaults/storage.ts';
+import { openStorage } from '../../../signaling/vaults/vaults.ts';
+import { BLOB_BYTES_MAX, RECORD_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
+import type { Generation, StoredLog } from '../../../src/runtime/vault/stored-log.ts';
+
+/** An empty storage. Each call of the result starts the server anew, and gives its one vault. */
+type Setup = (t: TestContext) => Promise<() => Promise<StoredLog>>;
+
+/** A new folder, or the address of an empty database. */
+export type NewPlace = () => string | Promise<string>;
+
+export const DURABLE = { beginsSegment: false, isDurable: true };
+export const RECORDS = [1, 2, 3, 4].map(number => recordOf(number));
+export const NEXT = recordOf('next');
+export const [A, B] = [blobNameOf('a'), blobNameOf('b')];
+const LARGE_BLOB = recordOf('large', BLOB_BYTES_MAX);
+const MIB = 2 ** 20;
+
+/** Opens a storage until the test ends. Unless `onError` is given, it must report no error. */
+export async function storageAt(
+  t: TestContext,
+  place: string,
+  options: VaultLimits & { onError?: (error: unknown) => void } = {},
+): Promise<Storage> {
+  const errors: unknown[] = [];
+  const storage = await openStorage(place, { onError: error => errors.push(error), ...options });
+  const close = storage.close.bind(storage);
+  let closed: Promise<void> | undefined;
+  storage.close = () => (closed ??= close());
+  t.after(async () => {
+    await storage.close();
+    assert.deepEqual(errors, []);
+  });
+  return storage;
+}
+
+/** The vault of this name, as a tab's visit finds it. The visit never ends. */
+export function logIn(storage: Storage, name = 'home'): Promise<VaultLog> {
+  return new Promise((resolve, reject) => {
+    const visit = async (log: VaultLog): Promise<void> => {
+      await log.refresh();
+      log.network = hashOf(`network ${name}`);
+      resolve(log);
+      await new Promise(() => {});
+    };
+    storage.use(hashOf(name), visit).catch(reject);
+  });
+}
+
+/** Gives the log `RECORDS`, in two segments. */
+export async function fill<Log extends StoredLog>(log: Log, format = 2): Promise<Log> {
+  await log.open(format);
+  await log.replace(RECORDS[0]!, { isEnd: false, format });
+  for (const i of [1, 2, 3]) await log.append(RECORDS[i]!, { ...DURABLE, beginsSegment: i === 2 });
+  return log;
+}
+
+export async function contentsOf(generation: Generation) {
+  const { first, last } = generation;
+  const records: Uint8Array[] = [];
+  while (first + records.length <= last) {
+    records.push(...(await generation.read(first + records.length)));
+  }
+  const blobs: Record<string, Uint8Array | null> = {};
+  for (const name of await generation.listBlobs()) blobs[name] = await generation.getBlob(name);
+  return { first, records, blobs };
+}
+
+export const setupOf =
+  (newPlace: NewPlace): Setup =>
+  async t => {
+    const place = await newPlace();
+    let storage: Storage | undefined;
+    return async () => {
+      await storage?.close();
+      return logIn((storage = await storageAt(t, place)));
+    };
+  };
+
+/** What `StoredLog` promises. */
+export function describeStoredLog(name: string, setUp: Setup): void {
+  type Vault = { log: StoredLog; reopen: (format?: number) => Promise<StoredLog> };
+  const test = (
+    title: string,
+    body: (vault: Vault, start: () => Promise<StoredLog>) => Promise<void>,
+  ) =>
+    void it(title, async t => {
+      const start = await setUp(t);
+      const reopen = async (format = 1): Promise<StoredLog> => {
+        const log = await start();
+        await log.open(format);
+        return log;
+      };
+      await body({ log: await reopen(2), reopen }, start);
+    });
+
+  describe(`a vault in ${name}`, () => {
+    test('is empty at first', async ({ log }) => {
+      assert.deepEqual([log.exists, log.format, log.noRoom, log.last], [false, 1, null, 0]);
+      assert.deepEqual(await contentsOf(log), { first: 1, records: [], blobs: {} });
+      assert.equal(await log.getBlob(A), null);
+      await log.confirm();
+    });
+
+    test('keeps its records, and trims them', async ({ log, reopen }) => {
+      await fill(log);
+      assert.deepEqual((await contentsOf(log)).records, RECORDS);
+      await log.trim(3);
+      await log.append(NEXT, DURABLE);
+      const expected = { first: 3, records: [...RECORDS.slice(2), NEXT], blobs: {} };
+      assert.deepEqual(await contentsOf(log), expected);
+      assert.deepEqual(await contentsOf(await reopen()), expected);
+    });
+
+    test('reads from any number, up to the size of an answer', async ({ log }) => {
+      await fill(log);
+      const large = [0, 1, 2, 3, 4, 5].map(seed => recordOf(seed, RECORD_BYTES_MAX));
+      for (const record of large) await log.append(record, { ...DURABLE, isDurable: false });
+      for (const i of large.keys()) assert.deepEqual(await log.read(5 + i), large.slice(i, i + 4));
+    });
+
+    test('raises its format and never lowers it', async ({ log, reopen }, start) => {
+      await fill(log, 1);
+      assert.equal((await reopen(1)).format, 1);
+      await (await reopen(2)).replace(NEXT, { isEnd: false, format: 1 });
+      const unopened = await start();
+      assert.deepEqual([unopened.exists, unopened.format], [true, 2]);
+    });
+
+    test('keeps the first blob of a name, until it is deleted', async ({ log, reopen }) => {
+      await fill(log);
+      await Promise.all([log.putBlob(A, LARGE_BLOB), log.putBlob(A, NEXT), log.putBlob(B, NEXT)]);
+      const again = await reopen();
+      await again.putBlob(A, NEXT);
+      assert.deepEqual((await contentsOf(again)).blobs, { [A]: LARGE_BLOB, [B]: NEXT });
+      await again.deleteBlobs([A, blobNameOf('unknown')]);
+      assert.equal(await again.getBlob(A), null);
+      assert.deepEqual((await contentsOf(await reopen())).blobs, { [B]: NEXT });
+    });
+
+    test('serves blobs before it is opened', async ({ log }, start) => {
+      await (await fill(log)).putBlob(A, NEXT);
+      const unopened = await start();
+      await unopened.putBlob(B, NEXT);
+      assert.deepEqual((await unopened.listBlobs()).sort(), [A, B].sort());
+      assert.deepEqual(await unopened.getBlob(A), NEXT);
+    });
+
+    for (const isEnd of [false, true]) {
+      test(`has no blobs after ${isEnd ? 'its end' : 'a replacement'}`, async ({ log, reopen }) => {
+        await (await fill(log)).putBlob(A, NEXT);
+        await log.replace(NEXT, { isEnd, format: 2 });
+        assert.deepEqual(await contentsOf(log), { first: 1, records: [NEXT], blobs: {} });
+        assert.deepEqual(await contentsOf(await reopen()), {
+          first: 1,
+          records: [NEXT],
+          blobs: {},
+        });
+      });
+    }
+
+    test('confirms and stores blobs during any other call', async ({ log }) => {
+      await fill(log);
+      const busy = new AbortController();
+      const keepDoing = async (task: (round: number) => Promise<void>): Promise<void> => {
+        for (let round = 0; round < 10_000 && !busy.signal.aborted; round++) await task(round);
+      };
+      const work = async (): Promise<void> => {
+        for (let i = 0; i < 6; i++) await log.append(NEXT, { ...DURABLE, beginsSegment: i > 3 });
+        await log.trim(log.last);
+        await log.open(2);
+        await (await log.stage()).append(NEXT, DURABLE);
+        await log.open(2);
+        await log.commit();
+        await log.replace(NEXT, { isEnd: true, format: 2 });
+      };
+      await Promise.all([
+        work().finally(() => busy.abort()),
+        keepDoing(() => log.confirm()),
+        keepDoing(round => log.putBlob(blobNameOf(round), NEXT)),
+      ]);
+    });
+
+    for (const hasLog of [true, false]) {
+      const over = hasLog ? 'over its log' : 'without a log';
+      const before = {
+        first: 1,
+        records: hasLog ? RECORDS : [],
+        blobs: hasLog ? { [A]: NEXT } : {},
+      };
+      const after = { first: 3, records: RECORDS.slice(2), blobs: { [B]: NEXT } };
+      const stage = async (log: StoredLog): Promise<Generation> => {
+        if (hasLog) await (await fill(log, 1)).putBlob(A, NEXT);
+        const staged = await log.stage();
+        assert.deepEqual(await contentsOf(staged), { first: 1, records: [], blobs: {} });
+        for (const name of [A, B]) await staged.putBlob(name, NEXT);
+        for (const [i, record] of RECORDS.entries()) {
+          await staged.append(record, { beginsSegment: i === 2, isDurable: false });
+        }
+        await staged.trim(3);
+        await staged.deleteBlobs([A]);
+        return staged;
+      };
+
+      test(`counts a generation staged ${over} from the commit on`, async ({ log, reopen }) => {
+        const staged = await stage(log);
+        await log.confirm();
+        await log.open(2);
+        assert.equal(log.exists, hasLog);
+        assert.deepEqual([await contentsOf(log), await contentsOf(staged)], [before, after]);
+        await log.commit();
+        await log.confirm();
+        assert.deepEqual([log.exists, log.format, await contentsOf(log)], [true, 2, after]);
+        assert.deepEqual(await staged.getBlob(B), NEXT);
+        assert.deepEqual(await contentsOf(await reopen()), after);
+      });
+
+      test(`forgets a generation staged ${over} at a restart`, async ({ log, reopen }) => {
+        await stage(log);
+        const again = await reopen();
+        assert.deepEqual([again.exists, await contentsOf(again)], [hasLog, before]);
+        await assert.rejects(again.commit());
+        assert.deepEqual(await contentsOf(await (await reopen()).stage()), {
+          first: 1,
+          records: [],
+          blobs: {},
+        });
+      });
+
+      test(`forgets an abandoned generation staged ${over}`, async ({ log }) => {
+        const staged = await stage(log);
+        await Promise.allSettled([staged.putBlob(A, NEXT), log.abandon(), staged.putBlob(A, NEXT)]);
+        await log.confirm();
+        assert.deepEqual([log.exists, await contentsOf(log)], [hasLog, before]);
+        assert.deepEqual(await contentsOf(await log.stage()), { first: 1, records: [], blobs: {} });
+      });
+    }
+  });
+}
+
+/** What `Storage` promises beyond that. */
+export function describeStorage(name: string, newPlace: NewPlace): void {
+  const test = (title: string, limits: VaultLimits, body: (storage: Storage) => Promise<void>) =>
+    void it(title, async t => body(await storageAt(t, await newPlace(), limits)));
+  const vaultOf = (storage: Storage) => storage.vaultOf(hashOf('network home'));
+
+  describe(`the vaults in ${name}`, () => {
+    it('are counted at the start', async t => {
+      const place = await newPlace();
+      const first = await storageAt(t, place);
+      await (await fill(await logIn(first))).putBlob(A, LARGE_BLOB);
+      const { vaultBytes } = first.status;
+      await first.close();
+      const second = await storageAt(t, place);
+      assert.deepEqual([first.isNew, second.isNew, second.status.vaults], [true, false, 1]);
+      await second.survey();
+      assert.equal(second.status.vaultBytes, vaultBytes);
+      assert.ok(vaultBytes > BLOB_BYTES_MAX && vaultBytes < BLOB_BYTES_MAX + 1_000);
+    });
+
+    test('are in use from the commit to the end, which deletes all', {}, async storage => {
+      const log = await logIn(storage);
+      assert.equal(await vaultOf(storage), null);
+      const staged = await log.stage();
+      await staged.append(NEXT, DURABLE);
+      await staged.putBlob(A, LARGE_BLOB);
+      assert.equal((await vaultOf(storage))?.isInUse, false);
+      await log.commit();
+      assert.deepEqual(await vaultOf(storage), { id: hashOf('home'), isInUse: true });
+      await log.replace(NEXT, { isEnd: true, format: 2 });
+      assert.equal((await vaultOf(storage))?.isInUse, false);
+      assert.ok(storage.status.vaultBytes < 200);
+      assert.equal(await storage.fault(), null);
+    });
+
+    test('count a staged vault until it is abandoned', { vaultCount: 1 }, async storage => {
+      const [log, other] = [await logIn(storage), await logIn(storage, 'other')];
+      await (await log.stage()).putBlob(A, NEXT);
+      assert.equal(log.noRoom, null);
+      await assert.rejects(other.stage(), { code: 'full', message: /--vault-count/ });
+      await log.abandon();
+      await storage.survey();
+      assert.deepEqual(storage.status, { vaults: 0, vaultBytes: 0 });
+      await other.stage();
+    });
+
+    test('are created at a limited rate', { vaultRate: 1 }, async storage => {
+      await fill(await logIn(storage));
+      const other = await logIn(storage, 'other');
+      assert.match(other.noRoom!, /--vault-rate/);
+      await assert.rejects(other.stage(), { code: 'full', message: /--vault-rate/ });
+    });
+
+    test(
+      'count blobs towards the total',
+      { vaultSize: MIB, vaultsSize: 200_000 },
+      async storage => {
+        const log = await fill(await logIn(storage));
+        await log.putBlob(A, LARGE_BLOB);
+        assert.equal(log.dataBytesMax, 0);
+        assert.match((await logIn(storage, 'other')).noRoom!, /--vaults-size/);
+        await log.deleteBlobs([A]);
+        assert.equal(log.dataBytesMax, MIB);
+      },
+    );
+
+    test('refuse staged blobs at the hard stop', { vaultSize: 0 }, async storage => {
+      const log = await fill(await logIn(storage));
+      const staged = await log.stage();
+      const puts = Array.from({ length: 260 }, (_, i) => staged.putBlob(blobNameOf(i), LARGE_BLOB));
+      const stored = (await Promise.allSettled(puts)).filter(put => put.status === 'fulfilled');
+      assert.ok(stored.length > 240 && stored.length < 256);
+      await assert.rejects(log.putBlob(A, LARGE_BLOB), { code: 'full', message: /--vault-size/ });
+      await log.abandon();
+      await log.putBlob(A, LARGE_BLOB);
+      await log.append(NEXT, DURABLE);
+    });
+  });
+}

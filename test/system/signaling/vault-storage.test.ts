@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { describe, it, type TestContext } from 'node:test';
+import { copyVaults } from '../../../signaling/vaults/copy.ts';
+import { hashOf } from '../../../signaling/vaults/files.ts';
+import { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
+import { stopClock } from './clients.ts';
+import {
+  A,
+  contentsOf,
+  describeStorage,
+  describeStoredLog,
+  DURABLE,
+  fill,
+  logIn,
+  NEXT,
+  RECORDS,
+  setupOf,
+  storageAt,
+} from './vault-conformance.ts';
+
+const ROOT = temporaryFolder();
+const newFolder = (): string => join(fs.mkdtempSync(join(ROOT, 'place-')), 'vaults');
+
+describeStoredLog('memory', async () => {
+  const log = new SimulatedLog();
+  return async () => {
+    log.crash();
+    return log;
+  };
+});
+describeStoredLog('files', setupOf(newFolder));
+describeStorage('files', newFolder);
+
+async function setUp(t: TestContext, options: Parameters<typeof storageAt>[2] = {}) {
+  const place = newFolder();
+  const storage = await storageAt(t, place, options);
+  const log = await fill(await logIn(storage));
+  const folder = join(place, hashOf('home'));
+  return { place, storage, log, folder, segment: join(folder, '0001-000000000001.log') };
+}
+
+describe("a vault's folder", () => {
+  it('confirms nothing once it is deleted', async t => {
+    const { log, folder } = await setUp(t);
+    fs.rmSync(folder, { recursive: true });
+    await assert.rejects(log.confirm(), /changed or deleted/);
+    await assert.rejects(log.stage(), /changed or deleted/);
+  });
+
+  for (const finder of ['open', 'read'] as const) {
+    it(`stages over a log whose damage \`${finder}\` has found`, async t => {
+      const { log, segment } = await setUp(t);
+      fs.utimesSync(segment, 1, 1);
+      await log.open(2);
+      fs.writeFileSync(segment, fs.readFileSync(segment).fill(0, 50, 60));
+      if (finder === 'read') fs.utimesSync(segment, 1, 1); // The disk has done it.
+      await assert.rejects(log[finder](1), { code: 'damaged' });
+      await (await log.stage()).append(NEXT, DURABLE);
+      await assert.rejects(log.open(2), { code: 'damaged' });
+      await log.confirm();
+      await log.commit();
+      assert.deepEqual((await contentsOf(log)).records, [NEXT]);
+    });
+  }
+
+  it('keeps a log that is put back while its replacement is staged', async t => {
+    const { log, folder } = await setUp(t);
+    fs.renameSync(folder, `${folder}.away`);
+    await log.open(2);
+    await (await log.stage()).append(NEXT, DURABLE);
+    fs.rmSync(folder, { recursive: true });
+    fs.renameSync(`${folder}.away`, folder);
+    await log.refresh();
+    await assert.rejects(log.confirm(), /changed or deleted/);
+    await assert.rejects(log.open(2), /changed or deleted/);
+    await assert.rejects(log.commit());
+    await log.abandon();
+    await log.open(2);
+    assert.deepEqual((await contentsOf(log)).records, RECORDS);
+  });
+
+  it('is created again after all vaults were deleted', async t => {
+    const { log, place } = await setUp(t);
+    fs.rmSync(place, { recursive: true });
+    await log.open(2);
+    await (await log.stage()).append(NEXT, DURABLE);
+    await log.confirm();
+    await log.open(2);
+    await log.commit();
+    assert.deepEqual((await contentsOf(log)).records, [NEXT]);
+  });
+
+  it('names an empty blob as damaged', async t => {
+    const { log, folder } = await setUp(t);
+    await log.putBlob(A, NEXT);
+    fs.truncateSync(join(folder, '0001.blobs', A));
+    await assert.rejects(log.getBlob(A), { code: 'damaged', message: `blob ${A} has 0 bytes` });
+  });
+
+  it('fails the health check until a trial write works', async t => {
+    const advance = stopClock(t);
+    const { storage, log, folder } = await setUp(t, { onError: () => {} });
+    fs.renameSync(folder, `${folder}.away`);
+    fs.writeFileSync(folder, '');
+    await assert.rejects(log.append(NEXT, DURABLE), /ENOTDIR/);
+    advance(60_000);
+    assert.match((await storage.fault())!, /a write .* has failed/);
+    fs.rmSync(folder);
+    fs.renameSync(`${folder}.away`, folder);
+    advance(60_000);
+    assert.equal(await storage.fault(), null);
+  });
+});
+
+describe('copyVaults', () => {
+  it('refuses a source that is in use or does not exist', async t => {
+    await assert.rejects(copyVaults((await setUp(t)).place, newFolder()), /another signaling/);
+    await assert.rejects(copyVaults(newFolder(), newFolder()), /does not exist/);
+  });
+
+  it('overwrites nothing, and copies the other vaults beside a damaged one', async t => {
+    const [from, to] = [await setUp(t), await setUp(t)];
+    await to.log.append(NEXT, DURABLE);
+    for (const name of ['damaged', 'whole']) await fill(await logIn(from.storage, name));
+    fs.truncateSync(join(from.place, hashOf('damaged'), '0001-000000000001.log'), 150);
+    await Promise.all([from.storage.close(), to.storage.close()]);
+    await assert.rejects(copyVaults(from.place, to.place), ({ message }: Error) => {
+      assert.match(message, /^2 of 3 vaults were not copied/);
+      assert.ok(
+        message.includes(`${hashOf('home')}: the target has this vault with other contents`),
+      );
+      return message.includes(`${hashOf('damaged')}: record 2 is incomplete`);
+    });
+    const target = await storageAt(t, to.place);
+    const expected = { home: [...RECORDS, NEXT], whole: RECORDS, damaged: [] };
+    for (const [name, records] of Object.entries(expected)) {
+      const log = await logIn(target, name);
+      await log.open(1);
+      assert.deepEqual((await contentsOf(log)).records, records);
+    }
+  });
+});
