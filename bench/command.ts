@@ -57,6 +57,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     vault: async () => (await import('./vault.ts')).measure(),
     tunnels: async () => (await import('./tunnels.ts')).measure(),
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
+    'vault-storage': async () => (await import('./vault-server.ts')).measureStorages(),
     standby: async () => (await import('./standby.ts')).measure(),
     continuing: async () => (await import('./continuing.ts')).measure(),
     'next-day': async () =>

@@ -94,6 +94,7 @@ Only by name
   vault               a change of a vault's runner, a lone person's put, and the download on returning
   tunnels             a join, a put beside an upload, and the server's load for a class without direct links
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
+  vault-storage       appends a second and memory with 1,000 and 10,000 vaults, in a folder and in PostgreSQL
   standby             what standby copies add to a put among twelve simulated browsers
   continuing          what a group stores after a simulated year of continuing, and what a reunion sends
   next-day [SEEDS]    the share of visits that can write on later days, with each choice; also takes --seed

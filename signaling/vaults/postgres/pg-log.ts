@@ -248,8 +248,14 @@ export class PgLog implements VaultLog {
       const usage = blobUsage(bytes.length);
       await this.#checkRoom(usage);
       const values = [this.#id, generation, name, bytes, usage.bytes, usage.cost];
-      const [row] = await this.#database.query<VaultRow>(PUT_BLOB, ...values);
-      if (!row) throw generation === null ? noLog() : abandoned();
+      const put = async (): Promise<VaultRow | undefined> =>
+        (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence))[0];
+      // An `open` of this object may have been raising the fence.
+      const row = (await put()) ?? (await this.#queue.run(put));
+      if (!row) {
+        if (this.#fence !== null) await this.confirm();
+        throw generation === null ? noLog() : abandoned();
+      }
       // This answer may be older than one about the records, so only its size is taken.
       if (this.#row) this.#take({ ...this.#row, bytes: row.bytes, cost: row.cost });
     });

@@ -12,7 +12,7 @@ export const OURS = 'v.id = $1 and v.fence = $2 and $3 in (v.generation, v.stage
 export const HAS_RECORD = `($4::bigint is null or exists (
   select from tabring_records r where (r.vault, r.generation, r.number) = (v.key, $3, $4)))`;
 
-/** The generation `$2` of the vault `$1`, or its log. Blobs never change, so any process may read and add them. */
+/** The generation `$2` of the vault `$1`, or its log. Blobs never change, so any process may read them. */
 const BLOBS_OF = 'v.id = $1 and coalesce($2, v.generation) in (v.generation, v.staged)';
 
 /** Appends the record `$6` as number `$5`, and adds `$7` and `$8` to the vault's bytes and cost. */
@@ -29,8 +29,13 @@ export const READ = `select number, bytes from (
     where ${OURS} and number between $4 and $4 + 4095
   ) as records where before < ${READ_BYTES} order by number`;
 
-/** Adds the blob `$4` under the name `$3`. If it is new, adds `$5` and `$6` to the vault's bytes and cost. */
-export const PUT_BLOB = `with vault as (select key, generation from tabring_vaults v where ${BLOBS_OF} for no key update),
+/**
+ * Adds the blob `$4` under the name `$3`, unless the fence `$7` is given and outdated. If the blob is new, adds `$5` and `$6`
+ * to the vault's bytes and cost.
+ */
+export const PUT_BLOB = `with vault as (
+    select key, generation from tabring_vaults v where ${BLOBS_OF} and fence = coalesce($7, fence) for no key update
+  ),
   blob as (
     insert into tabring_blobs select key, coalesce($2, generation), $3, $4 from vault on conflict do nothing returning 1
   )

@@ -17,6 +17,7 @@ export class VaultRequests {
   readonly #log: StoredLog;
   /** After the commit this is the log itself, because requests that name the staged generation may still be under way. */
   #staged: Generation | null = null;
+  #lastGet: Promise<unknown> = Promise.resolve();
 
   constructor(log: StoredLog) {
     this.#log = log;
@@ -72,9 +73,16 @@ export class VaultRequests {
       const names = (await generation.listBlobs()).filter(name => name > request.after).sort();
       return { ...answerOf(generation), names: names.slice(0, BLOB_NAME_COUNT_MAX) };
     }
+    // An answer counts towards the server's limit of memory only when it is sent, so a vault prepares one at a time.
+    const answer = this.#lastGet.then(() => this.#getBlobs(generation, request.names));
+    this.#lastGet = answer.then(ignore, ignore); // The caller gets the answer or the error.
+    return answer;
+  }
+
+  async #getBlobs(generation: Generation, names: readonly string[]): Promise<Answer> {
     const blobs: (Uint8Array | null)[] = [];
     let bytes = 0;
-    for (const name of request.names) {
+    for (const name of names) {
       const blob = await generation.getBlob(name);
       blobs.push(blob);
       bytes += blob?.length ?? 0;
@@ -132,6 +140,8 @@ export class VaultRequests {
     }
   }
 }
+
+function ignore(): void {}
 
 function answerOf({ first, last }: Generation, records: Uint8Array[] | void): Answer {
   return { first, last, records: records ?? [] };

@@ -66,7 +66,9 @@ export const vaultStoreArea: Area = {
 /** Keeps the logs on the disk of the signaling server. */
 export const vaultFilesArea: Area = {
   name: 'vault-files',
-  tests: ['test/system/signaling/vaults.test.ts'],
+  tests: ['vaults', 'vault-storage', 'vault-lock'].map(
+    name => `test/system/signaling/${name}.test.ts`,
+  ),
   mutants: mutantsOf({
     'signaling/vaults/segment.ts': {
       'durable-record-is-not-synced': {
@@ -78,6 +80,11 @@ export const vaultFilesArea: Area = {
         source: `await file.truncate(this.#bytes);\n      });`,
         replacement: `});`,
         why: 'The next record is appended behind half a record.',
+      },
+      'paused-server-keeps-the-tail': {
+        source: `if (isLast && this.#lock.hasRival) await this.#lock.detach(this.path);`,
+        replacement: ``,
+        why: "A paused server's append lands behind those of its successor, and damages the log.",
       },
       'writes-to-a-deleted-file': {
         source: `const after = await stat(this.path);`,
@@ -93,10 +100,22 @@ export const vaultFilesArea: Area = {
       },
     },
     'signaling/vaults/file-log.ts': {
+      'confirms-from-memory': {
+        source: `if (await this.#guard(() => this.#isUnchanged())) return;`,
+        replacement: `return;`,
+        why: 'A runner serves reads of a log that the server no longer has.',
+      },
       'ended-log-stays': {
         source: `if (!isEnd || generation === undefined) return;`,
         replacement: `return;`,
         why: 'The data of a removed vault stays on the server.',
+      },
+    },
+    'signaling/vaults/files.ts': {
+      'staged-generation-counts': {
+        source: `if (staged.includes(Number(generation))) continue;`,
+        replacement: ``,
+        why: 'Half of a new log takes the place of the old one.',
       },
     },
     'signaling/vaults/ledger.ts': {

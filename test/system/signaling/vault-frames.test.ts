@@ -5,7 +5,7 @@ import { frameRecord, parseRecords } from '../../../signaling/vaults/records.ts'
 import { encode } from '../../../src/core/kernel/codec.ts';
 import type { Value } from '../../../src/core/kernel/value.ts';
 import { parseServerFrame, parseTabFrame } from '../../../src/runtime/vault/frames.ts';
-import { helloOf } from '../../../scripts/lab/vault-client.ts';
+import { blobNameOf, helloOf } from '../../../scripts/lab/vault-client.ts';
 
 const RUNS = { seed: 1, numRuns: 300 };
 
@@ -16,6 +16,7 @@ const object = (fields: Record<string, fc.Arbitrary<Value>>) =>
 const frameOf = (type: string, fields = {}) => object({ type: fc.constant(type), ...fields });
 const requestOf = (type: string, fields = {}) =>
   frameOf(type, { id: count, term: count, ...fields });
+const name = fc.nat().map(blobNameOf);
 const note = fc.option(
   object({
     status: fc.constantFrom('starting', 'unusable'),
@@ -35,6 +36,13 @@ const tabFrame = fc.oneof(
   requestOf('append', { number: count, record, beginsSegment: flag, isDurable: flag }),
   requestOf('trim', { first: count }),
   requestOf('replace', { record, isEnd: flag }),
+  requestOf('stage'),
+  requestOf('commit', { replaces: fc.option(fc.uint8Array({ minLength: 16, maxLength: 16 })) }),
+  requestOf('deleteBlobs', { names: fc.array(name) }),
+  frameOf('putBlob', { id: count, name, bytes: record }),
+  frameOf('getBlobs', { id: count, names: fc.array(name) }),
+  frameOf('listBlobs', { id: count, after: text }),
+  frameOf('follow', { id: count, from: count }),
 );
 
 const serverFrame = fc.oneof(

@@ -74,6 +74,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
         () => first.read(1),
         () => first.append(NEXT, DURABLE),
         () => first.trim(3),
+        () => first.putBlob(blobNameOf('late'), NEXT),
         () => first.deleteBlobs([A]),
         () => first.replace(NEXT, { isEnd: true, format: 2 }),
         () => first.stage(),
@@ -106,8 +107,8 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await staged.append(NEXT, DURABLE);
       await staged.putBlob(A, NEXT);
       await second.open(2);
-      await assert.rejects(staged.putBlob(A, NEXT), { code: 'superseded' });
       await assert.rejects(first.open(2), TAKEN);
+      await assert.rejects(staged.putBlob(A, NEXT), TAKEN);
       await assert.rejects(first.commit());
       await second.confirm();
       assert.deepEqual([await countOf('tabring_records'), await countOf('tabring_blobs')], [4, 0]);
@@ -214,6 +215,22 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await second.confirm();
       await second.commit();
       assert.deepEqual((await contentsOf(second)).records, [NEXT]);
+    });
+
+    it("loses only replaced logs to the manual's statements", async t => {
+      const { url, one, first } = await setUp(t);
+      await (await fill(first)).putBlob(A, NEXT);
+      await (await fill(first)).putBlob(A, NEXT);
+      await (await first.stage()).append(NEXT, DURABLE);
+      const manual = readFileSync(new URL('../../../signaling/README.md', import.meta.url), 'utf8');
+      await sql(url, /```sql\n([^`]*)/.exec(manual)![1]!);
+      await first.open(2);
+      assert.deepEqual(await contentsOf(first), {
+        first: 1,
+        records: RECORDS,
+        blobs: { [A]: NEXT },
+      });
+      assert.equal(one.status.vaultBytes, 600);
     });
 
     it('fails the health check after a write to a full disk', async t => {
