@@ -1,6 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../clock.ts';
 import { hasWebRtc } from '../platform.ts';
+import { shardQuery } from './shard.ts';
 import type { SignalingAddress } from './signaling-address.ts';
 import {
   invalid,
@@ -39,7 +40,7 @@ export class RendezvousClient {
 
   constructor(options: RendezvousClientOptions) {
     this.#options = options;
-    this.#url = `${options.address.url}/rendezvous`;
+    this.#url = `${options.address.url}/rendezvous${shardQuery(options.network)}`;
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   type ServerConnectionConfig,
 } from './server-connection.ts';
 import { ServerTunnels } from './server-tunnels.ts';
+import { newShardSecret } from './shard.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
 import { invalid, NotConnected, type SignalingAnswer } from './signaling-answer.ts';
 import { deadline, pause, throwIfAborted } from '../wait.ts';
@@ -109,6 +110,7 @@ export class ServerBootstrap implements PageBootstrap {
   /** Ends the activities of the current role; replaced when the role changes. */
   #standingEnd = new AbortController();
   #introducedAtMs = -Infinity;
+  #isShared = false;
   /** Requests are sent one at a time, so that the server receives them in order. */
   #lastRequest: Promise<unknown> = Promise.resolve();
 
@@ -147,6 +149,7 @@ export class ServerBootstrap implements PageBootstrap {
     this.#connection = new ServerConnection({
       address,
       page,
+      token: newShardSecret(network),
       clock,
       config: this.#config,
       hello: (signal, isAwaited) => this.#hello(signal, isAwaited),
@@ -154,7 +157,8 @@ export class ServerBootstrap implements PageBootstrap {
       iceFailure: () => (this.#ice instanceof IceCache ? this.#ice.failure : undefined),
       mayAccept: () => this.#standing === 'member' && this.onLink !== null,
       onOpen: () => this.#onOpen(),
-      onLost: () => this.#onTrace('lost the connection to the signaling server'),
+      onLost: () => this.#onLost(),
+      onBeat: () => this.#checkRoute(),
       onLink: link => this.#onNewcomer(link),
       onCall: call => this.#tunnels.accept(call, link => this.#onNewcomer(link)),
     });
@@ -229,6 +233,7 @@ export class ServerBootstrap implements PageBootstrap {
     const lease = await this.#client.hello(signal, { isThorough });
     this.#issued.set(lease);
     this.#pageTunnels.isOffered = lease.hasTunnels;
+    this.#isShared = lease.isShared;
     // Renewed even while no link needs them: the server may be away when one does.
     this.#cancelRenewal();
     if (this.#ice === this.#issued && lease.renewMs < Infinity && !this.#closed.signal.aborted) {
@@ -299,6 +304,21 @@ export class ServerBootstrap implements PageBootstrap {
     this.#onTrace('connected to the signaling server');
     this.#listen();
     if (this.#standing === 'member') void this.#register();
+  }
+
+  #onLost(): void {
+    this.#onTrace('lost the connection to the signaling server');
+    // The next websocket may reach another process, which announces its own calls.
+    if (this.#isShared) this.#pageTunnels.release();
+  }
+
+  /** When a process has returned, the proxy sends newcomers to it. Members on its substitute must follow them. */
+  #checkRoute(): void {
+    if (!this.#isShared) return;
+    this.#askOnce({ action: 'find' }, this.#closed.signal).catch(error => {
+      // After any other failure, the next check asks again.
+      if (error instanceof NotConnected) this.#connection.reopen();
+    });
   }
 
   /** Gets this page listed: keeps trying while it is a member and connected. */

@@ -42,6 +42,8 @@ export const SERVER_CONNECTION_CONFIG: ServerConnectionConfig = {
 export type ServerConnectionOptions = {
   readonly address: SignalingAddress;
   readonly page: string;
+  /** Proves to the server that this page is the one that owns the id. */
+  readonly token: string;
   readonly clock: Clock;
   readonly config: ServerConnectionConfig;
   /**
@@ -58,6 +60,8 @@ export type ServerConnectionOptions = {
   /** The websocket is open, for the first time or again. */
   readonly onOpen: () => void;
   readonly onLost: () => void;
+  /** Called every `beatMs` while the websocket is open. */
+  readonly onBeat: () => void;
   /** A newcomer's link is open. */
   readonly onLink: (link: Link) => void;
   /** Another page asks for a tunnel. */
@@ -83,7 +87,6 @@ const HELD_COUNT_MAX = 1_024;
  */
 export class ServerConnection {
   readonly #options: ServerConnectionOptions;
-  readonly #token = newPageId();
   readonly #closed = new AbortController();
   readonly #waiting = new Set<(error: TabringError | null) => void>();
   /** Aborts the attempts to reach a page, by its id, when that page turns out to be absent. */
@@ -113,9 +116,8 @@ export class ServerConnection {
     return this.#id;
   }
 
-  /** Proves to the server that this page is the one that owns the id. */
   get token(): string {
-    return this.#token;
+    return this.#options.token;
   }
 
   get isOpen(): boolean {
@@ -253,6 +255,7 @@ export class ServerConnection {
         this.#unansweredBeats++;
         this.#peer?.socket.send({ type: 'HEARTBEAT' });
         await pause(clock, config.beatMs, over.signal);
+        this.#options.onBeat();
       }
       this.reopen();
     };
@@ -318,7 +321,7 @@ export class ServerConnection {
       port,
       path,
       secure,
-      token: this.#token,
+      token: this.token,
       config: this.#rtcConfig,
       pingInterval: PEERJS_PING_MS,
     });

@@ -36,6 +36,7 @@ const helloSchema = v.object({
   iceServers: v.pipe(v.array(iceServer), v.maxLength(ICE_SERVERS_MAX)),
   ttlSeconds: v.exactOptional(v.pipe(v.number(), v.minValue(1))),
   hasTunnels: v.exactOptional(v.boolean()),
+  isShared: v.exactOptional(v.boolean()),
 });
 
 function answer<Type extends string, Fields extends v.ObjectEntries>(type: Type, fields: Fields) {
@@ -60,8 +61,8 @@ const refusalSchema = v.object({ error: v.object({ code: text, message: text }) 
 
 export type SignalingAnswer = v.InferOutput<typeof answerSchema>;
 
-/** What the server offers: its ICE servers, and perhaps tunnels. */
-export type Hello = IceLease & { readonly hasTunnels: boolean };
+/** What the server offers: its ICE servers, and perhaps tunnels. `isShared`: other processes may have its address too. */
+export type Hello = IceLease & { readonly hasTunnels: boolean; readonly isShared: boolean };
 
 /** Thrown when the server does not know this page's websocket (any more). */
 export class NotConnected extends Error {}
@@ -72,9 +73,11 @@ export function parseHello(status: number, body: string): Hello {
     iceServers,
     ttlSeconds = Infinity,
     hasTunnels = false,
+    isShared = false,
   } = parse(helloSchema, status, body);
   // The last tenth is a margin for the link to open, and for the relay's clock.
-  return { iceServers, renewMs: ttlSeconds * 500, validMs: ttlSeconds * 900, hasTunnels };
+  const lease = { iceServers, renewMs: ttlSeconds * 500, validMs: ttlSeconds * 900 };
+  return { ...lease, hasTunnels, isShared };
 }
 
 /** Parses the answer to a request. Throws `NotConnected` or `TabringError`. */

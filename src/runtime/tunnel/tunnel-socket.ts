@@ -1,5 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
-import { newPageId } from '../bootstrap/page-id.ts';
+import { newShardSecret, shardQuery } from '../bootstrap/shard.ts';
 import type { Clock } from '../clock.ts';
 import type { LinkEnd } from '../link/link.ts';
 import { Deferred, unlessAborted } from '../wait.ts';
@@ -47,7 +47,7 @@ export class TunnelSocket {
   readonly #socket: WebSocket;
   readonly #calls = new Map<number, Call>();
   readonly #ports = new Map<number, TunnelPort>();
-  readonly #secret = newPageId();
+  readonly #secret: string;
   /** What was written while the websocket was not open. Credit bounds it. */
   readonly #unsent: (string | Uint8Array<ArrayBuffer>)[] = [];
   readonly #over = new AbortController();
@@ -61,6 +61,7 @@ export class TunnelSocket {
 
   constructor(options: TunnelSocketOptions) {
     this.#options = options;
+    this.#secret = newShardSecret(options.network);
     const socket = new WebSocket(
       `${options.url.replace(/^http/, 'ws')}${TUNNEL_PATH}?${this.#secret}`,
     );
@@ -224,7 +225,8 @@ export class TunnelSocket {
     if (frames.length === 0) return;
     const body: LastFrames = { secret: this.#secret, frames };
     // The browser refuses a beacon that is too large. The others then take the page for crashed.
-    navigator.sendBeacon(this.#options.url + TUNNEL_PATH, JSON.stringify(body));
+    const { url, network } = this.#options;
+    navigator.sendBeacon(url + TUNNEL_PATH + shardQuery(network), JSON.stringify(body));
   }
 
   #close(): void {

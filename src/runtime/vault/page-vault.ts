@@ -1,3 +1,4 @@
+import { shardQuery } from '../bootstrap/shard.ts';
 import { parseSignalingAddress } from '../bootstrap/signaling-address.ts';
 import { pageClock } from '../clock.ts';
 import type { PagePeerOptions } from '../driver.ts';
@@ -31,7 +32,8 @@ type PageVaultOptions = PagePeerOptions &
 /** Connects a session of a page to its network's vault. */
 export function openVault(options: PageVaultOptions): VaultClient {
   const { signaling, storagePrefix, ended, profile, config = {} } = options;
-  const url = parseSignalingAddress(signaling).url.replace(/^http/, 'ws') + VAULT_PATH;
+  const route = VAULT_PATH + shardQuery(options.network);
+  const url = parseSignalingAddress(signaling).url.replace(/^http/, 'ws') + route;
   const isLasting = profile?.current.isLasting ?? false;
   return new VaultClient({
     ...options,

@@ -92,7 +92,7 @@ const HELLO = JSON.stringify({ protocol: 1, iceServers: [] });
 /** A server that says hello like a real one, and does something else with every other request. */
 export function afterHello(listener: RequestListener): RequestListener {
   return (request, response) => {
-    const isHello = request.url?.endsWith('/rendezvous') && request.method === 'GET';
+    const isHello = request.url?.includes('/rendezvous?') && request.method === 'GET';
     if (isHello) response.end(HELLO);
     else listener(request, response);
   };

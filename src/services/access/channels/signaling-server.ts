@@ -4,6 +4,7 @@ import { TabringError } from '../../../kit/errors.ts';
 import { IceCache } from '../../../runtime/bootstrap/ice-cache.ts';
 import { newPageId } from '../../../runtime/bootstrap/page-id.ts';
 import { RendezvousClient } from '../../../runtime/bootstrap/rendezvous-client.ts';
+import { newShardSecret } from '../../../runtime/bootstrap/shard.ts';
 import { parseSignalingAddress } from '../../../runtime/bootstrap/signaling-address.ts';
 import { NotConnected } from '../../../runtime/bootstrap/signaling-answer.ts';
 import { pageClock } from '../../../runtime/clock.ts';
@@ -95,7 +96,8 @@ export class SignalingServer {
     const hello = await this.#rendezvous.hello(signal, { isThorough: true });
     this.#offered.set(hello);
     this.tunnels.isOffered = hello.hasTunnels;
-    const page = { id: newPageId(), token: newPageId() };
+    if (hello.isShared) this.tunnels.release(); // Their websocket may be at another process.
+    const page = { id: newPageId(), token: newShardSecret(this.#network) };
     const query = `key=peerjs&id=${page.id}&token=${page.token}`;
     const socket = new WebSocket(`${this.#url.replace(/^http/, 'ws')}/peerjs?${query}`);
     const [opened, closed] = [new Deferred<void>(), new Deferred<void>()];
@@ -109,6 +111,7 @@ export class SignalingServer {
     const beat = (): void => {
       if (missedCount++ >= MISSED_COUNT_MAX) return close();
       write({ type: 'HEARTBEAT' });
+      if (onCall && hello.isShared) this.#checkRoute(page, close, signal);
       cancelBeat = pageClock().after(HEARTBEAT_MS, beat);
     };
     let cancelBeat = pageClock().after(HEARTBEAT_MS, beat);
@@ -152,5 +155,12 @@ export class SignalingServer {
       },
       close,
     };
+  }
+
+  /** When a process has returned, the proxy sends clients to it. A gateway on its substitute must follow them. */
+  #checkRoute(page: { id: string; token: string }, close: () => void, signal: AbortSignal): void {
+    this.#rendezvous.ask({ action: 'find' }, { ...page, failed: [] }, signal).catch(error => {
+      if (error instanceof NotConnected) close(); // After any other failure, the next check asks again.
+    });
   }
 }
