@@ -54,6 +54,8 @@ export type PeerServerOptions = {
   /** How long a page that could not be reached has to answer a ping of its own. */
   readonly probeMs: number;
   readonly now: () => number;
+  /** A page was refused, because `clientCountMax` are connected. */
+  readonly onFull: (message: string) => void;
   readonly onHeard: (id: string) => void;
   /** A page has sent `LEAVE` to the server itself. */
   readonly onLeave: (id: string) => void;
@@ -173,7 +175,9 @@ export class PeerServer {
     } else if (!ID_PATTERN.test(id) || !ID_PATTERN.test(token)) {
       answer(false, 400, 'The id and the token must be 1 to 64 letters, digits, - or _');
     } else if (this.#pages.size >= this.#options.clientCountMax && !this.#pages.has(id)) {
-      answer(false, 503, 'The server has reached its connection limit');
+      const message = 'The server has reached its connection limit';
+      this.#options.onFull(message);
+      answer(false, 503, message);
     } else answer(true);
   }
 

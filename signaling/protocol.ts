@@ -9,6 +9,9 @@ export const RENDEZVOUS_PATH = '/rendezvous';
 /** The route for load balancers and monitors, below the base path. */
 export const HEALTH_PATH = '/health';
 
+/** The route for Prometheus, below the base path. */
+export const METRICS_PATH = '/metrics';
+
 /** The key in the paths of the PeerServer protocol; it protects nothing. */
 export const PEER_SERVER_KEY = 'peerjs';
 

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
 import * as v from 'valibot';
 import {
   BEACON_BYTES_MAX,
@@ -10,60 +11,38 @@ import {
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
-import { Marks, type MarksOptions } from './marks.ts';
+import { Marks } from './marks.ts';
+import { Incidents, sendMetrics } from './metrics.ts';
+import { DEFAULTS, hostOf, pathOf, type SignalingOptions } from './options.ts';
 import { PeerServer } from './peer-server.ts';
 import {
   BODY_BYTES_MAX,
   HEALTH_PATH,
+  METRICS_PATH,
   PEER_SERVER_KEY,
   PROTOCOL,
   Refusal,
   RENDEZVOUS_PATH,
   parseRequest,
-  type IceServer,
   type RendezvousAnswer,
   type RendezvousRequest,
 } from './protocol.ts';
-import { Rendezvous, type RendezvousConfig } from './rendezvous.ts';
+import { Rendezvous } from './rendezvous.ts';
+import { Shards } from './shards.ts';
 import { Tunnels } from './tunnels/tunnels.ts';
-import type { VaultLimits } from './vaults/ledger.ts';
 import { VaultSockets } from './vaults/sockets.ts';
 import { Vaults } from './vaults/vaults.ts';
 
-/** Options of `startSignaling`. */
-export type SignalingOptions = MarksOptions & VaultLimits & ServerOptions;
-
-type ServerOptions = {
-  /** The port to listen on; 0 picks a free port. */
-  readonly port: number;
-  /** The address to listen on. Default `127.0.0.1`. */
-  readonly host?: string;
-  /** The base path of all routes. Default `/signaling`. */
-  readonly path?: string;
-  /** The STUN and TURN servers for pages. By default they are read from `STUN_URLS` and `TURN_URLS`. */
-  readonly iceServers?: readonly IceServer[];
-  /** The maximum number of connected pages. Default 5,000. */
-  readonly clientCountMax?: number;
-  /** A websocket is pinged after this long without traffic, and closed after three times as long. Default 10,000. */
-  readonly pingMs?: number;
-  /** How long a page that was reported unreachable has to answer a ping. Default 3,000. */
-  readonly probeMs?: number;
-  /** Timeouts and limits of the rendezvous. */
-  readonly rendezvous?: Partial<RendezvousConfig>;
-  /** Whether the server carries the links of pages between which WebRTC finds no route. Default true. */
-  readonly tunnels?: boolean;
-  /** The folder in which the server keeps vaults. Without it, the server offers none. */
-  readonly vaults?: string | undefined;
-  /** Called with internal errors of the server. */
-  readonly onError?: (error: unknown) => void;
-};
+export type { SignalingOptions };
 
 /** A running signaling server. */
 export type SignalingServer = {
   /** The address to give to `Tabring.join` as `signaling`. */
   readonly url: string;
   readonly port: number;
-  /** Closes all connections and frees the port. */
+  /** How many vaults it has found at its start, and whether it had to create their folder or tables. */
+  readonly vaults?: { readonly count: number; readonly isNew: boolean };
+  /** Finishes the writes under way, closes all connections and frees the port. */
   close(): Promise<void>;
 };
 
@@ -82,21 +61,21 @@ const BACKLOG = 4_096;
 /** The interval of housekeeping, and so the resolution of all timeouts of websockets and networks. */
 const SWEEP_MS = 500;
 
-const DEFAULTS = {
-  host: '127.0.0.1',
-  path: '/signaling',
-  clientCountMax: 5_000,
-  pingMs: 10_000,
-  probeMs: 3_000,
-};
-
 /** Starts the signaling server. Rejects if an option is invalid or the port is unavailable. */
 export async function startSignaling(options: SignalingOptions): Promise<SignalingServer> {
   const server = createServer({ connectionsCheckingInterval: CHECK_MS });
-  const vaults = options.vaults === undefined ? null : await Vaults.open(options.vaults, options);
+  const incidents = new Incidents(options);
   let signaling: Signaling | undefined;
+  const vaults =
+    options.vaults === undefined
+      ? null
+      : await Vaults.open(options.vaults, {
+          ...options,
+          onError: error => incidents.error(error),
+          onSuperseded: network => signaling?.dismiss(network),
+        });
   try {
-    signaling = new Signaling(server, options, vaults);
+    signaling = new Signaling(server, options, { vaults, incidents });
     await listen(server, options);
   } catch (error) {
     await (signaling ?? vaults)?.close();
@@ -104,8 +83,11 @@ export async function startSignaling(options: SignalingOptions): Promise<Signali
   }
   const { port } = server.address() as AddressInfo;
   const url = `http://${hostOf(options)}:${port}${pathOf(options)}`;
-  return { url, port, close: () => signaling.close() };
+  const found = vaults && { count: vaults.status.vaults, isNew: vaults.isNew };
+  return { url, port, ...(found && { vaults: found }), close: () => signaling.close() };
 }
+
+type Parts = { readonly vaults: Vaults | null; readonly incidents: Incidents };
 
 class Signaling {
   readonly #server: Server;
@@ -118,15 +100,18 @@ class Signaling {
   readonly #tunnels: Tunnels | null;
   readonly #vaults: Vaults | null;
   readonly #vaultSockets: VaultSockets;
+  readonly #incidents: Incidents;
+  readonly #shards = new Shards();
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
   /** The network of the request that is being answered, if it has a vault. */
   #askedVault: string | null = null;
 
-  constructor(server: Server, options: SignalingOptions, vaults: Vaults | null) {
+  constructor(server: Server, options: SignalingOptions, { vaults, incidents }: Parts) {
     this.#vaults = vaults;
     this.#server = server;
     this.#options = options;
+    this.#incidents = incidents;
     this.#path = pathOf(options);
     const { iceServers } = options;
     this.#issueIce = iceServers ? () => ({ iceServers }) : iceIssuerFrom(process.env);
@@ -148,7 +133,7 @@ class Signaling {
     this.#vaultSockets = new VaultSockets({
       vaults,
       connectionCountMax: clientCountMax,
-      onError: error => options.onError?.(error),
+      incidents,
     });
     this.#tidyTimer = setInterval(() => {
       this.#rendezvous.tidy(performance.now());
@@ -158,26 +143,35 @@ class Signaling {
     server.requestTimeout = REQUEST_TIMEOUT_MS;
     server.headersTimeout = REQUEST_TIMEOUT_MS;
     server.on('request', (request, response) => void this.#onRequest(request, response));
-    server.on('upgrade', (request, stream, head) => {
-      const path = request.url?.split('?')[0];
-      if (path === this.#path + VAULT_PATH) this.#vaultSockets.upgrade(request, stream, head);
-      else if (path === this.#path + TUNNEL_PATH && this.#tunnels) {
-        this.#tunnels.upgrade(request, stream, head);
-      } else this.#pages.upgrade(request, stream, head);
-    });
+    server.on('upgrade', (request, stream, head) => this.#onUpgrade(request, stream, head));
     // A failed `accept` must not end the process. Errors before that reject `startSignaling`.
-    server.once('listening', () => server.on('error', error => options.onError?.(error)));
+    server.once('listening', () => server.on('error', error => this.#incidents.error(error)));
   }
 
   async close(): Promise<void> {
     clearInterval(this.#tidyTimer);
-    this.#pages.close();
-    this.#vaultSockets.close();
-    this.#tunnels?.close();
     const closed = new Promise<void>(resolve => this.#server.close(() => resolve()));
+    await this.#vaultSockets.close();
+    this.#pages.close();
+    this.#tunnels?.close();
     this.#server.closeAllConnections();
     await closed;
     await this.#vaults?.close();
+  }
+
+  /** Closes the websockets of a network that another process has taken over, so that the proxy routes its tabs again. */
+  dismiss(network: string): void {
+    this.#incidents.refusal('vault-moved', 'another process has opened the vault of a network');
+    this.#vaultSockets.dismiss(network);
+    this.#shards.close(network);
+  }
+
+  #onUpgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+    const path = request.url?.split('?')[0];
+    if (path === this.#path + VAULT_PATH) return this.#vaultSockets.upgrade(request, stream, head);
+    this.#shards.add(request, stream);
+    const sockets = (path === this.#path + TUNNEL_PATH && this.#tunnels) || this.#pages;
+    sockets.upgrade(request, stream, head);
   }
 
   #createPages(): PeerServer {
@@ -189,6 +183,7 @@ class Signaling {
       pingMs,
       probeMs,
       now: () => performance.now(),
+      onFull: message => this.#incidents.refusal('too-many-pages', message),
       onHeard: id => this.#rendezvous.hear(id, performance.now()),
       onLeave: id => this.#rendezvous.renounce(id, performance.now()),
       onListen: (id, payload) => {
@@ -207,14 +202,21 @@ class Signaling {
     try {
       await this.#route(request, response);
     } catch (error) {
-      if (error instanceof Refusal) return sendRefusal(response, error);
-      this.#options.onError?.(error);
+      if (error instanceof Refusal) {
+        // That message may quote the request.
+        const message = error.code === 'malformed' ? 'A request is not valid.' : error.message;
+        this.#incidents.refusal(error.code, message);
+        return sendRefusal(response, error);
+      }
+      this.#incidents.error(error);
       sendRefusal(response, new Refusal(500, 'internal', 'Internal server error.'));
     }
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const path = pathOfRequest(request);
+    const { site } = this.#options;
+    if (site && !`${path}/`.startsWith(`${this.#path}/`)) return site(request, response);
     switch (path) {
       case this.#path:
         requireMethod(request, response, ['GET', 'HEAD']);
@@ -222,6 +224,9 @@ class Signaling {
       case this.#path + HEALTH_PATH:
         requireMethod(request, response, ['GET', 'HEAD']);
         return this.#onHealth(response);
+      case this.#path + METRICS_PATH:
+        requireMethod(request, response, ['GET', 'HEAD']);
+        return sendMetrics(response, { ...this.#describe(), ...this.#incidents.counts });
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
       case this.#path + TUNNEL_PATH:
@@ -253,11 +258,16 @@ class Signaling {
     if (request.method === 'OPTIONS') return sendPreflight(response, 'GET, POST');
     if (request.method === 'GET') {
       const offers = { ...this.#issueIce(Date.now()), ...(this.#tunnels && { hasTunnels: true }) };
-      return sendJson(response, 200, { protocol: PROTOCOL, ...offers });
+      const shared = this.#vaults?.isShared && { isShared: true };
+      return sendJson(response, 200, { protocol: PROTOCOL, ...offers, ...shared });
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
     const asked = parseRequest(body);
-    const hasVault = await this.#vaults?.has(asked.network);
+    const hasVault = await this.#vaults?.has(asked.network).catch(() => null); // The storage reports it.
+    // A newcomer must not found a network that may have a vault. Pages would take a `Refusal` as final.
+    if (hasVault === null && asked.action === 'introduce') {
+      return sendJson(response, 503, { status: 'cannot-read' });
+    }
     this.#askedVault = hasVault ? asked.network : null;
     const answer = this.#answer(asked);
     sendJson(response, 200, { protocol: PROTOCOL, ...answer, ...(hasVault && { hasVault }) });
@@ -311,7 +321,7 @@ class Signaling {
   }
 
   /** For people who open the address, and for whatever watches the server. */
-  #describe(): object {
+  #describe() {
     return {
       name: 'tabring signaling server',
       protocol: PROTOCOL,
@@ -342,21 +352,6 @@ function pathOfRequest(request: IncomingMessage): string {
   } catch {
     throw new Refusal(400, 'malformed', 'The request URL is malformed.');
   }
-}
-
-/** Validates and normalises the base path; `''` is the root. */
-export function pathOf({ path = DEFAULTS.path }: Pick<SignalingOptions, 'path'>): string {
-  const trimmed = path.replace(/\/+$/, '');
-  if (trimmed !== '' && !/^(\/[A-Za-z0-9._~-]+)+$/.test(trimmed)) {
-    throw new Error(`path must look like ${DEFAULTS.path}, got "${path}"`);
-  }
-  return trimmed;
-}
-
-/** Where this machine itself reaches the server. */
-function hostOf({ host = DEFAULTS.host }: SignalingOptions): string {
-  if (host === '0.0.0.0' || host === '::') return 'localhost';
-  return host.includes(':') ? `[${host}]` : host;
 }
 
 function listen(server: Server, { port, host = DEFAULTS.host }: SignalingOptions): Promise<void> {

@@ -31,6 +31,7 @@ export class PageSocket {
     this.#socket = socket;
     this.#onQueued = onQueued;
     socket.on('message', () => (this.#heardMs = performance.now()));
+    socket.on('ping', data => this.#onPing(data));
     socket.on('error', () => this.destroy());
     socket.on('close', () => this.destroy());
   }
@@ -48,7 +49,6 @@ export class PageSocket {
       onSent();
     });
     this.#queue(bytes);
-    if (this.queuedBytes > QUEUED_BYTES_MAX) this.destroy();
   }
 
   /** Charges a frame of a tunnel to the budgets that it shares with other pages. */
@@ -74,10 +74,19 @@ export class PageSocket {
     this.#socket.terminate();
   }
 
+  #onPing(data: Buffer): void {
+    const bytes = data.length + FRAME_COST_BYTES;
+    this.chargeOther();
+    // A copy, because a waiting pong would keep all that was read with its ping in memory.
+    this.#socket.pong(new Uint8Array(data), false, () => this.#queue(-bytes));
+    this.#queue(bytes);
+  }
+
   #queue(bytes: number): void {
     if (this.#isDestroyed) return;
     this.queuedBytes += bytes;
     this.#onQueued(bytes);
+    if (this.queuedBytes > QUEUED_BYTES_MAX) this.destroy();
   }
 
   /** Stops reading, so that TCP slows the page down. */

@@ -77,7 +77,7 @@ export class Tunnels {
     noServer: true,
     clientTracking: false,
     maxPayload: SOCKET_FRAME_BYTES_MAX,
-    autoPong: false, // Pages cannot ping, and unread pongs would bypass the limit of memory.
+    autoPong: false, // Its unread pongs would bypass the limit of memory.
   });
   /** By the secret of their websocket. */
   readonly #pages = new Map<string, Page>();

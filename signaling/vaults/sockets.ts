@@ -12,12 +12,15 @@ import {
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
 import type { Attendee, VaultServer } from '../../src/runtime/vault/vault-server.ts';
+import type { Incidents } from '../metrics.ts';
 import type { Vaults } from './vaults.ts';
 
 const HELLO_MS = 5_000;
 const SILENCE_MS = 60_000;
 /** How long a refused tab has to read its refusal. */
 const CLOSE_MS = 1_000;
+/** How long a stopping server waits to deliver its last answers. */
+const FINISH_MS = 3_000;
 
 /** A runner's requests of an earlier term may still be under way, so the server allows more than a runner sends. */
 const PENDING_COUNT_MAX = 4 * REQUEST_COUNT_MAX;
@@ -36,7 +39,7 @@ const ENVELOPE_BYTES = 14;
 type Options = {
   readonly vaults: Vaults | null;
   readonly connectionCountMax: number;
-  readonly onError: (error: unknown) => void;
+  readonly incidents: Incidents;
 };
 
 type Shared = Options & { readonly connections: Set<Connection>; heldBytes: number };
@@ -48,7 +51,7 @@ export class VaultSockets {
     noServer: true,
     clientTracking: false,
     maxPayload: REQUEST_BYTES_MAX,
-    autoPong: false, // Pages cannot ping, and unread pongs would bypass the limit of memory.
+    autoPong: false, // Its unread pongs would bypass the limit of memory.
   });
 
   constructor(options: Options) {
@@ -70,19 +73,32 @@ export class VaultSockets {
     for (const connection of this.#shared.connections) connection.checkTime(nowMs);
   }
 
-  close(): void {
+  dismiss(network: string): void {
+    for (const connection of this.#shared.connections) {
+      if (connection.network === network) connection.destroy();
+    }
+  }
+
+  /** Answers the requests under way, takes no further ones, and closes all connections. */
+  async close(): Promise<void> {
     this.#server.close();
-    for (const connection of this.#shared.connections) connection.destroy();
+    const connections = [...this.#shared.connections];
+    const timer = setTimeout(() => connections.forEach(one => one.destroy()), FINISH_MS);
+    await Promise.all(connections.map(one => one.finish()));
+    clearTimeout(timer);
   }
 }
 
 class Connection {
+  /** Null before the hello. */
+  network: string | null = null;
   readonly #socket: WebSocket;
   readonly #shared: Shared;
   /** Null before the hello. Later frames wait for it, in order. */
   #admitted: Promise<{ readonly server: VaultServer; readonly tab: Attendee }> | null = null;
   #leave = (): void => {};
   #isEnded = false;
+  #isFinishing = false;
   #deadlineMs = performance.now() + HELLO_MS;
   #pendingCount = 0;
   /** The size of the frames that are partly received, being carried out, or not yet sent. */
@@ -98,6 +114,8 @@ class Connection {
       this.#holdPartial(length);
     });
     socket.on('message', (data: Buffer) => this.#onMessage(data));
+    socket.on('ping', data => this.#onPing(data));
+    socket.on('pong', data => this.#onWhole(data));
     // For an oversized or invalid frame, `ws` has already sent the reason as a close code.
     socket.on('error', () => this.#end());
     socket.on('close', () => this.destroy());
@@ -120,6 +138,13 @@ class Connection {
     this.#end();
   }
 
+  /** Resolves when the requests under way are answered, and the tab has confirmed the end. */
+  async finish(): Promise<void> {
+    if (this.#pendingCount === 0 || this.#isEnded) return this.destroy();
+    this.#isFinishing = true;
+    await new Promise(resolve => this.#socket.once('close', resolve));
+  }
+
   destroy(): void {
     if (this.#shared.connections.delete(this)) this.#shared.heldBytes -= this.#heldBytes;
     this.#socket.terminate();
@@ -133,9 +158,21 @@ class Connection {
     this.#leave();
   }
 
+  #onWhole(frame: Buffer): void {
+    this.#holdPartial(-Math.min(this.#partialBytes, frame.length + ENVELOPE_BYTES));
+  }
+
+  #onPing(data: Buffer): void {
+    this.#onWhole(data);
+    const bytes = data.length + FRAME_COST_BYTES;
+    // A copy, because a waiting pong would keep all that was read with its ping in memory.
+    this.#socket.pong(new Uint8Array(data), false, () => this.#hold(-bytes));
+    this.#hold(bytes);
+  }
+
   #onMessage(data: Buffer): void {
-    if (this.#isEnded) return;
-    this.#holdPartial(-Math.min(this.#partialBytes, data.length + ENVELOPE_BYTES));
+    this.#onWhole(data);
+    if (this.#isEnded || this.#isFinishing) return;
     this.#deadlineMs = performance.now() + SILENCE_MS;
     const frame = parseTabFrame(data);
     if (!frame) {
@@ -147,6 +184,7 @@ class Connection {
 
   #onHello(hello: Hello): void {
     const { vaults } = this.#shared;
+    this.network = hello.network;
     if (!vaults) {
       return this.refuse(
         'no-vaults',
@@ -180,11 +218,17 @@ class Connection {
     if (!this.#isEnded) await server.receive(tab, frame);
     this.#hold(-bytes);
     this.#pendingCount -= count;
-    if (this.#pendingCount === 0) this.#socket.resume();
+    if (this.#pendingCount > 0) return;
+    this.#socket.resume();
+    if (this.#isFinishing) this.#socket.close();
   }
 
   #send(frame: ServerFrame): void {
     if (this.#isEnded) return;
+    // A change of the runner is no incident.
+    if (frame.type === 'refused' && frame.code !== 'superseded') {
+      this.#shared.incidents.refusal(`vault-${frame.code}`, frame.message);
+    }
     const data = encode(frame);
     const bytes = data.length + FRAME_COST_BYTES;
     // A failed write also closes the socket.
@@ -194,7 +238,7 @@ class Connection {
 
   #fail(error: unknown): void {
     if (error instanceof VaultRefusal) return this.refuse(error.code, error.message);
-    this.#shared.onError(error);
+    this.#shared.incidents.error(error);
     this.refuse('failed', 'internal server error');
   }
 

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { iceIssuerFrom } from '../../../signaling/ice.ts';
-import { BLOCKS } from '../../project/documentation/pages.ts';
-import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
+import { builtSignaling } from '../../support/runner/built.ts';
 import { isLong, long } from '../../support/scale.ts';
+import { blockOf, folderFor, replaced } from './documented.ts';
 import { needs, withLoopback, type Loopback } from './loopback.ts';
 
 /*
@@ -17,33 +16,6 @@ import { needs, withLoopback, type Loopback } from './loopback.ts';
 /** The signaling server's limit of connected pages. */
 const PAGES_MAX = 5_000;
 const SECRET = 'north-wind';
-
-function blockOf(page: string, part: string): string {
-  return BLOCKS.find(block => block.page === page && block.code.includes(part))!.code;
-}
-
-/** Replaces a part that must be there. */
-function replaced(text: string, part: string | RegExp, replacement: string): string {
-  const result = text.replaceAll(part, replacement);
-  assert.notEqual(result, text, `${part} is missing`);
-  return result;
-}
-
-/** A folder with a certificate for 127.0.0.1. Only root and this group can read its key. */
-function folderFor(group: string): string {
-  const folder = temporaryFolder();
-  const flags =
-    '-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1';
-  execFileSync(
-    'openssl',
-    ['req', ...flags.split(' '), '-keyout', 'privkey.pem', '-out', 'fullchain.pem'],
-    { cwd: folder, stdio: 'ignore' },
-  );
-  chmodSync(folder, 0o755);
-  chownSync(join(folder, 'privkey.pem'), 0, Number(execFileSync('id', ['-g', group])));
-  chmodSync(join(folder, 'privkey.pem'), 0o640);
-  return folder;
-}
 
 describe('the coturn files of docs/operate/deployment.md', () => {
   const WITH_COTURN = needs('turnserver', 'turnutils_uclient');
@@ -180,8 +152,8 @@ describe('the nginx files of docs/operate/deployment.md', () => {
     },
   );
 
-  long(it)("are needed: Debian's limits admit at most 384 tabs", WITH_NGINX, async () => {
+  long(it)("are needed: Debian's limits admit at most 384 WebSockets", WITH_NGINX, async () => {
     const count = await admitted(600, main => main);
-    assert.ok(count > 300 && count <= 384, `${count} tabs`);
+    assert.ok(count > 300 && count <= 384, `${count} WebSockets`);
   });
 });

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { builtSignaling } from '../../support/runner/built.ts';
+import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
+import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { Page, request, until, withServer } from './clients.ts';
 
 const COMMAND = await builtSignaling();
@@ -18,6 +20,7 @@ type RunOptions<T> = {
 async function run<T>(args: readonly string[], { env, visit, signal }: RunOptions<T> = {}) {
   const child = spawn(process.execPath, [COMMAND, ...args], {
     env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...env },
+    ...TEST, // Also ends a server that should not have started.
   });
   let [out, err] = ['', ''];
   let visiting: Promise<T> | undefined;
@@ -77,6 +80,65 @@ describe('npm run signaling', () => {
     assert.match(err, /needs --marks FILE/);
   });
 
+  it(
+    'says what it has found of its vaults, and logs a flood of refusals briefly',
+    TEST,
+    async () => {
+      const vaults = join(temporaryFolder(), 'vaults');
+      const first = await run(['--port=0', '--vault-count=1'], {
+        env: { TABRING_VAULTS: vaults },
+        async visit(url) {
+          await (await VaultClient.join({ url })).replace(recordOf(1));
+          for (let i = 0; i < 20; i++) await request(`${url}/unknown`);
+          const late = await VaultClient.join({ url }, helloOf('other'));
+          await assert.rejects(late.replace(recordOf(1)), { code: 'full' });
+        },
+      });
+      const second = await run(['--port=0', '--vaults', vaults], { visit: request });
+      assert.deepEqual(
+        [first, second].map(({ out }) => out.split('\n')[1]),
+        [
+          `vaults: 0 found in ${vaults}; the server has created the folder`,
+          `vaults: 1 found in ${vaults}`,
+        ],
+      );
+      assert.match(first.err, /^(refused, not-found: .*\n){5}refused, vault-full: .*\n$/);
+    },
+  );
+
+  it('limits pages and networks by its flags', TEST, async () => {
+    const { seen, err } = await run(['--port=0', '--page-count=2', '--network-count=1'], {
+      async visit(url) {
+        const server = { url, port: 0, close: async () => {} };
+        const [a, b] = await Page.openAll(server, 'a', 'b');
+        await assert.rejects(Page.open(server, 'c'));
+        await a.introduce();
+        return b.ask('introduce', { holdsStore: false, network: 'other' });
+      },
+    });
+    assert.match(JSON.stringify(seen), /"code":"full"/);
+    assert.match(err, /too-many-pages.*\n.*limit of networks/);
+  });
+
+  it('never prints the password of a database', TEST, () =>
+    // This port is open, but is no database.
+    withServer({}, async ({ port }) => {
+      const url = `postgres://ann:north@wind@127.0.0.1:${port}/db`;
+      const commands = [
+        ['--vaults', url],
+        [url],
+        ['--vaults', url.replace('postgres', 'postgress')],
+        ['--vaults', 'postgres://ann:north/wind@127.0.0.1:port'],
+        ['copy-vaults', '--from', temporaryFolder(), '--to', url],
+      ];
+      for (const args of commands) {
+        const { code, out, err } = await run(args);
+        assert.notEqual(code, 0);
+        assert.doesNotMatch(out + err, /north|wind/);
+      }
+    }),
+  );
+
   it('explains itself', TEST, async () => {
     const { code, out } = await run(['--help']);
     assert.equal(code, 0);
@@ -91,6 +153,9 @@ describe('npm run signaling', () => {
       [['--vaults='], /--vaults must be the path of a folder/],
       [['--vault-count', '5'], /--vault-count needs --vaults DIR/],
       [['--vaults', 'unused', '--vault-size', '5x'], /--vault-size must be a size such as/],
+      [['--site='], /--site must be the path of a folder/],
+      [['--site=dist', '--path=/'], /--site needs a --path other than/],
+      [['copy-vaults', '--from=a'], /copy-vaults needs two different places/],
       [['--bogus'], /--bogus/],
       [['extra'], /extra/],
       [['--grace-ms', '-1'], /--grace-ms/],

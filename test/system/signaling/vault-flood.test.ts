@@ -4,6 +4,7 @@ import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-clien
 import { startSignaling } from '../../../signaling/server.ts';
 import { RECORD_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
+import { stopClock, withServer } from './clients.ts';
 
 const LARGE = recordOf('large', RECORD_BYTES_MAX);
 
@@ -26,5 +27,22 @@ describe("a vault's websocket", () => {
     ];
     await Promise.all(tabs.flatMap(fill));
     assert.deepEqual(errors, []);
+  });
+
+  it('answers any number of pings, unless their pongs stay unread', t => {
+    stopClock(t);
+    return withServer({ vaults: temporaryFolder() }, async server => {
+      const tab = await VaultClient.join(server);
+      const ping = async (): Promise<void> => {
+        for (let i = 0; i < 1_000; i++) tab.socket.ping(LARGE.subarray(0, 125));
+        await new Promise(resolve => tab.socket.ping(undefined, true, () => setImmediate(resolve)));
+      };
+      // More bytes than a connection may hold at once.
+      for (let round = 0; round < 60; round++) await ping().then(() => tab.renew());
+      tab.socket.pause();
+      const isOpen = (): boolean => tab.socket.readyState === tab.socket.OPEN;
+      for (let round = 0; round < 500 && isOpen(); round++) await ping();
+      assert.ok(!isOpen());
+    });
   });
 });

@@ -1,0 +1,209 @@
+import { parseArgs, type ParseArgsConfig } from 'node:util';
+import { checkMarkedName } from './marks.ts';
+import { pathOf, type SignalingOptions } from './options.ts';
+import { isDatabase } from './vaults/vaults.ts';
+
+export const USAGE = `tabring-signaling [--port 9000] [--host 127.0.0.1] [--site DIR] [--vaults DIR] …
+tabring-signaling copy-vaults [--from DIR] [--to DIR]
+In a clone of the repository: npm run signaling -- [--port 9000] …
+
+Runs the signaling server, through which tabs of different browsers find each other.
+  --port N       port to listen on (default 9000; 0 picks a free port)
+  --host NAME    address to listen on (default 127.0.0.1, this machine only; 0.0.0.0 for all interfaces)
+  --path PATH    base path of all routes (default /signaling)
+  --site DIR     serves the files of an application at all other paths
+  --page-count N maximum number of connected pages (default 5000)
+  --network-count N
+                 maximum number of networks with connected pages (default 1000)
+  --grace-ms N   how long founding a network is delayed after the server starts or loses a member,
+                 so that existing members can reconnect first (default 3000); a new device waits
+                 three times as long after the last page with data has closed
+  --always-on NAME
+                 marks a network as having an always-on peer: a new device waits for a member instead
+                 of founding an empty network; may be repeated
+  --marks FILE   keeps the marks that peers set with the token across restarts
+  --no-tunnels   does not carry the links of tabs between which WebRTC finds no route
+  --vaults DIR   keeps an encrypted log in this folder for each network that asks for a vault;
+                 an address that begins with postgres:// keeps them in that database
+  --vault-size SIZE
+                 limit of one vault's data, in bytes or with KiB, MiB or GiB (default 64MiB)
+  --vaults-size SIZE
+                 limit of all vaults' files together (default 10GiB)
+  --vault-count N
+                 maximum number of vaults (default 1000)
+  --vault-rate N maximum number of new vaults in an hour (default 100)
+  --help         print this help
+copy-vaults copies all vaults between a folder and a database, and checks them. Stop the servers first.
+  --from DIR, --to DIR
+                 a folder or a postgres:// address; the one that is left out is TABRING_VAULTS
+Environment:
+  TABRING_VAULTS                   the default of --vaults; keeps a password out of the command line
+Environment, for closed networks, whose names the server does not know:
+  TABRING_SIGNALING_TOKEN          an always-on peer that presents this token marks its network;
+                                   16 to 256 characters; needs --marks
+Environment, for direct links across networks (by default tabs get no STUN or TURN server):
+  STUN_URLS, TURN_URLS             addresses, separated by commas
+  TURN_SECRET or TURN_SECRET_FILE  coturn's static-auth-secret; tabs get credentials that expire
+  TURN_TTL_SECONDS                 lifetime of these credentials (default 86400)
+  TURN_USERNAME, TURN_CREDENTIAL   fixed credentials, instead of a secret
+GET PATH/health answers 200 while the server runs, and 503 if it cannot write its vaults.
+GET PATH/metrics answers in the format of Prometheus.`;
+
+const GRACE_MS_MAX = 60_000;
+const COUNT_MAX = 1_000_000;
+const SIZE_UNITS = ['', 'KiB', 'MiB', 'GiB'];
+
+const HELP = { help: { type: 'boolean', short: 'h' } } as const;
+
+const COPY_FLAGS = { from: { type: 'string' }, to: { type: 'string' }, ...HELP } as const;
+
+const FLAGS = {
+  port: { type: 'string', short: 'p' },
+  host: { type: 'string' },
+  path: { type: 'string' },
+  site: { type: 'string' },
+  'page-count': { type: 'string' },
+  'network-count': { type: 'string' },
+  'grace-ms': { type: 'string' },
+  'always-on': { type: 'string', multiple: true },
+  marks: { type: 'string' },
+  'no-tunnels': { type: 'boolean' },
+  vaults: { type: 'string' },
+  'vault-size': { type: 'string' },
+  'vaults-size': { type: 'string' },
+  'vault-count': { type: 'string' },
+  'vault-rate': { type: 'string' },
+  ...HELP,
+} as const;
+
+type Flags = ReturnType<typeof parse<typeof FLAGS>>;
+
+export type Command =
+  | { readonly type: 'help' }
+  | { readonly type: 'copy'; readonly from: string; readonly to: string }
+  | {
+      readonly type: 'serve';
+      readonly options: SignalingOptions;
+      readonly site: string | undefined;
+    };
+
+export class UsageError extends Error {}
+
+/** Reads the arguments and the environment. Throws a `UsageError`. */
+export function parseCommand(args: readonly string[]): Command {
+  if (args[0] === 'copy-vaults') return parseCopy(args.slice(1));
+  const flags = parse(args, FLAGS);
+  if (flags.help) return { type: 'help' };
+  const [{ site }, options] = [flags, serverOptions(flags)];
+  if (site === '') throw new UsageError('--site must be the path of a folder');
+  if (site !== undefined && pathOf(options) === '') {
+    throw new UsageError('--site needs a --path other than /');
+  }
+  return { type: 'serve', options, site };
+}
+
+function parseCopy(args: readonly string[]): Command {
+  const flags = parse(args, COPY_FLAGS);
+  if (flags.help) return { type: 'help' };
+  const [from, to] = [placeOf('--from', flags.from), placeOf('--to', flags.to)];
+  if (from !== undefined && to !== undefined && from !== to) return { type: 'copy', from, to };
+  throw new UsageError(
+    'copy-vaults needs two different places: --from and --to, or one of them and TABRING_VAULTS',
+  );
+}
+
+/** The folder or database that a flag names, or else `TABRING_VAULTS`. */
+function placeOf(flag: string, given: string | undefined): string | undefined {
+  const place = given ?? (process.env['TABRING_VAULTS'] || undefined);
+  // A mistyped address must not become a folder, with the password in its name.
+  const isMistyped =
+    /:\/\/|^postgres(ql)?:|password=/i.test(place ?? '') && !isDatabase(place ?? '');
+  if (place !== '' && !isMistyped) return place;
+  const name = given === undefined ? 'TABRING_VAULTS' : flag;
+  throw new UsageError(`${name} must be the path of a folder, or begin with postgres://`);
+}
+
+function serverOptions(flags: Flags): SignalingOptions {
+  const { port = '9000', host, path, 'grace-ms': grace } = flags;
+  const { 'page-count': pages, 'network-count': networks } = flags;
+  const { 'always-on': alwaysOn = [], marks: marksFile } = flags;
+  checkFlag(() => pathOf(path === undefined ? {} : { path }));
+  checkFlag(() => alwaysOn.map(checkMarkedName));
+  if (marksFile === '') throw new UsageError('--marks must be the path of a file');
+  const operatorToken = process.env['TABRING_SIGNALING_TOKEN'] || undefined;
+  if (operatorToken !== undefined && marksFile === undefined) {
+    const why = 'a restart while the always-on peer is away would lose its mark';
+    throw new UsageError(`TABRING_SIGNALING_TOKEN needs --marks FILE: without it, ${why}`);
+  }
+  return {
+    alwaysOn,
+    operatorToken,
+    marksFile,
+    tunnels: flags['no-tunnels'] !== true,
+    ...vaultOptions(flags),
+    port: integer('--port', port, 65_535),
+    ...(host === undefined ? {} : { host }),
+    ...(path === undefined ? {} : { path }),
+    ...(pages !== undefined && { clientCountMax: integer('--page-count', pages, COUNT_MAX) }),
+    rendezvous: {
+      ...(grace !== undefined && { graceMs: integer('--grace-ms', grace, GRACE_MS_MAX) }),
+      ...(networks !== undefined && {
+        networkCountMax: integer('--network-count', networks, COUNT_MAX),
+      }),
+    },
+  };
+}
+
+function vaultOptions(flags: Flags): Partial<SignalingOptions> {
+  const vaults = placeOf('--vaults', flags.vaults);
+  const limit = (name: Extract<keyof typeof flags, `vault${string}`>): number | undefined => {
+    const text = flags[name];
+    if (text === undefined) return undefined;
+    if (vaults === undefined) throw new UsageError(`--${name} needs --vaults DIR`);
+    return name.endsWith('size') ? size(`--${name}`, text) : integer(`--${name}`, text, COUNT_MAX);
+  };
+  return {
+    vaults,
+    vaultSize: limit('vault-size'),
+    vaultsSize: limit('vaults-size'),
+    vaultCount: limit('vault-count'),
+    vaultRate: limit('vault-rate'),
+  };
+}
+
+function parse<Options extends ParseArgsConfig['options']>(
+  args: readonly string[],
+  options: Options,
+) {
+  try {
+    return parseArgs({ args: [...args], options }).values;
+  } catch (error) {
+    throw new UsageError(messageOf(error));
+  }
+}
+
+/** Runs a check whose message begins with the name of a flag. */
+function checkFlag(check: () => unknown): void {
+  try {
+    check();
+  } catch (error) {
+    throw new UsageError(`--${messageOf(error)}`);
+  }
+}
+
+function integer(name: string, text: string, max: number): number {
+  const value = /^\d+$/.test(text) ? Number(text) : NaN;
+  if (value <= max) return value;
+  throw new UsageError(`${name} must be an integer from 0 to ${max}, got "${text}"`);
+}
+
+function size(name: string, text: string): number {
+  const [, digits, unit = ''] = /^(\d+)([KMG]iB)?$/.exec(text) ?? [];
+  const bytes = Number(digits) * 1024 ** SIZE_UNITS.indexOf(unit);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw new UsageError(`${name} must be a size such as 500KiB, 64MiB or 10GiB, got "${text}"`);
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

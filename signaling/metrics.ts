@@ -1,0 +1,66 @@
+import type { ServerResponse } from 'node:http';
+
+/** The name in Prometheus and the help text for each figure. A name that ends in `_total` is a counter. */
+const METRICS = {
+  uptimeSeconds: ['uptime_seconds', 'Time since the start.'],
+  memoryBytes: ['resident_memory_bytes', 'Memory of the process.'],
+  pages: ['pages', 'Connected pages.'],
+  members: ['members', 'Listed members of all networks.'],
+  networks: ['networks', 'Networks with a connected or expected page.'],
+  tunnels: ['tunnels', 'Open tunnels.'],
+  tunnelBytes: ['tunnel_bytes_total', 'Bytes that tunnels have carried.'],
+  vaults: ['vaults', 'Stored vaults.'],
+  vaultBytes: ['vault_bytes', 'Size of all stored vaults.'],
+  refusals: ['refusals_total', 'Refused requests and connections.'],
+  errors: ['errors_total', 'Internal errors, including those of the storage.'],
+} as const;
+
+/** A figure is a number, or a number for each reason. */
+type Figures = {
+  readonly [Key in keyof typeof METRICS]?: number | ReadonlyMap<string, number>;
+};
+
+type Listeners = {
+  readonly onRefusal?: (reason: string, message: string) => void;
+  readonly onError?: (error: unknown) => void;
+};
+
+/** Counts the server's refusals and errors, and passes them on. */
+export class Incidents {
+  readonly counts = { refusals: new Map<string, number>(), errors: 0 };
+  readonly #listeners: Listeners;
+
+  constructor(listeners: Listeners) {
+    this.#listeners = listeners;
+  }
+
+  /** `reason` must come from a fixed set. */
+  refusal(reason: string, message: string): void {
+    const { refusals } = this.counts;
+    refusals.set(reason, (refusals.get(reason) ?? 0) + 1);
+    this.#listeners.onRefusal?.(reason, message);
+  }
+
+  error(error: unknown): void {
+    this.counts.errors += 1;
+    this.#listeners.onError?.(error);
+  }
+}
+
+/** Answers in the text format of Prometheus. */
+export function sendMetrics(response: ServerResponse, given: Figures): void {
+  const figures = { ...given, memoryBytes: process.memoryUsage.rss() };
+  const lines = Object.entries(METRICS).flatMap(([key, [suffix, help]]) => {
+    const [name, figure] = [`tabring_signaling_${suffix}`, figures[key as keyof Figures]];
+    if (figure === undefined) return [];
+    const samples =
+      typeof figure === 'number'
+        ? [`${name} ${figure}`]
+        : [...figure].map(([reason, count]) => `${name}{reason="${reason}"} ${count}`);
+    const type = name.endsWith('_total') ? 'counter' : 'gauge';
+    return [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...samples];
+  });
+  const type = 'text/plain; version=0.0.4; charset=utf-8';
+  response.writeHead(200, { 'content-type': type, 'cache-control': 'no-store' });
+  response.end(`${lines.join('\n')}\n`);
+}

@@ -1,0 +1,125 @@
+import { realpath, stat } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import type { IncomingMessage, RequestListener } from 'node:http';
+import { basename, extname, isAbsolute, join, relative, sep } from 'node:path';
+import compression from 'compression';
+import express, { type Request, type Response } from 'express';
+import mime from 'mime/lite';
+
+/** Vite's name for a script or style: `assets/NAME-HASH.js`. The hash must not look like a word or a number. */
+const HASHED = /\/assets\/[^/]+-(?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}\.(js|css)$/;
+
+/** The errors of a path that names no file. */
+const ABSENT = ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EINVAL'];
+
+export type SiteOptions = {
+  readonly folder: string;
+  /** The server's own files and folders. They are never served, even if they are inside `folder`. */
+  readonly hidden: readonly string[];
+  readonly onError: (error: unknown) => void;
+};
+
+type Entry = { readonly path: string; readonly stats: Stats };
+
+/** Answers requests with the files of a folder. Rejects if the folder has no `index.html` that can be served. */
+export async function openSite(options: SiteOptions): Promise<RequestListener> {
+  if (!(await find('/index.html', options))?.stats.isFile()) {
+    const expected = 'a folder with an index.html, and not inside the folder of the vaults';
+    throw new Error(`The site must be ${expected}, got "${options.folder}".`);
+  }
+  // The range of an answer counts the bytes of the file.
+  const filter = (request: Request, response: Response): boolean =>
+    response.statusCode !== 206 && compression.filter(request, response);
+  const app = express().disable('x-powered-by').disable('etag').use(compression({ filter }));
+  return app.use((request, response) => {
+    response.set('x-content-type-options', 'nosniff');
+    answer(request, response, options).catch(error => {
+      options.onError(error);
+      refuse(response, 500);
+    });
+  });
+}
+
+async function answer(request: Request, response: Response, options: SiteOptions): Promise<void> {
+  if (request.method !== 'GET' && request.method !== 'HEAD') {
+    return refuse(response.set('allow', 'GET, HEAD'), 405);
+  }
+  const path = decode(request.path);
+  if (path === null) return refuse(response, 400);
+  if (hasDotName(path)) return refuse(response, 404);
+  const entry = await find(path, options);
+  if (entry?.stats.isFile()) return send(response, entry, path);
+  const index = entry && (await find(`${path}/index.html`, options));
+  if (index && !path.endsWith('/')) {
+    // The relative links of that page need the slash.
+    const query = request.url.replace(/^[^?]*/, '');
+    return response.redirect(`./${encodeURIComponent(basename(path))}/${query}`);
+  }
+  const page = index ?? (wantsPage(request, path) ? await find('/index.html', options) : null);
+  response.vary('accept');
+  return page ? send(response, page, '/index.html') : refuse(response, 404);
+}
+
+/** Follows links anew for each request, because a deploy may change them. Null if the target must not be served. */
+async function find(path: string, { folder, hidden }: SiteOptions): Promise<Entry | null> {
+  const paths = [folder, join(folder, path), ...hidden];
+  const [root, target, ...own] = await Promise.all(paths.map(one => unlessAbsent(realpath(one))));
+  if (!root || !target || !contains(root, target) || hasDotName(relative(root, target)))
+    return null;
+  if (own.some(one => one && contains(one, target))) return null;
+  const stats = await unlessAbsent(stat(target));
+  return stats && { path: target, stats };
+}
+
+function send(response: Response, { path, stats }: Entry, name: string): Promise<void> {
+  response.set({
+    'content-type': mime.getType(name) ?? 'application/octet-stream',
+    'cache-control': HASHED.test(name) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    // Some builds give all files one modification time, and two versions of `index.html` have the same size.
+    etag: `W/"${stats.size}-${stats.ctimeMs}"`,
+  });
+  // `find` has checked the names below the site. The folders above it may begin with a dot.
+  const settings = { dotfiles: 'allow', lastModified: false } as const;
+  return new Promise((resolve, reject) => {
+    response.sendFile(path, settings, (error?: Error & { status?: number }) => {
+      if (error?.status === 500) return reject(error);
+      if (error) refuse(response, error.status ?? 404); // A bad range, or the client has left.
+      resolve();
+    });
+  });
+}
+
+/** Whether the path can be one of the application's router. A browser asks for HTML only when it navigates. */
+function wantsPage({ headers }: IncomingMessage, path: string): boolean {
+  if (headers.accept?.includes('text/html')) return true;
+  return extname(path) === '' && [undefined, 'empty'].includes(headers['sec-fetch-dest']);
+}
+
+function refuse(response: Response, status: number): void {
+  if (response.headersSent) response.destroy();
+  else response.set('cache-control', 'no-store').sendStatus(status);
+}
+
+function decode(path: string): string | null {
+  try {
+    return path.includes('%00') ? null : decodeURIComponent(path);
+  } catch {
+    return null;
+  }
+}
+
+function hasDotName(path: string): boolean {
+  return /(^|[/\\])\./.test(path);
+}
+
+function contains(folder: string, path: string): boolean {
+  const below = relative(folder, path);
+  return below.split(sep)[0] !== '..' && !isAbsolute(below);
+}
+
+function unlessAbsent<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: NodeJS.ErrnoException) => {
+    if (ABSENT.includes(error.code ?? '')) return null;
+    throw error;
+  });
+}

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { request, type IncomingMessage } from 'node:http';
+import { dirname, join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { after, before, describe, it } from 'node:test';
+import { brotliDecompressSync, gunzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
+import { openSite } from '../../../signaling/site.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
+
+const SCRIPT = 'console.log("the script");\n'.repeat(200);
+const NAVIGATION = { accept: 'text/html,*/*' };
+
+// The folders above a site may begin with a dot.
+const home = join(temporaryFolder(), '.home');
+const FILES = {
+  'one/index.html': 'the page',
+  'one/assets/app-Bx3_k9aQ.js': SCRIPT,
+  'one/assets/my-calendar.js': SCRIPT,
+  'one/guide/index.html': 'the guide',
+  'one/café 1.wasm': 'the module',
+  'one/.env': 'private',
+  'one/.git/config': 'private',
+  'one/vaults/log': 'private',
+  'two/index.html': 'the next',
+  outside: 'private',
+};
+const LINKS = {
+  site: 'one',
+  data: 'one/vaults',
+  'one/script.js': 'assets/app-Bx3_k9aQ.js',
+  'one/to-env': '.env',
+  'one/to-vaults': 'vaults',
+  'one/to-outside': '../outside',
+  'one/up': '..',
+  'one/loop': 'loop',
+};
+
+describe('--site', () => {
+  const errors: unknown[] = [];
+  const options = {
+    folder: join(home, 'site'),
+    hidden: [join(home, 'data')],
+    onError: (error: unknown) => void errors.push(error),
+  };
+  let server: SignalingServer;
+
+  before(async () => {
+    for (const [name, text] of Object.entries(FILES)) {
+      mkdirSync(dirname(join(home, name)), { recursive: true });
+      writeFileSync(join(home, name), text);
+      utimesSync(join(home, name), 1, 1);
+    }
+    for (const [name, target] of Object.entries(LINKS)) symlinkSync(target, join(home, name));
+    server = await startSignaling({ port: 0, site: await openSite(options) });
+  });
+
+  after(async () => {
+    await server.close();
+    assert.deepEqual(errors, []);
+  });
+
+  /** Sends the path as it is, which `fetch` would not. */
+  async function get(path: string, headers = {}, method = 'GET') {
+    const sent = request({ host: '127.0.0.1', port: server.port, path, headers, method }).end();
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    const body = await buffer(response);
+    return { status: response.statusCode, headers: response.headers, body, text: String(body) };
+  }
+
+  it("serves files, folders and a router's paths beside the server's routes", async () => {
+    for (const path of ['/', '/rows/7?a=b', '/assets', '/signaling-guide']) {
+      assert.equal((await get(path)).text, 'the page', path);
+    }
+    assert.equal((await get('/people/ann.smith', NAVIGATION)).text, 'the page');
+    assert.equal((await get('/guide?a')).headers.location, './guide/?a');
+    assert.equal((await get('/guide/')).text, 'the guide');
+    assert.equal((await get('/script.js')).text, SCRIPT);
+    assert.equal((await get('/caf%C3%A9%201.wasm')).headers['content-type'], 'application/wasm');
+    assert.equal((await get('/signaling/health')).text, '{"status":"ok"}\n');
+    assert.equal((await get('/signaling/other', NAVIGATION)).status, 404);
+  });
+
+  it('refuses a missing script and a bad request', async () => {
+    const { status, headers } = await get('/assets/app-0ldHash1.js');
+    assert.deepEqual([status, headers['cache-control']], [404, 'no-store']);
+    assert.equal((await get('/module', { 'sec-fetch-dest': 'script' })).status, 404);
+    assert.equal((await get('/%E0%A4%A')).status, 400);
+    assert.equal((await get('/a%00')).status, 400);
+    assert.equal((await get('/', {}, 'POST')).status, 405);
+    assert.equal((await get('/script.js', { range: 'bytes=99999-' })).status, 416);
+  });
+
+  it('compresses whole files', async () => {
+    const accepting = (name: string, more = {}) =>
+      get('/script.js', { 'accept-encoding': name, ...more });
+    assert.equal(String(gunzipSync((await accepting('gzip')).body)), SCRIPT);
+    assert.equal(String(brotliDecompressSync((await accepting('br')).body)), SCRIPT);
+    assert.equal((await accepting('gzip', { range: 'bytes=5-' })).text, SCRIPT.slice(5));
+  });
+
+  it('never serves dotfiles, the vaults, or what is outside', async () => {
+    const names = ['.env', '%2eenv', '.git', 'config', 'vaults', 'log', 'outside', 'one', 'data'];
+    const steps = ['..', '%2e%2e', '..%2f', '..%5c', '', 'up', 'loop', 'guide'];
+    const links = ['to-env', 'to-vaults', 'to-outside'];
+    const parts = fc.array(fc.constantFrom(...names, ...steps, ...links), { maxLength: 4 });
+    const known = ['.env', '.git/config', 'vaults/log', 'to-vaults/log', 'up/outside', ...links];
+    await fc.assert(
+      fc.asyncProperty(parts, async path => {
+        assert.doesNotMatch((await get(`/${path.join('/')}`)).text, /private/);
+      }),
+      { seed: 1, numRuns: 100, examples: known.map(path => [[path]]) },
+    );
+  });
+
+  it('does not start without a page that it may serve', async () => {
+    for (const wrong of [{ folder: home }, { folder: join(home, 'none') }, { hidden: [home] }]) {
+      await assert.rejects(openSite({ ...options, ...wrong }), /a folder with an index\.html/);
+    }
+  });
+
+  it('lets browsers keep only hashed files unchecked, and follows a deploy', async () => {
+    const cacheOf = async (path: string) => (await get(path)).headers['cache-control'];
+    assert.match((await cacheOf('/assets/app-Bx3_k9aQ.js'))!, /immutable/);
+    for (const path of ['/', '/rows/7', '/script.js', '/assets/my-calendar.js']) {
+      assert.equal(await cacheOf(path), 'no-cache', path);
+    }
+    const known = { 'if-none-match': (await get('/')).headers.etag };
+    assert.equal((await get('/', known)).status, 304);
+    rmSync(options.folder);
+    symlinkSync('two', options.folder);
+    utimesSync(join(home, 'two/index.html'), 1, 1); // The size and the time of the former page.
+    assert.equal((await get('/', known)).text, 'the next');
+  });
+});
