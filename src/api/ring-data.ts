@@ -265,8 +265,8 @@ export abstract class RingData extends EventTarget {
   }
 
   /**
-   * Lists the keys, rows and objects of which a merge could keep only one value, until they are resolved. A collection
-   * lists its rows once a tab has opened it. Rejects as `get` does.
+   * Lists the keys, rows and objects of which a merge could keep only one value, and the rows that break a
+   * constraint, until they are resolved. A collection lists its rows once a tab has opened it. Rejects as `get` does.
    */
   async conflicts(options: CallOptions = {}): Promise<Conflict[]> {
     return (await this.#conflictList()).list(options);
@@ -312,6 +312,6 @@ export abstract class RingData extends EventTarget {
   async #conflictList(): Promise<ConflictList> {
     const { environment, calls } = this.#parts;
     const code = await environment.external(import('./conflicts/conflict-list.ts'));
-    return (this.#conflicts ??= new code.ConflictList(calls, name => this.partition(name)));
+    return (this.#conflicts ??= new code.ConflictList(calls, this));
   }
 }

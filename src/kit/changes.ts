@@ -8,6 +8,7 @@ export {
   tagOfLineage,
   VALUE_SUFFIX,
 } from '../core/replication/lineage/changes/names.ts';
+export { authorOf } from '../core/replication/lineage/changes/cut-off.ts';
 export { rowRecord, type RowRecord } from '../core/replication/lineage/changes/records.ts';
 export * from '../core/replication/lineage/changes/steps.ts';
 export * from '../core/replication/lineage/changes/due-changes.ts';

@@ -54,6 +54,23 @@ describe('the conflicts in <ring-status>', () => {
     expect(page.box.scrollWidth).to.equal(360);
   });
 
+  it('offers no choice for a row that breaks a constraint, and names a cascade', async () => {
+    const row = {
+      kind: 'row',
+      collection: 'slots',
+      kept: { from: 1 },
+      other: { from: 1 },
+    } as const;
+    await open([
+      conflict('a', { ...row, fields: ['from'], code: 'overlap', otherKey: '<b>wedding</b>' }),
+      conflict('b', { ...row, kept: undefined, deletedWith: ['lines'] }),
+    ]);
+    const [overlap, deletion] = all(element, '[part=conflict]').map(textOf);
+    expect(overlap).to.include('It overlaps <b>wedding</b>.');
+    expect(deletion).to.include('Its entries in lines were deleted with it');
+    expect(all(element, '[part=use-other]')).to.have.length(1);
+  });
+
   it('shows where two long values differ', async () => {
     const start = 'x'.repeat(1_000);
     await open([conflict('a', { kept: `${start}red`, other: `${start}blue` })]);

@@ -19,6 +19,9 @@ import type { Calls } from '../calls/calls.ts';
 import type { Partition } from '../data/partition.ts';
 import type { CallOptions } from '../options.ts';
 import type { Conflict } from './conflict.ts';
+import { noteShown } from './listing.ts';
+
+type Ring = { partition(name: string): Partition };
 
 /** The fields that a collection hides in its rows. */
 const HIDDEN = /^(~version|folded\(.*\))$/s;
@@ -36,13 +39,13 @@ type Read = { readonly key: string; readonly value: Uint8Array | null; readonly 
 /** The conflicts that merges have stored in the ring. See `Tabring.conflicts`. */
 export class ConflictList {
   readonly #calls: Calls;
-  readonly #partition: (name: string) => Partition;
+  readonly #ring: Ring;
   /** Each makes one observer read the list again. */
   readonly #refreshers = new Set<() => Promise<void>>();
 
-  constructor(calls: Calls, partition: (name: string) => Partition) {
+  constructor(calls: Calls, ring: Ring) {
     this.#calls = calls;
-    this.#partition = partition;
+    this.#ring = ring;
   }
 
   async list(options: CallOptions): Promise<Conflict[]> {
@@ -50,7 +53,7 @@ export class ConflictList {
       const conflicts: Conflict[] = [];
       for (let after: string | null = ''; after !== null;) {
         const range = { from: after ? `${after}\0` : LISTED, to: 'list0', limit: 200, ...options };
-        const page = await this.#partition(name).range(range);
+        const page = await this.#ring.partition(name).range(range);
         const found = page.entries.map(([key, record]) =>
           this.#describe(key.slice(LISTED.length), record, options),
         );
@@ -60,12 +63,16 @@ export class ConflictList {
       return conflicts;
     };
     const all = (await Promise.all(CONFLICTS.map(ofPartition))).flat();
+    noteShown(
+      this.#ring,
+      all.map(({ id }) => id),
+    );
     return all.sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /**
-   * Calls back with the list, and again when it changes. Only a network that has merged can have conflicts, so the
-   * others pay for one observation instead of nine.
+   * Calls back with the list, and again when it changes. Only a network that has merged, or has found a row that breaks
+   * a constraint, can have conflicts. So the others pay for one observation instead of nine.
    */
   observe(observer: (conflicts: Conflict[]) => void, signal: AbortSignal): void {
     const { environment } = this.#calls;
@@ -96,13 +103,16 @@ export class ConflictList {
     this.#refreshers.add(read);
     signal.addEventListener('abort', () => this.#refreshers.delete(read));
     const onNote = (changes: readonly unknown[]): void => {
-      if (changes.length === 0 && !isWatching) return tell([]);
+      if (changes.length === 0 && !isWatching) {
+        noteShown(this.#ring, []);
+        return tell([]);
+      }
       for (const name of isWatching ? [] : CONFLICTS) {
-        this.#partition(name).observe({ prefix: LISTED }, () => void read(), { signal });
+        this.#ring.partition(name).observe({ prefix: LISTED }, () => void read(), { signal });
       }
       isWatching = true;
     };
-    this.#partition('tabring/reunions').observe({ prefix: 'merged' }, onNote, { signal });
+    this.#ring.partition('tabring/reunions').observe({ prefix: 'merged' }, onNote, { signal });
   }
 
   /** Returns false if the conflict is not listed, or if the other value would replace one that the caller has not seen. */
@@ -128,11 +138,12 @@ export class ConflictList {
         key,
         value: null,
       }));
-      if (use === 'other') {
+      // A row that breaks a constraint has no second version.
+      if (use === 'other' && !record.code) {
         puts.push(...(await this.#chosen(record, { kept: kept.value, other: other.value }, read)));
       }
       // The collection then applies the choice, and releases the files that only the conflict has kept.
-      if (record.kind === 'row') {
+      if (record.kind === 'row' && !record.code) {
         puts.push({
           key: MERGED_KEY,
           value: encodeValue(`resolved ${id} ${this.#calls.environment.random()}`),
@@ -188,11 +199,11 @@ export class ConflictList {
     ];
   }
 
-  /** Empty for what needs no decision: a service's bookkeeping, or a record that is no conflict. */
+  /** Empty for what needs no decision: a service's bookkeeping, two deletions, or a record that is no conflict. */
   async #describe(id: string, value: Value, options: CallOptions): Promise<Conflict[]> {
     const record = parseRecord(value);
     if (!record) return [];
-    const { kind, key, collection, fields = [] } = record;
+    const { kind, key, collection, fields = [], code, otherKey: rival, deletedWith } = record;
     const [listedKey = '', keptKey = '', otherKey = ''] = keysOf(id);
     const found = await Promise.all(
       [kind === 'row' ? keptKey : key, otherKey].map(one => this.#read(one, options)),
@@ -200,14 +211,21 @@ export class ConflictList {
     // Resolving deletes the values, so an absent one is a deletion only if the conflict is still listed.
     if (found.some(one => !one.value) && !(await this.#read(listedKey, options)).value) return [];
     // The merging tab has not known the partition's name. This page does, because it has opened the service.
-    if (kind === 'key' && isServiceKey(key)) {
+    const isOfService = kind === 'key' && isServiceKey(key);
+    if (isOfService || found.every(one => !one.value)) {
       return this.resolve(id, 'kept', options).then(() => []);
     }
     const [kept, other] = found.map(({ value: bytes }) => (bytes ? shown(kind, bytes) : undefined));
     const subject =
       collection === undefined ? subjectOf(record) : { collection, key: record.id ?? key };
     const shownId = kind === 'key' ? idOfKey(id, found[0]) : id;
-    return [{ id: shownId, kind, ...subject, fields, kept, other }];
+    const more = {
+      ...(record.base && { base: shown(kind, record.base) }),
+      ...(code && { code }),
+      ...(rival !== undefined && { otherKey: rival }),
+      ...(deletedWith && { deletedWith }),
+    };
+    return [{ id: shownId, kind, ...subject, fields, kept, other, ...more }];
   }
 
   async #read(key: string, options: CallOptions): Promise<Read> {

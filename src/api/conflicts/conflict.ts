@@ -1,6 +1,9 @@
 import type { Value } from '../../core/kernel/value.ts';
 
-/** A key, row or object that two lineages have both changed, and of which the merge could keep only one value. */
+/**
+ * A key, row or object that two lineages have both changed, and of which the merge could keep only one value. With
+ * `code`, a row that breaks a constraint.
+ */
 export interface Conflict {
   /** For `Tabring.resolveConflict`. That of a key changes with its value. */
   readonly id: string;
@@ -10,12 +13,23 @@ export interface Conflict {
   /** The name of the partition. It is a digest if the name is longer than 32 bytes, and this page has not used it. */
   readonly partition?: string;
   readonly collection?: string;
-  /** The fields of a row that differ. Empty if it conflicts as a whole, and for keys and objects. */
+  /** The fields of a row that differ, or break a constraint. Empty if it conflicts as a whole, and for keys and objects. */
   readonly fields: readonly string[];
   /** The value that stayed: a key's present value, or a row as the merge left it. Undefined if it is deleted. */
   readonly kept: Value | undefined;
   /** The value that lost. Undefined for a deletion. */
   readonly other: Value | undefined;
+  /** The value from which `other` was changed. Missing if there was none, if it is not known, or above 256 KiB. */
+  readonly base?: Value | undefined;
+  /** Set if the row is deleted: the collections to which its deletion has cascaded. Their rows do not return with it. */
+  readonly deletedWith?: readonly string[];
+  /**
+   * Set if the row breaks a constraint: the code with which a write of it would be refused. `kept` and `other` are both
+   * that row, and resolving the conflict does not change it.
+   */
+  readonly code?: 'overlap' | 'not-found' | 'duplicate' | 'invalid-row';
+  /** For `overlap` and `duplicate`: the key of the other row. */
+  readonly otherKey?: string | number;
 }
 
 /** The changes of one key in two lineages. Each value is undefined where the key is absent. */

@@ -68,11 +68,28 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
     <p id="name-${id}">
       ${place === undefined ? name : words.parts('conflicts.name', { key: name, place: renderText(place, words) })}
     </p>
+    ${renderNote(conflict, words)}
     <div class="versions">
       ${renderSide('kept', words.text('conflicts.current'), words.text('conflicts.keep'))}
-      ${renderSide('other', words.text('conflicts.other'), words.text('conflicts.useOther'))}
+      ${conflict.code ? nothing : renderSide('other', words.text('conflicts.other'), words.text('conflicts.useOther'))}
     </div>
   </li>`;
+}
+
+/** Says which constraint the row breaks, or what has gone with its deletion. */
+function renderNote(conflict: Conflict, words: Words): TemplateResult | typeof nothing {
+  const { code, otherKey = '', deletedWith } = conflict;
+  if (deletedWith) {
+    const places = renderText(words.list([...deletedWith]), words);
+    return html`<p>${words.parts('conflicts.deletedWith', { places })}</p>`;
+  }
+  if (code === 'overlap' || code === 'duplicate') {
+    return html`<p>${words.parts(`conflicts.${code}`, { key: renderText(otherKey, words) })}</p>`;
+  }
+  if (!code) return nothing;
+  return html`<p>
+    ${words.text(code === 'not-found' ? 'conflicts.orphan' : 'conflicts.invalid')}
+  </p>`;
 }
 
 /** The next conflict moves under the pointer, so the second half of a double click would resolve it unread. */

@@ -88,6 +88,10 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
     readonly mine: OutputOf<Schema>;
     readonly theirs: OutputOf<Schema>;
     readonly base: OutputOf<Schema> | undefined;
+    /** `theirs` with the fields that only `mine` has changed. */
+    readonly combined: OutputOf<Schema>;
+    /** The fields in conflict. `combined` has their values from `theirs`. */
+    readonly fields: readonly (keyof OutputOf<Schema> & string)[];
   }) => InputOf<Schema> | undefined | Promise<InputOf<Schema> | undefined>;
   /**
    * Resolves a conflict when two separately founded networks merge. `theirs` is a row of the network that stays; it has

@@ -276,7 +276,10 @@ export class Collection<Row, Input = Row> extends Resource {
     return this.#ring(ring => ring.gaps(callOptions(options)));
   }
 
-  /** Removes all conflicts of a row from the list, for all tabs, and returns whether it had any. The row is not changed. */
+  /**
+   * Removes the conflicts of a row from the list, for all tabs, and returns whether it removed any. A conflict stays if it
+   * was listed after this page last read the list. The row is not changed.
+   */
   async resolveConflict(id: RowId, options: StoreCallOptions = {}): Promise<boolean> {
     this.#checkOutside();
     return trackWrite(

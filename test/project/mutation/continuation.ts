@@ -24,7 +24,7 @@ const mutants = mutantsOf({
   },
   'src/core/replication/lineage/changes/key-change.ts': {
     'drops-the-losing-value': {
-      source: `if (outcome.loser) losers.push({ ...outcome.loser, source: one.steps.at(-1)?.id ?? '' });`,
+      source: `if (outcome.loser) losers.push({ ...outcome.loser, source, base });`,
       replacement: ``,
       why: 'Of two confirmed values of one key, one vanishes without a trace.',
     },

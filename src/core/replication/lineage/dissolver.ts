@@ -361,7 +361,15 @@ export class Dissolver {
     this.#delivery.relate(
       gate,
       kinship =>
-        this.#putBack.end(gate, kinship ? 'changes' : 'keys', this.#isWhole(kinship, gate), onEnd),
+        this.#putBack.end(
+          gate,
+          {
+            way: kinship ? 'changes' : 'keys',
+            isWhole: this.#isWhole(kinship, gate),
+            areSlotsWhole: this.#notes.areWhole,
+          },
+          onEnd,
+        ),
       onEnd,
     );
   }

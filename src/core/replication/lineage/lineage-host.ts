@@ -224,12 +224,21 @@ export class LineageHost {
     if (isStranger && !this.#isRecovered) notes.unshift(awaitedNote(continued));
     const own = this.#parts.ring.terms && nameOf(lineageOf(this.#parts.ring.terms));
     const isWhole = item.value?.[0] === WHOLE;
-    notes.unshift(deliveryNote(deliveryName(nameOf(of), own ?? ''), isWhole));
+    const delivery = deliveryNote(deliveryName(nameOf(of), own ?? ''), isWhole);
     const end = (): void =>
       this.#items.overwriteAll(notes, out, onOutcome, () =>
         this.#settleItem(offer, out, onOutcome),
       );
-    if (offer.way !== 'changes' || !isWhole) return end();
+    if (offer.way === 'changes' && !isWhole) {
+      // The sender knows better whether its rows have arrived whole, and may have noted that.
+      return this.#items.read(delivery.key, out, found => {
+        if (!found) return onOutcome({ type: 'failed' });
+        if (!found.value) notes.unshift(delivery);
+        end();
+      });
+    }
+    notes.unshift(delivery);
+    if (offer.way !== 'changes') return end();
     this.#items.read(LATEST_KEY, out, latest => {
       this.#items.read(CLEAN_KEY, out, clean => {
         if (!latest || !clean) return onOutcome({ type: 'failed' });

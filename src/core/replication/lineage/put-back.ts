@@ -65,6 +65,13 @@ type Conflict = {
   readonly isBlind: boolean;
 };
 
+/** `isWhole`: the merge has dropped no change. `areSlotsWhole`: all slots have delivered their changes with their steps. */
+type Ending = {
+  readonly way: 'keys' | 'changes';
+  readonly isWhole: boolean;
+  readonly areSlotsWhole: boolean;
+};
+
 type OnEnd = (settled: ReadonlySet<number>) => void;
 
 type Job = {
@@ -204,17 +211,19 @@ export class PutBack {
   }
 
   /** Records in the other network that all of the lineage has been put back. */
-  end(gate: Gate, way: 'keys' | 'changes', isWhole: boolean, onEnd: () => void): void {
+  end(gate: Gate, { way, isWhole, areSlotsWhole }: Ending, onEnd: () => void): void {
     const value = Uint8Array.of(isWhole ? WHOLE : LOSSY);
     const item = { key: overKey(this.#of), version: this.#firstVersion, value, over: null };
     // The origins tell the other network that the data of the two has been mixed.
     const origins = this.#continued.map(of => ({ of, version: null }));
     const end = (): void =>
       gate.settle([origins.length > 0 ? { ...item, origins } : item], way, onEnd);
-    if (gate.shape !== null) return end();
+    // The receiver would note this delivery as lossy, and collections would take some deletions for halves of moves.
+    const hasWholeMoves = !isWhole && way === 'changes' && areSlotsWhole;
+    if (gate.shape !== null && !hasWholeMoves) return end();
     // A peer of an earlier release does not note the delivery. Rows that went through another peer wait for that note.
     const delivery = deliveryName(nameOf(this.#of), nameOf(gate.lineage));
-    gate.settle([{ ...item, ...deliveryNote(delivery, isWhole) }], way, outcomes =>
+    gate.settle([{ ...item, ...deliveryNote(delivery, isWhole || hasWholeMoves) }], way, outcomes =>
       (outcomes?.[0]?.type ?? 'failed') === 'failed' ? onEnd() : end(),
     );
   }

@@ -49,7 +49,7 @@ export class Layout {
   readonly environment: Environment;
   /** The partition with the schema. */
   readonly name: string;
-  readonly #collection: string;
+  readonly collection: string;
   readonly #maps = new Map<string, SortedMap>();
   #known: SchemaRecord | undefined;
   /** Whether this tab has ever read a stored schema, through any of its objects for the collection. */
@@ -58,7 +58,7 @@ export class Layout {
   constructor(store: PartitionStore, name: string, options?: BackgroundOptions) {
     checkName(name);
     this.store = store;
-    this.#collection = name;
+    this.collection = name;
     this.environment = environmentOf(store, options);
     this.name = `collection/${name}`;
     this.seen = seenOf(store, name, () => ({ hasExisted: false }));
@@ -88,7 +88,7 @@ export class Layout {
   async readSchema(options: StoreCallOptions = {}): Promise<SchemaRecord> {
     const value = await this.store.partition(this.name).get(SCHEMA, options);
     this.#known = asSchema(value);
-    latestVersion(this.store, this.#collection, this.#known.latest);
+    latestVersion(this.store, this.collection, this.#known.latest);
     this.seen.hasExisted ||= value !== undefined;
     return this.#known;
   }
@@ -235,7 +235,7 @@ export class Layout {
   }
 
   #otherKey(stored: string | undefined, declared: string): Error {
-    const text = `the key field of ${this.#collection} is ${stored}, and cannot become ${declared}`;
+    const text = `the key field of ${this.collection} is ${stored}, and cannot become ${declared}`;
     return invalid(`${text}: copy the rows into a new collection`);
   }
 }

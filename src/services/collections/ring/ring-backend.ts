@@ -240,7 +240,7 @@ export class RingBackend implements Backend {
   async listConflicts(options: StoreCallOptions): Promise<readonly RowConflict<StoredRow>[]> {
     await this.#openMerged(options);
     await inTime(this.#layout.environment, this.#rules.audit(), options);
-    return this.conflicts.list(options);
+    return this.conflicts.show(options);
   }
 
   async resolveConflict(id: RowId, options: StoreCallOptions): Promise<boolean> {

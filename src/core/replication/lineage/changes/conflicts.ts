@@ -6,6 +6,9 @@ import { CONFLICTS, conflictsPrefix, shortDigest } from './names.ts';
 /** The prefix of the sort keys that list conflicts. Their values are beside them, under `kept/ID` and `other/ID`. */
 export const LISTED = 'list/';
 
+/** A larger base is left out. */
+const BASE_BYTES_MAX = 256 * 1024;
+
 export const conflictRecord = v.object({
   kind: v.picklist(['key', 'row', 'object']),
   /** The stored key; for a row its sort key. */
@@ -15,6 +18,12 @@ export const conflictRecord = v.object({
   fields: v.exactOptional(v.array(v.string())),
   /** The partition and the sort key under which the collection lists the same conflict for earlier releases. */
   twin: v.exactOptional(v.tuple([v.string(), v.string()])),
+  /** Part of the record, because tabs of release 0.6.0 would leave an entry of its own behind when they resolve it. */
+  base: v.exactOptional(v.custom<Uint8Array>(bytes => bytes instanceof Uint8Array)),
+  // `Conflict` describes these.
+  deletedWith: v.exactOptional(v.array(v.string())),
+  code: v.exactOptional(v.picklist(['overlap', 'not-found', 'duplicate', 'invalid-row'])),
+  otherKey: v.exactOptional(v.union([v.string(), v.number()])),
 });
 
 export type ConflictRecord = v.InferOutput<typeof conflictRecord>;
@@ -33,7 +42,7 @@ export function partitionOfConflict(id: string): string {
  */
 export function conflictEntries(
   record: ConflictRecord,
-  values: { readonly other: Uint8Array | null; readonly kept?: Uint8Array | null },
+  { base, ...values }: Partial<Record<'other' | 'kept' | 'base', Uint8Array | null>>,
   source = '',
 ): Entry[] {
   const id =
@@ -43,5 +52,6 @@ export function conflictEntries(
   const stored = Object.entries(values).flatMap(([name, value]): Entry[] =>
     value ? [[partition, `${name}/${id}`, value]] : [],
   );
-  return [...stored, [partition, LISTED + id, encode(record)]];
+  const listed = base && base.length <= BASE_BYTES_MAX ? { ...record, base } : record;
+  return [...stored, [partition, LISTED + id, encode(listed)]];
 }

@@ -74,7 +74,7 @@ export function mergeKey(
   } else if (!due[0]) return null;
   else if (isContinuation) closeOwnStep(trail, tag, value);
   const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
-  const losers: { readonly value: Bytes; readonly source: string }[] = [];
+  const losers: { readonly value: Bytes; readonly source: string; readonly base: Bytes }[] = [];
   let conflict: Conflict | null = null;
   for (const one of due) {
     const before: State = value;
@@ -90,13 +90,17 @@ export function mergeKey(
     // A loser replaces the last one if it was changed from that value, or if two lineages have written the same value.
     const last = losers.at(-1);
     const isCovered = last && [one.before, one.after].some(own => isSameState(last.value, own));
-    if (outcome.loser && isCovered) losers.pop();
-    if (outcome.loser) losers.push({ ...outcome.loser, source: one.steps.at(-1)?.id ?? '' });
+    // Both sides have deleted the key in the end.
+    const isWithdrawn = isCovered && one.after === null && outcome.kept === null;
+    const { base = typeof one.before === 'string' ? null : one.before } =
+      (isCovered && (outcome.loser || isWithdrawn) && losers.pop()) || {};
+    const source = one.steps.at(-1)?.id ?? '';
+    if (outcome.loser) losers.push({ ...outcome.loser, source, base });
     conflict = outcome.conflict ?? conflict;
     value = outcome.kept;
     noteApplied(trail, one, { before, after: value, isContinuation });
   }
-  const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source));
+  const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source, loser.base));
   return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };
 }
 
@@ -135,8 +139,8 @@ function combine(
  * The items that list a losing value. Services settle their own bookkeeping, so of their keys only an object's state has
  * any. `source` names the change: a chosen value can lose again, in the merge that also deletes its first listing.
  */
-export function listingOf(key: string, other: Bytes, source: string): Put[] {
+export function listingOf(key: string, other: Bytes, source: string, base: Bytes = null): Put[] {
   const kind = headOfState(key) === null ? 'key' : 'object';
   if (kind === 'key' && isServiceKey(key)) return [];
-  return conflictEntries({ kind, key }, { other }, source).map(toPut);
+  return conflictEntries({ kind, key }, { other, base }, source).map(toPut);
 }

@@ -5,14 +5,16 @@ import { Turns } from '../../../../kit/turns.ts';
 import { findConstraint, type Referrer } from '../../model/constraints/constraint.ts';
 import { isSpanIndex } from '../../model/constraints/span-index.ts';
 import { CollectionError } from '../../model/errors.ts';
-import type { RowId, StoredRow } from '../../model/index-entry.ts';
+import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { reportLasting } from '../../support/environment.ts';
 import { declaredChildren } from '../../support/opened-collections.ts';
 import { BACKGROUND } from '../../support/store.ts';
 import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
+import { wasKeptForParent } from '../merges/cascades.ts';
 import { recordBreach } from '../merges/row-conflicts.ts';
 import type { Declared, OperationContext } from '../operation-context.ts';
+import { applySteps } from '../writes/row-operations.ts';
 import { sortListed } from './span-upkeep.ts';
 import { findViolations, type Violation } from './violations.ts';
 
@@ -99,6 +101,7 @@ export class ConstraintUpkeep {
     if (merged === due.merged && version >= due.version) return;
     for (const { row } of await findViolations(context, [one], BACKGROUND)) {
       const breach = { id: row[key] as RowId, field: one.name, code: 'not-found' } as const;
+      if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;
       const stored = (await validator.accept(row)).row;
       await asService(store).transaction(
         tx => recordBreach(layout, tx, { ...breach, row: stored }),
@@ -110,6 +113,25 @@ export class ConstraintUpkeep {
       async tx => tx.partition(partition).put(one.name, done),
       BACKGROUND,
     );
+  }
+
+  /** A merge has kept this orphan only for its parent, whose deletion a person has chosen since. Returns whether it is gone. */
+  async #resumeCascade(id: RowId): Promise<boolean> {
+    const context = this.#context;
+    const deleting = asService(context.store).transaction(async tx => {
+      const row = (await context.layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
+      if (!row) return true;
+      if (!(await wasKeptForParent(tx, context.name, { id, row }))) return false;
+      context.onWrite(rowKey(id), true);
+      await applySteps(context, tx, [{ id, change: async () => undefined }]);
+      return true;
+    }, BACKGROUND);
+    return deleting.catch((error: unknown) => {
+      // Other rows keep it, its cascade is too large, or it needs a newer page. It is then listed like any orphan.
+      if (['referenced', 'invalid-argument', 'outdated'].includes(String(codeOf(error))))
+        return false;
+      throw error;
+    });
   }
 }
 

@@ -105,7 +105,7 @@ async function suspectOrphans(
 }
 
 /** Null for a value that no row can have as its key. */
-function keyOf(value: unknown): string | null {
+export function keyOf(value: unknown): string | null {
   try {
     return typeof value === 'string' || typeof value === 'number' ? rowKey(value) : null;
   } catch (error) {

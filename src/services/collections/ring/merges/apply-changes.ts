@@ -3,11 +3,9 @@ import {
   decodeValue,
   dueChanges,
   encodeTrail,
-  encodeValue,
   inherit,
   isSameState,
   noteApplied,
-  readTrail,
   rowTrailOf,
   tagOfLineage,
   type Due,
@@ -27,6 +25,7 @@ import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { inParts, shuffled } from '../writes/in-parts.ts';
 import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
+import { cascadeTargets, markKept, mergeParents, parentsVerdict, trailIn } from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
 import { readPending, stepsOf, type PendingRow, type RecordGroup } from './row-steps.ts';
 import type { RowConflicts } from './row-conflicts.ts';
@@ -44,6 +43,9 @@ const LASTING = new Set<unknown>([
   'too-large',
 ]);
 
+/** In this idle round, rows that still wait for parents of their own collection refer to each other in a cycle. */
+const CYCLE_ROUND = 2;
+
 /** What a transaction is going to do with a row. */
 interface Plan extends Pick<MergedRow, 'row' | 'isCombined'> {
   readonly losses: readonly Loss[];
@@ -52,6 +54,8 @@ interface Plan extends Pick<MergedRow, 'row' | 'isCombined'> {
   readonly stored: StoredRow | undefined;
   readonly groups: readonly RecordGroup[];
   readonly trail: Trail;
+  /** The row's deletion waits for that of its parent. */
+  readonly isWaiting: boolean;
 }
 
 /**
@@ -63,6 +67,8 @@ export class ChangeApplier {
   readonly #conflicts: RowConflicts;
   /** The keys of the rows that cannot be changed now. */
   readonly #stuck = new Set<string>();
+  /** The rounds in a row that have applied nothing. */
+  #idleCount = 0;
 
   constructor(context: OperationContext, conflicts: RowConflicts) {
     this.#context = context;
@@ -82,9 +88,13 @@ export class ChangeApplier {
         .filter(isDue)
         .sort((a, b) => (a.key < b.key ? -1 : 1));
       if (left.length === 0) return this.#stuck.size === 0;
+      if (count === Infinity) await mergeParents(this.#context);
       // An incomplete unique index would let a duplicate in, and then fail.
       if (!isEnforced(await layout.schema(1))) await this.#context.untilBuilt();
-      const isLast = left.length >= count;
+      this.#idleCount = left.length >= count ? this.#idleCount + 1 : 0;
+      // The rest waits for parents in a collection that this page has not opened, or cannot change.
+      if (this.#idleCount > CYCLE_ROUND) return false;
+      const isLast = this.#idleCount > 0;
       count = left.length;
       // Another order in each tab, so that they help each other instead of taking the same rows.
       for (const part of shuffled([...inParts(left, PART)], layout.environment)) {
@@ -129,7 +139,8 @@ export class ChangeApplier {
     const { layout } = this.#context;
     // This tab may have joined another network since it read the schema.
     await layout.schemaIn(tx);
-    const plans = await Promise.all(rows.map(row => this.#plan(tx, row, true)));
+    const all = await Promise.all(rows.map(row => this.#plan(tx, row, true)));
+    const plans = all.filter(({ isWaiting }) => !isWaiting);
     const changed = plans.flatMap(({ id, row, stored }) =>
       row && row !== stored ? { id, row } : [],
     );
@@ -157,16 +168,14 @@ export class ChangeApplier {
     earlier?: Plan,
   ): Promise<Plan> {
     const { store, name, layout } = this.#context;
-    const [inbox, subject] = [tx.partition(pending.partition), [name, pending.key]];
-    const [trails, trailKey] = rowTrailOf(name, pending.key);
-    const [found, place, ...firsts] = await Promise.all([
-      tx.partition(trails).get(trailKey),
+    const inbox = tx.partition(pending.partition);
+    const [trail, place, ...firsts] = await Promise.all([
+      trailIn(tx, name, pending.key),
       earlier ? { value: earlier.stored } : layout.rows.locate(tx, pending.key),
       ...pending.groups.map(({ sortKeys }) => inbox.get(sortKeys[0] ?? '')),
     ]);
     // Another tab may have been faster.
     const groups = pending.groups.filter((_, at) => firsts[at] !== undefined);
-    const trail = readTrail(found === undefined ? null : encodeValue(found), subject);
     const [tag, isContinuation] = [
       tagOfLineage(store.lineage?.id ?? ''),
       store.lineage?.isContinuation === true,
@@ -178,27 +187,51 @@ export class ChangeApplier {
     const stored = place.value as StoredRow | undefined;
     const due: Due[] = dueChanges(stepsOf(groups.filter(group => !isInherited(group))), trail, tag);
     if (isContinuation && due.length > 0) closeOwnStep(trail, tag, toState(stored));
+    const plan = { pending, id: idOf(pending), stored, groups, trail };
+    return { ...plan, ...(await this.#merge(tx, plan, due, mayCombine)) };
+  }
+
+  /** Applies the changes to the row in memory, and notes them in its trail. */
+  async #merge(
+    tx: StoreTransaction,
+    { id, stored, groups, trail }: Pick<Plan, 'id' | 'stored' | 'groups' | 'trail'>,
+    changes: readonly Due[],
+    mayCombine: boolean,
+  ): Promise<Pick<Plan, 'row' | 'isCombined' | 'losses' | 'isWaiting'>> {
+    const context = this.#context;
+    const isContinuation = context.store.lineage?.isContinuation === true;
+    const deliveries = groups.flatMap(({ records }) => records[0]?.hops.at(-1) ?? []);
     let merged: MergedRow = { row: stored };
-    const losses: (Loss & Pick<Due, 'after'>)[] = [];
-    for (const one of due) {
-      const next = await mergeRow(this.#context, one, merged.row, mayCombine);
+    let losses: Lost[] = [];
+    for (const one of changes) {
+      let next = await mergeRow(context, one, merged.row, mayCombine);
+      // A deletion that has lost in a continuation arrives as a step without an effect.
+      if (merged.row && (!next.row || one.steps.at(-1)?.own === null)) {
+        const deletion = { id, row: merged.row, due: one, deliveries };
+        const verdict = await parentsVerdict(context, tx, deletion, this.#mayWait(next));
+        if (verdict === 'open') return { row: stored, losses: [], isWaiting: true };
+        if (verdict === 'kept' && one.after === null) next = { row: merged.row };
+        if (next.row) markKept(trail, one, verdict === 'kept' ? next.row : undefined);
+      }
       noteApplied(trail, one, {
         before: toState(next.before ?? merged.row),
         after: toState(next.row),
         isContinuation,
       });
-      // A value that was changed from the last loser has seen it, and replaces it in the list.
-      const last = losses.at(-1);
-      if (next.loss && last && isSameState(last.after, one.before) && covers(next.loss, last)) {
-        losses.pop();
-      }
-      if (next.loss) losses.push({ ...next.loss, after: one.after });
+      losses = lossesAfter(losses, one, next);
       merged = {
         row: next.row,
         isCombined: next.isCombined === true || merged.isCombined === true,
       };
     }
-    return { ...merged, pending, id: idOf(pending), stored, groups, trail, losses };
+    return { ...merged, losses, isWaiting: false };
+  }
+
+  /** Within one collection, a row that stays in any case does not wait, so that the others of its cycle can follow it. */
+  #mayWait({ row }: MergedRow): (collection: string, key: string) => boolean {
+    return (collection, key) =>
+      collection !== this.#context.name ||
+      (!row && (this.#idleCount < CYCLE_ROUND || this.#stuck.has(key)));
   }
 
   async #finish(
@@ -216,12 +249,11 @@ export class ChangeApplier {
       await this.#write(tx, plan, kept);
     }
     if (row && free) await this.#conflicts.record(tx, { id, row, fields: free.fields, kept });
-    for (const { other, fields } of losses) {
-      listConflict(
-        tx,
-        { kind: 'row', key: pending.key, collection, id, fields: [...fields] },
-        { kept, other },
-      );
+    for (const { other, fields, base } of losses) {
+      if (!kept && !other) continue; // A later change has deleted the row too.
+      const deletedWith = kept ? [] : await cascadeTargets(this.#context);
+      const about = { collection, id, fields: [...fields], ...(deletedWith[0] && { deletedWith }) };
+      listConflict(tx, { kind: 'row', key: pending.key, ...about }, { kept, other, base });
     }
     const [trails, trailKey] = rowTrailOf(collection, pending.key);
     tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
@@ -264,6 +296,20 @@ export class ChangeApplier {
       throw error;
     }
   }
+}
+
+/** A loss, and the value that its author had. */
+type Lost = Loss & Pick<Due, 'after'>;
+
+/** A change of the last loser has seen that value. It replaces it in the list, or withdraws it if both sides have deleted the row. */
+function lossesAfter(losses: Lost[], { before, after }: Due, { row, loss }: MergedRow): Lost[] {
+  const last = losses.at(-1);
+  if (last && isSameState(last.after, before)) {
+    const earlier = losses.slice(0, -1);
+    if (loss && covers(loss, last)) return [...earlier, { ...loss, base: last.base, after }];
+    if (!row && after === null) return earlier;
+  }
+  return loss ? [...losses, { ...loss, after }] : losses;
 }
 
 /** Whether a loss has all fields of another one. A loss without fields has the whole row. */

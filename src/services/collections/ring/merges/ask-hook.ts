@@ -2,13 +2,7 @@ import { invalid } from '../../model/errors.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { OperationContext } from '../operation-context.ts';
-
-/** Two rows in conflict, and the one from which `mine` was changed, if that is known. */
-export interface RowsInConflict {
-  readonly mine: StoredRow;
-  readonly theirs: StoredRow;
-  readonly base?: StoredRow | undefined;
-}
+import { byField, type RowsInConflict } from './by-field.ts';
 
 /** The row that the application makes of the two, under the key of `mine`; undefined if it leaves that to the collection. */
 export async function askHook(
@@ -20,16 +14,25 @@ export async function askHook(
   const hook = context[name] as ((...rows: unknown[]) => unknown) | undefined;
   if (!hook) return undefined;
   try {
-    const [own, other, former] = await Promise.all(
-      [mine, theirs, base].map(async row => row && validator.read(row)),
-    );
-    const rows = structuredClone({ mine: own, theirs: other, base: former });
+    const [own, other, former] = await Promise.all([
+      validator.read(mine),
+      validator.read(theirs),
+      base && validator.read(base),
+    ]);
+    const read = { mine: own, theirs: other, base: former };
+    const { row, fields, sums } = byField(key, read);
+    // A hook may change `combined` in place, so it shares no part with the other rows.
+    const rows = {
+      ...structuredClone(read),
+      combined: structuredClone(row),
+      fields: [...fields, ...sums],
+    };
     const decided = (await (name === 'onMerge' ? hook(rows) : hook(rows.mine, rows.theirs))) as
       | StoredRow
       | undefined;
     if (decided === undefined) return undefined;
     // Values that are taken from either row are stored ones, and must not be transformed again.
-    const taken = Object.entries(other ?? {}).filter(
+    const taken = Object.entries(other).filter(
       ([field, value]) => field !== key && isSameValue(decided[field], value),
     );
     const stored = { ...(await validator.current(mine)), ...Object.fromEntries(taken) };

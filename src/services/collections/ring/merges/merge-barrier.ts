@@ -270,7 +270,7 @@ export class MergeBarrier {
     // A collection is opened again whenever its schema is reported. The background work follows the merges by then.
     const isFollowed = this.#pass?.isDone === true && !this.#pass.isStale;
     if (isFollowed && this.history[0] === this.#lineage) return false;
-    return (await this.#readNote(CLEAN)) !== null;
+    return (await this.#readNote(LATEST)) !== null;
   }
 
   /** Null without a copy of the key, because a merge would have written it. */

@@ -1,8 +1,6 @@
-import type { Value } from '../../../../index.ts';
 import {
   decodeValue,
   encodeValue,
-  hasNewNumber,
   isDoubtful,
   isSameState,
   rewritesDeleted,
@@ -18,6 +16,7 @@ import type { StoredRow } from '../../model/values/stored-row.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { askHook } from './ask-hook.ts';
+import { byField } from './by-field.ts';
 
 type Row = StoredRow | undefined;
 
@@ -25,6 +24,8 @@ type Row = StoredRow | undefined;
 export interface Loss {
   readonly other: Row;
   readonly fields: readonly string[];
+  /** The row from which `other` was changed, if there was one and it is known. */
+  readonly base: Row;
 }
 
 export interface MergedRow {
@@ -51,40 +52,39 @@ export async function mergeRow(
   mayCombine: boolean,
 ): Promise<MergedRow> {
   const { before, after, mayBeKnown } = due;
+  const hasBase = typeof before !== 'string';
+  const former = hasBase ? toRow(before) : undefined;
   if (rewritesDeleted(due, toState(stored)) || isDoubtful(due, toState(stored))) {
-    return { row: stored, loss: { other: toRow(after), fields: [] } };
+    return { row: stored, loss: { other: toRow(after), fields: [], base: former } };
   }
   if (isSameState(before, after)) return { row: stored };
   if (isSameState(before, toState(stored))) return { row: toRow(after) };
-  const hasBase = typeof before !== 'string';
   const [mine, theirs, base] = await Promise.all(
-    [toRow(after), stored, hasBase ? toRow(before) : undefined].map(row => upgraded(context, row)),
+    [toRow(after), stored, former].map(row => upgraded(context, row)),
   );
   // One side may only have upgraded the row, or filled in a default.
   const isRecreated = mine && base && !isSameValue(creationsOf(mine), creationsOf(base));
   if (hasBase && isSameRow(base, mine) && (theirs || !isRecreated)) return { row: stored };
   if (hasBase && isSameRow(base, theirs)) return { row: mine };
   if (!mine && !theirs) return { row: stored };
-  const whole = { row: stored, loss: { other: mine, fields: [] } };
+  const whole = { row: stored, loss: { other: mine, fields: [], base } };
   if (!mine || !theirs || !mayCombine) return whole;
   const unite = (row: StoredRow): StoredRow =>
     withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
   const { row, fields, sums, shared } = byField(context.key, { mine, theirs, base });
-  const doubts = mayBeKnown ? [] : sums;
+  const lost = mayBeKnown ? fields : [...fields, ...sums];
   const passed = base &&
     !mayBeKnown &&
     shared[0] !== undefined && { before: withFields(theirs, base, shared) };
-  if (fields.length + doubts.length > 0) {
+  if (lost.length > 0) {
     const decided = await askHook(context, 'onMerge', { mine, theirs, base });
     const fits = decided && sizeOf(unite(decided)) <= VALUE_BYTES_MAX;
     if (fits) return { row: unite(decided), isCombined: true, ...passed };
   }
-  // Two equal new rows are most likely the same sample data.
-  const lost = [...fields, ...(before === null ? [] : doubts)];
   if (!hasBase) return lost.length > 0 || !isSameRow(mine, theirs) ? whole : { row: stored };
   const other = withFields(row, mine, lost);
   if ([row, other].some(one => sizeOf(unite(one)) > VALUE_BYTES_MAX)) return whole;
-  const loss = lost.length > 0 && { loss: { other: unite(other), fields: lost } };
+  const loss = lost.length > 0 && { loss: { other: unite(other), fields: lost, base } };
   return { row: unite(row), isCombined: !isSameRow(row, theirs), ...loss, ...passed };
 }
 
@@ -103,34 +103,4 @@ async function upgraded({ validator }: OperationContext, row: Row): Promise<Row>
 
 function isSameRow(a: Row, b: Row): boolean {
   return isSameValue(a && visible(a), b && visible(b));
-}
-
-/**
- * `theirs` with the fields that only `mine` has changed. `fields`: those that both have changed differently. `sums`:
- * those in which both have the same new number, to which both may have added. `shared`: those in which both have any
- * other equal change.
- */
-function byField(
-  key: string,
-  {
-    mine,
-    theirs,
-    base = {},
-  }: { readonly mine: StoredRow; readonly theirs: StoredRow; readonly base: Row },
-): { readonly row: StoredRow } & Record<'fields' | 'sums' | 'shared', string[]> {
-  const row = new Map<string, Value>(Object.entries(theirs));
-  const [fields, sums, shared]: [string[], string[], string[]] = [[], [], []];
-  for (const name of Object.keys(visible({ ...base, ...mine }))) {
-    const [own, other, former] = [mine, theirs, base].map(one =>
-      Object.hasOwn(one, name) ? one[name] : undefined,
-    );
-    if (name === key || isSameValue(own, former)) continue;
-    if (!isSameValue(other, former)) {
-      if (!isSameValue(own, other)) fields.push(name);
-      else if (hasNewNumber(former, own)) sums.push(name);
-      else shared.push(name);
-    } else if (own === undefined) row.delete(name);
-    else row.set(name, own);
-  }
-  return { row: Object.fromEntries(row), fields, sums, shared };
 }

@@ -1,10 +1,14 @@
 import * as v from 'valibot';
+import { decodeValue } from '../../../../kit/changes.ts';
 import {
   conflictRecord,
   CONFLICTS,
   conflictsPrefix,
   listConflict,
   LISTED,
+  shownConflicts,
+  WATCHED_NOTE,
+  type ConflictRecord,
 } from '../../../../kit/conflicts.ts';
 import { guarded } from '../../../../kit/listeners.ts';
 import { asService } from '../../../../kit/transactions.ts';
@@ -16,6 +20,7 @@ import { behindAll, decodeKey, encodeKey } from '../../model/sort-key.ts';
 import { followPartitions } from '../runs/follow-partitions.ts';
 import {
   entriesOf,
+  perStore,
   untilLeft,
   type StoreCallOptions,
   type StoreTransaction,
@@ -42,6 +47,10 @@ export interface RowConflict<Row> {
   readonly row: Row;
   /** Set if both sides have changed the row. `row` is then the version that lost, and this is the one that stayed. */
   readonly kept?: Row;
+  /** The row from which the version that lost was changed, if there was one and it is known. */
+  readonly base?: Row;
+  /** Set if the row is deleted: the collections to which its deletion has cascaded. Their rows do not return with it. */
+  readonly deletedWith?: readonly string[];
   /** Set if one side has deleted the row, and the other has changed it: whether the row is deleted now. */
   readonly isDeleted?: boolean;
   /** Set if the row was kept whole, but breaks a constraint: the code with which a write of it would be refused. */
@@ -51,9 +60,10 @@ export interface RowConflict<Row> {
 }
 
 /** A stored row that breaks a constraint. */
-type Breach = Omit<RowConflict<StoredRow>, 'collection'>;
+type Breach = Pick<RowConflict<StoredRow>, 'id' | 'row' | 'field' | 'other'> &
+  Required<Pick<RowConflict<StoredRow>, 'code'>>;
 
-/** A conflict, and what tells it from the others. */
+/** A conflict, and the key of its record or its id in the ring's list. A record may have several fields. */
 type Found = { readonly key: string; readonly conflict: RowConflict<StoredRow> };
 
 /** A row as it was, and the fields that it loses. */
@@ -65,6 +75,9 @@ interface Loss {
   readonly kept: StoredRow | undefined;
 }
 
+/** The `Found.key`s of the list that this page has read last, through any of its objects for the collection. */
+const shownOf = /* @__PURE__ */ perStore<{ keys?: ReadonlySet<string> }>();
+
 /** A partition holds 10,000 records or 16 MiB. The stored layout depends on this number. */
 const PARTITION_COUNT = 8;
 
@@ -73,18 +86,29 @@ export const TWICE_BYTES_MAX = 2 ** 18;
 
 /**
  * Records a row that breaks a constraint, and returns the bytes that this has written. The key names no lost field, so
- * earlier releases do not list the record: their listeners would try to restore that field.
+ * earlier releases do not list the record: their listeners would try to restore that field. The ring's list has the
+ * row as both versions, so no choice changes it, not even in a tab of release 0.6.0.
  */
 export async function recordBreach(
   layout: Layout,
   tx: StoreTransaction,
   { id, row, field, code, other }: Breach,
 ): Promise<number> {
-  const partition = tx.partition(partitionOf(layout, hashOf(id)));
+  const name = partitionOf(layout, hashOf(id));
   const key = encodeKey([hashOf(id), JSON.stringify({ field, code, other })]);
-  if ((await partition.get(key)) !== undefined) return 0;
-  partition.put(key, row);
-  return sizeOf(row);
+  if ((await tx.partition(name).get(key)) !== undefined) return 0;
+  tx.partition(name).put(key, row);
+  const shown = sizeOf(row) <= TWICE_BYTES_MAX ? row : { [layout.key]: id };
+  const subject = { kind: 'row', key: rowKey(id), collection: layout.collection, id } as const;
+  const breach = { fields: [field], code, ...(other !== undefined && { otherKey: other }) };
+  listConflict(
+    tx,
+    { ...subject, ...breach, twin: [name, key] },
+    { kept: shown, other: shown },
+    key,
+  );
+  tx.partition(WATCHED_NOTE[0]).put(WATCHED_NOTE[1], true);
+  return sizeOf(row) + 2 * sizeOf(shown);
 }
 
 /** Records the rows of an error `duplicate` that upkeep has met. Does nothing for other errors. */
@@ -144,25 +168,45 @@ export class RowConflicts {
     return (await this.#read(options)).map(({ conflict }) => conflict);
   }
 
-  /** Deletes the records of a row. Returns whether there were any. */
+  /** The same for the application, which may resolve these conflicts from then on. */
+  async show(options: StoreCallOptions): Promise<RowConflict<StoredRow>[]> {
+    return (await this.#readToShow(options)).map(({ conflict }) => conflict);
+  }
+
+  /** Deletes the records of a row, except those that are newer than this page's list. Returns whether it deleted any. */
   resolve(id: RowId, options: StoreCallOptions): Promise<boolean> {
-    const from = encodeKey([hashOf(id)]);
-    return asService(this.#context.layout.store).transaction(async tx => {
-      const partition = tx.partition(partitionOf(this.#context.layout, hashOf(id)));
-      const entries = await entriesOf(partition, { from, to: behindAll(from) });
-      const own = entries.filter(([, row]) => (row as StoredRow)[this.#context.key] === id);
-      for (const [key] of own) partition.delete(key);
-      const prefix = LISTED + conflictsPrefix(this.#context.name, rowKey(id));
-      const counts = CONFLICTS.map(async name => {
-        const listed = await entriesOf(tx.partition(name), { from: prefix, to: `${prefix}g` });
-        for (const [key] of listed) {
-          for (const part of [LISTED, 'kept/', 'other/']) {
-            tx.partition(name).delete(part + key.slice(LISTED.length));
-          }
-        }
-        return listed.length;
+    const { layout, store, name: collection, key: keyField } = this.#context;
+    const [from, prefix] = [
+      encodeKey([hashOf(id)]),
+      LISTED + conflictsPrefix(collection, rowKey(id)),
+    ];
+    const [shown, shownByRing] = [this.#shown.keys, shownConflicts(store)];
+    const isShown = (key = ''): boolean =>
+      (!shown && !shownByRing) || [shown, shownByRing].some(keys => keys?.has(key));
+    return asService(store).transaction(async tx => {
+      const partition = tx.partition(partitionOf(layout, hashOf(id)));
+      const ofRing = CONFLICTS.map(async name => {
+        const entries = await entriesOf(tx.partition(name), { from: prefix, to: `${prefix}g` });
+        return entries.map(([listed, record]) => {
+          const [key, twin] = [listed.slice(LISTED.length), (record as ConflictRecord).twin?.[1]];
+          return { name, key, twin, isDue: isShown(key) || isShown(twin) };
+        });
       });
-      return (await Promise.all(counts)).some(Boolean) || own.length > 0;
+      const [records, ...lists] = await Promise.all([
+        entriesOf(partition, { from, to: behindAll(from) }),
+        ...ofRing,
+      ]);
+      const listed = lists.flat();
+      // Release 0.6.0 has left the rows that break a constraint out of the ring's list.
+      const isDue = (key: string): boolean =>
+        listed.find(({ twin }) => twin === key)?.isDue ?? shown?.has(key) ?? true;
+      const own = records.filter(([key, row]) => (row as StoredRow)[keyField] === id && isDue(key));
+      for (const [key] of own) partition.delete(key);
+      const due = listed.filter(one => one.isDue);
+      for (const { name, key } of due) {
+        for (const part of [LISTED, 'kept/', 'other/']) tx.partition(name).delete(part + key);
+      }
+      return own.length + due.length > 0;
     }, options);
   }
 
@@ -175,9 +219,10 @@ export class RowConflicts {
     const stop = followPartitions(store, {
       read: async () => {
         await this.#context.open();
-        const found = await this.#read({});
-        const news = found.filter(({ key }) => !told.has(key));
-        told = new Set(found.map(({ key }) => key));
+        const found = await this.#readToShow({});
+        const nameOf = ({ key, conflict }: Found): string => key + conflict.field;
+        const news = found.filter(one => !told.has(nameOf(one)));
+        told = new Set(found.map(nameOf));
         for (const { conflict } of news) if (isListening) tell(structuredClone(conflict));
         return [name, ...this.#partitions, ...CONFLICTS];
       },
@@ -189,6 +234,16 @@ export class RowConflicts {
       isListening = false;
       stop();
     });
+  }
+
+  async #readToShow(options: StoreCallOptions): Promise<Found[]> {
+    const found = await this.#read(options);
+    this.#shown.keys = new Set(found.map(({ key }) => key));
+    return found;
+  }
+
+  get #shown(): ReturnType<typeof shownOf> {
+    return shownOf(this.#context.store, this.#context.name, () => ({}));
   }
 
   async #read(options: StoreCallOptions): Promise<Found[]> {
@@ -205,7 +260,7 @@ export class RowConflicts {
           found.push({ key, conflict: { collection, id, row, ...breach } });
         }
         for (const field of fields as string[]) {
-          found.push({ key: key + field, conflict: { collection, id, field, row } });
+          found.push({ key, conflict: { collection, id, field, row } });
         }
       }
       return found;
@@ -228,12 +283,14 @@ export class RowConflicts {
         return stored === undefined ? undefined : validator.read(stored as StoredRow);
       };
       const [kept, other] = await Promise.all([read('kept/'), read('other/')]);
-      const { id, fields = [] } = record;
+      const { id, fields = [], deletedWith } = record;
+      const base = record.base && (await validator.read(decodeValue(record.base) as StoredRow));
+      const more = { ...(base && { base }), ...(deletedWith && { deletedWith }) };
       const row = other ?? kept;
       const sides = kept && other ? { kept } : { isDeleted: !kept };
       return (row ? (fields[0] === undefined ? [''] : fields) : []).map(field => ({
-        key: key + field,
-        conflict: { collection, id, field, row: row as StoredRow, ...sides },
+        key: key.slice(LISTED.length),
+        conflict: { collection, id, field, row: row as StoredRow, ...sides, ...more },
       }));
     });
     return (await Promise.all(found)).flat();
