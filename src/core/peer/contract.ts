@@ -290,6 +290,8 @@ export type PeerConfig = {
   readonly endNotice?: LineageMet;
   /** How long a browser that is new to the network is on probation. */
   readonly probationMs?: number;
+  /** The tab continues by itself when it lacks a majority, so it keeps a standby copy even on probation. */
+  readonly willContinue?: boolean;
   /** The number of member browsers above which automatic placement spreads the replicas. */
   readonly compactMembersMax?: number;
   /** The age from which a larger network may displace an older one. */

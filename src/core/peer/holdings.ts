@@ -118,7 +118,7 @@ export class Holdings {
         wallMs,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
-      { ...REPLICA_CONFIG, ...config.replicas },
+      { ...REPLICA_CONFIG, ...config.replicas, willContinue: config.willContinue },
       config.onLineageConflict,
     );
     this.keeper = keeper;

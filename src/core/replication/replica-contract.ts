@@ -64,6 +64,8 @@ export type OnLineageConflict = (
 ) => Uint8Array | null;
 
 export type ReplicaConfig = {
+  /** See `PeerConfig.willContinue`. */
+  readonly willContinue?: boolean | undefined;
   /** Size of a portion of a transfer: large enough to fill a link, small enough not to delay other messages. */
   readonly portionBytes: number;
   readonly portionItemsMax: number;

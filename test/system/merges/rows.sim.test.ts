@@ -1,0 +1,360 @@
+import { expect } from 'chai';
+import type { Tabring } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
+import { slot, SLOT } from '../../services/collections/rules/bookings.ts';
+import { EPOCH_MS } from '../../support/storm.ts';
+import { World } from '../../support/world.ts';
+
+type Work<Page> = (page: Page) => Promise<unknown>;
+
+interface Story<Page> {
+  readonly before: Work<Page>;
+  /** Ann's network stays. Bob continues without her. */
+  readonly ann: Work<Page>;
+  readonly bob: Work<Page>;
+  /** Gets a page of Ann's that has not used its collections since the merge. */
+  after(page: Page, ring: Tabring, people: People): Promise<unknown>;
+}
+
+/** People who come one at a time. Each visit is a new page. */
+class People extends World {
+  readonly #rings = new Map<string, Tabring>();
+
+  async come(who: string): Promise<Tabring> {
+    const known = this.#rings.get(who);
+    const ring = await (known ? this.sim.reload(known) : this.join());
+    this.#rings.set(who, ring);
+    await this.sim.sleep(12_000);
+    return ring;
+  }
+
+  async go(...people: string[]): Promise<void> {
+    for (const who of people) {
+      await this.sim.sleep(3_000);
+      this.sim.close(this.#rings.get(who)!);
+      await this.sim.sleep(12_000);
+    }
+  }
+
+  async continueAlone(who: string, work: Work<Tabring>, forGood = false): Promise<void> {
+    const ring = await this.come(who);
+    await ring.continueWithout({ forGood });
+    await work(ring);
+    await this.go(who);
+  }
+
+  /** The person's network merges into that of `ring`. */
+  async returnTo(ring: Tabring, who: string): Promise<void> {
+    const other = await this.come(who);
+    await this.until(() => other.lineage.id === ring.lineage.id, 60_000);
+  }
+
+  play(story: () => Promise<unknown>): Promise<unknown> {
+    return this.sim.drive(story, { withinMs: 3_600_000 });
+  }
+}
+
+function reunite<Page>(open: (ring: Tabring) => Page, story: Story<Page>): Promise<unknown> {
+  const people = new People();
+  return people.play(async () => {
+    const first = open(await people.come('ann'));
+    await people.come('bob');
+    await story.before(first);
+    await people.go('bob');
+    await story.ann(first);
+    await people.go('ann');
+    await people.continueAlone('bob', ring => story.bob(open(ring)));
+    const ring = await people.come('ann');
+    await people.returnTo(ring, 'bob');
+    await story.after(open(ring), ring, people);
+  });
+}
+
+const idsIn = async (rows: { where(all: {}): { all(): Promise<readonly object[]> } }) =>
+  (await rows.where({}).all()).map(row => Reflect.get(row, 'id') as unknown);
+
+function shopOf(ring: Tabring) {
+  const orders = collection(ring, 'orders');
+  const lines = collection(ring, 'lines', {
+    references: { order: { to: orders, onDelete: 'cascade' } },
+  });
+  const notes = collection(ring, 'notes', {
+    references: { line: { to: lines, onDelete: 'cascade' } },
+  });
+  return { orders, lines, notes };
+}
+
+async function fillShop({ orders, lines, notes }: ReturnType<typeof shopOf>): Promise<void> {
+  await orders.insertAll([{ id: 1 }, { id: 2 }]);
+  await lines.insertAll([1, 2].map(order => ({ id: 10 * order, order })));
+  await notes.insertAll([10, 20].map(line => ({ id: 10 * line, line })));
+}
+
+describe('rows after a merge (simulated)', function () {
+  this.timeout(120_000);
+
+  describe('of a cascade', () => {
+    const lostDeletion = (after: Story<ReturnType<typeof shopOf>>['after']) =>
+      reunite(shopOf, {
+        before: fillShop,
+        ann: ({ orders }) => orders.update(1, { isPaid: true }),
+        bob: ({ orders }) => Promise.all([orders.delete(1), orders.delete(2)]),
+        after,
+      });
+
+    it('stay with a parent that is kept, also if they are opened after the choice', () =>
+      lostDeletion(async ({ orders, lines, notes }, ring) => {
+        await orders.conflicts();
+        expect(await orders.resolveConflict(1)).to.equal(true);
+        expect([await idsIn(notes), await idsIn(lines)]).to.deep.equal([[100], [10]]);
+        expect(await ring.conflicts()).to.deep.equal([]);
+      }));
+
+    it('wait for the parent, and go when a person chooses its deletion', () =>
+      lostDeletion(async ({ orders, lines, notes }, ring, people) => {
+        expect(await idsIn(notes)).to.deep.equal([100]);
+        const [{ id } = { id: '' }] = await ring.conflicts();
+        await ring.resolveConflict(id, 'other');
+        await people.until(async () => (await idsIn(notes)).length === 0);
+        expect([await idsIn(orders), await idsIn(lines)]).to.deep.equal([[], []]);
+        expect([await lines.conflicts(), await ring.conflicts()]).to.deep.equal([[], []]);
+      }));
+
+    for (const opened of ['orders', 'notes'] as const) {
+      it(`stay if the deletion has lost in a continuation that has opened the ${opened}`, () => {
+        const people = new People();
+        return people.play(async () => {
+          const first = await people.come('ann');
+          for (const who of ['bob', 'cem']) await people.come(who);
+          await fillShop(shopOf(first));
+          await people.go('cem', 'bob', 'ann');
+          await people.continueAlone('bob', ring =>
+            shopOf(ring).orders.update(1, { isPaid: true }),
+          );
+          await people.continueAlone('cem', ring => shopOf(ring).orders.delete(1));
+          const bobs = await people.come('bob');
+          await people.returnTo(bobs, 'cem');
+          await (opened === 'orders' ? collection(bobs, 'orders') : shopOf(bobs).notes).ready();
+          const ring = await people.come('ann');
+          await people.until(() => bobs.lineage.id === ring.lineage.id, 60_000);
+          const { notes } = shopOf(ring);
+          expect(await idsIn(notes)).to.deep.equal([100, 200]);
+          const [{ id } = { id: '' }] = await ring.conflicts();
+          await ring.resolveConflict(id, 'other');
+          await people.until(async () => (await idsIn(notes)).length === 1);
+        });
+      });
+    }
+
+    it('follow their parents within one collection, also in a cycle', () =>
+      reunite(
+        ring =>
+          collection(ring, 'tree', { references: { up: { to: 'self', onDelete: 'cascade' } } }),
+        {
+          async before(tree) {
+            for (const root of [3, 13]) {
+              await tree.insertAll([{ id: root }, { id: root - 1, up: root }]);
+              await tree.insert({ id: root - 2, up: root - 1 });
+            }
+            await tree.update(13, { up: 11 });
+          },
+          ann: tree => tree.update(3, { name: 'mine' }),
+          bob: tree => Promise.all([tree.delete(3), tree.delete(13)]),
+          after: async tree => expect(await idsIn(tree)).to.deep.equal([1, 2, 3]),
+        },
+      ));
+
+    it('are named in the conflict if the staying side has deleted them', () =>
+      reunite(shopOf, {
+        before: fillShop,
+        ann: ({ orders }) => orders.delete(1),
+        bob: ({ orders }) => orders.update(1, { isPaid: true }),
+        async after({ orders }, ring) {
+          for (const [conflict] of [await orders.conflicts(), await ring.conflicts()]) {
+            expect(conflict?.deletedWith).to.deep.equal(['lines']);
+          }
+        },
+      }));
+  });
+
+  it('list two equal insertions only if they have a number', () => {
+    const insert = (days: ReturnType<typeof collection>) =>
+      days.insertAll([
+        { id: 1, sold: 1 },
+        { id: 2, name: 'closed' },
+      ]);
+    return reunite(ring => collection(ring, 'days'), {
+      before: days => days.ready(),
+      ann: insert,
+      bob: insert,
+      async after(days) {
+        const listed = (await days.conflicts()).map(({ id, field }) => [id, field]);
+        expect(listed).to.deep.equal([[1, 'sold']]);
+      },
+    });
+  });
+
+  it("are in the ring's list if they break a constraint, and no choice changes them", () =>
+    reunite(
+      ring => {
+        const rooms = collection(ring, 'rooms');
+        const slots = collection(ring, 'slots', { noOverlap: SLOT, references: { room: rooms } });
+        return { rooms, slots };
+      },
+      {
+        before: ({ rooms }) => rooms.insertAll([{ id: 'hall' }, { id: 'attic' }]),
+        ann: ({ rooms, slots }) =>
+          slots.insert(slot('wedding', 10, 14)).then(() => rooms.delete('attic')),
+        bob: ({ slots }) => slots.insertAll([slot('concert', 12, 16), slot('up', 1, 2, 'attic')]),
+        async after({ slots }, ring, people) {
+          await slots.conflicts();
+          const [rows, listed] = [await slots.where({}).all(), await ring.conflicts()];
+          expect(
+            listed.map(one => [one.key, one.fields, one.code, one.otherKey]),
+          ).to.have.deep.members([
+            ['concert', ['from'], 'overlap', 'wedding'],
+            ['up', ['room'], 'not-found', undefined],
+          ]);
+          for (const { id } of listed) await ring.resolveConflict(id, 'other');
+          await people.sim.sleep(10_000);
+          expect([await slots.conflicts(), await ring.conflicts()]).to.deep.equal([[], []]);
+          expect(await slots.where({}).all()).to.deep.equal(rows);
+        },
+      },
+    ));
+
+  for (const list of ['collection', 'ring', 'none'] as const) {
+    it(`are resolved as far as the page has seen their conflicts (list read: ${list})`, () => {
+      const people = new People();
+      const write = (text: string) => (ring: Tabring) =>
+        collection(ring, 'notes').put({ id: 1, text });
+      return people.play(async () => {
+        const first = await people.come('ann');
+        for (const who of ['bob', 'cem']) await people.come(who);
+        await write('')(first);
+        await people.go('cem', 'bob');
+        await write('ann')(first);
+        await people.go('ann');
+        for (const who of ['bob', 'cem']) await people.continueAlone(who, write(who));
+        const ring = await people.come('ann');
+        const notes = collection(ring, 'notes');
+        await people.returnTo(ring, 'bob');
+        await notes.ready();
+        if (list !== 'none') await (list === 'ring' ? ring : notes).conflicts();
+        await people.returnTo(ring, 'cem');
+        await notes.ready();
+        expect(await notes.resolveConflict(1)).to.equal(true);
+        const left = (await notes.conflicts()).map(({ row }) => row['text']);
+        expect(left).to.deep.equal(list === 'none' ? [] : ['cem']);
+      });
+    });
+  }
+
+  it('have their base in a conflict, as keys do; and two deletions are none', () => {
+    const open = (ring: Tabring) => ({ ring, tills: collection(ring, 'tills') });
+    const set =
+      (sum: number): Work<ReturnType<typeof open>> =>
+      ({ ring, tills }) =>
+        Promise.all([tills.put({ id: 1, sum }), ring.put('sum', sum), ring.put('note', sum)]);
+    return reunite(open, {
+      before: set(10),
+      ann: set(13),
+      bob: page => set(15)(page).then(() => page.ring.delete('note')),
+      async after({ tills }, ring) {
+        expect((await tills.conflicts())[0]?.base).to.deep.equal({ id: 1, sum: 10 });
+        await ring.delete('note');
+        expect((await ring.conflicts()).map(({ key, base }) => [key, base])).to.have.deep.members([
+          [1, { id: 1, sum: 10 }],
+          ['sum', 10],
+        ]);
+      },
+    });
+  });
+
+  it('are not listed if the edit that has lost was deleted by its author', () => {
+    const people = new People();
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['bob', 'cem']) await people.come(who);
+      await collection(first, 'notes').insert({ id: 1 });
+      await first.put('note', 'first');
+      await people.go('cem', 'bob');
+      await Promise.all([collection(first, 'notes').delete(1), first.delete('note')]);
+      await people.go('ann');
+      // Bob's continuation takes in Cem's edits, so these and his deletions arrive as separate steps.
+      await people.continueAlone('bob', async () => {});
+      await people.continueAlone('cem', ring =>
+        Promise.all([collection(ring, 'notes').update(1, { by: 'cem' }), ring.put('note', 'cem')]),
+      );
+      const both = [await people.come('bob'), await people.come('cem')];
+      await people.until(() => both[0]!.lineage.id === both[1]!.lineage.id, 60_000);
+      await Promise.all([collection(both[0]!, 'notes').delete(1), both[0]!.delete('note')]);
+      const ring = await people.come('ann');
+      await people.until(() => both.every(one => one.lineage.id === ring.lineage.id), 60_000);
+      await collection(ring, 'notes').ready();
+      expect(await ring.conflicts()).to.deep.equal([]);
+    });
+  });
+
+  it("keep both sides' other fields with the manual's hook for the latest edit", () =>
+    reunite(
+      ring =>
+        collection(ring, 'drafts', {
+          onMerge: ({ mine, theirs, combined, fields }) => {
+            const latest = Number(mine['editedAt']) > Number(theirs['editedAt']) ? mine : theirs;
+            for (const field of fields) combined[field] = latest[field]!;
+            return combined;
+          },
+        }),
+      {
+        before: drafts => drafts.insert({ id: 1, text: '', editedAt: 0 }),
+        ann: drafts => drafts.update(1, { text: 'ann', title: 'Plan', editedAt: 1 }),
+        bob: drafts => drafts.update(1, { text: 'bob', tag: 'work', editedAt: 2 }),
+        async after(drafts) {
+          const row = { id: 1, text: 'bob', title: 'Plan', tag: 'work', editedAt: 2 };
+          expect([await drafts.get(1), await drafts.conflicts()]).to.deep.equal([row, []]);
+        },
+      },
+    ));
+
+  it('are complete in the first query after two continuations for good, without a deleted one', () => {
+    // A recovery is recognized by its date, which needs a clock that does not begin at 0.
+    const people = new People({ epochMs: EPOCH_MS });
+    const ids = Array.from({ length: 280 }, (_, id) => id);
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['bob', 'cem']) await people.come(who);
+      await collection(first, 'members').insert({ id: 900 });
+      await people.go('cem', 'bob', 'ann');
+      await people.continueAlone('bob', async () => {}, true);
+      // The insertions split the run, so the deleted row is outside its bounds, like one that has moved.
+      const work = async (ring: Tabring): Promise<void> => {
+        const members = collection(ring, 'members');
+        await members.delete(900);
+        await members.insertAll(ids.map(id => ({ id })));
+      };
+      await people.continueAlone('cem', work, true);
+      const ring = await people.come('bob');
+      await people.returnTo(ring, 'cem');
+      expect(await idsIn(collection(ring, 'members'))).to.deep.equal(ids);
+    });
+  });
+
+  it('can be read and added by a visitor on probation whose tab continues by itself', () => {
+    const people = new People({ join: { network: 'n', onMajorityLoss: 'continue' } });
+    const group = ['ann', 'bob', 'cem', 'dia'];
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of group.slice(1)) await people.come(who);
+      await collection(first, 'list').insert({ id: 'milk' });
+      await people.sim.sleep(70_000);
+      expect((await people.come('eve')).snapshot().role).to.equal('probation');
+      await people.go('eve', ...group.toReversed());
+      const ring = await people.come('eve');
+      await people.until(() => ring.lineage.isContinuation, 60_000);
+      const list = collection(ring, 'list');
+      await list.insert({ id: 'tea' });
+      expect(await idsIn(list)).to.deep.equal(['milk', 'tea']);
+    });
+  });
+});
