@@ -23,6 +23,9 @@ type Audited = { readonly merged: Value; readonly version: number };
 
 const NEVER: Audited = { merged: null, version: 0 };
 
+/** Other rows keep an orphan, its cascade is too large, or it needs a newer page. It is then listed like any other. */
+const UNDELETABLE = new Set<unknown>(['referenced', 'invalid-argument', 'outdated']);
+
 /** The work on constraints that belongs to no write. Their records are stored with the indexes. */
 export class ConstraintUpkeep {
   readonly #context: OperationContext;
@@ -127,9 +130,7 @@ export class ConstraintUpkeep {
       return true;
     }, BACKGROUND);
     return deleting.catch((error: unknown) => {
-      // Other rows keep it, its cascade is too large, or it needs a newer page. It is then listed like any orphan.
-      if (['referenced', 'invalid-argument', 'outdated'].includes(String(codeOf(error))))
-        return false;
+      if (UNDELETABLE.has(codeOf(error))) return false;
       throw error;
     });
   }

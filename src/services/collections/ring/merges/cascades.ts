@@ -74,7 +74,7 @@ export async function parentsVerdict(
   { id, row, due, deliveries }: Deletion,
   mayWait: (collection: string, key: string) => boolean,
 ): Promise<'kept' | 'open' | 'none'> {
-  const authors = due.steps.map(step => KEPT + authorOf(step.id));
+  const authors = new Set(due.steps.map(step => KEPT + authorOf(step.id)));
   let verdict: 'kept' | 'none' = 'none';
   for (const rule of referencesOf((await context.layout.schema(1)).indexes)) {
     const key = rule.onDelete ? keyOf(row[rule.field]) : null;
@@ -89,7 +89,7 @@ export async function parentsVerdict(
       ([, one]) => v.is(rowRecord, one) && deliveries.includes(one.hops.at(-1) ?? ''),
     );
     if (isPending && mayWait(rule.collection, key)) return 'open';
-    if (![...receipts.keys()].some(name => authors.includes(authorOf(name)))) continue;
+    if (![...receipts.keys()].some(name => authors.has(authorOf(name)))) continue;
     const { value } = await layout.rowsOf(await layout.schemaIn(tx)).locate(tx, key);
     if (value !== undefined) verdict = 'kept';
   }
