@@ -41,6 +41,7 @@ and --count the number of seeds (1). The layers and their options:
     --log           print each arrival, departure, restart and failed call
   merges            people work on different days and continue; no confirmed change may vanish
     --older         the control: all tabs run the core of release 0.5.0, so seeds fail
+    --current       no tab runs an earlier release, whatever the seed
     --restores      backups replace the network on some days, and browsers of all earlier lineages return
     --log           print each arrival, departure, write and change of lineage
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
@@ -65,6 +66,7 @@ const FLAGS = {
   older: flag,
   previous: flag,
   restores: flag,
+  current: flag,
   'no-shrink': flag,
 };
 const OPTIONS = {
@@ -187,11 +189,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     },
   },
   merges: {
-    options: ['older', 'log', 'restores'],
-    async run(seed, { older, log, restores = false }) {
+    options: ['older', 'log', 'restores', 'current'],
+    async run(seed, { older, log, restores = false, current = false }) {
       const { olderCores } = await import('./support/older-core.ts');
       return (await import('./system/merges/storm.ts')).runStorm(seed, {
         hasRestores: restores,
+        isCurrent: current,
         ...(older && { coreOf: olderCores('56a692f7', () => true) }),
         ...(log && { log: console.log }),
       });

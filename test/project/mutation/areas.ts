@@ -35,6 +35,7 @@ import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
 import { relaysArea } from './relays.ts';
+import { mergeCheckerArea, reunionsArea } from './reunions.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
@@ -67,6 +68,8 @@ export const AREAS: readonly Area[] = [
   keyByKeyArea,
   twoWaysArea,
   restoresArea,
+  reunionsArea,
+  mergeCheckerArea,
   earlierSendersArea,
   lostSlotsArea,
   meetingsArea,

@@ -8,7 +8,7 @@ type Cell = string;
 /** Who has written, in which network, and when the write ended. */
 export type Place = { readonly who: string; readonly lineage: string; readonly atMs: number };
 
-export interface Change {
+interface Change {
   readonly cell: Cell;
   /** Unique. Null for a deletion. */
   readonly token: string | null;
@@ -16,6 +16,8 @@ export interface Change {
   readonly seen: Set<string | null>;
   isConfirmed: boolean;
   place: Place;
+  /** All changes of the same write. */
+  readonly write: ReadonlyMap<Cell, Change>;
 }
 
 /** What is left when everybody has met. */
@@ -41,7 +43,11 @@ export interface Restored {
 }
 
 export class Ledger {
+  /** The rows that people have brought back, although the list said that their children stay deleted. */
+  readonly restoredAlone = new Set<unknown>();
   readonly #changes: Change[] = [];
+  /** The keys and rows about which people have decided. */
+  readonly #chosen = new Set<string>();
   /** The values that people have decided against, as text. */
   #dismissed = '';
   /** The values that people have decided for. That overrules a deletion. */
@@ -72,7 +78,7 @@ export class Ledger {
   ): Promise<void> {
     const own = new Map<Cell, Change>();
     await work((cell, seen, token) => {
-      const begun = { cell, token, isConfirmed: false, place: where() };
+      const begun = { cell, token, isConfirmed: false, place: where(), write: own };
       const change: Change = own.get(cell) ?? { ...begun, seen: new Set() };
       if (!own.has(cell)) this.#changes.push(change);
       own.set(cell, change);
@@ -126,25 +132,54 @@ export class Ledger {
 
   /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
   onChoice(key: unknown, chosen: unknown, rejected: unknown): void {
+    this.#chosen.add(String(key));
     for (const change of rejected === undefined ? this.#changes : []) {
-      const isOfKey = change.cell.split('.')[0] === String(key);
+      const isOfKey = subjectOf(change) === String(key);
       if (isOfKey && change.token === null) this.#overruled.add(change);
     }
     this.#dismissed += tokensOnlyIn(rejected, chosen).join();
     for (const token of tokensOnlyIn(chosen, rejected)) this.#wanted.add(token);
   }
 
+  /** The token, and those that it has replaced one after the other. */
+  readonly #ancestryOf = (token: string | null): string[] => {
+    const seen = [...(this.#changes.find(one => one.token === token)?.seen ?? [])].at(-1);
+    return token ? [token, ...this.#ancestryOf(seen ?? null)] : [];
+  };
+
   /**
-   * The confirmed changes that are not in the data, were not overwritten by a writer who saw them, and are not listed.
-   * `isElsewhere`: whether a change counts as kept all the same.
+   * The confirmed changes that are not in the data, although their writers had seen all other changes of their cells.
+   * Listing such a change does not excuse it. Without `hasBases`, all changes of a row can conflict with each other.
    */
-  lost(outcome: Outcome, isElsewhere: (change: Change) => boolean): string[] {
-    const { cells, listed } = outcome;
-    /** The token, and those that it has replaced one after the other. */
-    const ancestryOf = (token: string | null): string[] => {
-      const seen = [...(this.#changes.find(one => one.token === token)?.seen ?? [])].at(-1);
-      return token ? [token, ...ancestryOf(seen ?? null)] : [];
+  unapplied({ cells }: Outcome, hasBases: boolean): string[] {
+    const isAlone = (change: Change): boolean => {
+      const row = this.#changes.filter(other => subjectOf(other) === subjectOf(change));
+      const own = row.filter(({ write }) => write === change.write);
+      const known = new Set(own.flatMap(({ seen }) => this.#ancestryOf([...seen].at(-1) ?? null)));
+      // A deletion concerns the whole row, and so does a write that was cut off.
+      const mayConflict = (other: Change): boolean =>
+        other.cell === change.cell ||
+        !hasBases ||
+        [other, change].some(({ token, isConfirmed }) => token === null || !isConfirmed);
+      const isKnown = ({ token, isConfirmed }: Change): boolean =>
+        isConfirmed && token !== null && known.has(token);
+      return row.every(other => own.includes(other) || isKnown(other) || !mayConflict(other));
     };
+    const isApplied = ({ cell, token }: Change): boolean =>
+      token === null ? !cells.has(cell) : cells.get(cell)?.includes(token) === true;
+    return this.#changes
+      .filter(change => this.#counts(change) && !isApplied(change))
+      .filter(change => !this.#chosen.has(subjectOf(change)) && isAlone(change))
+      .map(
+        ({ cell, token }) =>
+          `${token ?? 'the deletion'} of ${cell} had no rival, and is not applied`,
+      );
+  }
+
+  /** The confirmed changes that are not in the data, were not overwritten by a writer who saw them, and are not listed. */
+  lost(outcome: Outcome): string[] {
+    const { cells, listed } = outcome;
+    const ancestryOf = this.#ancestryOf;
     const isKept = (change: Change): boolean => {
       const { cell, token } = change;
       const held = cells.get(cell) ?? [];
@@ -161,7 +196,7 @@ export class Ledger {
       if (token && (listed.includes(token) || this.#dismissed.includes(token))) return true;
       // A writer that has seen a token in its last attempt may have begun before the token was written.
       const later = this.#changes.slice(token ? 0 : this.#changes.indexOf(change) + 1);
-      const isOverwritten = later.some(
+      return later.some(
         other =>
           other !== change &&
           other.cell === cell &&
@@ -169,7 +204,6 @@ export class Ledger {
           !this.#isDiscarded(other) &&
           isKept(other),
       );
-      return isOverwritten || isElsewhere(change);
     };
     return this.#changes
       .filter(change => this.#counts(change) && !isKept(change))
@@ -196,6 +230,11 @@ export class Ledger {
       return sum >= least && sum <= most ? [] : `${cell} is ${sum}, expected ${least} to ${most}`;
     });
   }
+}
+
+/** The key, or the key of the row. */
+function subjectOf({ cell }: Change): string {
+  return cell.split('.')[0] ?? '';
 }
 
 /** Whether the change's value is in its cell, or in the list of conflicts. */

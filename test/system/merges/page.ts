@@ -6,6 +6,7 @@ import { openFiles } from '../../../src/services/files/index.ts';
 import { objects, RingObject } from '../../../src/services/objects/index.ts';
 import type { Random } from '../../../src/simulation/index.ts';
 import { tokensOnlyIn, type Ledger, type Outcome, type Place } from './ledger.ts';
+import { openOrders } from './orders.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const ACCOUNTS = ['ann', 'bob', 'cem'];
@@ -53,10 +54,9 @@ export interface PageOptions {
 }
 
 /** The application of the storm. Each write stores a token of its own, and tells the ledger what it has read. */
-export async function openPage(
-  ring: Tabring,
-  { ledger, random, where, onChoice, version, hasServices }: PageOptions,
-) {
+export async function openPage(ring: Tabring, options: PageOptions) {
+  const { ledger, random, where, onChoice, version, hasServices } = options;
+  const orders = openOrders(ring, options);
   const onError = (): void => {};
   const write = (work: Parameters<Ledger['write']>[0]): Promise<void> => ledger.write(work, where);
   const add = (amounts: Record<string, number>, work: () => Promise<unknown>): Promise<void> =>
@@ -126,13 +126,17 @@ export async function openPage(
         }),
       );
     },
+    order: orders.change,
     choose: async () => {
       const listed = await ring.conflicts();
-      const own = listed.filter(one => one.collection === 'cards' || KEYS.includes(`${one.key}`));
+      const own = listed.filter(
+        one => ['cards', 'orders'].includes(`${one.collection}`) || KEYS.includes(`${one.key}`),
+      );
       if (own.length === 0) return;
-      const { id, key, kept, other } = random.pick(own);
+      const { id, key, kept, other, deletedWith } = random.pick(own);
       const isOther = random.next() < 0.7;
       ledger.onChoice(key, isOther ? other : kept, isOther ? kept : other);
+      if (isOther && deletedWith) ledger.restoredAlone.add(key);
       await ring.resolveConflict(id, isOther ? 'other' : 'kept');
       onChoice(JSON.stringify({ key, kept, other, isOther }));
     },
@@ -181,25 +185,27 @@ export async function openPage(
     async begin(): Promise<void> {
       await accounts.insertAll(ACCOUNTS.map(id => ({ id, balance: 0 })));
       await ring.put('likes', 0);
+      for (let count = 0; count < 3; count++) await orders.add();
       for (let at = 0; at < ROW_COUNT; at++) await setField(at * STEP, 'title', ledger.newToken());
     },
     anyWrite: (): Promise<unknown> => random.pick(Object.values(writes))(),
     /** Inserts enough rows to split a run. `batch` is unique, and below 10. */
     splitRuns: (batch: number): Promise<void> =>
       write(wrote => {
-        const token = ledger.newToken();
         const ids = Array.from(
           { length: 240 },
           (_, at) => (at % ROW_COUNT) * STEP + 100 + 40 * batch + Math.floor(at / ROW_COUNT),
         );
-        for (const id of ids) wrote(`${id}.note`, null, token);
-        return cards.insertAll(ids.map(id => ({ id, shelf: 0, note: token })));
+        const rows = ids.map(id => ({ id, shelf: 0, note: ledger.newToken() }));
+        for (const { id, note } of rows) wrote(`${id}.note`, null, note);
+        return cards.insertAll(rows);
       }),
     /** What is stored, the sums, and the faults of the indexes and pins. */
     async audit(): Promise<{
       outcome: Outcome;
       sums: Record<string, unknown>;
       faults: string[];
+      orderFaults: string[];
       conflictCount: number;
     }> {
       await Promise.all([cards.ready(), accounts.ready()]);
@@ -220,6 +226,8 @@ export async function openPage(
         }
       }
       const faults: string[] = [];
+      const { all: allOrders, faults: orderFaults } = await orders.audit();
+      for (const { id, note } of allOrders) hold(`${id}.note`, note);
       for (const shelf of [0, 1, 2]) {
         const [indexed, rows] = [
           await cards.where({ shelf }).all(),
@@ -262,6 +270,7 @@ export async function openPage(
         },
         sums: { likes: await ring.get('likes'), ...Object.fromEntries(balances) },
         faults,
+        orderFaults,
         conflictCount: conflicts.length,
       };
     },

@@ -6,13 +6,18 @@ import {
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
-import { Ledger, type Change } from './ledger.ts';
+import { until } from '../../support/world.ts';
+import { Ledger } from './ledger.ts';
 import { addLikes, openPage, type Page } from './page.ts';
 import { Restores } from './restores.ts';
 import { RetiredStores } from './retired-stores.ts';
 
 const DAY_COUNT = 5;
+const WAIT = { withinMs: 600_000, everyMs: 1_000 };
 const PEOPLE = ['ann', 'bob', 'cem', 'dia'];
+
+/** The share of the answered writes that may fail. A write fails while its tab is cut off, or waits for a merge. */
+const FAILED_SHARE_MAX = 0.2;
 
 /** What a seed has. Sums are exact only without founders, continuing for good and earlier releases. */
 export function traitsOf(seed: number) {
@@ -24,6 +29,9 @@ export function traitsOf(seed: number) {
     hasServices: seed % 7 >= 4,
     hasUpgrade: seed % 2 === 0,
     hasSplits: seed % 11 >= 7,
+    hasCuts: seed % 13 >= 9,
+    hasVault: seed % 10 === 3,
+    hasDefaultRole: seed % 17 >= 11,
   };
 }
 
@@ -31,14 +39,20 @@ export interface MergeStormOptions extends Pick<SimulationOptions, 'coreOf'> {
   readonly log?: (line: string) => void;
   /** People take backups, and on up to three days one of them replaces the network. No tab is of an earlier release. */
   readonly hasRestores?: boolean;
+  /** No tab is of an earlier release, whatever the seed. */
+  readonly isCurrent?: boolean;
 }
 
 /** People visit a page on five days, often alone, and continue when they are blocked. At the end they all meet. */
 export function runStorm(
   seed: number,
-  { log, hasRestores = false, ...more }: MergeStormOptions = {},
+  { log, hasRestores = false, isCurrent = false, ...more }: MergeStormOptions = {},
 ): Promise<StormReport> {
-  const traits = { ...traitsOf(seed), ...(hasRestores && { hasOlder: false }) };
+  const traits = {
+    ...traitsOf(seed),
+    ...((hasRestores || isCurrent) && { hasOlder: false }),
+    ...(hasRestores && { hasVault: false }),
+  };
   const stores = new RetiredStores(traits.hasOlder ? 'dia' : null);
   const sim = new Simulation({
     seed,
@@ -54,7 +68,8 @@ export function runStorm(
   const random = sim.random.fork();
   const options: JoinOptions = {
     network: 'merges',
-    role: 'member',
+    ...(!traits.hasDefaultRole && { role: 'member' }),
+    ...(traits.hasVault && { vault: true, secret: 'the secret of this group' }),
     onMerge: addLikes,
     ...(traits.isSpread && { placement: 'spread' }),
   };
@@ -84,14 +99,43 @@ export function runStorm(
         (error: unknown) => codeOf(error) ?? Promise.reject(error),
       ),
     );
+    // A continuation refuses the keys of which it has no copy, for as long as it lasts.
+    const lacksCopy = result === 'no-majority' && rings.get(who)?.missing?.reason === 'no-copy';
+    const failure = lacksCopy ? 'writesWithoutCopy' : 'failedWrites';
+    if (what === 'write' && result) count(result === 'done' ? 'writes' : failure);
     say(who, `${what} ${String(result)}`);
   };
 
+  /** A page cannot load while the server is down, so outages and arrivals take turns. */
+  let [isServerDown, joiningCount] = [false, 0];
+
+  async function stopServer(who: string): Promise<void> {
+    await sim.sleep(random.between(0, 15_000));
+    await until(sim, () => !isServerDown && joiningCount === 0, WAIT);
+    isServerDown = true;
+    say(who, `outage ${count('outages')}`);
+    sim.stopSignaling();
+    await sim.sleep(random.between(20_000, 40_000));
+    sim.startSignaling();
+    isServerDown = false;
+  }
+
+  async function cutOff(who: string): Promise<void> {
+    await sim.sleep(random.between(5_000, 20_000));
+    say(who, `cut ${count('cuts')}`);
+    sim.partition([sim.livePeers.flatMap(({ id, profile }) => (profile.label === who ? id : []))]);
+    await sim.sleep(random.between(15_000, 30_000));
+    sim.heal();
+  }
+
   async function arrive(who: string, day: number, tab?: SimulatedPeer): Promise<Page> {
+    await until(sim, () => !isServerDown, WAIT);
+    joiningCount += 1;
     const known = rings.get(who);
     const ring = await (known
       ? sim.reload(known)
       : sim.join({ ...options, label: who }, tab ? { tab } : { browser: who }));
+    joiningCount -= 1;
     rings.set(who, ring);
     say(who, 'arrives');
     if (!ring.lineage.isContinuation) founded.add(ring.lineage.id);
@@ -155,6 +199,8 @@ export function runStorm(
       }
     };
     const working = work();
+    if (traits.hasCuts && random.next() < 0.5) await cutOff(who);
+    if (traits.hasVault && random.next() < 0.4) await stopServer(who);
     await sim.sleep(random.between(20_000, 50_000));
     const how = random.next() < 0.5 ? 'crash' : 'close';
     say(who, how);
@@ -215,7 +261,7 @@ export function runStorm(
       ];
     }
     await sim.sleep(traits.hasServices ? 45_000 : 0);
-    const { outcome, sums, faults, conflictCount } = await pages[0]!.audit();
+    const { outcome, sums, faults, orderFaults, conflictCount } = await pages[0]!.audit();
     log?.(`listed at the end: ${outcome.listed}`);
     const isExact = !traits.hasOlder && founded.size === 1 + (restores?.lineages.length ?? 0);
     Object.assign(counts, {
@@ -224,14 +270,15 @@ export function runStorm(
       exactSeeds: Number(isExact),
       retiredStores: stores.retired.length,
     });
-    const isElsewhere = (change: Change): boolean => {
-      if (stores.isRetired(change)) return count('onlyInRetiredStores') > 0;
-      return stores.wasUnseen(change) && count('lostAmongOlderTabs') > 0;
-    };
+    const losses = [...ledger.lost(outcome), ...ledger.unapplied(outcome, isExact), ...orderFaults];
+    if (traits.hasOlder) counts['lostWithOlderTabs'] = losses.length;
+    const { writes = 0, failedWrites = 0 } = counts;
+    const areManyFailed = failedWrites > FAILED_SHARE_MAX * (writes + failedWrites);
     const mayRetire = traits.hasOlder || (counts['continuationsForGood'] ?? 0) > 1;
     return [
       ...(stores.retired.length > 0 && !mayRetire ? ['a store was retired without need'] : []),
-      ...ledger.lost(outcome, isElsewhere),
+      ...(traits.hasOlder ? [] : losses),
+      ...(areManyFailed ? [`${failedWrites} of ${writes + failedWrites} writes have failed`] : []),
       ...ledger.revived(outcome),
       ...(isExact ? ledger.inexact(sums) : []),
       ...faults,

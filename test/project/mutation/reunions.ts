@@ -1,0 +1,45 @@
+import { mutantsOf, type Area } from './mutant.ts';
+
+/** What a merge makes of rows. */
+export const reunionsArea: Area = {
+  name: 'reunions',
+  tests: ['test/system/merges/rows.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/services/collections/ring/merges/apply-changes.ts': {
+      'kept-parent-loses-children': {
+        source: `if (next.row) markKept(trail, one, verdict === 'kept' ? next.row : undefined);`,
+        replacement: ``,
+        why: 'An order stays, and its lines are deleted without a word.',
+      },
+    },
+    'src/services/collections/ring/constraints/constraint-upkeep.ts': {
+      'chosen-deletion-leaves-children': {
+        source: `if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;`,
+        replacement: ``,
+        why: 'A person chooses the deletion of an order, and all its lines become orphans.',
+      },
+    },
+    'src/core/replication/lineage/put-back.ts': {
+      'whole-delivery-counts-as-lossy': {
+        source: `const hasWholeMoves = !isWhole && way === 'changes' && areSlotsWhole;`,
+        replacement: `const hasWholeMoves = false;`,
+        why: 'After two continuations for good, a row that was deleted before a split returns.',
+      },
+    },
+  }),
+};
+
+/** The checker of merges must not accept a merge that only lists. */
+export const mergeCheckerArea: Area = {
+  name: 'merge-checker',
+  tests: ['test/system/merges/days.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/services/collections/ring/merges/merge-row.ts': {
+      'lists-every-change': {
+        source: `if (rewritesDeleted(due, toState(stored)) || isDoubtful(due, toState(stored))) {`,
+        replacement: `if (context.name === 'cards' && !isSameState(before, after)) {`,
+        why: 'No change is applied, and people have to choose each of them.',
+      },
+    },
+  }),
+};
