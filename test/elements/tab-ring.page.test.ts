@@ -408,7 +408,7 @@ describe('<tab-ring>', () => {
     await until(() => joins.asked.length === 1, 'asked');
     joins.asked[0]!.onProgress!(0.25);
     await until(() => shown() === 0.25, 'a quarter');
-    expect(textOf(one(status, '[role=status]'))).to.include('Connecting');
+    expect(textOf(one(status, '.status'))).to.include('Connecting');
     open();
     await until(() => shown() === undefined, 'no bar');
   });

@@ -60,6 +60,7 @@ const BY_FIRST_TEST = [
   'runtime/store/indexeddb-store.page',
   'runtime/store/store-claims.page',
   'runtime/store/transfer.page',
+  'runtime/vault/blocks',
   'runtime/vault/runner',
   'services/access/attachments/guards',
   'services/access/attachments/recovery',
