@@ -30,13 +30,13 @@ export function renderVault(
   const title = words.text(state === 'unusable' ? 'error.vault-unusable' : `vault.${state}Title`);
   const advice = words.text(state === 'unusable' ? 'advice.vault-unusable' : `vault.${state}`);
   const choices =
-    missing?.canContinue && state !== 'starting' ? renderChoices({ ...view, missing }) : nothing;
-  // A vault that runs is usually reached in a moment, and a page that works offline can wait for the server.
-  const canWait = state === 'waiting' || (state === 'away' && isOfflineEnabled);
+    missing?.canContinue && progress === undefined ? renderChoices({ ...view, missing }) : nothing;
+  // A vault that runs or starts is usually reached in a moment, and a page that works offline can wait for the server.
+  const canWait = state === 'waiting' || state === 'starting' || (state === 'away' && isOfflineEnabled);
   return html`<div class="waiting" part=${missing ? 'vault waiting' : 'vault'}>
     <p role="status">
       <strong>${words.text('problem.title', { title })}</strong>
-      ${canWait && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
+      ${canWait && state !== 'starting' && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
     </p>
     ${progress === undefined ? nothing : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`}
     ${cause && status === 'unusable' ? html`<small>${words.text('problem.details', { message: cause, code: 'vault-unusable' })}</small>` : nothing}
