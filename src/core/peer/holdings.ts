@@ -82,8 +82,13 @@ export class Holdings {
   }
 
   get #hasData(): boolean {
-    const { copy, isInLog } = this.#records.replicas.standby;
-    return isInLog || copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
+    return Boolean(this.#records.replicas.standby.isInLog) || this.#hasOwnData;
+  }
+
+  /** Without the browser's copy of a vault's log. */
+  get #hasOwnData(): boolean {
+    const { copy } = this.#records.replicas.standby;
+    return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
   }
 
   /** The views that this peer knows; null if it has neither replicas nor a standby copy. */
@@ -118,7 +123,7 @@ export class Holdings {
         wallMs,
         ...(onDisk && { disk: { ...onDisk, read: of => out.read(of) } }),
       },
-      { ...REPLICA_CONFIG, ...config.replicas },
+      { ...REPLICA_CONFIG, ...config.replicas, willContinue: config.willContinue },
       config.onLineageConflict,
     );
     this.keeper = keeper;
@@ -168,10 +173,11 @@ export class Holdings {
    * Deletes everything in the store but the peer's identity, in one write. Returns false if it has left the store as it
    * is instead, for the driver to set it aside.
    */
-  wipe(mayLoseData: boolean): boolean {
+  wipe(mayLoseData: boolean, { isLogMerged = false } = {}): boolean {
     this.isWiped = true;
     const { copy } = this.#records.replicas.standby;
-    if (mayLoseData && this.#hasData && this.#environment.canSetAside) return false;
+    const hasData = isLogMerged ? this.#hasOwnData : this.#hasData;
+    if (mayLoseData && hasData && this.#environment.canSetAside) return false;
     const { items, unread, slots, damagedKeys, damagedSlots } = this.#records.replicas;
     const kept = [...(this.keeper?.items.all() ?? [])].map(({ item }) => item);
     const changes = deletionOf(

@@ -35,6 +35,7 @@ import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
 import { relaysArea } from './relays.ts';
+import { mergeCheckerArea, reunionsArea } from './reunions.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
@@ -45,7 +46,7 @@ import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
 import { vaultCopyArea } from './vault-copy.ts';
-import { vaultArea, vaultFilesArea, vaultStoreArea } from './vault.ts';
+import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
 
@@ -68,6 +69,8 @@ export const AREAS: readonly Area[] = [
   keyByKeyArea,
   twoWaysArea,
   restoresArea,
+  reunionsArea,
+  mergeCheckerArea,
   earlierSendersArea,
   lostSlotsArea,
   meetingsArea,
@@ -82,6 +85,7 @@ export const AREAS: readonly Area[] = [
   observersArea,
   alwaysOnArea,
   vaultArea,
+  vaultForksArea,
   vaultStoreArea,
   vaultCopyArea,
   vaultFilesArea,

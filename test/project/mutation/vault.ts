@@ -22,6 +22,28 @@ export const vaultArea: Area = {
   }),
 };
 
+/** Merges a browser's copy with a log that has gone on without it. */
+export const vaultForksArea: Area = {
+  name: 'vault-forks',
+  tests: ['test/runtime/vault/mishaps.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/runtime/vault/log-history.ts': {
+      'every-log-contains-the-copy': {
+        source: `(historyOf(log).get(run) ?? -1) >= last;`,
+        replacement: `(historyOf(log).get(run) ?? last) >= last;`,
+        why: 'A log that has never had a run counts as containing it, so the writes of one side vanish.',
+      },
+    },
+    'src/core/replication/lineage/changes/fork.ts': {
+      'fork-overwrites': {
+        source: `? null : { before, after, isBlind: false };`,
+        replacement: `? null : { before: theirs, after, isBlind: false };`,
+        why: "A delivered value replaces the other side's without a conflict.",
+      },
+    },
+  }),
+};
+
 /** Writes and compacts the log of a vault. */
 export const vaultStoreArea: Area = {
   name: 'vault-store',
@@ -136,7 +158,9 @@ export const vaultStoreArea: Area = {
 /** Keeps the logs on the disk of the signaling server. */
 export const vaultFilesArea: Area = {
   name: 'vault-files',
-  tests: ['test/system/signaling/vaults.test.ts'],
+  tests: ['vaults', 'vault-storage', 'vault-lock'].map(
+    name => `test/system/signaling/${name}.test.ts`,
+  ),
   mutants: mutantsOf({
     'signaling/vaults/segment.ts': {
       'durable-record-is-not-synced': {
@@ -148,6 +172,11 @@ export const vaultFilesArea: Area = {
         source: `await file.truncate(this.#bytes);\n      });`,
         replacement: `});`,
         why: 'The next record is appended behind half a record.',
+      },
+      'paused-server-keeps-the-tail': {
+        source: `if (isLast && this.#lock.hasRival) await this.#lock.detach(this.path);`,
+        replacement: ``,
+        why: "A paused server's append lands behind those of its successor, and damages the log.",
       },
       'writes-to-a-deleted-file': {
         source: `const after = await stat(this.path);`,
@@ -163,10 +192,22 @@ export const vaultFilesArea: Area = {
       },
     },
     'signaling/vaults/file-log.ts': {
+      'confirms-from-memory': {
+        source: `if (await this.#guard(() => this.#isUnchanged())) return;`,
+        replacement: `return;`,
+        why: 'A runner serves reads of a log that the server no longer has.',
+      },
       'ended-log-stays': {
         source: `if (!isEnd || generation === undefined) return;`,
         replacement: `return;`,
         why: 'The data of a removed vault stays on the server.',
+      },
+    },
+    'signaling/vaults/files.ts': {
+      'staged-generation-counts': {
+        source: `if (staged.includes(Number(generation))) continue;`,
+        replacement: ``,
+        why: 'Half of a new log takes the place of the old one.',
       },
     },
     'signaling/vaults/ledger.ts': {

@@ -69,5 +69,5 @@ export interface LineageParts {
   /** Whether `wipe` can keep the store. */
   readonly canSetAside: boolean;
   /** Deletes all that the store holds. With `mayLoseData` it keeps the store instead, if it can, and returns false. */
-  wipe(mayLoseData: boolean): boolean;
+  wipe(mayLoseData: boolean, options: { readonly isLogMerged: boolean }): boolean;
 }
