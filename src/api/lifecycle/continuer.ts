@@ -14,6 +14,9 @@ import type { TabStore } from '../platform/platform.ts';
 /** Default timeout of `continueWithout`, which copies all reachable data. */
 const CONTINUE_TIMEOUT_MS = 60_000;
 
+/** A copy may take minutes on a slow line. Its requests end when they stop moving, and callers have their own timeouts. */
+const GATHER_MS = 2 ** 30;
+
 /** Pause before an interrupted attempt is repeated. */
 const RETRY_MS = 100;
 
@@ -120,7 +123,7 @@ export class Continuer {
       const outcome = isForGood && session.vault ? await this.#mendVault(session) : 'needless';
       if (outcome === 'mended') return;
       if (outcome === 'interrupted') continue;
-      const result = await session.driver?.call({ type: 'gather', isForGood }, CONTINUE_TIMEOUT_MS);
+      const result = await session.driver?.call({ type: 'gather', isForGood }, GATHER_MS);
       if (result === 'notBegun' || !result || !this.#ports.isCurrent(session) || !isWanted()) {
         await pause(this.#ports.environment, RETRY_MS);
         continue;

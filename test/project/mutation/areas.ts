@@ -35,6 +35,7 @@ import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
 import { relaysArea } from './relays.ts';
+import { mergeCheckerArea, reunionsArea } from './reunions.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
@@ -44,6 +45,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
+import { vaultCopyArea } from './vault-copy.ts';
 import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
 import { viewsArea } from './views.ts';
@@ -67,6 +69,8 @@ export const AREAS: readonly Area[] = [
   keyByKeyArea,
   twoWaysArea,
   restoresArea,
+  reunionsArea,
+  mergeCheckerArea,
   earlierSendersArea,
   lostSlotsArea,
   meetingsArea,
@@ -83,6 +87,7 @@ export const AREAS: readonly Area[] = [
   vaultArea,
   vaultForksArea,
   vaultStoreArea,
+  vaultCopyArea,
   vaultFilesArea,
   storeArea,
   transactionsArea,
