@@ -34,13 +34,15 @@ export class Downloads {
   async read(copies: readonly Copy[], isOnline: boolean, sending: Sending): Promise<void> {
     const rings = copies.map(({ ring }) => ring);
     if (isOnline && rings.every(({ isRead }) => isRead) && !this.#reading) return;
-    this.#reading ??= RingCopy.read(rings).finally(() => (this.#reading = undefined));
-    const [reading, sentCount] = [this.#reading, sending.sent.length];
+    const countBefore = this.#reading ? 0 : sending.sent.length;
+    const reading = (this.#reading ??= RingCopy.read(rings).finally(() => {
+      this.#reading = undefined;
+    }));
     reading.catch(() => {}); // It is awaited below, unless the round fails before.
     await this.sendDuring(reading, sending);
     await reading;
     // The reading may have looked for the rows of these actions before their commit.
-    if (sending.sent.length > sentCount) for (const ring of rings) ring.suspect();
+    if (sending.sent.length > countBefore) for (const ring of rings) ring.suspect();
   }
 
   async sendDuring(arrival: Promise<unknown>, { round, sent, send }: Sending): Promise<void> {
