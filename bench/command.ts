@@ -59,6 +59,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./visits/measure.ts')).measure(integer('ROWS', words[0], [100, 100_000])),
     tunnels: async () => (await import('./tunnels.ts')).measure(),
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
+    'vault-storage': async () => (await import('./vault-server.ts')).measureStorages(),
     standby: async () => (await import('./standby.ts')).measure(),
     continuing: async () => (await import('./continuing.ts')).measure(),
     'next-day': async () =>

@@ -281,7 +281,7 @@ export class PeerModules {
       storedHistories: stored(HISTORIES_KEY),
       viewsOfData: () => this.holdings.viewsOfData(),
       canSetAside: environment.canSetAside === true,
-      wipe: mayLoseData => this.holdings.wipe(mayLoseData),
+      wipe: (mayLoseData, options) => this.holdings.wipe(mayLoseData, options),
     });
   }
 }
