@@ -3,9 +3,9 @@ import type { NamedBlock } from './block-table.ts';
 import { parseBlock } from './block.ts';
 import { laterFormat, type LogContent } from './log-content.ts';
 import { Pace } from './pace.ts';
-import type { LogSite } from './read-log.ts';
 import { PIECE_BYTES, RecordCipher, tagOf } from './record-cipher.ts';
 import { FETCH_BYTES, type Ask } from './vault-connection.ts';
+import type { LogSite } from './vault-contract.ts';
 
 /** The blobs of one read of the cache. They are opened in one task. */
 const CACHED_COUNT = 256;

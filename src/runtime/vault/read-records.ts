@@ -11,9 +11,9 @@ import {
   unusable,
   type Entry,
 } from './log-content.ts';
-import type { LogSite } from './read-log.ts';
 import { previousTagOf, RecordCipher } from './record-cipher.ts';
 import { FETCH_BYTES } from './vault-connection.ts';
+import type { LogSite } from './vault-contract.ts';
 
 /** An answer that took less than this is followed by a large one. */
 const QUICK_MS = 1_000;

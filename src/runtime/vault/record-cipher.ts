@@ -1,7 +1,6 @@
 import { concatBytes } from '@noble/hashes/utils.js';
 import { encode } from '../../core/kernel/codec.ts';
 import { TAG_BYTES } from './frames.ts';
-import type { VaultSite } from './vault-contract.ts';
 
 const NONCE_BYTES = 12;
 const HEAD_BYTES = TAG_BYTES + NONCE_BYTES;
@@ -27,7 +26,15 @@ export function previousTagOf(record: Uint8Array): Uint8Array {
   return record.subarray(0, TAG_BYTES);
 }
 
-type Site = Pick<VaultSite, 'environment' | 'network' | 'keys'>;
+/** The part of a `VaultSite` that sealing needs. */
+type Site = {
+  readonly environment: {
+    randomBytes(bytes: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer>;
+    external<T>(work: Promise<T>): Promise<T>;
+  };
+  readonly network: string;
+  readonly keys: { readonly key: Uint8Array };
+};
 
 /**
  * Seals records with AES-GCM. A record is the tag of the record before it, a random nonce, and the ciphertext with its

@@ -43,8 +43,7 @@ export class VaultRequests {
       case 'open':
         return answerOf(log, await log.open(format));
       case 'read':
-        // A tab that names `bytesMax` may ask before it knows the log's numbers.
-        if (request.bytesMax === undefined) checkNumber(request.from, [log.first, log.last]);
+        checkNumber(request.from, [log.first, log.last]);
         return this.follow(request);
       case 'replace':
         return answerOf(log, await log.replace(request.record, { isEnd: request.isEnd, format }));
