@@ -10,7 +10,7 @@ import mime from 'mime/lite';
 const HASHED = /\/assets\/[^/]+-(?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}\.(js|css)$/;
 
 /** The errors of a path that names no file. */
-const ABSENT = ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EINVAL'];
+const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EINVAL']);
 
 export type SiteOptions = {
   readonly folder: string;
@@ -64,8 +64,8 @@ async function answer(request: Request, response: Response, options: SiteOptions
 async function find(path: string, { folder, hidden }: SiteOptions): Promise<Entry | null> {
   const paths = [folder, join(folder, path), ...hidden];
   const [root, target, ...own] = await Promise.all(paths.map(one => unlessAbsent(realpath(one))));
-  if (!root || !target || !contains(root, target) || hasDotName(relative(root, target)))
-    return null;
+  if (!root || !target || !contains(root, target)) return null;
+  if (hasDotName(relative(root, target))) return null;
   if (own.some(one => one && contains(one, target))) return null;
   const stats = await unlessAbsent(stat(target));
   return stats && { path: target, stats };
@@ -119,7 +119,7 @@ function contains(folder: string, path: string): boolean {
 
 function unlessAbsent<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: NodeJS.ErrnoException) => {
-    if (ABSENT.includes(error.code ?? '')) return null;
+    if (ABSENT.has(error.code ?? '')) return null;
     throw error;
   });
 }

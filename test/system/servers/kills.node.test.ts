@@ -108,8 +108,9 @@ describe('two processes and their database that are killed in turn', () => {
     Deployment.run(async deployment => {
       const { site, processes, postgres } = await deployment.several();
       const tabs = [await deployment.device(site), await deployment.device(site)];
-      for (const [i, tab] of tabs.entries())
+      for (const [i, tab] of tabs.entries()) {
         await tab.evaluate(joinCounter, processes[i]!.server.url);
+      }
       const history = new History(tabs);
       t.after(() => history.stop());
       // Only a tab whose rival has no process is sure to write.

@@ -99,7 +99,7 @@ describe('the recipe', () => {
       // Two members and a gateway. Without a vault, only their own checks can lead them back.
       const memberCounts = () =>
         Promise.all(processes.map(async one => (await statusOf(one.server))['members']!));
-      const home = await untilTrue(memberCounts, ([a, b]) => a! + b! === 3, 60_000);
+      const home = await untilTrue(memberCounts, ([a = 0, b = 0]) => a + b === 3, 60_000);
       for (const [i, one] of processes.entries()) {
         await one.server.stop('SIGKILL');
         const other = () => statusOf(processes[1 - i]!.server);
@@ -109,7 +109,7 @@ describe('the recipe', () => {
         );
         await one.restart();
         assert.deepEqual(
-          await untilTrue(memberCounts, now => `${now}` === `${home}`, 60_000),
+          await untilTrue(memberCounts, now => now.join() === home.join(), 60_000),
           home,
         );
       }
