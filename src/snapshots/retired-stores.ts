@@ -2,8 +2,10 @@ import { deleteDB } from 'idb';
 import type { Tabring } from '../api/tabring.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
+import type { Session } from '../runtime/session-contract.ts';
 import { withinDeadline } from '../runtime/store/deadline.ts';
 import { IndexedDbStore } from '../runtime/store/indexeddb-store.ts';
+import { lineageInLog } from '../runtime/store/log-export.ts';
 import { storeError } from '../runtime/store/peer-database.ts';
 import { isRetired, takeBack } from '../runtime/store/set-aside.ts';
 import { listStores } from '../runtime/store/store-claims.ts';
@@ -26,32 +28,49 @@ export interface RetiredStore {
  * discarded, or `Tabring.forget` is called. Empty for a tab that keeps nothing in IndexedDB.
  */
 export async function retiredStores(ring: Tabring): Promise<RetiredStore[]> {
-  const { network, storagePrefix } = partsOf(ring).tab;
+  const { tab, supervisor } = partsOf(ring);
+  const { network, storagePrefix } = tab;
   const peers = storagePrefix ? await listStores(network) : [];
   return peers
     .filter(peer => isRetired(network, peer))
     .map(peer => ({
       peer,
-      export: () => exportRetired(network, peer),
-      discard: () => discard(network, peer),
+      export: () => exportRetired(network, peer, supervisor.session),
+      discard: () => discard(network, peer, supervisor.session),
     }));
 }
 
-async function exportRetired(network: string, peer: PeerId): Promise<Blob> {
+async function withStore<T>(
+  network: string,
+  peer: PeerId,
+  use: (store: IndexedDbStore) => Promise<T>,
+): Promise<T> {
   const store = new IndexedDbStore({ network, peer });
   try {
     if (!(await store.connect({ mayCreate: false }))) {
       throw new TabringError('store-failed', 'the store has been discarded');
     }
     await store.open();
-    const bytes = await exportStore(store, { network });
-    return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
+    return await use(store);
   } finally {
     await store.close();
   }
 }
 
-async function discard(network: string, peer: PeerId): Promise<void> {
+async function exportRetired(
+  network: string,
+  peer: PeerId,
+  session: Session | null,
+): Promise<Blob> {
+  const bytes = await withStore(network, peer, store => exportStore(store, { network, session }));
+  return new Blob([bytes as Uint8Array<ArrayBuffer>], { type: STORE_FILE_TYPE });
+}
+
+async function discard(network: string, peer: PeerId, session: Session | null): Promise<void> {
+  // A store that cannot be read must still be deleted.
+  const image = await withStore(network, peer, store => store.read()).catch(() => null);
+  const lineage = image && lineageInLog(image);
+  if (lineage) await (await session?.vaultCopy())?.discard(lineage);
   try {
     await withinDeadline('deleting the store', deleteDB(storeNameOf(network, peer)));
   } catch (error) {

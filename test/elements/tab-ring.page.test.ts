@@ -81,6 +81,7 @@ describe('<tab-ring>', () => {
     const {
       signal,
       onObstacle: _,
+      onProgress: _progress,
       onMerge: _merge,
       onLineageConflict: _conflict,
       ...options
@@ -112,6 +113,7 @@ describe('<tab-ring>', () => {
       'onLineageConflict',
       'onMerge',
       'onObstacle',
+      'onProgress',
       'signal',
     );
   });
@@ -125,6 +127,7 @@ describe('<tab-ring>', () => {
       'onLineageConflict',
       'onMerge',
       'onObstacle',
+      'onProgress',
       'signal',
     );
   });
@@ -313,6 +316,31 @@ describe('<tab-ring>', () => {
     expect(element.ring).not.to.equal(undefined);
   });
 
+  it('repeats a join that may succeed later, and shows its error meanwhile', async () => {
+    joins.failure = new TabringError('signaling-unreachable', 'No answer');
+    const element = page.add(make());
+    await tabringErrorOf(element.ready);
+    joins.failure = undefined;
+    const answer = joins.hold();
+    await until(() => joins.asked.length === 2, 'a second attempt');
+    expect(textOf(one(element, '[role=alert]'))).to.include('No answer');
+    answer();
+    await until(() => element.ring !== undefined, 'the ring');
+    expect(await element.ready).to.equal(element.ring);
+  });
+
+  it('repeats no join that would fail again, and none after its removal', async () => {
+    for (const code of ['invalid-argument', 'signaling-unreachable'] as const) {
+      joins.failure = new TabringError(code, 'No');
+      const element = page.add(make());
+      await tabringErrorOf(element.ready);
+      if (code === 'signaling-unreachable') element.remove();
+      await frames();
+      dispatchEvent(new Event('online'));
+    }
+    expect(joins.asked).to.have.length(2);
+  });
+
   it('keeps the focus on its button when the next attempt fails too', async () => {
     joins.failure = new TabringError('signaling-unreachable', 'No answer');
     const element = page.add(make());
@@ -394,6 +422,20 @@ describe('<tab-ring>', () => {
     Reflect.apply(onLineageConflict!, undefined, []);
     expect(heard).to.deep.equal(['new obstacle', 'new conflict']);
     expect(config).to.deep.equal({ degree: 3 });
+  });
+
+  it('shows in <ring-status> how much of the vault its join has loaded', async () => {
+    const open = joins.hold();
+    const element = make();
+    const status = element.appendChild(document.createElement('ring-status'));
+    const shown = () => status.shadowRoot!.querySelector('progress')?.value;
+    page.add(element);
+    await until(() => joins.asked.length === 1, 'asked');
+    joins.asked[0]!.onProgress!(0.25);
+    await until(() => shown() === 0.25, 'a quarter');
+    expect(textOf(one(status, '.status'))).to.include('Connecting');
+    open();
+    await until(() => shown() === undefined, 'no bar');
   });
 
   it('shows in <ring-status> that it waits for the always-on peer, before and after its join', async () => {

@@ -6,7 +6,7 @@ import { checkBrowser } from '../../runtime/platform.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import type { PeerStore } from '../../runtime/store/peer-store.ts';
 import { makeStoreOf } from '../../runtime/store/store-claims.ts';
-import { STORE_FILE_TYPE, writeStoreFile } from '../../runtime/store/store-file.ts';
+import { STORE_FILE_TYPE } from '../../runtime/store/store-file.ts';
 import { isPeerIdOfStore } from '../../runtime/store/store-name.ts';
 import {
   exportStore,
@@ -25,12 +25,12 @@ export async function exportPeer(
 ): Promise<Blob> {
   // The own store of a sibling is empty.
   const held = await session?.readHolder();
-  if (held) return fileOf(writeStoreFile({ ...held, network, madeAtMs: Date.now() }));
+  if (held) return fileOf(await exportStore({ read: async () => held }, { network, session }));
   if (!store) throw new TabringError('store-failed', 'the store is not open');
   if (!isPortable(store)) {
     throw invalid('a custom store must have a read method to be exported');
   }
-  return fileOf(await exportStore(store, { network }));
+  return fileOf(await exportStore(store, { network, session }));
 }
 
 function fileOf(bytes: Uint8Array): Blob {

@@ -17,23 +17,28 @@ export function missesVault(
 /** Says what is wrong with the vault. `missing` is null unless keys wait for the vault. */
 export function renderVault(
   vault: VaultSnapshot | undefined,
-  view: Omit<MissingView, 'missing'> & { readonly missing: MissingTabs | null },
+  view: Omit<MissingView, 'missing'> & {
+    readonly missing: MissingTabs | null;
+    readonly progress: number | undefined;
+  },
 ): TemplateResult | typeof nothing {
-  const { missing, isOfflineEnabled, words } = view;
-  const { status = 'running', cause = null } = vault ?? {};
-  if (!missing && (status === 'running' || status === 'starting')) return nothing;
+  const { missing, isOfflineEnabled, progress, words } = view;
+  const { status = progress === undefined ? 'running' : 'starting', cause = null } = vault ?? {};
+  const isQuiet = status === 'running' || (status === 'starting' && progress === undefined);
+  if (!missing && isQuiet) return nothing;
   const state = status === 'running' || (missing && status === 'full') ? 'waiting' : status;
   const title = words.text(state === 'unusable' ? 'error.vault-unusable' : `vault.${state}Title`);
   const advice = words.text(state === 'unusable' ? 'advice.vault-unusable' : `vault.${state}`);
   const choices =
-    missing?.canContinue && state !== 'starting' ? renderChoices({ ...view, missing }) : nothing;
-  // A vault that runs is usually reached in a moment, and a page that works offline can wait for the server.
-  const canWait = state === 'waiting' || (state === 'away' && isOfflineEnabled);
+    missing?.canContinue && progress === undefined ? renderChoices({ ...view, missing }) : nothing;
+  // A vault that runs or starts is usually reached in a moment, and a page that works offline can wait for the server.
+  const canWait = state === 'waiting' || state === 'starting' || (state === 'away' && isOfflineEnabled);
   return html`<div class="waiting" part=${missing ? 'vault waiting' : 'vault'}>
     <p role="status">
       <strong>${words.text('problem.title', { title })}</strong>
-      ${canWait && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
+      ${canWait && state !== 'starting' && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
     </p>
+    ${progress === undefined ? nothing : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`}
     ${cause && status === 'unusable' ? html`<small>${words.text('problem.details', { message: cause, code: 'vault-unusable' })}</small>` : nothing}
     ${
       canWait && choices !== nothing

@@ -22,11 +22,34 @@ export const vaultArea: Area = {
   }),
 };
 
+/** Merges a browser's copy with a log that has gone on without it. */
+export const vaultForksArea: Area = {
+  name: 'vault-forks',
+  tests: ['test/runtime/vault/mishaps.sim.test.ts'],
+  mutants: mutantsOf({
+    'src/runtime/vault/log-history.ts': {
+      'every-log-contains-the-copy': {
+        source: `(historyOf(log).get(run) ?? -1) >= last;`,
+        replacement: `(historyOf(log).get(run) ?? last) >= last;`,
+        why: 'A log that has never had a run counts as containing it, so the writes of one side vanish.',
+      },
+    },
+    'src/core/replication/lineage/changes/fork.ts': {
+      'fork-overwrites': {
+        source: `? null : { before, after, isBlind: false };`,
+        replacement: `? null : { before: theirs, after, isBlind: false };`,
+        why: "A delivered value replaces the other side's without a conflict.",
+      },
+    },
+  }),
+};
+
 /** Writes and compacts the log of a vault. */
 export const vaultStoreArea: Area = {
   name: 'vault-store',
   tests: [
     'test/runtime/vault/vault-store.test.ts',
+    'test/runtime/vault/blocks.test.ts',
     'test/runtime/vault/runner.test.ts',
     'test/runtime/vault/life.sim.test.ts',
     'test/runtime/vault/recovery.sim.test.ts',
@@ -35,29 +58,98 @@ export const vaultStoreArea: Area = {
   mutants: mutantsOf({
     'src/runtime/vault/vault-store.ts': {
       'runs-share-an-incarnation': {
-        source: `[this.#head, this.#head.incarnation + 1];`,
-        replacement: `[this.#head, 1];`,
+        source: `const incarnation = head.incarnation + 1;`,
+        replacement: `const incarnation = 1;`,
         why: 'Other peers cannot tell a new runner from the one that it has replaced.',
       },
-      'compaction-copies-nothing': {
-        source: `content.entriesBefore(head.compactsFrom,`,
-        replacement: `content.entriesBefore(0,`,
-        why: 'The server drops the old segments, and with them the only copy of their entries.',
+      'confirmation-passes-a-write': {
+        source: `return this.#endInOrder(this.isCurrent());`,
+        replacement: `return this.isCurrent().then(() => {});`,
+        why: 'The peer makes a promise before the write that it depends on is durable.',
       },
+    },
+    'src/runtime/vault/log-writer.ts': {
       'log-is-never-trimmed': {
-        source: `await this.#ask({ type: 'trim', first });`,
-        replacement: ``,
+        source: `this.#ask({ type: 'trim', first, ...this.generation });`,
+        replacement: `Promise.resolve();`,
         why: 'The server keeps every record for good.',
-      },
-      'deleted-value-stays-in-the-log': {
-        source: ` || ageMs >= DAY_MS;`,
-        replacement: `;`,
-        why: 'A deleted value stays on the server until the log has grown enough.',
       },
       'browser-keeps-no-mark': {
         source: `this.#site.memory.mark = mark;`,
         replacement: ``,
         why: 'A runner does not notice that the server has lost its writes.',
+      },
+      'staged-log-moves-the-mark': {
+        source: `if (this.#isStaged) return;`,
+        replacement: ``,
+        why: 'After a crash during staging, the browser takes the intact log for an older one.',
+      },
+    },
+    'src/runtime/vault/compaction.ts': {
+      'compaction-copies-nothing': {
+        source: `content.entriesBefore(head.compactsFrom, 1)`,
+        replacement: `content.entriesBefore(0, 1)`,
+        why: 'The server drops the old segments, and with them the only copy of their entries.',
+      },
+      'deleted-value-stays-in-the-log': {
+        source: `return head.deletedMs !== null &&`,
+        replacement: `return false &&`,
+        why: 'A deleted value stays on the server until the log has grown enough.',
+      },
+      'log-names-a-block-too-early': {
+        source: `await this.#pace.finish();\n    const namesIn`,
+        replacement: `const namesIn`,
+        why: 'A crash leaves a log whose block never reached the server.',
+      },
+      'stray-blobs-stay': {
+        source: `await this.#delete(names.filter(name => !named.has(name)));`,
+        replacement: ``,
+        why: 'A deleted value stays in the blob of an interrupted upload.',
+      },
+      'unchanged-block-is-deleted': {
+        source: `before.filter(name => !kept.has(name))`,
+        replacement: `before`,
+        why: 'A compaction deletes the blocks of a slot that it has not rewritten.',
+      },
+    },
+    'src/runtime/vault/log-content.ts': {
+      'block-swallows-newer-writes': {
+        source: `if (one.number <= named.through)`,
+        replacement: `if (one.number <= this.last)`,
+        why: 'A write during the upload of its slot is lost.',
+      },
+      'rewritten-key-hides-its-deletion': {
+        source: `tail.names.add(nameOf(entry));`,
+        replacement: `tail.names.add(nameOf(entry));\n    tail.since = number;`,
+        why: 'A deleted value stays in its block if its key is written during the compaction.',
+      },
+    },
+    'src/runtime/vault/log-image.ts': {
+      'digest-ignores-the-tail': {
+        source: `for (const key of newer) sums.delete(partitionOf(key) ?? '');`,
+        replacement: ``,
+        why: 'An outdated copy of a partition passes for current.',
+      },
+    },
+    'src/runtime/vault/read-blocks.ts': {
+      'swapped-block-is-accepted': {
+        source: `if (tag !== name)`,
+        replacement: `if (!tag)`,
+        why: 'The server can put any block of the vault in the place of another.',
+      },
+    },
+    'src/runtime/vault/read-log.ts': {
+      'replaced-runner-misses-a-block': {
+        source: `await ask({ type: 'confirm' });`,
+        replacement: ``,
+        why: 'A replaced runner calls an intact log unusable.',
+      },
+    },
+    'src/runtime/vault/vault-server.ts': {
+      'replaced-runner-stores-blobs': {
+        source: `if ('forTerm' in request) this.#hearRunner(request.forTerm);`,
+        replacement: ``,
+        why: 'A runner that wakes up brings deleted values back to the server.',
       },
     },
   }),
@@ -66,7 +158,9 @@ export const vaultStoreArea: Area = {
 /** Keeps the logs on the disk of the signaling server. */
 export const vaultFilesArea: Area = {
   name: 'vault-files',
-  tests: ['test/system/signaling/vaults.test.ts'],
+  tests: ['vaults', 'vault-storage', 'vault-lock'].map(
+    name => `test/system/signaling/${name}.test.ts`,
+  ),
   mutants: mutantsOf({
     'signaling/vaults/segment.ts': {
       'durable-record-is-not-synced': {
@@ -75,9 +169,14 @@ export const vaultFilesArea: Area = {
         why: 'A loss of power takes an acknowledged write.',
       },
       'torn-tail-stays': {
-        source: `await truncate(this.path, this.#bytes);`,
-        replacement: ``,
+        source: `await file.truncate(this.#bytes);\n      });`,
+        replacement: `});`,
         why: 'The next record is appended behind half a record.',
+      },
+      'paused-server-keeps-the-tail': {
+        source: `if (isLast && this.#lock.hasRival) await this.#lock.detach(this.path);`,
+        replacement: ``,
+        why: "A paused server's append lands behind those of its successor, and damages the log.",
       },
       'writes-to-a-deleted-file': {
         source: `const after = await stat(this.path);`,
@@ -85,28 +184,42 @@ export const vaultFilesArea: Area = {
         why: 'A record is acknowledged although its file has been deleted.',
       },
     },
-    'signaling/vaults/file-log.ts': {
+    'signaling/vaults/segments.ts': {
       'missing-segment-is-skipped': {
         source: `if (name.first > next) throw damaged(\`records \${next} to \${name.first - 1} are missing\`);`,
         replacement: ``,
         why: 'A log with a gap is served.',
       },
+    },
+    'signaling/vaults/file-log.ts': {
+      'confirms-from-memory': {
+        source: `if (await this.#guard(() => this.#isUnchanged())) return;`,
+        replacement: `return;`,
+        why: 'A runner serves reads of a log that the server no longer has.',
+      },
       'ended-log-stays': {
-        source: `if (!isEnd) return;`,
+        source: `if (!isEnd || generation === undefined) return;`,
         replacement: `return;`,
         why: 'The data of a removed vault stays on the server.',
       },
     },
+    'signaling/vaults/files.ts': {
+      'staged-generation-counts': {
+        source: `if (staged.includes(Number(generation))) continue;`,
+        replacement: ``,
+        why: 'Half of a new log takes the place of the old one.',
+      },
+    },
     'signaling/vaults/ledger.ts': {
       'vaults-are-admitted-late': {
-        source: `this.enter(vault, { network, segments: [segment], bytes: 0 });`,
+        source: `this.enter(vault, { network, state: 'new', ...NO_USAGE });`,
         replacement: ``,
         why: 'Concurrent new vaults exceed the limit.',
       },
     },
     'signaling/vaults/vaults.ts': {
       'any-token-opens-a-network': {
-        source: `if (own !== network || (this.#ledger.vaultOf(network) ?? folder) !== folder) {`,
+        source: `if (own !== network || (other?.id ?? id) !== id) {`,
         replacement: `if (own !== network) {`,
         why: 'A tab with another secret is not told that its token is wrong.',
       },

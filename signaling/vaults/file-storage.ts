@@ -1,0 +1,108 @@
+import { mkdir, readdir, realpath, statfs } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import { FileLog } from './file-log.ts';
+import { codeOf, unlessMissing } from './files.ts';
+import { Ledger } from './ledger.ts';
+import { FolderLock } from './lock.ts';
+import { LogsInUse, type Storage, type StorageOptions } from './storage.ts';
+import type { Disk } from './vault-folder.ts';
+
+/** The vaults in the operator's folder. A vault's `FileLog` stays while it has a log, so that its files are verified once. */
+export class FileStorage implements Storage {
+  readonly isNew: boolean;
+  readonly #path: string;
+  readonly #disk: Disk;
+  readonly #logs: LogsInUse<FileLog>;
+  /** The vaults that the last survey could not read. */
+  readonly #unreadable = new Set<string>();
+
+  private constructor(path: string, disk: Disk, isNew: boolean) {
+    this.#path = path;
+    this.#disk = disk;
+    this.isNew = isNew;
+    this.#logs = new LogsInUse(
+      id => new FileLog(join(path, id), disk),
+      (log, id) => log.exists || this.#unreadable.has(id),
+    );
+  }
+
+  /** Creates the folder if necessary. Rejects if it cannot be read and written, or if another server uses it. */
+  static async open(given: string, options: StorageOptions): Promise<FileStorage> {
+    const ledger = new Ledger(options);
+    const isNew = (await mkdir(given, { recursive: true, mode: 0o700 })) !== undefined;
+    const path = await realpath(given);
+    const lock = await FolderLock.take(path);
+    const storage = new FileStorage(path, { ledger, lock, onError: options.onError }, isNew);
+    try {
+      await storage.#probe();
+      // There may be a million blobs. A visit measures those of its vault, and the next survey all others.
+      await storage.survey({ isQuick: true });
+      return storage;
+    } catch (error) {
+      await storage.close();
+      throw error;
+    }
+  }
+
+  get status(): Storage['status'] {
+    return this.#disk.ledger.status;
+  }
+
+  async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
+    const { ledger, lock } = this.#disk;
+    await lock.check(); // Another server may have created it.
+    const folder = ledger.vaultOf(network);
+    if (folder === undefined) return null;
+    return { id: basename(folder), isInUse: ledger.entryOf(folder)?.state === 'used' };
+  }
+
+  async list(): Promise<string[]> {
+    return [...this.#logs.all.keys()];
+  }
+
+  use<Result>(id: string, use: (log: FileLog) => Promise<Result>): Promise<Result> {
+    return this.#logs.use(id, use);
+  }
+
+  async fault(): Promise<string | null> {
+    try {
+      await this.#probe();
+    } catch (error) {
+      return error instanceof VaultRefusal ? error.message : codeOf(error);
+    }
+    const failing = await Promise.all([...this.#logs.all.values()].map(log => log.isFailing()));
+    return failing.includes(true) ? "a write to a vault's files has failed" : null;
+  }
+
+  async survey({ isQuick = false } = {}): Promise<void> {
+    await this.#disk.lock.check();
+    const disk = await unlessMissing(statfs(this.#path));
+    if (disk) this.#disk.ledger.freeBytes = disk.bavail * disk.bsize;
+    const names = (await unlessMissing(readdir(this.#path))) ?? [];
+    const found = names.filter(name => /^[\da-f]{64}$/.test(name));
+    for (const id of new Set([...this.#logs.all.keys(), ...found])) {
+      await this.use(id, log =>
+        log.refresh({ isQuick }).then(
+          () => void this.#unreadable.delete(id),
+          (cause: Error) => this.#noteUnreadable(id, cause),
+        ),
+      );
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#disk.lock.release();
+  }
+
+  #noteUnreadable(id: string, cause: Error): void {
+    if (this.#unreadable.has(id)) return;
+    this.#unreadable.add(id);
+    this.#disk.onError(new Error(`${cause.message} (${join(this.#path, id)})`, { cause }));
+  }
+
+  async #probe(): Promise<void> {
+    await this.#disk.lock.check();
+    await this.#disk.lock.create(join(this.#path, 'health'), 'ok\n');
+  }
+}
