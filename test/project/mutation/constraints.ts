@@ -17,7 +17,7 @@ export const constraintsArea: Area = {
   mutants: mutantsOf({
     'src/services/collections/local/offline/outbox/undo-log.ts': {
       'undo-restores-seen-rows': {
-        source: `if (isAsSeen(action, changes)) return;`,
+        source: `if (!differs && !this.#logged.has(action)) return;`,
         replacement: `return;`,
         why: "The undo of an offline deletion loses other people's rows.",
       },
