@@ -207,7 +207,9 @@ class Judge {
   /** A copy that a failure of the disk has hidden would never be delivered, so the call then rejects. */
   #readCopy(): Promise<Log | null> {
     const { memory } = this.#site;
-    return orNull(readCopy(this.#site).catch((error: unknown) => Promise.reject(memory.failure ?? error)));
+    return orNull(
+      readCopy(this.#site).catch((error: unknown) => Promise.reject(memory.failure ?? error)),
+    );
   }
 
   /** Null for a log whose peer has no place. */

@@ -42,7 +42,11 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
 }
 
 /** Deletes the browser's older copies that `log` has taken in. That of a restored network stays, as a retired store. */
-export async function releaseCopies({ memory }: VaultSite, log: Log, spent: History = new Map()): Promise<void> {
+export async function releaseCopies(
+  { memory }: VaultSite,
+  log: Log,
+  spent: History = new Map(),
+): Promise<void> {
   const known = new Map([...sourcesOf(log), ...spent]);
   const [newest, ...older] = known.size > 0 ? await memory.copies() : [];
   if (newest?.mark.peer !== log.head.peer) return;

@@ -70,6 +70,8 @@ export class VaultRunner {
   #reportedMs: number;
   /** From 0 to 1 while the log is read, written or filled. */
   #progress: number | null = null;
+  /** Until the tab's peer is in the log's lineage, it needs the copy of its own to continue. */
+  #release: (() => void) | null = null;
   #isEnding = false;
   /** Whether the peer has got its share of the cells. */
   #isFilled = false;
@@ -120,6 +122,10 @@ export class VaultRunner {
     if (!run) return;
     this.#measure(run.peer);
     void this.#store?.compact();
+    if (isKin(run.peer, own)) {
+      this.#release?.();
+      this.#release = null;
+    }
     // The peer has no bootstrap of its own, so it meets other rings and lineages through the tab's peer.
     const isApart = run.peer.ring.state.isAlone || own?.ring.state.isAlone || !isKin(run.peer, own);
     const isLinked = own && run.peer.links.isOpen(own.ring.state.self.peer);
@@ -178,7 +184,7 @@ export class VaultRunner {
     if (verdict.type === 'unusable') return this.#replace();
     const { log, spent } = verdict;
     // The browser's copy reports a disk that fails, and the next run tries again.
-    if (log) releaseCopies(this.#site, log, spent).catch(() => {});
+    if (log) this.#release = () => void releaseCopies(this.#site, log, spent).catch(() => {});
     return log;
   }
 

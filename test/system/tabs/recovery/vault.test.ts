@@ -238,7 +238,10 @@ describe('a vault', () => {
       const ann = await family.browser.newContext();
       const write = async (tab: Tab, name: string): Promise<void> => {
         await run(tab, `Promise.all(['both', '${name}'].map(key => ring.put(key, '${name}')))`);
-        await run(tab, 'ring.close()');
+        await tab.waitFor(
+          atMs => Date.now() - (window.ring?.snapshot().standby?.ageMs ?? Infinity) >= atMs,
+          { arg: Date.now() + 1_000 },
+        );
         await tab.close();
       };
       await write(await family.open(ann), 'first');
