@@ -25,7 +25,7 @@ export const vaultArea: Area = {
 /** Merges a browser's copy with a log that has gone on without it. */
 export const vaultForksArea: Area = {
   name: 'vault-forks',
-  tests: ['test/runtime/vault/mishaps.sim.test.ts'],
+  tests: ['test/runtime/vault/mishaps.sim.test.ts', 'test/runtime/vault/forks.sim.test.ts'],
   mutants: mutantsOf({
     'src/runtime/vault/log-history.ts': {
       'every-log-contains-the-copy': {
