@@ -183,7 +183,7 @@ describe("a browser's copy of a vault", () => {
   );
 
   it(
-    'stays as it is beside an older log that has grown again',
+    'delivers its write to an older log that has grown again',
     inHome(async home => {
       const { sim } = home;
       const { ann, bob } = await annAndBob(home);
@@ -191,13 +191,13 @@ describe("a browser's copy of a vault", () => {
       await ann.put('k', 2);
       await sim.sleep(2_000);
       await home.night(bob, ann);
-      const kept = new Map(shelfOf(home, bob).pieces);
       sim.vault.log.records = earlier;
       const stranger = await home.open();
       for (let i = 0; i < 20; i++) await stranger.put('other', i);
       const again = await home.open(MEMBER, bob);
       await sim.sleep(20_000);
-      expect(shelfOf(home, again).pieces).to.eql(kept);
+      await home.night(again, stranger);
+      expect(await home.readAlone('k', 'other')).to.eql([2, 19]);
     }),
   );
 
