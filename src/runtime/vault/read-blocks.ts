@@ -32,7 +32,8 @@ export async function readBlocks(
   const unread = content.blocks.all().filter(({ block }) => !block);
   const blobs = new OpenedBlobs(site, content);
   const wanted = unread.flatMap(blobsOf);
-  for (let at = 0; usesCache && at < wanted.length; at += CACHED_COUNT) {
+  const cachedCount = usesCache ? wanted.length : 0;
+  for (let at = 0; at < cachedCount; at += CACHED_COUNT) {
     await blobs.readCached(wanted.slice(at, at + CACHED_COUNT).map(({ name }) => name));
   }
   const lacking = wanted.filter(({ name }) => !blobs.opened.has(name));

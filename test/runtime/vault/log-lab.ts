@@ -39,8 +39,9 @@ class Cache {
       this.records.set(last + 1 - records.length + i, record);
     }
     for (const [name, blob] of blobs) this.blobs.set(name, blob);
-    for (const name of this.blobs.keys())
+    for (const name of this.blobs.keys()) {
       if (names && !names.includes(name)) this.blobs.delete(name);
+    }
   }
 }
 
