@@ -192,9 +192,10 @@ describe("a browser's copy of a vault", () => {
       await sim.sleep(2_000);
       await home.night(bob, ann);
       const kept = new Map(shelfOf(home, bob).pieces);
+      const { last } = sim.vault.log;
       sim.vault.log.records = earlier;
-      const stranger = await home.open();
-      for (let i = 0; i < 20; i++) await stranger.put('other', i);
+      while (sim.vault.log.last <= last) await home.readAlone('k');
+      await home.open();
       const again = await home.open(MEMBER, bob);
       await sim.sleep(20_000);
       expect(shelfOf(home, again).pieces).to.eql(kept);
@@ -265,6 +266,26 @@ describe('a line of 64 kbit/s', () => {
         const bob = await home.open(MEMBER);
         await ann.leave({ timeoutMs: 600_000 });
         expect(await bob.get('large')).to.have.length(150_000);
+      },
+      { network },
+    ),
+  );
+
+  it(
+    'carries a copy to a tab that continues, for longer than the default timeout',
+    inHome(
+      async home => {
+        const timeoutMs = 600_000;
+        const ann = await home.open();
+        for (let i = 0; i < 6; i++) {
+          await ann.put(`large ${i}`, noise(home, 100_000), { timeoutMs });
+        }
+        const visitor = await home.open({ store: 'memory' });
+        home.sim.stopSignaling();
+        expect(await codeOf(visitor.get('k'))).to.equal('no-majority');
+        await visitor.continueWithout({ timeoutMs });
+        expect(visitor.lineage.isContinuation).to.equal(true);
+        expect(await visitor.get('large 5')).to.have.length(100_000);
       },
       { network },
     ),
