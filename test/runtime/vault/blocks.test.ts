@@ -106,6 +106,7 @@ describe('a compaction', () => {
     expect(textsOf((await lab.items(other)).values())).to.eql(textsOf(items));
     const fetched = lab.frames.flatMap(frame => (frame.type === 'getBlobs' ? frame.names : []));
     expect(fetched).to.have.members(added);
+    expect([...lab.disk.blobs.keys()]).to.have.members(next.log.content.blocks.names());
   });
 
   it('does not rewrite a large value for its new neighbour', async () => {
