@@ -4,18 +4,17 @@ import { cpSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { latestHelloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
+import { ROOT } from '../../../scripts/root.ts';
 import { startSignaling } from '../../../signaling/server.ts';
 import { TAG_BYTES, type VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import { SignalingProcess } from '../../../src/testing/signaling-process.ts';
-import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
 import { request, until } from './clients.ts';
 import { A, B, NEXT, RECORDS } from './vault-conformance.ts';
 
-const command = [
-  '--import',
-  new URL('vault-steps-hook.mjs', import.meta.url).href,
-  await builtSignaling(),
-];
+/** The server runs from its sources, because a mutant's copy of the project cannot build it. */
+const HOOK = new URL('vault-steps-hook.mjs', import.meta.url).href;
+const command = ['--import', HOOK, '--import', 'tsx', join(ROOT, 'signaling/cli.ts')];
 const LATE = recordOf('late');
 
 /** What the runners of several vaults have asked for when their server is paused. */
@@ -35,7 +34,7 @@ async function setUp(t: TestContext) {
   const [mount, volume] = [join(root, 'mount'), join(root, 'volume')];
   const lines = new EventEmitter();
   const first = await SignalingProcess.start({
-    ...{ port: 0, host: '127.0.0.1', args: ['--vaults', mount], command },
+    ...{ port: 0, host: '127.0.0.1', args: ['--vaults', mount], command, cwd: ROOT },
     env: { PAUSE_AT: String(WRITES.length) },
     onLine: line => lines.emit(line),
   });
