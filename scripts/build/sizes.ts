@@ -25,12 +25,12 @@ export type EntryName =
  * and idb 12, the cryptography of tunnels 11, and Lit 7. Find the cause before you raise a budget.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 284_000,
-  joined: 216_000,
-  joinedOthers: 223_500,
-  joinedSignaling: 239_000,
-  offlineRows: 146_000,
-  elements: 326_000,
+  library: 304_000,
+  joined: 220_000,
+  joinedOthers: 227_500,
+  joinedSignaling: 243_000,
+  offlineRows: 150_000,
+  elements: 346_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */

@@ -82,7 +82,7 @@ export class Holdings {
   }
 
   get #hasData(): boolean {
-    return Boolean(this.#records.replicas.standby.isInLog) || this.#hasOwnData;
+    return this.#records.replicas.standby.isInLog || this.#hasOwnData;
   }
 
   /** Without the browser's copy of a vault's log. */
