@@ -80,7 +80,7 @@ export const STATUS_TEXTS = {
     'When the missing data is back, your changes are combined with it. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
   'vault.forGoodTitle': 'If the missing data will never be back',
   'vault.forGoodRisk':
-    'If you continue for good, everything works again at once, with the data that this browser and the server still have. Other browsers add theirs when they return. This cannot be undone.',
+    'If you continue for good, everything works again at once, with the data that this browser and the server still have. Each other person’s changes are added on that person’s next visit. This cannot be undone.',
 
   'conflicts.title': {
     one: '{count} item was changed in two places.',

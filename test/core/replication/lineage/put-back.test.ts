@@ -25,8 +25,7 @@ function keysOfEnd(shape: Gate['shape'], type: 'settled' | 'failed'): string[] {
   };
   new PutBack({ ring: { terms: null } } as ReplicaParts, FROM, null).end(
     gate,
-    'keys',
-    false,
+    { way: 'keys', isWhole: false, areSlotsWhole: false },
     () => {},
   );
   return keys;
