@@ -148,6 +148,10 @@ export class Gatherer {
       const view = slots.view(slot);
       samples.set(view ? viewKey(view) : '', slot);
     }
+    // A peer without a cell that has just started has not noticed yet who is missing.
+    if (samples.size === 0 && ![...slots.all()].some(({ cells }) => cells.size > 0)) {
+      samples.set('', 0);
+    }
     let isBlocked = false;
     const reads = [...samples.values()].map(slot => (go: () => void) => {
       const onBase = (base: object | null): void => {
