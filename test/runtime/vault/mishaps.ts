@@ -150,10 +150,6 @@ class MishapStorm {
     const epoch = await epochOf(ring).catch(expected);
     const { vault } = ring.snapshot();
     this.#log(`${name} is in ${ring.lineage.id}, ${JSON.stringify(vault)}, epoch ${epoch}`);
-    // A browser that has left before it had a copy continues without the data.
-    if (ring.missing?.reason === 'no-copy' && vault?.status === 'away') {
-      return this.#count('uncopied');
-    }
     if (typeof epoch === 'string') {
       const text = `${name} cannot read (${epoch}) while the vault is ${vault?.status}`;
       if (isLast || vault?.status !== 'unusable') this.violations.push(text);
