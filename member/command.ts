@@ -9,7 +9,7 @@ import { status } from './commands/status.ts';
 import type { Installation, Subcommand } from './commands/subcommand.ts';
 import { verify } from './commands/verify.ts';
 import { CommandError, EXIT, messageOf } from './exit.ts';
-import { whenParentEnds } from './parent.ts';
+import { whenParentEnds } from '../signaling/parent.ts';
 import { printable } from './terminal.ts';
 
 const SUBCOMMANDS = new Map<string, Subcommand>(

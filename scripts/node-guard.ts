@@ -1,4 +1,4 @@
-import { whenParentEnds } from '../member/parent.ts';
+import { whenParentEnds } from '../signaling/parent.ts';
 
 /*
  * Preloaded into both runners and every test file run from Node.

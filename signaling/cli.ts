@@ -3,10 +3,14 @@ import { resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { messageOf, parseCommand, USAGE, UsageError } from './command-line.ts';
 import { BoundedLog, withoutPasswords } from './log.ts';
+import { whenParentEnds } from './parent.ts';
 import { startSignaling, type SignalingOptions, type SignalingServer } from './server.ts';
 import { openSite } from './site.ts';
 import { copyVaults } from './vaults/copy.ts';
 import { isDatabase } from './vaults/vaults.ts';
+
+/** Hosts often kill a process ten seconds after SIGTERM. */
+const STOP_MS = 8_000;
 
 async function main(): Promise<void> {
   const command = parseCommand(process.argv.slice(2));
@@ -25,9 +29,16 @@ async function serve(options: SignalingOptions, folder: string | undefined): Pro
   const site = folder === undefined ? undefined : await openSite({ folder, hidden, onError });
   const server = await startSignaling({ ...options, site, onError, onRefusal });
   // A second signal, or a connection that will not end, does not get to wait.
-  const stop = () => void server.close().then(() => process.exit(0));
+  const stop = (): void => {
+    setTimeout(() => {
+      console.error('The storage of the vaults does not answer. The server ends without it.');
+      process.exit(1);
+    }, STOP_MS);
+    void server.close().then(() => process.exit(0));
+  };
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
+  if (process.env['npm_command'] !== undefined) whenParentEnds(stop);
   console.log(describe(server, options).join('\n'));
 }
 

@@ -114,10 +114,10 @@ function parseCopy(args: readonly string[]): Command {
 
 /** The folder or database that a flag names, or else `TABRING_VAULTS`. */
 function placeOf(flag: string, given: string | undefined): string | undefined {
-  const place = given ?? (process.env['TABRING_VAULTS'] || undefined);
-  // A mistyped address must not become a folder, with the password in its name.
+  const place = given ?? process.env['TABRING_VAULTS'];
+  // A mistyped address or a variable that was not expanded must not become a folder, which a host may discard.
   const isMistyped =
-    /:\/\/|^postgres(ql)?:|password=/i.test(place ?? '') && !isDatabase(place ?? '');
+    /:\/\/|^\$|^postgres(ql)?:|password=/i.test(place ?? '') && !isDatabase(place ?? '');
   if (place !== '' && !isMistyped) return place;
   const name = given === undefined ? 'TABRING_VAULTS' : flag;
   throw new UsageError(`${name} must be the path of a folder, or begin with postgres://`);

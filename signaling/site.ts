@@ -9,6 +9,8 @@ import mime from 'mime/lite';
 /** Vite's name for a script or style: `assets/NAME-HASH.js`. The hash must not look like a word or a number. */
 const HASHED = /\/assets\/[^/]+-(?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}\.(js|css)$/;
 
+const OTHER_TYPES: Partial<Record<string, string>> = { '.ico': 'image/x-icon' };
+
 /** The errors of a path that names no file. */
 const ABSENT = new Set(['ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'ELOOP', 'EINVAL']);
 
@@ -46,8 +48,7 @@ async function answer(request: Request, response: Response, options: SiteOptions
   }
   const path = decode(request.path);
   if (path === null) return refuse(response, 400);
-  if (hasDotName(path)) return refuse(response, 404);
-  const entry = await find(path, options);
+  const entry = hasDotName(path) ? null : await find(path, options);
   if (entry?.stats.isFile()) return send(response, entry, path);
   const index = entry && (await find(`${path}/index.html`, options));
   if (index && !path.endsWith('/')) {
@@ -73,7 +74,7 @@ async function find(path: string, { folder, hidden }: SiteOptions): Promise<Entr
 
 function send(response: Response, { path, stats }: Entry, name: string): Promise<void> {
   response.set({
-    'content-type': mime.getType(name) ?? 'application/octet-stream',
+    'content-type': mime.getType(name) ?? OTHER_TYPES[extname(name)] ?? 'application/octet-stream',
     'cache-control': HASHED.test(name) ? 'public, max-age=31536000, immutable' : 'no-cache',
     // Some builds give all files one modification time, and two versions of `index.html` have the same size.
     etag: `W/"${stats.size}-${stats.ctimeMs}"`,
@@ -108,8 +109,9 @@ function decode(path: string): string | null {
   }
 }
 
+/** The site's own `.well-known` is public by RFC 8615. */
 function hasDotName(path: string): boolean {
-  return /(^|[/\\])\./.test(path);
+  return /(^|[/\\])\./.test(path.replace(/^\/?\.well-known[/\\]/, ''));
 }
 
 function contains(folder: string, path: string): boolean {

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
-import { whenParentEnds } from '../member/parent.ts';
+import { whenParentEnds } from '../signaling/parent.ts';
 import { parseArguments, UsageError } from '../scripts/arguments.ts';
 import { temporaryFolder } from './support/runner/built.ts';
 import { describeSlowest, saveDurations } from './support/runner/durations.ts';

@@ -11,7 +11,7 @@ import {
 import shared from '../../vite.config.ts';
 import { builtPages, tellPages } from './built-pages.ts';
 import { MANUAL_PATH, WITH_MANUAL } from './manual.ts';
-import { whenParentEnds } from '../../member/parent.ts';
+import { whenParentEnds } from '../../signaling/parent.ts';
 import { startSignalingProcess, type SignalingProcess } from '../signaling-process.ts';
 import {
   PORT,

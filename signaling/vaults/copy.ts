@@ -28,7 +28,7 @@ export async function copyVaults(
   const source = await openStorage(from, OPTIONS);
   let target: Storage | undefined;
   try {
-    if (source.isNew) throw new Error('The source has never held vaults.');
+    if ((await source.list()).length === 0) throw new Error('The source has no vaults.');
     target = await openStorage(to, OPTIONS);
     return await copyAll({ source, target });
   } finally {
@@ -84,7 +84,7 @@ async function copyVault(
   return copied.bytes;
 }
 
-const DIFFERS = 'the target has this vault with other contents';
+const DIFFERS = 'the target has this vault with other contents. Delete it there, and copy again';
 
 async function write(from: Generation, to: VaultLog, origin: Origin): Promise<void> {
   const staged = await to.stage(origin);

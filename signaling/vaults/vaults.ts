@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { VaultRefusal, type Hello } from '../../src/runtime/vault/frames.ts';
 import { VaultServer, type Attendee } from '../../src/runtime/vault/vault-server.ts';
 import { FileStorage } from './file-storage.ts';
@@ -8,6 +9,9 @@ import type { Storage, StorageOptions, VaultLog } from './storage.ts';
 
 /** How often the storage looks for changes by others. */
 const SURVEY_MS = 10_000;
+
+/** A database that hangs fails the health check after this time. */
+const PROBE_MS = 5_000;
 
 type Options = VaultLimits & {
   readonly onError?: ((error: unknown) => void) | undefined;
@@ -85,7 +89,9 @@ export class Vaults {
 
   /** Why the server cannot write; null if it can. Concurrent calls share one trial write. */
   fault(): Promise<string | null> {
-    return (this.#probing ??= this.#storage.fault().finally(() => (this.#probing = null)));
+    this.#probing ??= this.#storage.fault().finally(() => (this.#probing = null));
+    const late = sleep(PROBE_MS, 'the storage does not answer', { ref: false });
+    return Promise.race([this.#probing, late]);
   }
 
   /** Adds the tab to the vault of its token for the duration of `attend`. Rejects with a `VaultRefusal`. */

@@ -1,4 +1,4 @@
-import { whenParentEnds } from '../../../member/parent.ts';
+import { whenParentEnds } from '../../../signaling/parent.ts';
 import { integer, parseArguments, UsageError } from '../../../scripts/arguments.ts';
 import { AREAS } from './areas.ts';
 import { readCatchers, saveCatcher } from './catchers.ts';

@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { whenParentEnds } from '../../../member/parent.ts';
+import { whenParentEnds } from '../../../signaling/parent.ts';
 import {
   chosen,
   integer,

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
@@ -151,6 +152,7 @@ describe('npm run signaling', () => {
       [['--port', '70000'], /--port/],
       [['--always-on='], /--always-on must be a network name/],
       [['--vaults='], /--vaults must be the path of a folder/],
+      [['--vaults=$DATABASE_URL'], /--vaults must be the path of a folder/],
       [['--vault-count', '5'], /--vault-count needs --vaults DIR/],
       [['--vaults', 'unused', '--vault-size', '5x'], /--vault-size must be a size such as/],
       [['--site='], /--site must be the path of a folder/],
@@ -165,6 +167,17 @@ describe('npm run signaling', () => {
       assert.equal(code, 2, args.join(' '));
       assert.match(err, message);
     }
+    assert.match((await run([], { env: { TABRING_VAULTS: '' } })).err, /^TABRING_VAULTS must be/);
+  });
+
+  it('stops when a signal has ended the shell that npm has started for it', TEST, async () => {
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, npm_command: 'exec' };
+    const shell = spawn('sh', ['-c', '"$0" "$1" --port=0; true', process.execPath, COMMAND], {
+      env,
+    });
+    await once(shell.stdout, 'data');
+    shell.kill();
+    await once(shell, 'close'); // The server has the shell's output open until it ends.
   });
 
   it(

@@ -22,6 +22,8 @@ const FILES = {
   'one/assets/my-calendar.js': SCRIPT,
   'one/guide/index.html': 'the guide',
   'one/café 1.wasm': 'the module',
+  'one/.well-known/assetlinks.json': 'the links',
+  'one/.well-known/.env': 'private',
   'one/.env': 'private',
   'one/.git/config': 'private',
   'one/vaults/log': 'private',
@@ -76,6 +78,8 @@ describe('--site', () => {
       assert.equal((await get(path)).text, 'the page', path);
     }
     assert.equal((await get('/people/ann.smith', NAVIGATION)).text, 'the page');
+    assert.equal((await get('/repository/.github/x', NAVIGATION)).text, 'the page');
+    assert.equal((await get('/.well-known/assetlinks.json')).text, 'the links');
     assert.equal((await get('/guide?a')).headers.location, './guide/?a');
     assert.equal((await get('/guide/')).text, 'the guide');
     assert.equal((await get('/script.js')).text, SCRIPT);
@@ -108,6 +112,7 @@ describe('--site', () => {
     const links = ['to-env', 'to-vaults', 'to-outside'];
     const parts = fc.array(fc.constantFrom(...names, ...steps, ...links), { maxLength: 4 });
     const known = ['.env', '.git/config', 'vaults/log', 'to-vaults/log', 'up/outside', ...links];
+    known.push('.well-known/.env', '.well-known/../.env');
     await fc.assert(
       fc.asyncProperty(parts, async path => {
         assert.doesNotMatch((await get(`/${path.join('/')}`)).text, /private/);

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
+import pg from 'pg';
 import {
   Postgres,
   POSTGRES_PASSWORD,
@@ -62,6 +63,19 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
 
   describeStoredLog('PostgreSQL', setupOf(emptyDatabase));
   describeStorage('PostgreSQL', emptyDatabase);
+
+  it('fails the health check while a trial write hangs', async t => {
+    const url = await emptyDatabase();
+    const vaults = await Vaults.open(url, {});
+    const blocker = new pg.Client(url);
+    await blocker.connect();
+    t.after(() => blocker.end().then(() => vaults.close()));
+    const { rows } = await blocker.query(
+      `select tablename from pg_tables where schemaname = 'public'`,
+    );
+    await blocker.query(`begin; lock table ${rows.map(row => row.tablename).join()}`);
+    assert.equal(await vaults.fault(), 'the storage does not answer');
+  });
 
   describe('with two processes', () => {
     it('serves only the one that has opened the vault last', async t => {
