@@ -93,7 +93,8 @@ function send(response: Response, { path, stats }: Entry, name: string): Promise
 /** Whether the path can be one of the application's router. A browser asks for HTML only when it navigates. */
 function wantsPage({ headers }: IncomingMessage, path: string): boolean {
   if (headers.accept?.includes('text/html')) return true;
-  return extname(path) === '' && [undefined, 'empty'].includes(headers['sec-fetch-dest']);
+  if (extname(path) !== '' || hasDotName(path)) return false;
+  return [undefined, 'empty'].includes(headers['sec-fetch-dest']);
 }
 
 function refuse(response: Response, status: number): void {
