@@ -16,6 +16,7 @@ type Doc = { id: string; file?: Attachment };
 
 const SLICE_BYTES = 2 ** 20;
 const links: { close(): void }[] = [];
+let isOffline = false;
 let client: Client;
 let docs: Collection<Doc>;
 
@@ -25,6 +26,7 @@ function watchLinks(): void {
     const construct = (Class: new () => { close(): void }, args: unknown[]) => {
       const link = Reflect.construct(Class, args) as { close(): void };
       links.push(link);
+      if (isOffline) link.close();
       return link;
     };
     Reflect.set(window, name, new Proxy(window[name] as never, { construct }));
@@ -52,8 +54,10 @@ const attachments = {
     if (client.user.id === null) await client.accept(secret, { timeoutMs: 30_000 });
     await docs.where({}).page({ size: 1 });
   },
-  /** Saves the chosen file and its row, and closes the client before it can send them. */
+  /** Saves the chosen file and its row while no link can be made, and closes the client. */
   async attach() {
+    isOffline = true;
+    for (const link of links.splice(0)) link.close();
     const file = await client.files.add(document.querySelector('input')!.files![0]!);
     await docs.insert({ id: 'large', file });
     await client.close();
