@@ -32,7 +32,8 @@ export function renderVault(
   const choices =
     missing?.canContinue && progress === undefined ? renderChoices({ ...view, missing }) : nothing;
   // A vault that runs or starts is usually reached in a moment, and a page that works offline can wait for the server.
-  const canWait = state === 'waiting' || state === 'starting' || (state === 'away' && isOfflineEnabled);
+  const canWait =
+    state === 'waiting' || state === 'starting' || (state === 'away' && isOfflineEnabled);
   return html`<div class="waiting" part=${missing ? 'vault waiting' : 'vault'}>
     <p role="status">
       <strong>${words.text('problem.title', { title })}</strong>
