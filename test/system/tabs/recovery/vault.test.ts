@@ -231,7 +231,7 @@ describe('a vault', () => {
     }),
   );
 
-  long(it)(
+  it(
     'merges the writes on both sides of a folder that was put back, also those without the server',
     inFamily(async family => {
       const [folder, lastNight] = [family.lab.vaultsFolder, mkdtempSync(join(tmpdir(), 'vaults-'))];
