@@ -3,9 +3,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { slot, SLOT } from '../../services/collections/rules/bookings.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { World } from '../../support/world.ts';
-
-type Work<Page> = (page: Page) => Promise<unknown>;
+import { idsIn, People, type Work } from './people.ts';
 
 interface Story<Page> {
   readonly before: Work<Page>;
@@ -14,44 +12,6 @@ interface Story<Page> {
   readonly bob: Work<Page>;
   /** Gets a page of Ann's that has not used its collections since the merge. */
   after(page: Page, ring: Tabring, people: People): Promise<unknown>;
-}
-
-/** People who come one at a time. Each visit is a new page. */
-class People extends World {
-  readonly #rings = new Map<string, Tabring>();
-
-  async come(who: string): Promise<Tabring> {
-    const known = this.#rings.get(who);
-    const ring = await (known ? this.sim.reload(known) : this.join());
-    this.#rings.set(who, ring);
-    await this.sim.sleep(12_000);
-    return ring;
-  }
-
-  async go(...people: string[]): Promise<void> {
-    for (const who of people) {
-      await this.sim.sleep(3_000);
-      this.sim.close(this.#rings.get(who)!);
-      await this.sim.sleep(12_000);
-    }
-  }
-
-  async continueAlone(who: string, work: Work<Tabring>, forGood = false): Promise<void> {
-    const ring = await this.come(who);
-    await ring.continueWithout({ forGood });
-    await work(ring);
-    await this.go(who);
-  }
-
-  /** The person's network merges into that of `ring`. */
-  async returnTo(ring: Tabring, who: string): Promise<void> {
-    const other = await this.come(who);
-    await this.until(() => other.lineage.id === ring.lineage.id, 60_000);
-  }
-
-  play(story: () => Promise<unknown>): Promise<unknown> {
-    return this.sim.drive(story, { withinMs: 3_600_000 });
-  }
 }
 
 function reunite<Page>(open: (ring: Tabring) => Page, story: Story<Page>): Promise<unknown> {
@@ -69,9 +29,6 @@ function reunite<Page>(open: (ring: Tabring) => Page, story: Story<Page>): Promi
     await story.after(open(ring), ring, people);
   });
 }
-
-const idsIn = async (rows: { where(all: {}): { all(): Promise<readonly object[]> } }) =>
-  (await rows.where({}).all()).map(row => Reflect.get(row, 'id') as unknown);
 
 function shopOf(ring: Tabring) {
   const orders = collection(ring, 'orders');

@@ -21,6 +21,11 @@ export function lineOf(terms: RingTerms): Founding[] {
   return [terms, ...(terms.continues ?? []), ...(terms.replaces ?? [])];
 }
 
+/** Whether both descend from one founder's lineage. */
+export function haveOneRoot(one: RingTerms, other: RingTerms): boolean {
+  return isSameNetwork(ancestryOf(one).root, ancestryOf(other).root);
+}
+
 /** Whether `winner` descends from a later restore of the same root than `loser`. */
 export function supersedes(winner: RingTerms, loser: RingTerms): boolean {
   const [own, other] = [ancestryOf(winner), ancestryOf(loser)];

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../../kernel/machine.ts';
 import type { ReplicaKeeper } from '../../replica-keeper.ts';
 import { compareLineages, isSameLineage, type Lineage } from '../../views/view.ts';
-import { lineOf, supersedes } from '../ancestry.ts';
+import { haveOneRoot, lineOf, supersedes } from '../ancestry.ts';
 import type { LineageHost } from '../lineage-host.ts';
 import type { LineageParts } from '../lineage-contract.ts';
 import type { LineageAsk, LineageAskOk } from '../lineage-message.ts';
@@ -97,12 +97,7 @@ export class Answerer {
     const copy = ring.terms && copyOf(ring.terms);
     const isSibling = copy && ask.copy && isSameLineage(copy.of, ask.copy.of);
     const isStaler = isSibling ? (ask.copy?.atMs ?? 0) > copy.atMs + COPY_LEAD_MS : null;
-    // A continuation is as old as its root. A later founder that took in its data could not pass deletions on to that root.
-    const isOfOlderRoot =
-      ask.copy !== undefined &&
-      compareLineages(ask.copy.of, copy?.of ?? own) < 0 &&
-      !isRecovery(copy?.of ?? own) &&
-      !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
+    const isOfOlderRoot = this.#isOfOlderRoot(hearing, copy?.of ?? own, count);
     const isMuchLarger = isLarger(ask.size, count) && this.#parts.isSettled(ask.of);
     // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
     const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
@@ -127,6 +122,17 @@ export class Answerer {
       else this.#yield(hearing, out);
     };
     host.stays([own, ask.of], isOutnumbered ? null : ruling === 'record-stays', onRecorded, out);
+  }
+
+  /**
+   * A continuation is as old as its root. A later lineage that took in its data could not pass deletions on to that root.
+   * A recovery or a much larger network still does not give way to a stranger's continuation.
+   */
+  #isOfOlderRoot({ ask, own }: Hearing, root: Lineage, count: number): boolean {
+    const { terms } = this.#parts.ring;
+    if (!ask.copy || compareLineages(ask.copy.of, root) >= 0) return false;
+    if (ask.terms && terms && haveOneRoot(ask.terms, terms)) return true;
+    return !isRecovery(root) && !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
   }
 
   /** The network into which ours was to merge may have merged into another one, and be over. */
