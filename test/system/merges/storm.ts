@@ -16,7 +16,7 @@ const DAY_COUNT = 5;
 const WAIT = { withinMs: 600_000, everyMs: 1_000 };
 const PEOPLE = ['ann', 'bob', 'cem', 'dia'];
 
-/** The share of the answered writes that may fail. A write fails while its tab is cut off, or waits for a merge. */
+/** The share of the answered writes that may fail. A write fails while its tab is cut off, waits for a merge, or lacks a copy. */
 const FAILED_SHARE_MAX = 0.2;
 
 /** What a seed has. Sums are exact only without founders, continuing for good and earlier releases. */
@@ -101,8 +101,8 @@ export function runStorm(
     );
     // A continuation refuses the keys of which it has no copy, for as long as it lasts.
     const lacksCopy = result === 'no-majority' && rings.get(who)?.missing?.reason === 'no-copy';
-    const failure = lacksCopy ? 'writesWithoutCopy' : 'failedWrites';
-    if (what === 'write' && result) count(result === 'done' ? 'writes' : failure);
+    if (what === 'write' && result) count(result === 'done' ? 'writes' : 'failedWrites');
+    if (what === 'write' && lacksCopy) count('writesWithoutCopy');
     say(who, `${what} ${String(result)}`);
   };
 

@@ -58,7 +58,7 @@ export class ContentServer {
       floor: item && item.value !== null ? 0 : Math.max(known.slot.collected, known.slot.raised),
       value: item?.value && item.value.length <= read.valueBytesMax ? item.value : null,
       hasValue: item !== null && item.value !== null,
-      ...(!item && unknownField(items, known.slot.slot)),
+      ...(!item && unknownField(items, known.slot.slot, read.key)),
     };
     values.loadOne(found, filled => answer(router, from, filled));
   }
@@ -97,7 +97,7 @@ export class ContentServer {
       return this.#refuse(from, 'busy', known.slot.view, 0);
     }
     const { slot, replicas } = known;
-    const unknown = unknownField(this.#parts.items, slot.slot);
+    const unknown = unknownField(this.#parts.items, slot.slot, partition);
     const of = { slot: slot.slot, epoch: slot.view.epoch, replicas, hasMore, ...unknown };
     if (read.type === 'replica.readSet') {
       return values.load(elements, filled =>

@@ -177,7 +177,7 @@ export class PartitionReader {
   #readOwn(query: RangeQuery, onResult: (result: RangeResult) => void): boolean {
     const slot = this.#parts.placement.slotOf(query.partition);
     const own = wholeCopyOf(this.#parts, slot) ?? formerCopyOf(this.#parts, slot);
-    if (!own || unknownField(own.items, slot)?.unknown) return false;
+    if (!own || unknownField(own.items, slot, query.partition).unknown) return false;
     const { items, collected } = own;
     loadRows(this.#parts, rowsIn(items, query), rows =>
       onResult({ type: 'rows', rows, isSnapshot: false, collected }),

@@ -99,7 +99,7 @@ export class RegisterClient {
     // Without a majority of the group an old copy is better than nothing.
     if (own || item) {
       const { version = null, value = null } = item ?? {};
-      const unknown = !item && unknownField(items, slot);
+      const unknown = !item && unknownField(items, slot, key);
       const base = version?.counter ?? 0;
       return this.#parts.values.loadOne({ value }, filled =>
         onResult({ type: 'value', ...filled, version, base, ...unknown }),

@@ -33,7 +33,7 @@ export function readCopiedKey(
   const copy = copyOf(parts, slot);
   if (!copy || parts.locks.isWriteLocked(key)) return false;
   const item = copy.items.get(key);
-  if (!item && unknownField(copy.items, slot).unknown) return false;
+  if (!item && unknownField(copy.items, slot, key).unknown) return false;
   const { version = null, value = null } = item ?? {};
   const base = Math.max(version?.counter ?? 0, value ? 0 : copy.collected);
   if (copy.items === parts.items) {
@@ -54,7 +54,7 @@ export function readCopiedRange(
   const { partition, range, isReverse, countMax } = query;
   const slot = parts.placement.slotOf(partition);
   const copy = copyOf(parts, slot);
-  if (!copy || unknownField(copy.items, slot).unknown) return false;
+  if (!copy || unknownField(copy.items, slot, partition).unknown) return false;
   const held = rowsIn(copy.items, query);
   const last = held[countMax - 1]?.key.slice(partition.length) ?? null;
   if (parts.locks.writersIn(partition, [upTo(range, last, isReverse)]).length > 0) return false;

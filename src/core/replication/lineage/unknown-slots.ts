@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { peerId, quantity } from '../../kernel/schema.ts';
+import { partitionOf } from '../content/partition-key.ts';
 import { unknownKey } from './origins-key.ts';
 
 /*
@@ -7,6 +8,9 @@ import { unknownKey } from './origins-key.ts';
  * slot is unknown: it may have a value at the missing peers. Deletions are never forgotten there, since only they tell
  * a deleted key from an unknown one. The mark is an item of the slot, and its value names the missing peers.
  */
+
+/** A partition with an item under this sort key, even a deleted one, was begun in this network. None of its keys is unknown. */
+export const BEGUN_HERE = '~tabring:begun';
 
 export const MISSING_COUNT_MAX = 64;
 
@@ -45,10 +49,12 @@ export function isUnknownSlot(items: Items, slot: number): boolean {
   return unknownMark(items, slot) !== null;
 }
 
-/** The field by which an answer passes the slot's mark on. */
-export function unknownField(items: Items, slot: number): { unknown?: Uint8Array } {
+/** The field by which an answer about an absent key, or about a partition, passes the slot's mark on. */
+export function unknownField(items: Items, slot: number, key: string): { unknown?: Uint8Array } {
   const unknown = unknownMark(items, slot);
-  return unknown ? { unknown } : {};
+  if (!unknown) return {};
+  const partition = partitionOf(key);
+  return partition !== null && items.get(partition + BEGUN_HERE) ? {} : { unknown };
 }
 
 /** The same field from the answers of several replicas. */

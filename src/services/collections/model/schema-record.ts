@@ -54,6 +54,8 @@ export type SchemaRecord = {
   readonly latest?: LatestVersion;
   /** The fields that any page has declared as `files`. Every tab keeps their pins. */
   readonly files?: readonly string[];
+  /** A continuation has made the collection anew, because it had no copy of it. See merges/without-copy.ts. */
+  readonly isStandIn?: true;
 };
 
 /** What a page's code wants of an index. */

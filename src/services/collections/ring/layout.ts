@@ -22,6 +22,7 @@ import {
   type StoreCallOptions,
   type StoreTransaction,
 } from '../support/store.ts';
+import { allowsStandIn, allowStandIn } from './merges/without-copy.ts';
 import { BOUNDS } from './runs/run-upkeep.ts';
 import { SortedMap, WHOLE } from './runs/sorted-map.ts';
 import { latestVersion } from '../support/latest-version.ts';
@@ -72,6 +73,11 @@ export class Layout {
   /** The key field, once the schema is known. */
   get key(): string {
     return this.#known?.key ?? 'id';
+  }
+
+  /** Whether the collection lacks all rows of the continued network, once the schema is known. */
+  get isStandIn(): boolean {
+    return this.#known?.isStandIn === true && this.store.lineage?.isContinuation === true;
   }
 
   rowsOf(schema: Pick<SchemaRecord, 'rows'>): SortedMap {
@@ -143,7 +149,7 @@ export class Layout {
   }
 
   async beginAnewIn(tx: StoreTransaction): Promise<void> {
-    const before = asSchema(await tx.partition(this.name).get(SCHEMA));
+    const { isStandIn, ...before } = asSchema(await tx.partition(this.name).get(SCHEMA));
     const indexes = before.indexes.map(index => ({
       ...index,
       id: newId(this.environment),
@@ -151,6 +157,7 @@ export class Layout {
     }));
     this.#found(tx, {
       ...before,
+      ...(isStandIn && this.store.lineage?.isContinuation && { isStandIn }),
       number: before.number + 1,
       indexes,
       rows: newRows(this.environment),
@@ -159,8 +166,8 @@ export class Layout {
 
   /** Writes a schema with maps of its own, and makes these. */
   #found(tx: StoreTransaction, schema: SchemaRecord): void {
-    this.#map(schema.rows).create(tx, schema.number);
-    for (const index of schema.indexes) this.entries(index).create(tx);
+    this.#map(schema.rows).create(tx, schema.number, schema.isStandIn);
+    for (const index of schema.indexes) this.entries(index).create(tx, 0, schema.isStandIn);
     this.#write(tx, schema);
   }
 
@@ -193,7 +200,15 @@ export class Layout {
    */
   async declare(wishes: SchemaWishes): Promise<SchemaRecord> {
     const { key } = wishes;
-    const schema = await this.readSchema();
+    const schema = await this.readSchema().catch(async (error: unknown) => {
+      await allowStandIn(this.store, this.name, error);
+      return this.readSchema();
+    });
+    // A merge key by key can bring the schema of a stand-in into an ordinary network.
+    if (schema.isStandIn && !this.isStandIn) {
+      await this.update(({ isStandIn: _, ...ordinary }) => ordinary);
+      return this.declare(wishes);
+    }
     if (schema.number > 0 && schema.key === undefined) await this.#checkRowsHave(key);
     if (schema.key === key && revised(schema, wishes, () => '') === schema) return schema;
     const work = async (tx: StoreTransaction): Promise<void> => {
@@ -201,11 +216,14 @@ export class Layout {
       if ((before.key ?? key) !== key) throw this.#otherKey(before.key, key);
       const after = revised(before, wishes, () => newId(this.environment));
       if (before.number === 0) {
-        return this.#found(tx, { ...after, rows: newRows(this.environment) });
+        const isStandIn = await allowsStandIn(this.store, tx, this.name);
+        const rows = newRows(this.environment);
+        return this.#found(tx, { ...after, rows, ...(isStandIn && { isStandIn }) });
       }
       if (after === before) return before.key ? undefined : this.#write(tx, { ...before, key });
       for (const index of after.indexes) {
-        if (!before.indexes.some(({ id }) => id === index.id)) this.entries(index).create(tx);
+        if (!before.indexes.some(({ id }) => id === index.id))
+          this.entries(index).create(tx, 0, after.isStandIn);
       }
       this.#write(tx, after);
     };

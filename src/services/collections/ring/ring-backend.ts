@@ -39,6 +39,7 @@ import { Layout } from './layout.ts';
 import { MergeBarrier } from './merges/merge-barrier.ts';
 import { Reunion } from './merges/reunion.ts';
 import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
+import { withoutCopy } from './merges/without-copy.ts';
 import type { Declared, OperationContext } from './operation-context.ts';
 import { readLastKnown } from './queries/last-known.ts';
 import { RingQuery } from './queries/ring-query.ts';
@@ -186,13 +187,19 @@ export class RingBackend implements Backend {
 
   copy(): RowCopy {
     const { onChange, validator } = this.context;
-    return (this.#copy ??= this.source({ onStale: onChange }, row => validator.read(row)));
+    return (this.#copy ??= this.#cache({ onStale: onChange }, row => validator.read(row), true));
   }
 
+  /** For offline copies and gateways. Their users may have the rows that a stand-in lacks, so they wait for those. */
   source(ports: SourcePorts, present: CachePorts['present'] = async row => row): RowCache {
+    return this.#cache(ports, present, false);
+  }
+
+  #cache(ports: SourcePorts, present: CachePorts['present'], takesStandIn: boolean): RowCache {
     const open = async (isMoved: boolean): Promise<void> => {
       if (isMoved) this.#opening = undefined;
       await this.#open({});
+      if (this.#layout.isStandIn && !takesStandIn) throw withoutCopy(this.context.name);
       if (!isMoved) return;
       await this.#barrier.finish();
       await this.#takeOver.runAll();

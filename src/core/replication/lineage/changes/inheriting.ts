@@ -52,11 +52,10 @@ export function firstRecords(heritage: Heritage): Put[] {
     });
   };
   const [slots, confirmed] = [slotsOf(heritage.items), slotsOf(heritage.confirmed)];
-  const isKnown = (slot: number): boolean => floors.has(slot) && !slots[slot]?.isUnknown;
   const puts = slots.flatMap((now, slot) => {
     const before = confirmed[slot] ?? now;
     const marks = parent === root ? marksOf(before, parent) : [];
-    return [...stepRecords(heritage, { now, before, isKnown }), ...marks, ...baseOf(now, heritage)];
+    return [...stepRecords(heritage, { now, before }), ...marks, ...baseOf(now, heritage)];
   });
   // A continuation may lack the slot with this note. Without it, the root would merge key by key.
   const note = { key: markedKey(root), value: encode(true) };
@@ -104,13 +103,12 @@ type Slot = {
   readonly now: SlotData;
   /** The same without the writes that were cut off. */
   readonly before: SlotData;
-  isKnown(slot: number): boolean;
 };
 
 /** The parent's changes, and the writes that were cut off: as trails for keys, and as records for rows. */
 function stepRecords(heritage: Heritage, slot: Slot): Put[] {
   const { parent, root, isForGood, placement, floors } = heritage;
-  const { now, before, isKnown } = slot;
+  const { now, before } = slot;
   const author = tagOfLineage(parent);
   const puts: Put[] = [];
   const addRow = (
@@ -119,7 +117,7 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
     part: Pick<RowRecord, 'kind' | 'author' | 'stamp' | 'before' | 'after'>,
   ): void => {
     // Without the trail, the parent's own writes cannot be told from the changes that it has applied.
-    if (!isKnown(placement.slotOf(storedKey(...rowTrailOf(collection, row))))) return;
+    if (!floors.has(placement.slotOf(storedKey(...rowTrailOf(collection, row))))) return;
     const record = { row, from: parent, hops: [], isApplied: true, ...part };
     puts.push(...rowEntries(collection, source, record).map(toPut));
   };

@@ -250,7 +250,9 @@ export class MergeBarrier {
 
   /** Returns false if some rows have to wait, as for a newer page. */
   async #applyChanges(): Promise<boolean> {
-    const { store, name } = this.#context;
+    const { store, name, layout } = this.#context;
+    // An edit of a row that a stand-in lacks would conflict. The next merge passes the records on.
+    if (layout.isStandIn) return false;
     const hasAny = inboxesOf(name).map(inbox =>
       unlessWithoutCopy(
         store,

@@ -265,10 +265,9 @@ export class RowConflicts {
       }
       return found;
     };
-    const listed = CONFLICTS.map(name =>
-      unlessWithoutCopy(layout.store, this.#readListed(name, options), []),
-    );
-    return (await Promise.all([...this.#partitions.map(readPartition), ...listed])).flat();
+    const listed = CONFLICTS.map(name => this.#readListed(name, options));
+    const reads = [...this.#partitions.map(readPartition), ...listed];
+    return (await Promise.all(reads.map(read => unlessWithoutCopy(layout.store, read, [])))).flat();
   }
 
   /** The rows that both sides have changed. Only the ring's list has them, because earlier releases would misread them. */

@@ -42,7 +42,9 @@ export async function findDamage(layout: Layout, evidence: Evidence): Promise<Da
   const strays = await withBounds(layout, unknown.filter(isOfRows));
   // A tab of an earlier release may have founded the collection again.
   const isSchemaLost =
-    schema.number === 0 ? wasKnown || unknown.length > 0 : strays.some(run => !run.isRetired);
+    schema.number === 0
+      ? wasKnown || unknown.length > 0
+      : schema.isStandIn || strays.some(run => !run.isRetired);
   if (!isBroken && !isSchemaLost) return null;
 
   const [rows, ...others] = isBroken ? maps : [];

@@ -21,6 +21,7 @@ import {
   type StoreCallOptions,
   type StoreTransaction,
 } from '../../support/store.ts';
+import { markBegun, unlessWithoutCopy } from '../merges/without-copy.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 
 /** A run is split when it has more, or is about to. */
@@ -116,7 +117,7 @@ export async function makeRoomIn(
     const cuts = cutsOf(all, entries);
     room.set(name, Math.max(0, RUN_ROWS_MAX - all.length));
     if (cuts.length === 0) break;
-    if (!(await claim(place))) {
+    if (!(await unlessWithoutCopy(store, claim(place), true))) {
       // A run may be too large for a while, but not by any amount.
       if (all.length <= FULL_COUNT_MAX && bytesIn(all) <= 4 * RUN_BYTES_MAX) break;
       await sleep(environmentOf(store), CLAIMED_PAUSE_MS, leftSignal(store));
@@ -272,7 +273,7 @@ async function splitAt(
   const runs = lows.map((low, at): RunEntry => {
     return { name: newRunName(store, directory), low, high: lows[at + 1] ?? bounds.high };
   });
-  const { schema } = bounds;
+  const { schema, isStandIn } = bounds;
   for (const { name: upper, low, high } of runs) {
     tx.partition(upper).put(BOUNDS, {
       schema,
@@ -280,7 +281,9 @@ async function splitAt(
       high,
       partition: upper,
       ...(origin && { origin }),
+      ...(isStandIn && { isStandIn }),
     });
+    if (isStandIn) markBegun(tx, upper);
     tx.partition(directory).put(low, directoryValue({ name: upper, low, high }));
   }
   for (const [key, value] of moved) {

@@ -2,6 +2,7 @@ import type { Value } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { asService } from '../../../../kit/transactions.ts';
 import { environmentOf } from '../../support/environment.ts';
+import { markBegun } from '../merges/without-copy.ts';
 import { directoryValue, readDirectoryEntry, type RunEntry } from './run-directory.ts';
 import { KEY_END, KEY_START } from '../../model/sort-key.ts';
 import type { PartitionStore, StoreTransaction } from '../../support/store.ts';
@@ -24,6 +25,8 @@ export interface Bounds {
   readonly origin?: JournaledRun;
   /** Set when the run's rows are moved to another map. See foundings.ts. */
   readonly isRetired?: true;
+  /** Set in the runs of a stand-in. See without-copy.ts. */
+  readonly isStandIn?: true;
 }
 
 /** A run that a continuing network has written to. */
@@ -43,11 +46,17 @@ export function createFirstRun(
   store: PartitionStore,
   tx: StoreTransaction,
   directory: string,
-  schema: number,
+  fields: Pick<Bounds, 'schema' | 'isStandIn'>,
 ): void {
   const run: RunEntry = { name: newRunName(store, directory), low: KEY_START, high: KEY_END };
-  tx.partition(run.name).put(BOUNDS, { low: run.low, high: run.high, schema, partition: run.name });
+  tx.partition(run.name).put(BOUNDS, {
+    low: run.low,
+    high: run.high,
+    ...fields,
+    partition: run.name,
+  });
   tx.partition(directory).put(run.low, directoryValue(run));
+  for (const name of fields.isStandIn ? [directory, run.name] : []) markBegun(tx, name);
 }
 
 /**

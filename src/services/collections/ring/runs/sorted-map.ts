@@ -108,8 +108,8 @@ export class SortedMap {
     return this.#directory.name;
   }
 
-  create(tx: StoreTransaction, schema = 0): void {
-    createFirstRun(this.#store, tx, this.name, schema);
+  create(tx: StoreTransaction, schema = 0, isStandIn = false): void {
+    createFirstRun(this.#store, tx, this.name, { schema, ...(isStandIn && { isStandIn }) });
   }
 
   async get(key: string, options: StoreCallOptions): Promise<Value | undefined> {

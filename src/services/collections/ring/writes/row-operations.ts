@@ -7,6 +7,7 @@ import { changesOf } from '../../support/row-changes.ts';
 import { runsActions } from '../../support/row-steps.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import { writeChecked } from '../constraints/checked-write.ts';
+import { withoutCopy } from '../merges/without-copy.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { keepRoomFor, prepareRow, type RowChange } from './row-writer.ts';
 import type { WriteMode } from '../../model/constraints/constraint.ts';
@@ -74,6 +75,8 @@ async function writeOnce(
     for (const step of steps) {
       try {
         const next = await step.change(row);
+        // The continued network may have the row, and this deletion would never reach it.
+        if (!row && !next && layout.isStandIn) throw withoutCopy(`this row of ${context.name}`);
         results.push({ status: 'fulfilled', value: next ? visible(next) : row !== undefined });
         row = next;
         if (ruled.some(field => before?.[field] !== next?.[field])) break;
