@@ -2,7 +2,7 @@ import { assert, pushTo, type PeerId, type StoreTable } from '../kernel/machine.
 import { ancestryOf } from '../replication/lineage/ancestry.ts';
 import { encode } from '../kernel/codec.ts';
 import type { Value } from '../kernel/value.ts';
-import { firstRecords } from '../replication/lineage/changes/inheriting.ts';
+import { firstRecords, withoutOpenDeliveries } from '../replication/lineage/changes/inheriting.ts';
 import type { Put } from '../replication/lineage/changes/records.ts';
 import { hasBases, lineageOf, nameOf, WITH_BASES } from '../replication/lineage/lineage-tag.ts';
 import type { Gathered } from '../replication/lineage/gatherer.ts';
@@ -75,11 +75,12 @@ export function continuationOf(
   const found = reachableItems(replicas.items, gathered, placement);
   const open = withoutUndecidedMerges([...replicas.parts, ...gathered.pending]);
   const ofOwners = latestItems(found, open);
-  const { items, floors } = recoveredState(
+  const { items: recovered, floors } = recoveredState(
     { items: ofOwners, floors: gathered.copies, mayBeTorn: mayBeTorn(ofOwners, open) },
     gathered.standby ?? null,
     placement,
   );
+  const items = withoutOpenDeliveries(recovered);
   const version = { counter: 1, writer: peer, incarnation: 0 };
   const own = new Map(items.map(item => [item.key, item]));
   const confirmed = withoutUnconfirmed(items, found, open, gathered);

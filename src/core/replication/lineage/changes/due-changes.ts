@@ -112,14 +112,15 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
 
 /**
  * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
- * that it has taken in, and their authors can deliver those steps too.
+ * that it has taken in, and their authors can deliver those steps too. Such an author may be another ordinary lineage.
  */
 function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
   if (before !== null || after === null) return false;
+  const isCopy = id.includes(OF_COPY);
   return [...receipts].some(([other, { own }]) =>
-    id.includes(OF_COPY)
-      ? !other.includes(OF_COPY)
-      : other.includes(OF_COPY) && isSameState(own, after),
+    other.includes(OF_COPY)
+      ? isSameState(own, after) && !(isCopy && authorOf(other) === authorOf(id))
+      : isCopy,
   );
 }
 

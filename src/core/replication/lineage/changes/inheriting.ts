@@ -1,15 +1,22 @@
 import { encode } from '../../../kernel/codec.ts';
 import { pushTo, type PeerRef } from '../../../kernel/machine.ts';
 import { partitionOf } from '../../content/partition-key.ts';
-import { partitionKey, storedKey } from '../../content/sort-key.ts';
+import { partitionKey, storedKey, toElement } from '../../content/sort-key.ts';
 import type { Item } from '../../replica-message.ts';
 import type { RecoveredState } from '../../standby/recovered-state.ts';
 import type { Placement } from '../../views/placement.ts';
 import { baseKey, copyItems, isBaseKey, keyTrailKey, markedKey, marksKey } from './bases.ts';
 import { cutOffId } from './cut-off.ts';
-import { addLabels, fieldsOf, labelOfRun, type Labels } from './key-kinds.ts';
-import { rowTrailOf, shortDigest, tagOfLineage } from './names.ts';
-import { rowEntries, toPut, type Put, type RowRecord } from './records.ts';
+import { addLabels, fieldsOf, kindOf, labelOfRun, type Labels } from './key-kinds.ts';
+import { rowTrailOf, shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
+import {
+  deliveryKey,
+  parseRowRecord,
+  rowEntries,
+  toPut,
+  type Put,
+  type RowRecord,
+} from './records.ts';
 import { SlotData } from './slot-data.ts';
 import {
   cutOffStep,
@@ -60,6 +67,23 @@ export function firstRecords(heritage: Heritage): Put[] {
   // A continuation may lack the slot with this note. Without it, the root would merge key by key.
   const note = { key: markedKey(root), value: encode(true) };
   return parent === root || isForGood ? [...puts, note] : puts;
+}
+
+/**
+ * Leaves out the row records of deliveries that are not complete. The rest of such a delivery goes to the parent. Its note
+ * could reach these records later, and half of a row's move would then count as a deletion.
+ */
+export function withoutOpenDeliveries(items: readonly Item[]): Item[] {
+  const present = new Set(items.flatMap(({ key, value }) => (value ? key : [])));
+  const open = new Set(
+    items.flatMap(({ key, value }) => {
+      const record = kindOf(key, new Map()).type === 'inbox' ? parseRowRecord(value) : null;
+      const delivery = record?.hops.at(-1);
+      const isOpen = delivery !== undefined && !present.has(deliveryKey(delivery));
+      return isOpen ? [key, key + toElement(VALUE_SUFFIX)] : [];
+    }),
+  );
+  return items.filter(({ key }) => !open.has(key));
 }
 
 /** By slot, the labels of all runs. Runs of release 0.4.0 and earlier do not state their names. */

@@ -101,9 +101,14 @@ export class Answerer {
     const isMuchLarger = isLarger(ask.size, count) && this.#parts.isSettled(ask.of);
     // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
     const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
+    const hasBegunToMerge = keeper.isClosing && this.#isFree(out.now);
+    const isOfLaterRoot =
+      copy !== undefined && compareLineages(ask.copy?.of ?? ask.of, copy.of) > 0;
+    const isHeir = this.#meeting.heir && isSameLineage(this.#meeting.heir.lineage, ask.of);
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
-      hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
+      awaitsRoot: hasBegunToMerge && isOfLaterRoot && !isMuchLarger && !isHeir,
+      hasBegunToMerge,
       isBlocked: this.#meeting.isBlocked,
       isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !isFixed),
     });

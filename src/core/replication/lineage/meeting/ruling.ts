@@ -6,6 +6,8 @@ export type Situation = {
   readonly isAskerOlder: boolean;
   /** This peer has closed a slot, and has no contact in a network that takes the data. */
   readonly hasBegunToMerge: boolean;
+  /** The same in a continuation, if the asker is a later network that would merge into the continued one in the end. */
+  readonly awaitsRoot: boolean;
   /** A slot of this peer lacks its majority. */
   readonly isBlocked: boolean;
   /**
@@ -22,6 +24,8 @@ export type Ruling = 'stays' | 'yields' | 'unknown' | 'record-stays' | 'record-y
 const RULINGS: readonly (readonly [keyof Situation, Ruling])[] = [
   // The older network decides. It asks a younger one only after its decision.
   ['isAskerOlder', 'stays'],
+  // The asker could not pass our deletions on.
+  ['awaitsRoot', 'unknown'],
   // The record of the decision may be in a closed slot. Slots are only closed in a network that does not stay.
   ['hasBegunToMerge', 'yields'],
   // Slots closed there could not be put back here now, so their data would be served nowhere.
