@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 import { resolve } from 'node:path';
 import { inspect } from 'node:util';
-import { messageOf, parseCommand, USAGE, UsageError } from './command-line.ts';
+import { messageOf } from '../src/core/kernel/errors.ts';
+import { parseCommand, USAGE, UsageError } from './command-line.ts';
 import { BoundedLog, withoutPasswords } from './log.ts';
 import { whenParentEnds } from './parent.ts';
 import { startSignaling, type SignalingOptions, type SignalingServer } from './server.ts';

@@ -1,4 +1,5 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
+import { messageOf } from '../src/core/kernel/errors.ts';
 import { checkMarkedName } from './marks.ts';
 import { pathOf, type SignalingOptions } from './options.ts';
 import { isDatabase } from './vaults/vaults.ts';
@@ -28,10 +29,16 @@ Runs the signaling server, through which tabs of different browsers find each ot
   --vault-size SIZE
                  limit of one vault's data, in bytes or with KiB, MiB or GiB (default 64MiB)
   --vaults-size SIZE
-                 limit of all vaults' files together (default 10GiB)
+                 limit of all vaults' logs together (default 10GiB)
+  --vault-files-size SIZE
+                 limit of the shared files and attachments in one vault (default 1GiB)
+  --vaults-files-size SIZE
+                 limit of those in all vaults together (default 10GiB)
   --vault-count N
                  maximum number of vaults (default 1000)
   --vault-rate N maximum number of new vaults in an hour (default 100)
+  --vault-expiry DAYS
+                 deletes a vault that no tab has opened for this many days (default: never)
   --help         print this help
 copy-vaults copies all vaults between a folder and a database, and checks them. Stop the servers first.
   --from DIR, --to DIR
@@ -73,6 +80,9 @@ const FLAGS = {
   'vaults-size': { type: 'string' },
   'vault-count': { type: 'string' },
   'vault-rate': { type: 'string' },
+  'vault-files-size': { type: 'string' },
+  'vaults-files-size': { type: 'string' },
+  'vault-expiry': { type: 'string' },
   ...HELP,
 } as const;
 
@@ -162,12 +172,17 @@ function vaultOptions(flags: Flags): Partial<SignalingOptions> {
     if (vaults === undefined) throw new UsageError(`--${name} needs --vaults DIR`);
     return name.endsWith('size') ? size(`--${name}`, text) : integer(`--${name}`, text, COUNT_MAX);
   };
+  const vaultExpiry = limit('vault-expiry');
+  if (vaultExpiry === 0) throw new UsageError('--vault-expiry must be at least 1 day, got "0"');
   return {
     vaults,
+    vaultExpiry,
     vaultSize: limit('vault-size'),
     vaultsSize: limit('vaults-size'),
     vaultCount: limit('vault-count'),
     vaultRate: limit('vault-rate'),
+    vaultFilesSize: limit('vault-files-size'),
+    vaultsFilesSize: limit('vaults-files-size'),
   };
 }
 
@@ -202,8 +217,4 @@ function size(name: string, text: string): number {
   const bytes = Number(digits) * 1024 ** SIZE_UNITS.indexOf(unit);
   if (Number.isSafeInteger(bytes)) return bytes;
   throw new UsageError(`${name} must be a size such as 500KiB, 64MiB or 10GiB, got "${text}"`);
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -10,7 +10,9 @@ const METRICS = {
   tunnels: ['tunnels', 'Open tunnels.'],
   tunnelBytes: ['tunnel_bytes_total', 'Bytes that tunnels have carried.'],
   vaults: ['vaults', 'Stored vaults.'],
-  vaultBytes: ['vault_bytes', 'Size of all stored vaults.'],
+  vaultBytes: ['vault_bytes', 'Size of all stored vaults, without their files.'],
+  vaultFileBytes: ['vault_file_bytes', 'Size of the files in all vaults.'],
+  expiredVaults: ['expired_vaults_total', 'Vaults that were deleted by --vault-expiry.'],
   refusals: ['refusals_total', 'Refused requests and connections.'],
   errors: ['errors_total', 'Internal errors, including those of the storage.'],
 } as const;
@@ -27,7 +29,7 @@ type Listeners = {
 
 /** Counts the server's refusals and errors, and passes them on. */
 export class Incidents {
-  readonly counts = { refusals: new Map<string, number>(), errors: 0 };
+  readonly counts = { refusals: new Map<string, number>(), errors: 0, expiredVaults: 0 };
   readonly #listeners: Listeners;
 
   constructor(listeners: Listeners) {

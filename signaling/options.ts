@@ -2,10 +2,10 @@ import type { RequestListener } from 'node:http';
 import type { MarksOptions } from './marks.ts';
 import type { IceServer } from './protocol.ts';
 import type { RendezvousConfig } from './rendezvous.ts';
-import type { VaultLimits } from './vaults/ledger.ts';
+import type { VaultOptions } from './vaults/vaults.ts';
 
 /** Options of `startSignaling`. */
-export type SignalingOptions = MarksOptions & VaultLimits & ServerOptions;
+export type SignalingOptions = MarksOptions & VaultOptions & ServerOptions;
 
 type ServerOptions = {
   /** The port to listen on; 0 picks a free port. */

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { vaultToken } from '../src/runtime/tunnel/frames.ts';
 
 /** The protocol version. It increases when older pages could not understand the answers. */
 export const PROTOCOL = 1;
@@ -43,6 +44,7 @@ const common = {
   network: networkName,
   id,
   token: id,
+  vaultToken,
   /** Members that this page could not reach since its last request. */
   failed: v.optional(v.pipe(v.array(id), v.maxLength(FAILED_COUNT_MAX)), []),
   /** The server's token, with which an always-on peer marks its network. */
@@ -105,6 +107,8 @@ export type RefusalCode =
   | 'method-not-allowed'
   | 'not-connected'
   | 'wrong-token'
+  | 'secret-changed'
+  | 'vault-deleted'
   | 'full'
   | 'internal';
 

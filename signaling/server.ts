@@ -7,8 +7,10 @@ import {
   listening,
   parseLastFrames,
   TUNNEL_PATH,
+  type Listening,
 } from '../src/runtime/tunnel/frames.ts';
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
+import { Admission, refusalOfPass, refusePass, type Pass } from './admission.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
 import { Marks } from './marks.ts';
@@ -73,6 +75,8 @@ export async function startSignaling(options: SignalingOptions): Promise<Signali
           ...options,
           onError: error => incidents.error(error),
           onSuperseded: network => signaling?.dismiss(network),
+          onRevoked: network => void signaling?.revoke(network),
+          onExpired: () => (incidents.counts.expiredVaults += 1),
         });
   try {
     signaling = new Signaling(server, options, { vaults, incidents });
@@ -101,6 +105,9 @@ class Signaling {
   readonly #vaults: Vaults | null;
   readonly #vaultSockets: VaultSockets;
   readonly #incidents: Incidents;
+  readonly #admission: Admission;
+  /** What each page has last said of its names, while its pass is being checked. */
+  readonly #unchecked = new Map<string, Listening>();
   readonly #shards = new Shards();
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
@@ -109,6 +116,7 @@ class Signaling {
 
   constructor(server: Server, options: SignalingOptions, { vaults, incidents }: Parts) {
     this.#vaults = vaults;
+    this.#admission = new Admission(vaults);
     this.#server = server;
     this.#options = options;
     this.#incidents = incidents;
@@ -128,6 +136,7 @@ class Signaling {
       ? new Tunnels({
           socketCountMax: clientCountMax,
           announce: (page, payload) => this.#pages.send(page, { type: 'CALL', payload }),
+          refusalOf: pass => this.#admission.refusalOf(pass),
         })
       : null;
     this.#vaultSockets = new VaultSockets({
@@ -166,6 +175,31 @@ class Signaling {
     this.#shards.close(network);
   }
 
+  /** Forgets the members, names and tunnels of a network whose token its vault now refuses. */
+  async revoke(network: string): Promise<void> {
+    const access = await this.#admission.accessOf(network);
+    const isRefused = (pass: Pass): boolean =>
+      pass.network === network && !!refusalOfPass(access, pass);
+    for (const page of this.#admission.pagesWith(isRefused)) this.#expel(page);
+    this.#tunnels?.breakAll(isRefused);
+  }
+
+  #expel(page: string): void {
+    this.#admission.leave(page);
+    this.#rendezvous.renounce(page, performance.now());
+    this.#tunnels?.names.delete(page);
+  }
+
+  async #onListen(page: string, said: Listening): Promise<void> {
+    this.#unchecked.set(page, said);
+    const refusal = this.#admission.has(page, said) ? null : await this.#admission.refusalOf(said);
+    if (this.#unchecked.get(page) !== said) return;
+    this.#unchecked.delete(page);
+    if (refusal) return;
+    this.#admission.enter(page, said);
+    this.#tunnels?.names.set(page, said);
+  }
+
   #onUpgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
     const path = request.url?.split('?')[0];
     if (path === this.#path + VAULT_PATH) return this.#vaultSockets.upgrade(request, stream, head);
@@ -188,9 +222,11 @@ class Signaling {
       onLeave: id => this.#rendezvous.renounce(id, performance.now()),
       onListen: (id, payload) => {
         const { success, output } = v.safeParse(listening, payload, { abortEarly: true });
-        if (success) this.#tunnels?.names.set(id, output);
+        if (success) void this.#onListen(id, output);
       },
       onGone: (id, isGoodbye) => {
+        this.#unchecked.delete(id);
+        this.#admission.leave(id);
         this.#tunnels?.names.delete(id);
         if (isGoodbye) this.#rendezvous.close(id, performance.now());
         else this.#rendezvous.lose(id, performance.now());
@@ -263,11 +299,20 @@ class Signaling {
     }
     const body = await readBody(request, response, BODY_BYTES_MAX);
     const asked = parseRequest(body);
-    const hasVault = await this.#vaults?.has(asked.network).catch(() => null); // The storage reports it.
+    const vault = await this.#vaults?.vaultOf(asked.network).catch(() => 'unknown' as const); // The storage reports it.
     // A newcomer must not found a network that may have a vault. Pages would take a `Refusal` as final.
-    if (hasVault === null && asked.action === 'introduce') {
+    if (vault === 'unknown' && asked.action === 'introduce') {
       return sendJson(response, 503, { status: 'cannot-read' });
     }
+    this.#authenticate(asked);
+    const known = (vault !== 'unknown' && vault) || null;
+    const refusal = refusalOfPass(known, asked);
+    if (refusal) {
+      this.#expel(asked.id);
+      throw refusePass(refusal);
+    }
+    this.#admission.enter(asked.id, asked);
+    const hasVault = known?.isInUse;
     this.#askedVault = hasVault ? asked.network : null;
     const answer = this.#answer(asked);
     sendJson(response, 200, { protocol: PROTOCOL, ...answer, ...(hasVault && { hasVault }) });
@@ -275,7 +320,6 @@ class Signaling {
 
   #answer(request: RendezvousRequest): RendezvousAnswer {
     const now = performance.now();
-    this.#authenticate(request);
     // A wrong token does not refuse the request: the network needs its always-on peer more than its mark.
     const { network, operatorToken } = request;
     const isTokenAccepted =

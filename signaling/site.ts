@@ -6,8 +6,12 @@ import compression from 'compression';
 import express, { type Request, type Response } from 'express';
 import mime from 'mime/lite';
 
-/** Vite's name for a script or style: `assets/NAME-HASH.js`. The hash must not look like a word or a number. */
-const HASHED = /\/assets\/[^/]+-(?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}\.(js|css)$/;
+/**
+ * Vite's name for a script or style: `assets/NAME-HASH.js`. The hash must not look like a word or a number. With a hyphen it
+ * must not look like two words, so it needs a capital behind a small letter or a digit.
+ */
+const HASHED =
+  /\/assets\/[^/]+-((?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}|(?=[\w-]*[a-z\d][A-Z])[\w-]{8})\.(js|css)$/;
 
 const OTHER_TYPES: Partial<Record<string, string>> = { '.ico': 'image/x-icon' };
 
@@ -103,10 +107,11 @@ function refuse(response: Response, status: number): void {
 }
 
 function decode(path: string): string | null {
+  if (path.includes('%00')) return null;
   try {
-    return path.includes('%00') ? null : decodeURIComponent(path);
+    return decodeURIComponent(path);
   } catch {
-    return null;
+    return path; // Browsers send a stray `%` as it is.
   }
 }
 

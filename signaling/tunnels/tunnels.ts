@@ -12,6 +12,7 @@ import {
   type LastFrames,
   type PageFrame,
 } from '../../src/runtime/tunnel/frames.ts';
+import type { Pass, PassRefusal } from '../admission.ts';
 import { Budget } from '../budget.ts';
 import { ID_PATTERN } from '../protocol.ts';
 import { Names } from './names.ts';
@@ -40,6 +41,8 @@ export type TunnelsOptions = {
   readonly socketCountMax: number;
   /** Announces a call on the PeerServer websocket of this page. */
   announce(page: string, call: IncomingCall): void;
+  /** Why the caller may not use its network; null if it may. Never rejects. */
+  refusalOf(pass: Pass): Promise<PassRefusal | null>;
 };
 
 type Page = {
@@ -52,11 +55,10 @@ type Page = {
   lastFrames: readonly string[] | null;
 };
 
-/** One end of a tunnel. `queuedBytes`: what its page has not taken yet. */
-type End = {
+/** One end of a tunnel. `queuedBytes`: what its page has not taken yet. Both ends have the caller's pass. */
+type End = Pass & {
   readonly page: Page;
   readonly id: number;
-  readonly network: string;
   queuedBytes: number;
   /** The ticket of the call, until it is accepted. */
   other: End | string;
@@ -130,6 +132,13 @@ export class Tunnels {
     }
   }
 
+  /** Ends the tunnels and calls whose caller has such a pass. */
+  breakAll(isRefused: (pass: Pass) => boolean): void {
+    for (const page of this.#pages.values()) {
+      for (const end of page.ends.values()) if (isRefused(end)) this.#break(end);
+    }
+  }
+
   close(): void {
     this.#server.close();
     for (const { socket } of this.#pages.values()) socket.destroy();
@@ -189,29 +198,32 @@ export class Tunnels {
     if (frame.type === 'end') return known && this.#end(known, false);
     if (known) return page.socket.destroy();
     const hasRoom = page.ends.size < TUNNEL_COUNT_MAX;
-    const isBegun =
-      hasRoom && (frame.type === 'call' ? this.#call(page, frame) : this.#accept(page, frame));
+    if (hasRoom && frame.type === 'call') return void this.#call(page, frame);
+    const isBegun = hasRoom && frame.type === 'accept' && this.#accept(page, frame);
     if (!isBegun) page.socket.say({ type: 'end', id: frame.id, isBroken: true });
   }
 
-  #call(page: Page, { id, network, to, key }: PageFrame & { type: 'call' }): boolean {
-    const called = this.names.pageOf(network, to);
-    if (called === undefined) return false;
-    const count = this.#callCounts.get(called) ?? 0;
-    if (count >= CALL_COUNT_MAX) return false;
-    const ticket = randomUUID();
-    const caller = { page, id, network, queuedBytes: 0, other: ticket };
+  async #call(page: Page, frame: PageFrame & { type: 'call' }): Promise<void> {
+    const [{ id, network, vaultToken, to, key }, ticket] = [frame, randomUUID()];
+    const caller = { page, id, network, vaultToken, queuedBytes: 0, other: ticket };
     page.ends.set(id, caller);
+    const refusal = await this.#options.refusalOf(caller);
+    if (page.ends.get(id) !== caller) return;
+    const called = this.names.pageOf(network, to);
+    const count = this.#callCounts.get(called ?? '') ?? 0;
+    if (refusal || called === undefined || count >= CALL_COUNT_MAX) {
+      page.ends.delete(id);
+      return page.socket.say({ type: 'end', id, isBroken: true, ...(refusal && { refusal }) });
+    }
     this.#calls.set(ticket, { caller, to, called, endMs: performance.now() + CALL_MS });
     this.#callCounts.set(called, count + 1);
     this.#options.announce(called, { to, ticket, key });
-    return true;
   }
 
   #accept(page: Page, { id, ticket, key }: PageFrame & { type: 'accept' }): boolean {
     const caller = this.#takeCall(ticket);
     if (!caller) return false;
-    caller.other = { page, id, network: caller.network, queuedBytes: 0, other: caller };
+    caller.other = { ...caller, page, id, other: caller };
     page.ends.set(id, caller.other);
     this.#tunnelCount += 1;
     caller.page.socket.say({ type: 'accept', id: caller.id, key });

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import type { Generation } from '../../src/runtime/vault/stored-log.ts';
-import type { Origin, Storage, VaultLog } from './storage.ts';
+import { isDeepStrictEqual } from 'node:util';
+import type { Generation, StoredFiles } from '../../src/runtime/vault/stored-log.ts';
+import { needsMarker, type Origin, type Storage, type VaultLog } from './storage.ts';
 import { isDatabase, openStorage } from './vaults.ts';
 
 /** The vaults exist already, so no limit applies. The errors of both storages are in the copy's own. */
@@ -10,12 +11,14 @@ const OPTIONS = {
   vaultCount: Number.MAX_SAFE_INTEGER,
   vaultsSize: Number.MAX_SAFE_INTEGER,
   vaultRate: Number.MAX_SAFE_INTEGER,
+  vaultFilesSize: Number.MAX_SAFE_INTEGER,
+  vaultsFilesSize: Number.MAX_SAFE_INTEGER,
   onError: (): void => {},
 };
 
 /**
- * Copies the current log and blobs of each vault between folders or databases, and compares the copy with its source. It
- * overwrites nothing, and skips a vault that was copied before. If some vaults fail, it copies the others and then rejects.
+ * Copies the current log, blobs, files and access of each vault between folders or databases, and compares the copy with
+ * its source. It overwrites nothing, and skips a vault that was copied before. If some vaults fail, it copies the others and then rejects.
  */
 export async function copyVaults(
   from: string,
@@ -67,12 +70,15 @@ async function copyVault(
   const open = async (storage: Storage, log: VaultLog): Promise<Origin> => {
     await log.open(1);
     const isEnd = (await storage.vaultOf(network))?.isInUse !== true;
-    return { first: log.first, format: log.format, isEnd };
+    return { first: log.first, format: log.exists ? log.format : 1, isEnd };
   };
   const origin = await open(source, from);
   if (((await to.refresh()) ?? network) !== network) throw new Error(DIFFERS);
   const isCopied = to.exists;
-  if (!isCopied) {
+  if (!isCopied && needsMarker(from.access) && !needsMarker(to.access))
+    await to.inherit(from.access);
+  if (!isDeepStrictEqual(from.access, to.access)) throw new Error(DIFFERS);
+  if (!isCopied && from.exists) {
     await to.open(1);
     await write(from, to, origin);
   }
@@ -80,8 +86,25 @@ async function copyVault(
   if (copied.hash !== (await digestOf(from, origin)).hash) {
     throw new Error(isCopied ? DIFFERS : 'its copy differs from it');
   }
+  const fileBytes = await copyFiles(from.files, to.files);
   await from.confirm(); // A server that still uses the source may have written meanwhile.
-  return copied.bytes;
+  return copied.bytes + fileBytes;
+}
+
+/** A piece that the target has stays, so this continues a copy that was interrupted. */
+async function copyFiles(from: StoredFiles, to: StoredFiles): Promise<number> {
+  let total = 0;
+  for (let names = await from.list('', ''); names.length > 0;) {
+    for (const name of names) {
+      const bytes = await from.get(name);
+      if (!bytes) throw new Error(`piece ${name} is damaged, or was deleted during the copy`);
+      await to.put(name, bytes);
+      if (!isDeepStrictEqual(await to.get(name), bytes)) throw new Error(DIFFERS);
+      total += bytes.length;
+    }
+    names = await from.list('', names.at(-1) ?? '');
+  }
+  return total;
 }
 
 const DIFFERS = 'the target has this vault with other contents. Delete it there, and copy again';

@@ -5,7 +5,7 @@ import { FileLog } from './file-log.ts';
 import { codeOf, unlessMissing } from './files.ts';
 import { Ledger } from './ledger.ts';
 import { FolderLock } from './lock.ts';
-import { LogsInUse, type Storage, type StorageOptions } from './storage.ts';
+import { LogsInUse, needsMarker, type Storage, type StorageOptions } from './storage.ts';
 import type { Disk } from './vault-folder.ts';
 
 /** The vaults in the operator's folder. A vault's `FileLog` stays while it has a log, so that its files are verified once. */
@@ -23,7 +23,7 @@ export class FileStorage implements Storage {
     this.isNew = isNew;
     this.#logs = new LogsInUse(
       id => new FileLog(join(path, id), disk),
-      (log, id) => log.exists || this.#unreadable.has(id),
+      (log, id) => this.#isStored(log, id),
     );
   }
 
@@ -53,12 +53,14 @@ export class FileStorage implements Storage {
     const { ledger, lock } = this.#disk;
     await lock.check(); // Another server may have created it.
     const folder = ledger.vaultOf(network);
-    if (folder === undefined) return null;
-    return { id: basename(folder), isInUse: ledger.entryOf(folder)?.state === 'used' };
+    const entry = folder && ledger.entryOf(folder);
+    return entry
+      ? { id: basename(folder), isInUse: entry.state === 'used', ...entry.access }
+      : null;
   }
 
   async list(): Promise<string[]> {
-    return [...this.#logs.all.keys()];
+    return [...this.#logs.all].filter(([id, log]) => this.#isStored(log, id)).map(([id]) => id);
   }
 
   use<Result>(id: string, use: (log: FileLog) => Promise<Result>): Promise<Result> {
@@ -71,7 +73,9 @@ export class FileStorage implements Storage {
     } catch (error) {
       return error instanceof VaultRefusal ? error.message : codeOf(error);
     }
-    const failing = await Promise.all([...this.#logs.all.values()].map(log => log.isFailing()));
+    const failing = await Promise.all(
+      [...this.#logs.all.values()].map(log => log.guard.isFailing()),
+    );
     return failing.includes(true) ? "a write to a vault's files has failed" : null;
   }
 
@@ -82,17 +86,24 @@ export class FileStorage implements Storage {
     const names = (await unlessMissing(readdir(this.#path))) ?? [];
     const found = names.filter(name => /^[\da-f]{64}$/.test(name));
     for (const id of new Set([...this.#logs.all.keys(), ...found])) {
-      await this.use(id, log =>
-        log.refresh({ isQuick }).then(
-          () => void this.#unreadable.delete(id),
-          (cause: Error) => this.#noteUnreadable(id, cause),
-        ),
-      );
+      await this.use(id, async log => {
+        try {
+          await log.refresh({ isQuick });
+          if (!isQuick && !log.access.isDeleted) await log.files.freeBytes(); // That measures them.
+          this.#unreadable.delete(id);
+        } catch (cause) {
+          this.#noteUnreadable(id, cause as Error);
+        }
+      });
     }
   }
 
   close(): Promise<void> {
     return this.#disk.lock.release();
+  }
+
+  #isStored(log: FileLog, id: string): boolean {
+    return log.exists || needsMarker(log.access) || this.#unreadable.has(id);
   }
 
   #noteUnreadable(id: string, cause: Error): void {

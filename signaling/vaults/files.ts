@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
-import { mkdir, open, readdir, stat, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import type { Access } from '../../src/runtime/vault/stored-log.ts';
 
 /** What the name of a segment's file says. Each replacement of the log begins a generation. */
 export type SegmentName = {
@@ -22,7 +24,19 @@ export type Listing = {
   readonly staged: readonly number[];
   /** The sizes of the segments of all generations. */
   readonly sizes: readonly number[];
+  readonly access: Access;
+  /** The generation that has set the current token, or 0. All older ones are to be deleted. */
+  readonly tokenGeneration: number;
+  /** All generations and pieces are to be deleted. `segments` is empty then. */
+  readonly isErased: boolean;
 };
+
+/** While one of these empty files exists, the vault's data does not count. The first one stays for good. */
+export const DELETED = 'deleted';
+export const EXPIRED = 'expired';
+
+/** The folder with the pieces of the network's files. */
+export const PIECES = 'files';
 
 /** The label is an empty file, so it cannot be torn. */
 export const labelOf = (format: number, network: string): string =>
@@ -36,6 +50,11 @@ export function fileOf({ generation, first, isEnd }: SegmentName): string {
 
 /** While this empty file exists, the generation does not count. */
 export const markerOf = (generation: number): string => `${prefixOf(generation)}.staged`;
+
+/** Has the hashes of the vault's tokens, one in a line. It counts together with its generation, and outlasts it. */
+export const tokensFileOf = (generation: number): string => `${prefixOf(generation)}.tokens`;
+
+export const isTokensFile = (file: string): boolean => /^\d{4,}\.tokens$/.test(file);
 
 export const blobFolderOf = (generation: number): string => `${prefixOf(generation)}.blobs`;
 
@@ -61,7 +80,22 @@ export async function listVault(folder: string): Promise<Listing> {
     segments.push({ generation: Number(generation), first: Number(first), isEnd: kind === 'end' });
   }
   segments.sort((a, b) => a.generation - b.generation || a.first - b.first);
-  return { files, network, format, segments, staged, sizes };
+  const changes = files.filter(isTokensFile).map(file => parseInt(file));
+  const tokenGeneration = Math.max(0, ...changes.filter(change => !staged.includes(change)));
+  const isDeleted = files.includes(DELETED);
+  const hasTokens = !isDeleted && changes.includes(tokenGeneration);
+  const tokens = hasTokens ? await readTokens(join(folder, tokensFileOf(tokenGeneration))) : [];
+  const isErased = isDeleted || files.includes(EXPIRED);
+  if (isErased) segments.length = 0;
+  const access = { tokens, isDeleted };
+  return { files, network, format, segments, staged, sizes, access, tokenGeneration, isErased };
+}
+
+async function readTokens(path: string): Promise<string[]> {
+  const text = await readFile(path, 'utf8');
+  if (/^([\da-f]{64}\n)+$/.test(text)) return text.trim().split('\n');
+  // This is not `damaged`, because then a tab with any token could replace the log.
+  throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
 }
 
 /** Creates a folder durably, unless it exists. Its parent must exist. */

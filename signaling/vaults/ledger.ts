@@ -1,18 +1,20 @@
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import type { Access } from '../../src/runtime/vault/stored-log.ts';
 import { Budget } from '../budget.ts';
-import { Limits, NO_USAGE, sum, type Usage, type VaultLimits } from './limits.ts';
-import { OTHER_TOKEN } from './storage.ts';
-
-export type { VaultLimits };
+import { Limits, NO_USAGE, sum, type FileRoom, type Usage, type VaultLimits } from './limits.ts';
+import { OPEN_ACCESS, OTHER_TOKEN, type Storage } from './storage.ts';
 
 /** The rest of the disk is left for deletions and compactions. */
 const FREE_BYTES_MIN = 256 * 2 ** 20;
 
-/** A vault is `new` while its first generation is being written. */
+const NO_DISK = "the server's disk is nearly full";
+
+/** A vault is `new` while its first generation is being written. A `marker` takes no vault's place. */
 export type Entry = Usage & {
   /** The hash of the network's name. */
   readonly network: string | null;
-  readonly state: 'new' | 'used' | 'ended';
+  readonly state: 'new' | 'used' | 'ended' | 'marker';
+  readonly access: Access;
 };
 
 /** Knows which vaults a folder has and how large they are, and applies the operator's limits. Vaults are named by their folders. */
@@ -24,7 +26,10 @@ export class Ledger {
   readonly #creations: Budget;
   readonly #entries = new Map<string, Entry>();
   readonly #vaultOfNetwork = new Map<string | null, string>();
+  readonly #pieces = new Map<string, Usage>();
   #cost = 0;
+  #piecesCost = 0;
+  #vaultCount = 0;
 
   constructor(limits: VaultLimits) {
     this.#limits = new Limits(limits);
@@ -32,8 +37,12 @@ export class Ledger {
     this.#creations = new Budget({ burst, perSecond: burst / 3_600 }, performance.now());
   }
 
-  get status(): { readonly vaults: number; readonly vaultBytes: number } {
-    return { vaults: this.#entries.size, vaultBytes: sum([...this.#entries.values()]).bytes };
+  get status(): Storage['status'] {
+    return {
+      vaults: this.#vaultCount,
+      vaultBytes: sum([...this.#entries.values()]).bytes,
+      vaultFileBytes: sum([...this.#pieces.values()]).bytes,
+    };
   }
 
   get dataBytesMax(): number {
@@ -51,6 +60,7 @@ export class Ledger {
   enter(vault: string, entry: Entry | null): void {
     const former = this.#entries.get(vault);
     this.#cost += (entry?.cost ?? 0) - (former?.cost ?? 0);
+    this.#vaultCount += Number(takesPlace(entry)) - Number(takesPlace(former));
     if (former && this.#vaultOfNetwork.get(former.network) === vault) {
       this.#vaultOfNetwork.delete(former.network);
     }
@@ -59,20 +69,42 @@ export class Ledger {
     this.#vaultOfNetwork.set(entry.network, vault);
   }
 
-  /** Why this network cannot get a vault now; null if it can. */
-  noRoom(network: string): string | null {
-    if (this.#vaultOfNetwork.has(network)) return OTHER_TOKEN;
+  piecesOf(vault: string): Usage {
+    return this.#pieces.get(vault) ?? NO_USAGE;
+  }
+
+  enterPieces(vault: string, usage: Usage): void {
+    this.#piecesCost += usage.cost - this.piecesOf(vault).cost;
+    if (usage.cost > 0) this.#pieces.set(vault, usage);
+    else this.#pieces.delete(vault);
+  }
+
+  /** Files leave twice as much of the disk as rows do, so that they never block rows. */
+  fileRoom(vault: string): FileRoom {
+    const room = this.#limits.fileRoom({
+      vault: this.piecesOf(vault).cost,
+      total: this.#piecesCost,
+    });
+    const freeBytes = Math.max(0, this.freeBytes - 2 * FREE_BYTES_MIN);
+    return freeBytes < room.freeBytes ? { freeBytes, limit: NO_DISK } : room;
+  }
+
+  /** Why this network cannot get this vault now; null if it can, or has it. */
+  noRoom(vault: string, network: string): string | null {
+    if (takesPlace(this.#entries.get(vault))) return null;
+    if ((this.#vaultOfNetwork.get(network) ?? vault) !== vault) return OTHER_TOKEN;
     const isTooFast = !this.#creations.has(1, performance.now());
-    const all = { vaults: this.#entries.size, cost: this.#cost, isTooFast };
+    const all = { vaults: this.#vaultCount, cost: this.#cost, isTooFast };
     return this.#limits.noRoom(all) ?? this.#noDisk();
   }
 
   /** Enters a new vault before it is written, so that concurrent ones cannot exceed a limit. Throws `full`. */
   admit(vault: string, network: string): void {
-    const noRoom = this.noRoom(network);
+    const noRoom = this.noRoom(vault, network);
     if (noRoom !== null) throw new VaultRefusal('full', noRoom);
     this.#creations.take(1, performance.now());
-    this.enter(vault, { network, state: 'new', ...NO_USAGE });
+    const access = this.#entries.get(vault)?.access ?? OPEN_ACCESS;
+    this.enter(vault, { network, state: 'new', access, ...NO_USAGE });
   }
 
   /** Enters a record or a blob before it is written. Throws `full` at the hard stop. */
@@ -84,6 +116,9 @@ export class Ledger {
   }
 
   #noDisk(): string | null {
-    return this.freeBytes < FREE_BYTES_MIN ? "the server's disk is nearly full" : null;
+    return this.freeBytes < FREE_BYTES_MIN ? NO_DISK : null;
   }
 }
+
+const takesPlace = (entry: Entry | null | undefined): boolean =>
+  !!entry && entry.state !== 'marker';

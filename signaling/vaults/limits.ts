@@ -1,14 +1,18 @@
-import { DATA_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import { BLOB_COST_BYTES, DATA_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
 
 export type VaultLimits = {
   /** The limit of one vault's data, in bytes. Default 64 MiB. */
   readonly vaultSize?: number | undefined;
   /** The maximum number of vaults. Default 1,000. */
   readonly vaultCount?: number | undefined;
-  /** The limit of all vaults' files together, in bytes. Default 10 GiB. */
+  /** The limit of all vaults' logs together, in bytes. Default 10 GiB. */
   readonly vaultsSize?: number | undefined;
   /** The maximum number of new vaults in an hour. Default 100. */
   readonly vaultRate?: number | undefined;
+  /** The limit of the files that one vault's network shares, in bytes. Default 1 GiB. */
+  readonly vaultFilesSize?: number | undefined;
+  /** The limit of the shared files of all vaults, in bytes. Default 10 GiB. */
+  readonly vaultsFilesSize?: number | undefined;
 };
 
 const DEFAULTS = {
@@ -16,11 +20,12 @@ const DEFAULTS = {
   vaultCount: 1_000,
   vaultsSize: 10 * 2 ** 30,
   vaultRate: 100,
+  vaultFilesSize: 2 ** 30,
+  vaultsFilesSize: 10 * 2 ** 30,
 };
 
-/** Even a tiny segment or blob takes a block of the disk and some memory, so each counts this much more. */
+/** Even a tiny segment takes a block of the disk and some memory, so each counts this much more. */
 const SEGMENT_COST_BYTES = 16 * 1024;
-const BLOB_COST_BYTES = 4 * 1024;
 
 const TOTAL_REACHED = "the server's vaults have reached their total size (--vaults-size)";
 
@@ -39,12 +44,20 @@ export const recordUsage = (bytes: number, beginsSegment: boolean): Usage => ({
 export const sum = (usages: readonly Usage[]): Usage =>
   usages.reduce((a, b) => ({ bytes: a.bytes + b.bytes, cost: a.cost + b.cost }), NO_USAGE);
 
+export type FileRoom = { readonly freeBytes: number; readonly limit: string };
+
+export function checkFileRoom({ freeBytes, limit }: FileRoom, { cost }: Usage): void {
+  if (cost > freeBytes) throw new VaultRefusal('full', limit);
+}
+
 /** The operator's limits, for any storage. */
 export class Limits {
   readonly vaultSize: number;
   readonly vaultRate: number;
   readonly #vaultCount: number;
   readonly #vaultsSize: number;
+  readonly #vaultFilesSize: number;
+  readonly #vaultsFilesSize: number;
 
   constructor(limits: VaultLimits) {
     const take = (name: keyof VaultLimits): number => {
@@ -56,6 +69,8 @@ export class Limits {
     this.vaultRate = take('vaultRate');
     this.#vaultCount = take('vaultCount');
     this.#vaultsSize = take('vaultsSize');
+    this.#vaultFilesSize = take('vaultFilesSize');
+    this.#vaultsFilesSize = take('vaultsFilesSize');
   }
 
   /** Why no vault can be added to those that exist; null if one can. */
@@ -72,11 +87,21 @@ export class Limits {
     return totalCost >= this.#vaultsSize ? TOTAL_REACHED : null;
   }
 
+  /** The room for further pieces of files in a vault, and the limit that ends it. */
+  fileRoom(cost: { readonly vault: number; readonly total: number }): FileRoom {
+    const [own, all] = [this.#vaultFilesSize - cost.vault, this.#vaultsFilesSize - cost.total];
+    const limit =
+      own <= all
+        ? "the vault's files have reached their limit (--vault-files-size)"
+        : 'the files of all vaults have reached their limit (--vaults-files-size)';
+    return { freeBytes: Math.max(0, Math.min(own, all)), limit };
+  }
+
   /** Throws `full` above the hard stop. That is far above the limits, because deletions and compactions append too. */
   checkRoom(cost: { readonly vault: number; readonly total: number }): void {
     const vaultBytesMax = 6 * this.vaultSize + 64 * 2 ** 20;
     if (cost.vault > vaultBytesMax) {
-      throw new VaultRefusal('full', "the vault's files have reached their limit (--vault-size)");
+      throw new VaultRefusal('full', "the vault's log has reached its limit (--vault-size)");
     }
     if (cost.total > this.#vaultsSize + vaultBytesMax) {
       throw new VaultRefusal('full', TOTAL_REACHED);

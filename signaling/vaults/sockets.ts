@@ -134,8 +134,7 @@ class Connection {
 
   refuse(code: VaultRefusal['code'], message: string): void {
     this.#send({ type: 'refused', id: null, code, message });
-    this.#socket.close();
-    this.#end();
+    this.#close();
   }
 
   /** Resolves when the requests under way are answered, and the tab has confirmed the end. */
@@ -148,6 +147,11 @@ class Connection {
   destroy(): void {
     if (this.#shared.connections.delete(this)) this.#shared.heldBytes -= this.#heldBytes;
     this.#socket.terminate();
+    this.#end();
+  }
+
+  #close(): void {
+    this.#socket.close();
     this.#end();
   }
 
@@ -191,7 +195,11 @@ class Connection {
         'the signaling server offers no vaults: start it with --vaults DIR',
       );
     }
-    const tab: Attendee = { ...hello, send: frame => this.#send(frame) };
+    const tab: Attendee = {
+      ...hello,
+      send: frame => this.#send(frame),
+      close: () => this.#close(),
+    };
     const left = new Promise<void>(resolve => (this.#leave = resolve));
     this.#admitted = new Promise(admit => {
       const attend = (server: VaultServer): Promise<void> => {
@@ -227,7 +235,7 @@ class Connection {
     if (this.#isEnded) return;
     // A change of the runner is no incident.
     if (frame.type === 'refused' && frame.code !== 'superseded') {
-      this.#shared.incidents.refusal(`vault-${frame.code}`, frame.message);
+      this.#shared.incidents.refusal(`vault-${frame.code.replace('vault-', '')}`, frame.message);
     }
     const data = encode(frame);
     const bytes = data.length + FRAME_COST_BYTES;

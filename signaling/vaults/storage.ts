@@ -1,5 +1,13 @@
 import { VAULT_FORMAT, VaultRefusal } from '../../src/runtime/vault/frames.ts';
-import type { Generation, StoredLog } from '../../src/runtime/vault/stored-log.ts';
+import {
+  refusalOf,
+  tokensAfter,
+  wrongToken,
+  type Access,
+  type Generation,
+  type StoredLog,
+} from '../../src/runtime/vault/stored-log.ts';
+import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';
 
 export type StorageOptions = VaultLimits & { readonly onError: (error: unknown) => void };
@@ -9,8 +17,15 @@ export type Origin = { readonly first: number; readonly format: number; readonly
 
 export const NEW_LOG: Origin = { first: 1, format: VAULT_FORMAT, isEnd: false };
 
+export const OPEN_ACCESS: Access = { tokens: [], isDeleted: false };
+
+/** What is known of a network's vault without opening it. `isInUse` says that it has a log that is not ended. */
+export type KnownVault = Access & { readonly id: string; readonly isInUse: boolean };
+
 /** A vault that this process uses. */
 export interface VaultLog extends StoredLog {
+  /** Known before `open`. */
+  readonly access: Access;
   /** Set before the first call of `StoredLog`. A new log belongs to this network. */
   network: string;
   /** Called when a call finds that another process has taken the vault. */
@@ -18,16 +33,27 @@ export interface VaultLog extends StoredLog {
   /** Brings up to date what is known before `open`. Resolves with the network of the stored vault, or null. */
   refresh(): Promise<string | null>;
   stage(origin?: Origin): Promise<Generation>;
+  /** For a copy: gives a vault without a log the access of its source. */
+  inherit(access: Access): Promise<void>;
+  /** Forgets for how long the vault has been idle. Called after `refresh`. */
+  touch(): Promise<void>;
+  /** Counts an idle day with `countIdle`. Deletes all but the access if that exceeds `daysMax`, and then resolves to true. */
+  age(today: number, daysMax: number): Promise<boolean>;
 }
 
-/** A folder or a database of vaults. A vault's id is the hash of its token, and a network is the hash of its name. */
+/** A folder or a database of vaults. A vault's id is the hash of its first token, and a network is the hash of its name. */
 export interface Storage {
   /** Whether the folder or the tables had to be created. */
   readonly isNew: boolean;
-  readonly status: { readonly vaults: number; readonly vaultBytes: number };
-  /** The network's vault; null if it has none. `isInUse` says that it has a log that is not ended. */
-  vaultOf(network: string): Promise<{ readonly id: string; readonly isInUse: boolean } | null>;
-  /** The vaults that have a log, or cannot be read. */
+  /** Markers do not count. `vaultBytes` is without the files. */
+  readonly status: {
+    readonly vaults: number;
+    readonly vaultBytes: number;
+    readonly vaultFileBytes: number;
+  };
+  /** The network's vault; null if it has none. A **marker** is a vault of which only the access is left. */
+  vaultOf(network: string): Promise<KnownVault | null>;
+  /** The vaults that have a log, are markers, or cannot be read. */
   list(): Promise<string[]>;
   /** Concurrent uses of one vault get the same log. */
   use<Result>(id: string, use: (log: VaultLog) => Promise<Result>): Promise<Result>;
@@ -64,6 +90,43 @@ export class LogsInUse<Log> {
       if (userCount === 0 && !this.#isKept(log, id)) this.all.delete(id);
     }
   }
+}
+
+/** A vault has been idle for `days`, of which `day` was counted last. Days are numbered from 1970. */
+export type Idle = { readonly days: number; readonly day: number };
+
+/**
+ * Counts the days on which a server has run, and subtracts no dates. So a clock that jumps, an outage, or a folder from a
+ * backup adds at most one day. Of several processes, one may still be a day behind.
+ */
+export function countIdle(idle: Idle | null, today: number): Idle {
+  if (!idle) return { days: 0, day: today };
+  if (today > idle.day) return { days: idle.days + 1, day: today };
+  return today < idle.day - 1 ? { days: idle.days, day: today } : idle;
+}
+
+/** Whether the access must outlast the vault's data. */
+export const needsMarker = ({ tokens, isDeleted }: Access): boolean =>
+  isDeleted || tokens.length > 0;
+
+/** See `StoredLog.refusalOf`. */
+export function refusalAt(id: string, access: Access, token: Uint8Array): VaultRefusal | null {
+  const hash = hashOf(token);
+  return needsMarker(access) || hash === id ? refusalOf(access, hash) : wrongToken();
+}
+
+/** The tokens of the vault `id` after a commit. */
+export function changedTokens(
+  id: string,
+  { tokens }: Access,
+  added: readonly Uint8Array[],
+): string[] {
+  return tokensAfter(tokens.length > 0 ? tokens : [id], added.map(hashOf));
+}
+
+export function checkNotDeleted({ isDeleted }: Access): void {
+  const refusal = refusalOf({ tokens: [], isDeleted }, null);
+  if (refusal) throw refusal;
 }
 
 export function checkFormat(format: number): void {

@@ -1,14 +1,20 @@
-import { rmdir, stat } from 'node:fs/promises';
+import { readdir, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Access } from '../../src/runtime/vault/stored-log.ts';
 import { BlobFolder } from './blob-folder.ts';
 import {
   blobFolderOf,
   codeOf,
+  DELETED,
+  EXPIRED,
   generationOf,
+  isTokensFile,
   labelOf,
   listVault,
   markerOf,
+  PIECES,
   syncFolder,
+  tokensFileOf,
   unlessMissing,
   type Listing,
   type SegmentName,
@@ -16,7 +22,8 @@ import {
 import type { Entry, Ledger } from './ledger.ts';
 import { recordUsage, sum } from './limits.ts';
 import type { FolderLock } from './lock.ts';
-import { checkFormat } from './storage.ts';
+import { PieceFolder } from './piece-folder.ts';
+import { checkFormat, countIdle, needsMarker, OPEN_ACCESS } from './storage.ts';
 
 /** What the vaults of one folder share. */
 export type Disk = {
@@ -25,12 +32,17 @@ export type Disk = {
   readonly onError: (error: unknown) => void;
 };
 
-/** The label and the generations in one vault's folder, and its entry in the ledger. Calls must not overlap, except `blobsOf`. */
+/** An empty file whose name has the fields of `Idle`. */
+const IDLE = /^idle-(\d+)-days-on-(\d+)$/;
+
+/** The files in one vault's folder, and its entry in the ledger. Calls must not overlap, except `blobsOf` and `pieces`. */
 export class VaultFolder {
   readonly path: string;
-  /** The last segment of the log, and the format, as last listed. */
+  readonly pieces: PieceFolder;
+  /** The last segment of the log, the format, and the access, as last listed. */
   tail: SegmentName | undefined;
   format = 1;
+  access: Access = OPEN_ACCESS;
 
   readonly #disk: Disk;
   readonly #blobs = new Map<number, BlobFolder>();
@@ -38,6 +50,7 @@ export class VaultFolder {
   constructor(path: string, disk: Disk) {
     this.path = path;
     this.#disk = disk;
+    this.pieces = new PieceFolder(path, disk);
   }
 
   blobsOf(generation: number): BlobFolder {
@@ -50,7 +63,7 @@ export class VaultFolder {
   /** Updates the ledger. With `isQuick`, blobs do not count. */
   async list({ isQuick = false } = {}): Promise<Listing> {
     const listing = await listVault(this.path);
-    const { files, network, format, segments, staged, sizes } = listing;
+    const { files, network, format, segments, staged, sizes, access } = listing;
     const usages = sizes.map(size => recordUsage(size, true));
     for (const file of isQuick ? [] : files) {
       const generation = generationOf(file);
@@ -58,9 +71,11 @@ export class VaultFolder {
     }
     this.tail = segments.at(-1);
     this.format = this.tail ? format : 1;
-    let state: Entry['state'] | null = staged.length > 0 ? 'new' : null;
+    this.access = access;
+    let state: Entry['state'] | null = needsMarker(access) ? 'marker' : null;
+    if (staged.length > 0) state = 'new';
     if (this.tail) state = this.tail.isEnd ? 'ended' : 'used';
-    this.#disk.ledger.enter(this.path, state && { network, state, ...sum(usages) });
+    this.#disk.ledger.enter(this.path, state && { network, state, access, ...sum(usages) });
     checkFormat(format);
     return listing;
   }
@@ -84,6 +99,54 @@ export class VaultFolder {
     return this.#remove([markerOf(generation)]);
   }
 
+  setTokens(generation: number, tokens: readonly string[]): Promise<void> {
+    const text = tokens.map(token => `${token}\n`).join('');
+    return this.#disk.lock.create(join(this.path, tokensFileOf(generation)), text);
+  }
+
+  /** From now on the data does not count. `sweep` deletes it. */
+  erase(why: typeof DELETED | typeof EXPIRED): Promise<void> {
+    return this.#disk.lock.create(join(this.path, why), '');
+  }
+
+  /** Deletes what a change of the token, an end record or `erase` has outdated. Resolves to whether there was any. */
+  async sweep(listing: Listing): Promise<boolean> {
+    const { files, access, tokenGeneration, isErased } = listing;
+    const keptFrom = isErased ? Infinity : tokenGeneration;
+    const generations = new Set(files.map(generationOf).filter(one => one < keptFrom));
+    const hasPieces = (isErased || this.tail?.isEnd === true) && files.includes(PIECES);
+    const others = files.filter(file =>
+      isTokensFile(file)
+        ? access.isDeleted || parseInt(file) < tokenGeneration
+        : isErased && (file === EXPIRED || IDLE.test(file)),
+    );
+    if (generations.size + others.length === 0 && !hasPieces) return false;
+    for (const generation of generations) await this.removeGeneration(listing, generation);
+    // A piece that is being written may create the folder after the listing.
+    if (isErased || hasPieces) await this.pieces.clear();
+    await this.#remove(others);
+    if (isErased) await this.#removeUnlessMarker(listing);
+    return true;
+  }
+
+  async touch(): Promise<void> {
+    const files = (await unlessMissing(readdir(this.path))) ?? [];
+    await this.#remove(files.filter(file => IDLE.test(file)));
+  }
+
+  /** Counts an idle day, and resolves with their number. After a crash there may be two files, of which the lower counts. */
+  async age({ files }: Listing, today: number): Promise<number> {
+    const found = files.flatMap(file => {
+      const [, days, day] = IDLE.exec(file) ?? [];
+      return days ? [{ file, days: Number(days), day: Number(day) }] : [];
+    });
+    const { days, day } = countIdle(found.sort((a, b) => a.days - b.days)[0] ?? null, today);
+    const name = `idle-${days}-days-on-${day}`;
+    if (!files.includes(name)) await this.#disk.lock.create(join(this.path, name), '');
+    await this.#remove(found.map(({ file }) => file).filter(file => file !== name));
+    return days;
+  }
+
   /** No change of the generation's blobs may begin from now on. */
   async removeGeneration({ files }: Listing, generation: number): Promise<void> {
     await this.#blobs.get(generation)?.idle;
@@ -96,9 +159,15 @@ export class VaultFolder {
   /** Removes a staged generation, its marker last. A vault that never had a log leaves nothing behind. */
   async abandon(listing: Listing, generation: number): Promise<void> {
     await this.removeGeneration(listing, generation);
+    await unlessMissing(this.#remove([tokensFileOf(generation)]));
     await this.#remove([markerOf(generation)]);
-    if (listing.segments.length > 0 || listing.staged.length > 1) return;
-    await this.#remove(listing.files.filter(file => file.startsWith('format-')));
+    if (listing.segments.length > 0 || listing.staged.length > 1 || listing.isErased) return;
+    await this.#removeUnlessMarker(listing);
+  }
+
+  async #removeUnlessMarker({ files, access }: Listing): Promise<void> {
+    if (needsMarker(access)) return;
+    await this.#remove(files.filter(file => file.startsWith('format-')));
     await rmdir(this.path).catch((error: unknown) => {
       if (codeOf(error) !== 'ENOTEMPTY') throw error; // The operator's own files stay.
     });

@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { VaultRefusal, type Hello } from '../../src/runtime/vault/frames.ts';
+import type { Hello } from '../../src/runtime/vault/frames.ts';
+import { wrongToken } from '../../src/runtime/vault/stored-log.ts';
 import { VaultServer, type Attendee } from '../../src/runtime/vault/vault-server.ts';
 import { FileStorage } from './file-storage.ts';
 import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';
 import { PgStorage } from './postgres/pg-storage.ts';
-import type { Storage, StorageOptions, VaultLog } from './storage.ts';
+import type { KnownVault, Storage, StorageOptions, VaultLog } from './storage.ts';
 
 /** How often the storage looks for changes by others. */
 const SURVEY_MS = 10_000;
@@ -13,11 +14,23 @@ const SURVEY_MS = 10_000;
 /** A database that hangs fails the health check after this time. */
 const PROBE_MS = 5_000;
 
-type Options = VaultLimits & {
+const DAY_MS = 24 * 60 * 60 * 1_000;
+
+export type VaultOptions = VaultLimits & {
+  /** The server deletes a vault that no tab has opened for this many days. By default it deletes none. */
+  readonly vaultExpiry?: number | undefined;
+};
+
+type Options = VaultOptions & {
+  /** This network's vault has refused a token that it had accepted. */
+  readonly onRevoked?: ((network: string) => void) | undefined;
+  readonly onExpired?: (() => void) | undefined;
   readonly onError?: ((error: unknown) => void) | undefined;
   /** Another process has taken this network's vault, so its tabs should connect again. */
   readonly onSuperseded?: ((network: string) => void) | undefined;
 };
+
+type Attend = (server: VaultServer) => Promise<void>;
 
 export const isDatabase = (place: string): boolean => /^postgres(ql)?:\/\//.test(place);
 
@@ -42,17 +55,21 @@ export class Vaults {
   readonly #options: Options;
   readonly #servers = new WeakMap<VaultLog, VaultServer>();
   readonly #visits = new Set<Promise<unknown>>();
+  /** The server of each admitted tab. */
+  readonly #attended = new Map<Attendee, VaultServer>();
   readonly #timer: ReturnType<typeof setInterval>;
   #surveying: Promise<unknown> | null = null;
   #probing: Promise<string | null> | null = null;
+  /** The last day that was counted for the vaults' expiry. */
+  #agedDay = 0;
+  #isClosed = false;
 
   private constructor(storage: Storage, options: Options) {
     this.#options = options;
     this.#storage = storage;
     let hasFailed = false;
     this.#timer = setInterval(() => {
-      this.#surveying ??= storage
-        .survey()
+      this.#surveying ??= this.survey()
         .then(() => (hasFailed = false))
         .catch((error: unknown) => {
           if (!hasFailed) options.onError?.(error);
@@ -64,6 +81,10 @@ export class Vaults {
 
   /** Creates the folder or the tables if necessary. Rejects if they cannot be written, or if another server uses the folder. */
   static async open(place: string, options: Options): Promise<Vaults> {
+    const { vaultExpiry: days = 1 } = options;
+    if (!Number.isSafeInteger(days) || days < 1) {
+      throw new Error(`vaultExpiry must be a positive number of days, got ${days}`);
+    }
     const onError = (error: unknown): void => options.onError?.(error);
     return new Vaults(await openStorage(place, { ...options, onError }), options);
   }
@@ -82,9 +103,27 @@ export class Vaults {
     return this.#storage.status;
   }
 
-  /** Whether the network has a log that is not ended. Rejects while the database cannot be reached. */
-  async has(network: string): Promise<boolean> {
-    return (await this.#storage.vaultOf(hashOf(network)))?.isInUse ?? false;
+  /** Null if the network has no vault and no marker. Rejects while the database cannot be reached. */
+  vaultOf(network: string): Promise<KnownVault | null> {
+    return this.#storage.vaultOf(hashOf(network));
+  }
+
+  /** Looks for changes by others. Once a day, it also lets the vaults age. A timer calls it. */
+  async survey(today = Math.floor(Date.now() / DAY_MS)): Promise<void> {
+    const [storage, { vaultExpiry, onError, onExpired }] = [this.#storage, this.#options];
+    await storage.survey();
+    for (const server of new Set(this.#attended.values())) server.review();
+    if (vaultExpiry === undefined || today === this.#agedDay) return;
+    for (const id of await storage.list()) {
+      if (this.#isClosed) return;
+      const age = async (log: VaultLog): Promise<void> => {
+        await log.refresh();
+        if (this.#servers.get(log)?.tabCount) await log.touch();
+        else if (await log.age(today, vaultExpiry)) onExpired?.();
+      };
+      await storage.use(id, age).catch((error: unknown) => onError?.(error));
+    }
+    this.#agedDay = today;
   }
 
   /** Why the server cannot write; null if it can. Concurrent calls share one trial write. */
@@ -94,29 +133,9 @@ export class Vaults {
     return Promise.race([this.#probing, late]);
   }
 
-  /** Adds the tab to the vault of its token for the duration of `attend`. Rejects with a `VaultRefusal`. */
-  visit(
-    hello: Hello,
-    tab: Attendee,
-    attend: (server: VaultServer) => Promise<void>,
-  ): Promise<void> {
-    const [id, network] = [hashOf(hello.token), hashOf(hello.network)];
-    const visit = this.#storage.use(id, async log => {
-      const server = this.#servers.get(log) ?? new VaultServer(log, () => performance.now());
-      this.#servers.set(log, server);
-      const stored = await log.refresh();
-      const other = stored === network ? null : await this.#storage.vaultOf(network);
-      const own = stored ?? (server.tabCount > 0 ? log.network : network);
-      if (own !== network || (other?.id ?? id) !== id) {
-        throw new VaultRefusal('wrong-token', "the token does not match the network's vault");
-      }
-      log.network = network;
-      log.onSuperseded = () => this.#options.onSuperseded?.(hello.network);
-      server.add(tab);
-      await attend(server);
-      server.remove(tab);
-      await server.idle;
-    });
+  /** Adds the tab to its network's vault for the duration of `attend`, unless that dismisses it. Rejects with a `VaultRefusal`. */
+  visit(hello: Hello, tab: Attendee, attend: Attend): Promise<void> {
+    const visit = this.#visit(hello, tab, attend);
     this.#visits.add(visit);
     return visit.finally(() => this.#visits.delete(visit));
   }
@@ -124,7 +143,31 @@ export class Vaults {
   /** Releases the storage when the requests under way have ended. The tabs must be disconnected first. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
+    this.#isClosed = true;
     await Promise.allSettled([...this.#visits, this.#surveying, this.#probing]);
     await this.#storage.close();
+  }
+
+  async #visit(hello: Hello, tab: Attendee, attend: Attend): Promise<void> {
+    const network = hashOf(hello.network);
+    const id = (await this.#storage.vaultOf(network))?.id ?? hashOf(hello.token);
+    await this.#storage.use(id, async log => {
+      const server =
+        this.#servers.get(log) ?? new VaultServer(log, () => performance.now(), Date.now);
+      this.#servers.set(log, server);
+      const stored = await log.refresh();
+      // A tab that has the token keeps its vault from expiring, whatever the flags of this process are.
+      if (!log.refusalOf(hello.token)) await log.touch();
+      if ((stored ?? (server.tabCount > 0 ? log.network : network)) !== network) throw wrongToken();
+      log.network = network;
+      log.onSuperseded = () => this.#options.onSuperseded?.(hello.network);
+      if (!server.add(tab)) return;
+      this.#attended.set(tab, server);
+      await attend(server);
+      this.#attended.delete(tab);
+      server.remove(tab);
+      if (log.refusalOf(hello.token)) this.#options.onRevoked?.(hello.network);
+      await server.idle;
+    });
   }
 }

@@ -17,6 +17,12 @@ const BEGIN = `begin isolation level read committed;
 
 const DISK_FULL = '53100';
 
+/** The codes that an operator meets without a fault of this server. */
+const CAUSES: Partial<Record<string, string>> = {
+  [DISK_FULL]: 'its disk is full',
+  '25006': 'it is read-only',
+};
+
 /** A full disk may still take a trial write, so it fails the health check for this long. */
 const FULL_MS = 30_000;
 
@@ -82,13 +88,14 @@ export class Database {
     }
   }
 
-  /** Tabs get only the code. The operator gets the message once, but not the error, whose fields may hold the address. */
+  /** Tabs get only the code and its meaning. The operator gets the message once, but not the error, whose fields may hold the address. */
   #refusalFor({ code = 'no connection', message }: NodeJS.ErrnoException): VaultRefusal {
     if (code === DISK_FULL) this.#fullAtMs = performance.now();
     const cause = new Error(`PostgreSQL: ${message || code}`);
     if (this.#reported !== code) this.#onError(cause);
     this.#reported = code;
-    const refusal = new VaultRefusal('failed', `the server cannot use its database: ${code}`);
+    const why = CAUSES[code] ? `${CAUSES[code]} (${code})` : code;
+    const refusal = new VaultRefusal('failed', `the server cannot use its database: ${why}`);
     return Object.assign(refusal, { cause });
   }
 }

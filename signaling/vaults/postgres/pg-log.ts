@@ -1,25 +1,49 @@
+import { isDeepStrictEqual } from 'node:util';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import type { Generation } from '../../../src/runtime/vault/stored-log.ts';
+import type { Access, Generation, StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
 import { blobUsage, type Usage } from '../limits.ts';
 import { damaged } from '../records.ts';
 import {
   abandoned,
+  changedTokens,
   checkFormat,
+  checkNotDeleted,
+  countIdle,
   NEW_LOG,
   noLog,
   notOpen,
   OTHER_TOKEN,
+  refusalAt,
   type Origin,
   type VaultLog,
 } from '../storage.ts';
 import type { Database, Query } from './database.ts';
+import { PgFiles } from './pg-files.ts';
 import { APPEND, BLOBS, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
-import { deleteGeneration, RECORD_COST_BYTES, recount, type VaultRow } from './tables.ts';
+import {
+  accessOf,
+  commitStaged,
+  deleteGeneration,
+  deleteGenerations,
+  deletePieces,
+  RECORD_COST_BYTES,
+  recount,
+  setAccess,
+  type VaultRow,
+} from './tables.ts';
 import type { Totals } from './totals.ts';
 
 /** One generation as this process has left it. No two generations of a database have the same `id`. */
 type Span = { readonly id: string; first: number; last: number };
+
+type Task<Result> = (query: Query, row: VaultRow | undefined) => Promise<Result>;
+
+type ChangeOptions = {
+  readonly isFenced: boolean;
+  readonly mayCreate?: boolean;
+  readonly access?: Access;
+};
 
 /**
  * A vault's log in PostgreSQL.
@@ -30,12 +54,13 @@ type Span = { readonly id: string; first: number; last: number };
 export class PgLog implements VaultLog {
   network = '';
   onSuperseded = (): void => {};
+  readonly files: StoredFiles;
 
   readonly #id: string;
   readonly #database: Database;
   readonly #totals: Totals;
   readonly #queue = new Queue();
-  /** Blobs wait here and not for the vault's row, so that an append waits for one of them at most. */
+  /** Blobs and pieces wait here and not for the vault's row, so that an append waits for one of them at most. */
   readonly #blobQueue = new Queue();
   /** As last seen, also if another process has the vault. */
   #row: VaultRow | undefined;
@@ -49,6 +74,17 @@ export class PgLog implements VaultLog {
     this.#id = id;
     this.#database = database;
     this.#totals = totals;
+    this.files = new PgFiles({
+      ...{ id, totals, query: database.query },
+      locked: task => {
+        const { access } = this;
+        return this.#blobQueue.run(() => this.#locked(access, task));
+      },
+    });
+  }
+
+  get access(): Access {
+    return accessOf(this.#row);
   }
 
   get exists(): boolean {
@@ -60,7 +96,7 @@ export class PgLog implements VaultLog {
   }
 
   get noRoom(): string | null {
-    return this.#row ? null : this.#totals.noRoom;
+    return this.#row?.generation || this.#row?.staged ? null : this.#totals.noRoom;
   }
 
   get dataBytesMax(): number {
@@ -73,6 +109,10 @@ export class PgLog implements VaultLog {
 
   get last(): number {
     return this.#current?.last ?? 0;
+  }
+
+  refusalOf(token: Uint8Array): VaultRefusal | null {
+    return refusalAt(this.#id, this.access, token);
   }
 
   refresh(): Promise<string | null> {
@@ -185,11 +225,18 @@ export class PgLog implements VaultLog {
     });
   }
 
-  commit(): Promise<void> {
+  commit(added?: readonly Uint8Array[]): Promise<void> {
     return this.#queue.run(async () => {
       const staged = this.#staged;
       if (!staged) throw abandoned();
-      await this.#changeSpan(staged, (query, row) => commitStaged(query, row, staged));
+      await this.#changeSpan(staged, async (query, row) => {
+        if (added) {
+          await deleteGenerations(query, row, staged.id);
+          const tokens = changedTokens(this.#id, accessOf(row), added);
+          await setAccess(query, row, { tokens, isDeleted: false });
+        }
+        await commitStaged(query, row, staged);
+      });
       [this.#current, this.#staged] = [staged, null];
     });
   }
@@ -203,11 +250,54 @@ export class PgLog implements VaultLog {
     });
   }
 
+  delete(): Promise<void> {
+    return this.inherit({ tokens: [], isDeleted: true });
+  }
+
+  inherit(next: Access): Promise<void> {
+    const { access } = this;
+    return this.#queue.run(() =>
+      this.#change({ isFenced: false, mayCreate: true, access }, async (query, row) => {
+        if (!row) throw noLog();
+        await this.#erase(query, row);
+        await setAccess(query, row, next);
+      }),
+    );
+  }
+
+  async touch(): Promise<void> {
+    const sql = 'update tabring_vaults set idle_days = null where id = $1';
+    if (typeof this.#row?.idle_days === 'number') await this.#database.query(sql, this.#id);
+  }
+
+  age(today: number, daysMax: number): Promise<boolean> {
+    // This takes no fence, because another process may serve the vault.
+    return this.#locked(null, async (query, row) => {
+      if (!row?.generation) return false;
+      const idle = row.idle_days === null ? null : { days: row.idle_days, day: row.idle_day };
+      const { days, day } = countIdle(idle, today);
+      const sql = 'update tabring_vaults set idle_days = $2, idle_day = $3 where key = $1';
+      await query(sql, row.key, days, day);
+      if (days <= daysMax) return false;
+      await this.#erase(query, row);
+      this.#take(await recount(query, row));
+      return true;
+    });
+  }
+
+  async #erase(query: Query, row: VaultRow): Promise<void> {
+    this.#current = this.#staged = null;
+    await deleteGenerations(query, row, null);
+    await deletePieces(query, row);
+  }
+
   /** Stages a generation in place of any other, and creates the vault if necessary. Resolves with its id. */
   #begin(fill: (query: Query, row: VaultRow, id: string) => Promise<void>): Promise<string> {
     this.#staged = null;
     return this.#change({ isFenced: true, mayCreate: true }, async (query, row) => {
       if (!row) throw noLog();
+      checkNotDeleted(accessOf(row));
+      if (!row.generation && !row.staged && row.tokens.length > 0) await this.#totals.admit(query);
       await deleteGeneration(query, row, row.staged);
       const [{ staged } = { staged: '' }] = await query<{ staged: string }>(
         `update tabring_vaults set staged = nextval('tabring_generations'), written_at = now()
@@ -244,12 +334,13 @@ export class PgLog implements VaultLog {
   }
 
   #putBlob(generation: string | null, name: string, bytes: Uint8Array): Promise<void> {
+    const { tokens } = this.access;
     return this.#blobQueue.run(async () => {
       const usage = blobUsage(bytes.length);
       await this.#checkRoom(usage);
       const values = [this.#id, generation, name, bytes, usage.bytes, usage.cost];
       const put = async (): Promise<VaultRow | undefined> =>
-        (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence))[0];
+        (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence, tokens))[0];
       // An `open` of this object may have been raising the fence.
       const row = (await put()) ?? (await this.#queue.run(put));
       if (!row) {
@@ -285,14 +376,22 @@ export class PgLog implements VaultLog {
     });
   }
 
-  /** Runs a transaction that has locked the vault's row. */
-  async #change<Result>(
-    { isFenced, mayCreate }: { readonly isFenced: boolean; readonly mayCreate?: boolean },
-    task: (query: Query, row: VaultRow | undefined) => Promise<Result>,
-  ): Promise<Result> {
-    const [result, changed] = await this.#database.transaction(async query => {
+  /** Runs a transaction that has locked the vault's row. It fails if the `access` that has admitted the call is outdated. */
+  #locked<Result>(access: Access | null, task: Task<Result>): Promise<Result> {
+    return this.#database.transaction(async query => {
       const sql = 'select * from tabring_vaults where id = $1 for no key update';
-      let [row] = await query<VaultRow>(sql, this.#id);
+      const [row] = await query<VaultRow>(sql, this.#id);
+      if (!access || isDeepStrictEqual(access, accessOf(row))) return task(query, row);
+      this.#take(row);
+      throw new VaultRefusal('failed', 'the vault has been deleted, or has another token now');
+    });
+  }
+
+  async #change<Result>(
+    { isFenced, mayCreate, access = this.access }: ChangeOptions,
+    task: Task<Result>,
+  ): Promise<Result> {
+    const [result, changed] = await this.#locked(access, async (query, row) => {
       if (isFenced && (row?.fence ?? null) !== this.#fence) throw this.#superseded();
       if (mayCreate) row ??= await this.#create(query);
       return [await task(query, row), row && (await recount(query, row))] as const;
@@ -359,16 +458,3 @@ const usageOf = ({ length }: Uint8Array): Usage => ({
   bytes: length,
   cost: length + RECORD_COST_BYTES,
 });
-
-async function commitStaged(
-  query: Query,
-  row: VaultRow,
-  { isEnd, format }: Omit<Origin, 'first'>,
-): Promise<void> {
-  if (isEnd) await deleteGeneration(query, row, row.generation);
-  await query(
-    `update tabring_vaults set generation = staged, staged = null, is_ended = $2, format = greatest(format, $3)
-    where key = $1`,
-    ...[row.key, isEnd, format],
-  );
-}

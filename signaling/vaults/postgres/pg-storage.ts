@@ -1,11 +1,14 @@
-import { LogsInUse, type Storage, type StorageOptions } from '../storage.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { LogsInUse, type KnownVault, type Storage, type StorageOptions } from '../storage.ts';
 import { Database } from './database.ts';
 import { PgLog } from './pg-log.ts';
-import { deleteGeneration, migrate, recount, type VaultRow } from './tables.ts';
+import { accessOf, deleteGeneration, migrate, recount, type VaultRow } from './tables.ts';
 import { Totals } from './totals.ts';
 
 /** No process knows whether the others still run. A staged generation that has not grown for this long is abandoned. */
 const ABANDONED = `staged is not null and written_at < now() - interval '10 minutes'`;
+
+const IS_MARKER = `(is_deleted or tokens <> '{}')`;
 
 /** The vaults in a PostgreSQL database, which several processes may share. */
 export class PgStorage implements Storage {
@@ -42,15 +45,16 @@ export class PgStorage implements Storage {
   }
 
   async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
-    const [vault] = await this.#database.query<{ id: string; isInUse: boolean }>(
-      `select id, generation is not null and not is_ended as "isInUse" from tabring_vaults where network = $1`,
+    const [vault] = await this.#database.query<KnownVault>(
+      `select id, generation is not null and not is_ended as "isInUse", tokens, is_deleted as "isDeleted"
+      from tabring_vaults where network = $1`,
       network,
     );
     return vault ?? null;
   }
 
   async list(): Promise<string[]> {
-    const sql = 'select id from tabring_vaults where generation is not null order by id';
+    const sql = `select id from tabring_vaults where generation is not null or ${IS_MARKER} order by id`;
     return (await this.#database.query<{ id: string }>(sql)).map(row => row.id);
   }
 
@@ -79,8 +83,15 @@ export class PgStorage implements Storage {
       }
     });
     await this.#totals.measure(database.query);
-    // Tabs may be waiting here for a log that another process has created.
-    for (const log of this.#logs.all.values()) if (!log.exists) await log.refresh();
+    // Another process may have created a log for which tabs wait here, or may have changed its access.
+    const { all } = this.#logs;
+    const sql = `select id, tokens, is_deleted from tabring_vaults where id = any($1) and ${IS_MARKER}`;
+    const rows = await database.query<VaultRow & { id: string }>(sql, [...all.keys()]);
+    const found = new Map(rows.map(row => [row.id, row]));
+    for (const [id, log] of all) {
+      if (!log.exists || !isDeepStrictEqual(log.access, accessOf(found.get(id))))
+        await log.refresh();
+    }
   }
 
   close(): Promise<void> {

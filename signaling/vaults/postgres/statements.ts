@@ -30,11 +30,12 @@ export const READ = `select number, bytes from (
   ) as records where before < ${READ_BYTES} order by number`;
 
 /**
- * Adds the blob `$4` under the name `$3`, unless the fence `$7` is given and outdated. If the blob is new, adds `$5` and `$6`
- * to the vault's bytes and cost.
+ * Adds the blob `$4` under the name `$3`, unless the fence `$7` is given and outdated, or the tokens are no longer `$8`.
+ * If the blob is new, adds `$5` and `$6` to the vault's bytes and cost.
  */
 export const PUT_BLOB = `with vault as (
-    select key, generation from tabring_vaults v where ${BLOBS_OF} and fence = coalesce($7, fence) for no key update
+    select key, generation from tabring_vaults v where ${BLOBS_OF} and fence = coalesce($7, fence) and tokens = $8
+    for no key update
   ),
   blob as (
     insert into tabring_blobs select key, coalesce($2, generation), $3, $4 from vault on conflict do nothing returning 1

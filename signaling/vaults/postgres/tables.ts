@@ -1,5 +1,7 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+import type { Access } from '../../../src/runtime/vault/stored-log.ts';
 import { blobUsage } from '../limits.ts';
+import { OPEN_ACCESS, type Origin } from '../storage.ts';
 import type { Query } from './database.ts';
 
 /** A row and its entry in the index take about this much beside the record. */
@@ -45,6 +47,20 @@ const MIGRATIONS = [
   -- Sealed bytes do not compress.
   alter table tabring_records alter bytes set storage external;
   alter table tabring_blobs alter bytes set storage external`,
+  `alter table tabring_vaults
+    add tokens text[] not null default '{}',
+    add is_deleted bool not null default false,
+    add idle_days int,
+    add idle_day int,
+    add file_bytes bigint not null default 0,
+    add file_cost bigint not null default 0;
+  create table tabring_pieces (
+    vault bigint references tabring_vaults on delete cascade,
+    name text collate "C",
+    bytes bytea not null,
+    primary key (vault, name)
+  );
+  alter table tabring_pieces alter bytes set storage external`,
 ];
 
 /** A row of `tabring_vaults`. `generation` is the log, and it is null while the first one is staged. */
@@ -58,7 +74,18 @@ export type VaultRow = {
   readonly staged: string | null;
   readonly bytes: string;
   readonly cost: string;
+  readonly tokens: readonly string[];
+  readonly is_deleted: boolean;
+  readonly idle_days: number | null;
+  readonly idle_day: number;
+  readonly file_cost: string;
 };
+
+/** The row has no generation, so it takes no vault's place. */
+export const IS_EMPTY = 'coalesce(generation, staged) is null';
+
+export const accessOf = (row: VaultRow | undefined): Access =>
+  row ? { tokens: row.tokens, isDeleted: row.is_deleted } : OPEN_ACCESS;
 
 /** Creates or upgrades the tables, in a transaction. Resolves with whether there were none. */
 export async function migrate(query: Query): Promise<boolean> {
@@ -91,10 +118,53 @@ export async function deleteGeneration(
   );
 }
 
-/** Measures the vault, or deletes its row if it has no generation. */
+/** As `deleteGeneration`, for all but the one that is kept. */
+export async function deleteGenerations(
+  query: Query,
+  { key }: VaultRow,
+  kept: string | null,
+): Promise<void> {
+  const others = 'vault = $1 and generation is distinct from $2';
+  await query(
+    `with records as (delete from tabring_records where ${others}), blobs as (delete from tabring_blobs where ${others})
+    update tabring_vaults set generation = null, staged = $2, idle_days = null where key = $1`,
+    ...[key, kept],
+  );
+}
+
+export async function deletePieces(query: Query, { key }: VaultRow): Promise<void> {
+  await query(
+    `with pieces as (delete from tabring_pieces where vault = $1)
+    update tabring_vaults set file_bytes = 0, file_cost = 0 where key = $1`,
+    key,
+  );
+}
+
+export async function commitStaged(
+  query: Query,
+  row: VaultRow,
+  { isEnd, format }: Omit<Origin, 'first'>,
+): Promise<void> {
+  if (isEnd) {
+    await deleteGeneration(query, row, row.generation);
+    await deletePieces(query, row);
+  }
+  await query(
+    `update tabring_vaults set generation = staged, staged = null, is_ended = $2, format = greatest(format, $3)
+    where key = $1`,
+    ...[row.key, isEnd, format],
+  );
+}
+
+export async function setAccess(query: Query, { key }: VaultRow, access: Access): Promise<void> {
+  const sql = 'update tabring_vaults set tokens = $2, is_deleted = $3 where key = $1';
+  await query(sql, key, access.tokens, access.isDeleted);
+}
+
+/** Measures the vault, or deletes its row if it has no generation and is no marker. */
 export async function recount(query: Query, { key }: VaultRow): Promise<VaultRow | undefined> {
   await query(
-    'delete from tabring_vaults where key = $1 and coalesce(generation, staged) is null',
+    `delete from tabring_vaults where key = $1 and ${IS_EMPTY} and tokens = '{}' and not is_deleted`,
     key,
   );
   const [row] = await query<VaultRow>(

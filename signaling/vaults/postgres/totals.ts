@@ -1,6 +1,8 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import { Limits, type Usage, type VaultLimits } from '../limits.ts';
+import { Limits, type FileRoom, type Usage, type VaultLimits } from '../limits.ts';
+import type { Storage } from '../storage.ts';
 import type { Query } from './database.ts';
+import { IS_EMPTY } from './tables.ts';
 
 /** A process looks at what the others have written after it has written this much itself. */
 const UNSEEN_BYTES_MAX = 4 * 2 ** 20;
@@ -8,21 +10,24 @@ const UNSEEN_BYTES_MAX = 4 * 2 ** 20;
 /** What is left of `creations` now, at the hourly rate `$1`. */
 const CREATIONS = `greatest(0, creations - $1::float8 * extract(epoch from clock_timestamp() - created_at) / 3600)`;
 
+type All = Record<'vaults' | 'bytes' | 'cost' | 'fileBytes' | 'fileCost' | 'creations', number>;
+
 /**
  * Applies the operator's limits to all vaults of a database. The total size is an estimate, because an exact counter would
  * be one row that all writes wait for.
  */
 export class Totals {
   readonly #limits: Limits;
-  #all = { vaults: 0, bytes: 0, cost: 0, creations: 0 };
+  #all: All = { vaults: 0, bytes: 0, cost: 0, fileBytes: 0, fileCost: 0, creations: 0 };
   #unseenCost = 0;
 
   constructor(limits: VaultLimits) {
     this.#limits = new Limits(limits);
   }
 
-  get status(): { readonly vaults: number; readonly vaultBytes: number } {
-    return { vaults: this.#all.vaults, vaultBytes: this.#all.bytes };
+  get status(): Storage['status'] {
+    const { vaults, bytes, fileBytes } = this.#all;
+    return { vaults, vaultBytes: bytes, vaultFileBytes: fileBytes };
   }
 
   get dataBytesMax(): number {
@@ -36,8 +41,10 @@ export class Totals {
 
   async measure(query: Query): Promise<void> {
     this.#unseenCost = 0;
-    const [all] = await query<Totals['status'] & Usage & { creations: number }>(
-      `select count(*)::int as vaults, coalesce(sum(bytes), 0)::float8 as bytes, coalesce(sum(cost), 0)::float8 as cost,
+    const [all] = await query<All>(
+      `select count(*) filter (where not (${IS_EMPTY}))::int as vaults,
+        coalesce(sum(bytes), 0)::float8 as bytes, coalesce(sum(cost), 0)::float8 as cost,
+        coalesce(sum(file_bytes), 0)::float8 as "fileBytes", coalesce(sum(file_cost), 0)::float8 as "fileCost",
         (select ${CREATIONS} from tabring_server) as creations from tabring_vaults`,
       this.#limits.vaultRate,
     );
@@ -63,6 +70,18 @@ export class Totals {
     this.#unseenCost += cost;
     if (this.#unseenCost > UNSEEN_BYTES_MAX) await this.measure(query);
     this.#limits.checkRoom({ vault: vaultCost + cost, total: this.#all.cost + cost });
+  }
+
+  /** The room for a vault whose files have this cost, and are about to grow by `added`. */
+  async fileRoom(query: Query, vaultCost: number, added: number): Promise<FileRoom> {
+    this.#unseenCost += added;
+    if (this.#unseenCost > UNSEEN_BYTES_MAX) await this.measure(query);
+    return this.#limits.fileRoom({ vault: vaultCost, total: this.#all.fileCost });
+  }
+
+  growFiles({ bytes, cost }: Usage): void {
+    const { fileBytes, fileCost } = this.#all;
+    this.#all = { ...this.#all, fileBytes: fileBytes + bytes, fileCost: fileCost + cost };
   }
 
   grow({ bytes, cost }: Usage): void {

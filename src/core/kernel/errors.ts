@@ -69,6 +69,8 @@ export class CodedError<Code extends string = string> extends Error {
  *   as a `problem` when no vault is created beside an always-on peer, or when the server cannot write or needs an upgrade.
  * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated or gone. Keys wait then. Thrown by
  *   `join` in a browser that has no data, and finds no other tab.
+ * - `vault-deleted`: thrown by `join`, and reported as a `problem`, after `deleteVault`. The browser's data stays.
+ * - `secret-changed`: thrown by `join`, and reported as a `problem`, when the network has a newer secret.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.
  * - `left`: thrown when the peer has left the ring, or was told to while the call was under way, also by
  *   `Tabring.forget` in any tab of this browser.
@@ -99,6 +101,8 @@ export type TabringErrorCode =
   | 'rolled-back'
   | 'vault-refused'
   | 'vault-unusable'
+  | 'vault-deleted'
+  | 'secret-changed'
   | 'superseded'
   | 'left';
 

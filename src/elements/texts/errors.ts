@@ -63,6 +63,11 @@ export const ERROR_TEXTS = {
   'error.vault-unusable': 'The data on the server cannot be used',
   'advice.vault-unusable':
     'It is damaged, outdated or gone. Tell the operator of this site, and do not clear this browser’s data.',
+  'error.vault-deleted': 'The data has been deleted',
+  'advice.vault-deleted':
+    'A member has deleted it from the server. This browser’s copy is no longer shared.',
+  'error.secret-changed': 'This link is no longer valid',
+  'advice.secret-changed': 'Ask a member for the new link. Your unsent changes are kept.',
   'error.superseded': 'Another tab took over',
   'advice.superseded': 'Another tab of this browser now runs this tab’s peer.',
   'error.left': 'Not on the ring',

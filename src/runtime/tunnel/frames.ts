@@ -34,8 +34,11 @@ const key = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
 /** The secret with which the called page accepts a call. */
 const ticket = text(64);
 
+/** The token of the network's vault in hex. The server requires it once the network's secret has been changed. */
+export const vaultToken = v.exactOptional(key);
+
 const pageFrame = v.variant('type', [
-  v.object({ type: v.literal('call'), id, network, to: name, key }),
+  v.object({ type: v.literal('call'), id, network, to: name, key, vaultToken }),
   v.object({ type: v.literal('accept'), id, ticket, key }),
   v.object({ type: v.literal('end'), id }),
   v.object({ type: v.literal('ping') }),
@@ -43,14 +46,20 @@ const pageFrame = v.variant('type', [
 
 const serverFrame = v.variant('type', [
   v.object({ type: v.literal('accept'), id, key }),
-  /** `isBroken`: the other page has not asked for the end. */
-  v.object({ type: v.literal('end'), id, isBroken: v.boolean() }),
+  /** `isBroken`: the other page has not asked for the end. `refusal`: the call's `vaultToken` is not accepted. */
+  v.object({
+    type: v.literal('end'),
+    id,
+    isBroken: v.boolean(),
+    refusal: v.exactOptional(v.picklist(['secret-changed', 'vault-deleted', 'wrong-token'])),
+  }),
   v.object({ type: v.literal('pong') }),
 ]);
 
 /** The payload of `LISTEN` on the page's PeerServer websocket: all peers that it runs, with their incarnations. */
 export const listening = v.object({
   network,
+  vaultToken,
   peers: v.pipe(
     v.array(v.tuple([text(64), v.pipe(v.number(), v.safeInteger())])),
     v.maxLength(NAME_COUNT_MAX),

@@ -1,7 +1,9 @@
 /*
- * What the server needs of a storage. All calls reject with a `VaultRefusal`. Calls about blobs may overlap with any
- * call, so that a transfer does not delay a write. The other calls never overlap.
+ * What the server needs of a storage. All calls reject with a `VaultRefusal`. Calls about blobs and files may overlap with
+ * any call, so that a transfer does not delay a write. The other calls never overlap.
  */
+
+import { TOKEN_COUNT_MAX, VaultRefusal } from './frames.ts';
 
 export type AppendOptions = { readonly beginsSegment: boolean; readonly isDurable: boolean };
 
@@ -26,6 +28,20 @@ export interface Generation {
   deleteBlobs(names: readonly string[]): Promise<void>;
 }
 
+/** The pieces of a vault's files. A piece never changes, and outlasts all generations but an end record. */
+export interface StoredFiles {
+  /** Resolves when the piece survives a loss of power. An existing one stays as it is. Needs a log that is not ended. */
+  put(name: string, bytes: Uint8Array): Promise<void>;
+  /** Null if there is no such piece. */
+  get(name: string): Promise<Uint8Array | null>;
+  /** The first `BLOB_NAME_COUNT_MAX` names behind `after`, sorted. `prefix` is empty, or that of one file. */
+  list(prefix: string, after: string): Promise<string[]>;
+  /** Ignores the names of pieces that do not exist. */
+  delete(names: readonly string[]): Promise<void>;
+  /** Above this room, `put` rejects with `full`. */
+  freeBytes(): Promise<number>;
+}
+
 /** One vault on the server. As a `Generation` it is the current one, whose numbers are known after `open`. */
 export interface StoredLog extends Generation {
   /** Whether there is a log, even a damaged or an ended one. Known before `open`. */
@@ -36,6 +52,9 @@ export interface StoredLog extends Generation {
   readonly noRoom: string | null;
   /** The size of data up to which the runner accepts more. It is 0 while the server is full. */
   readonly dataBytesMax: number;
+  readonly files: StoredFiles;
+  /** Why this token is refused, as last seen; null if it is accepted. */
+  refusalOf(token: Uint8Array): VaultRefusal | null;
   /**
    * Called first by each runner. It takes the vault from any other process, and durably raises the format of an existing
    * log to the runner's. It drops a torn tail, and rejects with `damaged` for any other fault in the records. It removes
@@ -54,8 +73,40 @@ export interface StoredLog extends Generation {
   ): Promise<void>;
   /** Begins an empty generation of the latest format, which counts only after `commit`. Rejects with `full` for `noRoom`. */
   stage(): Promise<Generation>;
-  /** Makes the staged generation the current one, atomically and durably, and sets the former one aside. */
-  commit(): Promise<void>;
+  /**
+   * Makes the staged generation the current one, atomically and durably, and sets the former one aside. The last of
+   * `tokens` becomes the vault's in the same step, and all older generations are then deleted.
+   */
+  commit(tokens?: readonly Uint8Array[]): Promise<void>;
   /** Removes the staged generation, if there is one. */
   abandon(): Promise<void>;
+  /** Durably refuses all tokens from now on, and then deletes all generations and files. */
+  delete(): Promise<void>;
+}
+
+/** Who may use a vault. It outlasts the vault's data. */
+export type Access = {
+  /** The hashes of the tokens so far, the current one last. Empty while the secret has never changed. */
+  readonly tokens: readonly string[];
+  readonly isDeleted: boolean;
+};
+
+/** `token` is a hash, or null for a page that has sent none. Until a secret changes, the vault's name stands for its token. */
+export function refusalOf(
+  { tokens, isDeleted }: Access,
+  token: string | null,
+): VaultRefusal | null {
+  if (isDeleted) return new VaultRefusal('vault-deleted', 'the vault has been deleted');
+  if (tokens.length === 0 || token === tokens.at(-1)) return null;
+  if (token !== null && !tokens.includes(token)) return wrongToken();
+  return new VaultRefusal('secret-changed', "the network's secret has been changed");
+}
+
+/** The hashes of a vault's tokens after a commit that names the tokens `added`. */
+export function tokensAfter(known: readonly string[], added: readonly string[]): string[] {
+  return [...new Set([...known, ...added].reverse())].reverse().slice(-TOKEN_COUNT_MAX);
+}
+
+export function wrongToken(): VaultRefusal {
+  return new VaultRefusal('wrong-token', "the token does not match the network's vault");
 }

@@ -10,6 +10,12 @@ export function failureOf(error: unknown): TabringError {
   const cause =
     error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
   if (cause instanceof TabringError) return cause;
+  if (
+    cause instanceof VaultRefusal &&
+    (cause.code === 'secret-changed' || cause.code === 'vault-deleted')
+  ) {
+    return new TabringError(cause.code, cause.message);
+  }
   return cause instanceof VaultRefusal
     ? new TabringError('vault-refused', `the vault's server has refused: ${cause.message}`)
     : new TabringError('store-failed', `the vault has stopped: ${messageOf(error)}`, { cause });

@@ -6,6 +6,7 @@ import {
   VaultRefusal,
   type BlobRequest,
   type Done,
+  type PieceRequest,
   type RunnerRequest,
 } from './frames.ts';
 import type { Generation, StoredLog } from './stored-log.ts';
@@ -15,11 +16,13 @@ export type Answer = Omit<Done, 'type' | 'id'>;
 /** Carries out the requests of one vault's tabs on its storage. `VaultServer` decides who may ask, and in which order. */
 export class VaultRequests {
   readonly #log: StoredLog;
+  readonly #wallMs: () => number;
   /** After the commit this is the log itself, because requests that name the staged generation may still be under way. */
   #staged: Generation | null = null;
   #lastGet: Promise<unknown> = Promise.resolve();
 
-  constructor(log: StoredLog) {
+  constructor(log: StoredLog, wallMs: () => number) {
+    this.#wallMs = wallMs;
     this.#log = log;
   }
 
@@ -52,7 +55,7 @@ export class VaultRequests {
         this.#staged = await log.stage();
         return answerOf(this.#staged);
       case 'commit':
-        return answerOf(log, await this.#commit(request.replaces, format));
+        return answerOf(log, await this.#commit(request, format));
       default:
         return this.#change(this.#generationOf(request), request);
     }
@@ -86,8 +89,38 @@ export class VaultRequests {
       const names = (await generation.listBlobs()).filter(name => name > request.after).sort();
       return { ...answerOf(generation), names: names.slice(0, BLOB_NAME_COUNT_MAX) };
     }
-    // An answer counts towards the server's limit of memory only when it is sent, so a vault prepares one at a time.
-    const answer = this.#lastGet.then(() => this.#getBlobs(generation, request.names));
+    return this.#get(() => this.#getBlobs(generation, request.names));
+  }
+
+  async ofPieces(request: PieceRequest): Promise<Answer> {
+    const log = this.#log;
+    const { files } = log;
+    switch (request.type) {
+      case 'putPiece':
+        return answerOf(log, await files.put(request.name, request.bytes));
+      case 'getPiece':
+        return this.#get(async () => ({ ...answerOf(log), piece: await files.get(request.name) }));
+      case 'listPieces':
+        return this.#get(async () => ({
+          ...answerOf(log),
+          names: await files.list(request.prefix, request.after),
+          freeBytes: await files.freeBytes(),
+          wallMs: Math.floor(this.#wallMs()),
+        }));
+      default:
+        await log.confirm(); // Another process may have begun another generation.
+        return answerOf(log, await files.delete(request.names));
+    }
+  }
+
+  async deleteVault(): Promise<Answer> {
+    this.#staged = null;
+    return answerOf(this.#log, await this.#log.delete());
+  }
+
+  /** An answer counts towards the server's limit of memory only when it is sent, so a vault prepares one at a time. */
+  #get(prepare: () => Promise<Answer>): Promise<Answer> {
+    const answer = this.#lastGet.then(prepare);
     this.#lastGet = answer.then(ignore, ignore); // The caller gets the answer or the error.
     return answer;
   }
@@ -128,7 +161,10 @@ export class VaultRequests {
     throw new VaultRefusal('superseded', 'the staged generation has been removed');
   }
 
-  async #commit(replaces: Uint8Array | null, format: number): Promise<void> {
+  async #commit(
+    { replaces, token, retired = [] }: Extract<RunnerRequest, { type: 'commit' }>,
+    format: number,
+  ): Promise<void> {
     if (!this.isStaging || !this.#staged?.last) {
       throw new VaultRefusal('malformed', 'a commit needs a staged generation with a record');
     }
@@ -136,7 +172,7 @@ export class VaultRequests {
     if (tag && replaces ? !isSameBytes(tag, replaces) : tag !== replaces) {
       throw new VaultRefusal('changed', 'the log has changed while its replacement was staged');
     }
-    await this.#log.commit();
+    await this.#log.commit(token && [...retired, token]);
     this.#staged = this.#log;
   }
 

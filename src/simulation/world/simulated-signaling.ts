@@ -15,12 +15,12 @@ export class SimulatedSignaling {
   #startedAtMs = -Infinity;
 
   /** Throws `TypeError` unless `alwaysOn` is a list of names. */
-  constructor(now: () => number, alwaysOn: readonly string[]) {
+  constructor(now: () => number, alwaysOn: readonly string[], epochMs: number) {
     if (!Array.isArray(alwaysOn) || alwaysOn.some(name => typeof name !== 'string')) {
       throw new TypeError("alwaysOn must be an array of network names, such as ['my-app']");
     }
     this.#now = now;
-    this.vault = new SimulatedVault(now);
+    this.vault = new SimulatedVault(now, epochMs);
     this.#alwaysOn = alwaysOn;
   }
 

@@ -92,7 +92,7 @@ export class Simulation {
     this.hosts = this.#tabs.hosts;
     const browserOf = (peer: PeerId) => this.hosts.get(peer)?.profile.browser;
     this.#bandwidth = new Bandwidth({ now, at, isLocal: (a, b) => browserOf(a) === browserOf(b) });
-    this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? []);
+    this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? [], epochMs);
     this.#pages = new OpenPages(this.#worldOfPages());
     this.#parts = {
       sim: this,

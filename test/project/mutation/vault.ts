@@ -193,7 +193,7 @@ export const vaultFilesArea: Area = {
     },
     'signaling/vaults/file-log.ts': {
       'confirms-from-memory': {
-        source: `if (await this.#guard(() => this.#isUnchanged())) return;`,
+        source: `if (await this.guard.run(() => this.#isUnchanged())) return;`,
         replacement: `return;`,
         why: 'A runner serves reads of a log that the server no longer has.',
       },
@@ -212,15 +212,15 @@ export const vaultFilesArea: Area = {
     },
     'signaling/vaults/ledger.ts': {
       'vaults-are-admitted-late': {
-        source: `this.enter(vault, { network, state: 'new', ...NO_USAGE });`,
+        source: `this.enter(vault, { network, state: 'new', access, ...NO_USAGE });`,
         replacement: ``,
         why: 'Concurrent new vaults exceed the limit.',
       },
     },
     'signaling/vaults/vaults.ts': {
       'any-token-opens-a-network': {
-        source: `if (own !== network || (other?.id ?? id) !== id) {`,
-        replacement: `if (own !== network) {`,
+        source: `(await this.#storage.vaultOf(network))?.id ?? hashOf(hello.token);`,
+        replacement: `hashOf(hello.token);`,
         why: 'A tab with another secret is not told that its token is wrong.',
       },
     },

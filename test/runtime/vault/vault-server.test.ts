@@ -22,7 +22,12 @@ function newVault() {
 
   async function connect(hello: Partial<Attendee> = { format: 2 }) {
     const frames: ServerFrame[] = [];
-    const attendee: Attendee = { isWanted: true, ...hello, send: frame => frames.push(frame) };
+    const attendee: Attendee = {
+      token: new Uint8Array(32),
+      isWanted: true,
+      ...hello,
+      send: frame => frames.push(frame),
+    };
     const send = (frame: object) => server.receive(attendee, frame as TabFrame);
     const tab = {
       frames,

@@ -19,7 +19,9 @@ const home = join(temporaryFolder(), '.home');
 const FILES = {
   'one/index.html': 'the page',
   'one/assets/app-Bx3_k9aQ.js': SCRIPT,
+  'one/assets/app-Bx3-k9aQ.js': SCRIPT,
   'one/assets/my-calendar.js': SCRIPT,
+  'one/assets/lib-v2-Final.js': SCRIPT,
   'one/guide/index.html': 'the guide',
   'one/café 1.wasm': 'the module',
   'one/.well-known/assetlinks.json': 'the links',
@@ -92,7 +94,8 @@ describe('--site', () => {
     const { status, headers } = await get('/assets/app-0ldHash1.js');
     assert.deepEqual([status, headers['cache-control']], [404, 'no-store']);
     assert.equal((await get('/module', { 'sec-fetch-dest': 'script' })).status, 404);
-    assert.equal((await get('/%E0%A4%A')).status, 400);
+    assert.equal((await get('/sale/100%')).status, 200);
+    assert.equal((await get('/%E0%A4%A.js')).status, 404);
     assert.equal((await get('/a%00')).status, 400);
     assert.equal((await get('/', {}, 'POST')).status, 405);
     assert.equal((await get('/script.js', { range: 'bytes=99999-' })).status, 416);
@@ -130,7 +133,8 @@ describe('--site', () => {
   it('lets browsers keep only hashed files unchecked, and follows a deploy', async () => {
     const cacheOf = async (path: string) => (await get(path)).headers['cache-control'];
     assert.match((await cacheOf('/assets/app-Bx3_k9aQ.js'))!, /immutable/);
-    for (const path of ['/', '/rows/7', '/script.js', '/assets/my-calendar.js']) {
+    assert.match((await cacheOf('/assets/app-Bx3-k9aQ.js'))!, /immutable/);
+    for (const path of ['/', '/rows/7', '/script.js', '/assets/my-calendar.js', '/assets/lib-v2-Final.js']) {
       assert.equal(await cacheOf(path), 'no-cache', path);
     }
     const known = { 'if-none-match': (await get('/')).headers.etag };

@@ -3,9 +3,14 @@ import { describe, it, type TestContext } from 'node:test';
 import { blobNameOf, recordOf } from '../../../scripts/lab/vault-client.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
 import type { VaultLimits } from '../../../signaling/vaults/limits.ts';
-import type { Storage, VaultLog } from '../../../signaling/vaults/storage.ts';
+import { OPEN_ACCESS, type Storage, type VaultLog } from '../../../signaling/vaults/storage.ts';
 import { openStorage } from '../../../signaling/vaults/vaults.ts';
-import { BLOB_BYTES_MAX, RECORD_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
+import {
+  BLOB_BYTES_MAX,
+  BLOB_COST_BYTES,
+  FILE_PIECE_BYTES_MAX,
+  RECORD_BYTES_MAX,
+} from '../../../src/runtime/vault/frames.ts';
 import type { Generation, StoredLog } from '../../../src/runtime/vault/stored-log.ts';
 
 /** An empty storage. Each call of the result starts the server anew, and gives its one vault. */
@@ -19,6 +24,9 @@ export const RECORDS = [1, 2, 3, 4].map(number => recordOf(number));
 export const NEXT = recordOf('next');
 export const [A, B] = [blobNameOf('a'), blobNameOf('b')];
 const LARGE_BLOB = recordOf('large', BLOB_BYTES_MAX);
+export const PIECE = recordOf('piece', FILE_PIECE_BYTES_MAX);
+/** The tokens of the vault `home`, in their order. */
+export const TOKENS = ['home', 'second', 'third'].map(name => Buffer.from(name));
 const MIB = 2 ** 20;
 
 /** Opens a storage until the test ends. Unless `onError` is given, it must report no error. */
@@ -70,6 +78,16 @@ export async function contentsOf(generation: Generation) {
   for (const name of await generation.listBlobs()) blobs[name] = await generation.getBlob(name);
   return { first, records, blobs };
 }
+
+/** Replaces the log by a staged generation with one record. */
+export async function commit(log: StoredLog, tokens?: readonly Uint8Array[]): Promise<void> {
+  await (await log.stage()).append(NEXT, DURABLE);
+  await log.commit(tokens);
+}
+
+/** How the vault answers each of `TOKENS`. */
+export const answersOf = (log: StoredLog) =>
+  TOKENS.map(token => log.refusalOf(token)?.code ?? 'ok');
 
 export const setupOf =
   (newPlace: NewPlace): Setup =>
@@ -186,6 +204,74 @@ export function describeStoredLog(name: string, setUp: Setup): void {
       ]);
     });
 
+    test('keeps the first piece of a name, until it is deleted', async ({ log, reopen }) => {
+      await assert.rejects(log.files.put(A + A, NEXT), { code: 'failed' });
+      const { files } = await fill(log);
+      const freeBytes = await files.freeBytes();
+      await Promise.all([files.put(A + A, PIECE), files.put(A + A, NEXT), files.put(A + B, NEXT)]);
+      const again = (await reopen()).files;
+      assert.deepEqual([await again.get(A + A), await again.get(B + A)], [PIECE, null]);
+      await again.delete([A + A, B + B]);
+      assert.equal(await again.freeBytes(), freeBytes - NEXT.length - BLOB_COST_BYTES);
+      assert.deepEqual(await (await reopen()).files.list('', ''), [A + B]);
+    });
+
+    test('lists the pieces of one file or of all, in order', async ({ log }) => {
+      const { files } = await fill(log);
+      const names = [A + A, A + B, B + A, B + B].sort();
+      for (const name of names.toReversed()) await files.put(name, NEXT);
+      const second = names[2]!.slice(0, 32);
+      assert.deepEqual(await files.list('', ''), names);
+      assert.deepEqual(await files.list('', names[0]!), names.slice(1));
+      assert.deepEqual(await files.list(names[0]!.slice(0, 32), ''), names.slice(0, 2));
+      assert.deepEqual(await files.list(second, names[2]!), names.slice(3));
+    });
+
+    test('keeps its files until its end', async ({ log, reopen }) => {
+      await (await fill(log)).files.put(A + A, PIECE);
+      await log.replace(NEXT, { isEnd: false, format: 2 });
+      await commit(log);
+      await commit(log, [TOKENS[1]!]);
+      assert.deepEqual(await log.files.get(A + A), PIECE);
+      await log.replace(NEXT, { isEnd: true, format: 2 });
+      await assert.rejects(log.files.put(A + B, NEXT), { code: 'failed' });
+      assert.deepEqual(await (await reopen()).files.list('', ''), []);
+    });
+
+    test('has one token, which a commit changes and an end keeps', async ({ log, reopen }) => {
+      assert.equal(log.refusalOf(TOKENS[0]!), null);
+      await fill(log);
+      assert.deepEqual(answersOf(log), ['ok', 'wrong-token', 'wrong-token']);
+      await commit(log, [TOKENS[1]!]);
+      assert.deepEqual(answersOf(log), ['secret-changed', 'ok', 'wrong-token']);
+      await commit(log);
+      await commit(log, [TOKENS[2]!]);
+      await log.replace(NEXT, { isEnd: true, format: 2 });
+      assert.deepEqual(answersOf(await reopen()), ['secret-changed', 'secret-changed', 'ok']);
+    });
+
+    test('learns earlier tokens from the commit that mends it', async ({ log, reopen }) => {
+      assert.equal(log.refusalOf(TOKENS[0]!), null);
+      await commit(log, [TOKENS[1]!, TOKENS[0]!]);
+      assert.deepEqual(answersOf(await reopen()), ['ok', 'secret-changed', 'wrong-token']);
+    });
+
+    test('has nothing after its deletion, and refuses all tokens', async ({ log, reopen }) => {
+      await (await fill(log)).putBlob(A, NEXT);
+      await commit(log, [TOKENS[1]!]);
+      await (await log.stage()).append(NEXT, DURABLE);
+      await Promise.allSettled([
+        log.files.put(A + A, NEXT),
+        log.delete(),
+        log.files.put(A + B, NEXT),
+      ]);
+      for (const seen of [async () => log, reopen]) {
+        const one = await seen();
+        assert.deepEqual([one.exists, await one.files.list('', '')], [false, []]);
+        assert.deepEqual(answersOf(one), Array(3).fill('vault-deleted'));
+      }
+    });
+
     for (const hasLog of [true, false]) {
       const over = hasLog ? 'over its log' : 'without a log';
       const before = {
@@ -271,7 +357,11 @@ export function describeStorage(name: string, newPlace: NewPlace): void {
       await staged.putBlob(A, LARGE_BLOB);
       assert.equal((await vaultOf(storage))?.isInUse, false);
       await log.commit();
-      assert.deepEqual(await vaultOf(storage), { id: hashOf('home'), isInUse: true });
+      assert.deepEqual(await vaultOf(storage), {
+        id: hashOf('home'),
+        isInUse: true,
+        ...OPEN_ACCESS,
+      });
       await log.replace(NEXT, { isEnd: true, format: 2 });
       assert.equal((await vaultOf(storage))?.isInUse, false);
       assert.ok(storage.status.vaultBytes < 200);
@@ -285,8 +375,84 @@ export function describeStorage(name: string, newPlace: NewPlace): void {
       await assert.rejects(other.stage(), { code: 'full', message: /--vault-count/ });
       await log.abandon();
       await storage.survey();
-      assert.deepEqual(storage.status, { vaults: 0, vaultBytes: 0 });
+      assert.deepEqual(storage.status, { vaults: 0, vaultBytes: 0, vaultFileBytes: 0 });
       await other.stage();
+    });
+
+    const fileLimits = { vaultFilesSize: 600_000, vaultsFilesSize: 900_000, vaultsSize: 100_000 };
+    test('limit files apart from rows', fileLimits, async storage => {
+      const [log, other] = [
+        await fill(await logIn(storage)),
+        await fill(await logIn(storage, 'other')),
+      ];
+      for (const name of [A + A, A + B]) await log.files.put(name, PIECE);
+      await assert.rejects(log.files.put(B + B, PIECE), {
+        code: 'full',
+        message: /--vault-files-size/,
+      });
+      await other.files.put(A + A, PIECE);
+      await assert.rejects(other.files.put(B + B, PIECE), {
+        code: 'full',
+        message: /--vaults-files-size/,
+      });
+      await log.files.put(A + A, PIECE);
+      assert.equal(storage.status.vaultFileBytes, 3 * PIECE.length);
+      assert.ok(log.dataBytesMax > 0);
+      await log.append(NEXT, DURABLE);
+      await log.files.delete([A + A]);
+      await other.files.put(B + B, PIECE);
+    });
+
+    test('keep only the generation that has changed the token', {}, async storage => {
+      const log = await fill(await fill(await logIn(storage)));
+      await log.putBlob(A, LARGE_BLOB);
+      await commit(log, [TOKENS[1]!]);
+      assert.ok(storage.status.vaultBytes < 2 * NEXT.length);
+    });
+
+    test('give the place of a deleted vault to another', { vaultCount: 1 }, async storage => {
+      const log = await fill(await fill(await logIn(storage)));
+      await log.files.put(A + A, PIECE);
+      await log.delete();
+      await storage.survey();
+      assert.deepEqual(storage.status, { vaults: 0, vaultBytes: 0, vaultFileBytes: 0 });
+      assert.deepEqual(
+        [(await vaultOf(storage))?.isDeleted, await storage.list()],
+        [true, [hashOf('home')]],
+      );
+      await assert.rejects(log.stage(), { code: 'vault-deleted' });
+      await fill(await logIn(storage, 'other'));
+    });
+
+    test('count at most one idle day for each date, whatever the clock does', {}, async storage => {
+      const log = await fill(await logIn(storage));
+      await log.files.put(A + A, PIECE);
+      const age = async (...days: number[]): Promise<void> => {
+        for (const day of days) assert.equal(await log.age(day, 2), false, `day ${day}`);
+      };
+      await age(100, 101, 102);
+      await log.refresh();
+      await log.touch();
+      await age(103, 103, 9_000, 104, 103, 104, 105);
+      assert.equal(await log.age(106, 2), true);
+      await storage.survey();
+      assert.deepEqual(storage.status, { vaults: 0, vaultBytes: 0, vaultFileBytes: 0 });
+      assert.deepEqual([await vaultOf(storage), await storage.list()], [null, []]);
+    });
+
+    test('keep a changed token beyond their expiry', { vaultCount: 1 }, async storage => {
+      const [log, other] = [await fill(await logIn(storage)), await logIn(storage, 'other')];
+      await commit(log, [TOKENS[1]!]);
+      assert.deepEqual([await log.age(1, 0), await log.age(2, 0)], [false, true]);
+      await (await fill(other)).confirm();
+      await log.open(2);
+      await assert.rejects(log.stage(), { code: 'full' });
+      await other.delete();
+      await log.stage();
+      await log.abandon();
+      await commit(log);
+      assert.deepEqual(answersOf(log), ['secret-changed', 'ok', 'wrong-token']);
+      assert.deepEqual([(await contentsOf(log)).records, await log.age(3, 0)], [[NEXT], false]);
     });
 
     test('are created at a limited rate', { vaultRate: 1 }, async storage => {

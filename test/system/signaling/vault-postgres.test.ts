@@ -170,9 +170,9 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await vaults.visit(hello, tab, async server => {
         await server.receive(tab, { type: 'renew', rank: 0, note: null });
         await server.receive(tab, { type: 'open', id: 0, term: 1 });
-        assert.equal(await vaults.has(hello.network), false);
+        assert.equal(await vaults.vaultOf(hello.network), null);
         await (await VaultClient.join(other, hello)).replace(NEXT);
-        assert.equal(await vaults.has(hello.network), true);
+        assert.equal((await vaults.vaultOf(hello.network))?.isInUse, true);
         await server.receive(tab, { type: 'confirm', id: 1, term: 1 });
       });
       assert.deepEqual(networks, [hello.network]);
@@ -263,8 +263,8 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
   describe('at the start', () => {
     it('refuses tables of a later version', async t => {
       const { url } = await setUp(t);
-      await sql(url, 'update tabring_server set version = 2');
-      await assert.rejects(Vaults.open(url, {}), /the tables have version 2/);
+      await sql(url, 'update tabring_server set version = 3');
+      await assert.rejects(Vaults.open(url, {}), /the tables have version 3/);
     });
 
     it('gives errors without the password', async () => {

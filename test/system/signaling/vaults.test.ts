@@ -6,6 +6,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { startSignaling, type SignalingOptions } from '../../../signaling/server.ts';
 import { fileOf, hashOf, withFile } from '../../../signaling/vaults/files.ts';
 import { Ledger } from '../../../signaling/vaults/ledger.ts';
+import { OPEN_ACCESS } from '../../../signaling/vaults/storage.ts';
 import { frameRecord } from '../../../signaling/vaults/records.ts';
 import { RECORD_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -340,10 +341,16 @@ describe('the limits of vaults', () => {
     const ledger = new Ledger({ vaultSize: MIB, vaultsSize: 10 * MIB });
     ledger.freeBytes = MIB;
     assert.deepEqual(
-      [ledger.dataBytesMax, ledger.noRoom('')],
+      [ledger.dataBytesMax, ledger.noRoom('', '')],
       [0, "the server's disk is nearly full"],
     );
-    ledger.enter('a', { network: 'a', state: 'used', bytes: 0, cost: 60 * MIB });
+    ledger.enter('a', {
+      network: 'a',
+      state: 'used',
+      access: OPEN_ACCESS,
+      bytes: 0,
+      cost: 60 * MIB,
+    });
     ledger.grow('b', { bytes: 0, cost: 20 * MIB });
     assert.throws(() => ledger.grow('b', { bytes: 0, cost: 20 * MIB + 1 }), /--vaults-size/);
   });

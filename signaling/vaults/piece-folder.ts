@@ -1,0 +1,139 @@
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import {
+  BLOB_NAME_COUNT_MAX,
+  FILE_PIECE_BYTES_MAX,
+  FILE_PREFIX_CHARS,
+} from '../../src/runtime/vault/frames.ts';
+import type { StoredFiles } from '../../src/runtime/vault/stored-log.ts';
+import { createFolder, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
+import { blobUsage, checkFileRoom, NO_USAGE, sum, type Usage } from './limits.ts';
+import { noLog } from './storage.ts';
+import type { Disk } from './vault-folder.ts';
+
+/** The pieces of a vault's files, with a folder for each file. Changes run one at a time, so that the size is exact. */
+export class PieceFolder implements StoredFiles {
+  readonly #vault: string;
+  readonly #path: string;
+  readonly #disk: Disk;
+  readonly #queue = new Queue();
+  /** The folder's time of change when the ledger last had its size; null if the size must be measured. */
+  #changedMs: number | undefined | null = null;
+
+  constructor(vault: string, disk: Disk) {
+    this.#vault = vault;
+    this.#path = join(vault, PIECES);
+    this.#disk = disk;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    const [{ ledger, lock }, path] = [this.#disk, this.#pathOf(name)];
+    return this.#change(async () => {
+      if (ledger.entryOf(this.#vault)?.state !== 'used') throw noLog();
+      // A killed server may have left a piece whose name is not durable yet.
+      if (isWhole((await unlessMissing(stat(path)))?.size)) return syncFolder(dirname(path));
+      const usage = blobUsage(bytes.length);
+      checkFileRoom(ledger.fileRoom(this.#vault), usage);
+      this.#add(usage);
+      ledger.freeBytes -= usage.cost; // An upload can fill a disk between two surveys.
+      this.#changedMs = null;
+      if (!(await unlessMissing(stat(dirname(path))))) {
+        await createFolder(this.#path);
+        await createFolder(dirname(path));
+      }
+      await lock.create(path, bytes);
+    });
+  }
+
+  /** A piece of an impossible size counts as missing, so that a tab that has it can put it again. */
+  async get(name: string): Promise<Uint8Array | null> {
+    const bytes = await unlessMissing(readFile(this.#pathOf(name)));
+    return isWhole(bytes?.length) ? bytes : null;
+  }
+
+  async list(prefix: string, after: string): Promise<string[]> {
+    const names: string[] = [];
+    for (const file of prefix ? [prefix] : await namesIn(this.#path)) {
+      if (file < after.slice(0, FILE_PREFIX_CHARS)) continue;
+      for (const own of await namesIn(join(this.#path, file))) {
+        if (file + own > after && names.push(file + own) === BLOB_NAME_COUNT_MAX) return names;
+      }
+    }
+    return names;
+  }
+
+  delete(names: readonly string[]): Promise<void> {
+    const [{ lock }, paths] = [this.#disk, names.map(name => this.#pathOf(name))];
+    return this.#change(async () => {
+      this.#changedMs = null;
+      for (const path of paths) {
+        const { bytes, cost } = await usageOf(path);
+        await unlessMissing(lock.remove(path));
+        this.#add({ bytes: -bytes, cost: -cost });
+      }
+      for (const folder of new Set(paths.map(path => dirname(path)))) {
+        const isEmpty = (await namesIn(folder)).length === 0;
+        await unlessMissing(isEmpty ? lock.remove(folder) : syncFolder(folder));
+      }
+      await unlessMissing(syncFolder(this.#path));
+    });
+  }
+
+  /** Also updates the ledger if the operator has deleted or added the folder of a file. */
+  async freeBytes(): Promise<number> {
+    await this.#change(async () => {});
+    return this.#disk.ledger.fileRoom(this.#vault).freeBytes;
+  }
+
+  /** Deletes all pieces. The ledger must no longer have the vault as `used`. */
+  clear(): Promise<void> {
+    return this.#queue.run(async () => {
+      await unlessMissing(this.#disk.lock.remove(this.#path));
+      await syncFolder(this.#vault);
+      this.#disk.ledger.enterPieces(this.#vault, NO_USAGE);
+    });
+  }
+
+  #change(task: () => Promise<void>): Promise<void> {
+    const changedMs = async (): Promise<number | undefined> =>
+      (await unlessMissing(stat(this.#path)))?.ctimeMs;
+    return this.#queue.run(async () => {
+      const beforeMs = await changedMs();
+      if (beforeMs !== this.#changedMs)
+        this.#disk.ledger.enterPieces(this.#vault, await this.#sum());
+      this.#changedMs = beforeMs;
+      await task();
+      if (this.#changedMs === null) this.#changedMs = await changedMs();
+    });
+  }
+
+  async #sum(): Promise<Usage> {
+    let total = NO_USAGE;
+    for (const file of await namesIn(this.#path)) {
+      const paths = (await namesIn(join(this.#path, file))).map(own => this.#pathOf(file + own));
+      total = sum([total, ...(await Promise.all(paths.map(usageOf)))]);
+    }
+    return total;
+  }
+
+  #add(usage: Usage): void {
+    const { ledger } = this.#disk;
+    ledger.enterPieces(this.#vault, sum([ledger.piecesOf(this.#vault), usage]));
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#path, name.slice(0, FILE_PREFIX_CHARS), name.slice(FILE_PREFIX_CHARS));
+  }
+}
+
+const isWhole = (size = 0): boolean => size > 0 && size <= FILE_PIECE_BYTES_MAX;
+
+async function namesIn(folder: string): Promise<string[]> {
+  const names = (await unlessMissing(readdir(folder))) ?? [];
+  return names.filter(name => /^[\da-f]{32}$/.test(name)).sort();
+}
+
+async function usageOf(path: string): Promise<Usage> {
+  const file = await unlessMissing(stat(path));
+  return file ? blobUsage(file.size) : NO_USAGE;
+}

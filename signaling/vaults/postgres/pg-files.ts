@@ -1,0 +1,91 @@
+import { BLOB_COST_BYTES, BLOB_NAME_COUNT_MAX } from '../../../src/runtime/vault/frames.ts';
+import type { StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
+import { blobUsage, checkFileRoom, NO_USAGE, type Usage } from '../limits.ts';
+import { noLog } from '../storage.ts';
+import type { Query } from './database.ts';
+import type { VaultRow } from './tables.ts';
+import type { Totals } from './totals.ts';
+
+const PIECES = 'tabring_vaults v join tabring_pieces p on p.vault = v.key where v.id = $1';
+
+type Vault = {
+  readonly id: string;
+  readonly query: Query;
+  readonly totals: Totals;
+  /** Runs a transaction that has locked the vault's row. */
+  locked<Result>(
+    task: (query: Query, row: VaultRow | undefined) => Promise<Result>,
+  ): Promise<Result>;
+};
+
+/** The pieces of a vault's files in PostgreSQL. They never change, so they need no fence. */
+export class PgFiles implements StoredFiles {
+  readonly #vault: Vault;
+
+  constructor(vault: Vault) {
+    this.#vault = vault;
+  }
+
+  put(name: string, bytes: Uint8Array): Promise<void> {
+    const [{ id, totals }, usage] = [this.#vault, blobUsage(bytes.length)];
+    return this.#change(async (query, row) => {
+      if (!row.generation || row.is_ended) throw noLog();
+      if ((await query(`select from ${PIECES} and name = $2`, id, name)).length > 0)
+        return NO_USAGE;
+      checkFileRoom(await totals.fileRoom(query, Number(row.file_cost), usage.cost), usage);
+      await query('insert into tabring_pieces values ($1, $2, $3)', row.key, name, bytes);
+      return usage;
+    });
+  }
+
+  async get(name: string): Promise<Uint8Array | null> {
+    const { id, query } = this.#vault;
+    const [row] = await query<{ bytes: Buffer }>(
+      `select p.bytes from ${PIECES} and name = $2`,
+      id,
+      name,
+    );
+    return row?.bytes ?? null;
+  }
+
+  async list(prefix: string, after: string): Promise<string[]> {
+    const { id, query } = this.#vault;
+    // The letter g sorts behind all hex digits.
+    const rows = await query<{ name: string }>(
+      `select name from ${PIECES} and name > $2 and name between $3 and $4 order by name limit $5`,
+      ...[id, after, prefix, `${prefix}g`, BLOB_NAME_COUNT_MAX],
+    );
+    return rows.map(row => row.name);
+  }
+
+  delete(names: readonly string[]): Promise<void> {
+    return this.#change(async (query, { key }) => {
+      const deleted = await query<{ size: number }>(
+        'delete from tabring_pieces where vault = $1 and name = any($2) returning length(bytes) as size',
+        ...[key, names],
+      );
+      const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
+      return { bytes: -bytes, cost: -bytes - deleted.length * BLOB_COST_BYTES };
+    });
+  }
+
+  async freeBytes(): Promise<number> {
+    const { id, query, totals } = this.#vault;
+    const [row] = await query<VaultRow>('select file_cost from tabring_vaults where id = $1', id);
+    return (await totals.fileRoom(query, Number(row?.file_cost ?? 0), 0)).freeBytes;
+  }
+
+  /** The task resolves with what it has added. */
+  async #change(task: (query: Query, row: VaultRow) => Promise<Usage>): Promise<void> {
+    const growth = await this.#vault.locked(async (query, row) => {
+      if (!row) throw noLog();
+      const added = await task(query, row);
+      await query(
+        'update tabring_vaults set file_bytes = file_bytes + $2, file_cost = file_cost + $3 where key = $1',
+        ...[row.key, added.bytes, added.cost],
+      );
+      return added;
+    });
+    this.#vault.totals.growFiles(growth);
+  }
+}
