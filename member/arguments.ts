@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { checkNetwork, checkSecret, checkSignaling } from '../src/api/arguments.ts';
+import { parseSecret } from '../src/runtime/secrets/generated-secret.ts';
 import { CommandError, messageOf } from './exit.ts';
 import type { Connection } from './page/tool-contract.ts';
 
@@ -31,9 +32,10 @@ export function parsing<T>(parse: () => T): T {
 }
 
 /** The secret has no flag, because other users of the machine can read a command line. */
-export function secretOfEnvironment(): string | undefined {
+export function secretOfEnvironment(network: string): string | undefined {
   const secret = process.env['TABRING_SECRET'] || undefined;
   checkSecret(secret);
+  if (secret !== undefined) parseSecret(network, secret);
   return secret;
 }
 
@@ -43,10 +45,11 @@ export function networkOf({ network }: { readonly network?: string | undefined }
 }
 
 export function connectionOf(values: { network?: string; signaling?: string }): Connection {
+  const network = networkOf(values);
   return {
-    network: networkOf(values),
+    network,
     signaling: checkSignaling(values.signaling) ?? DEFAULT_SIGNALING,
-    secret: secretOfEnvironment(),
+    secret: secretOfEnvironment(network),
   };
 }
 

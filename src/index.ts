@@ -26,6 +26,7 @@ export type {
   PeerState,
   WatchPeerOptions,
 } from './api/monitoring/peer-watch.ts';
+export type { ChangeSecretOptions } from './api/lifecycle/change-secret.ts';
 export type { ForgetOptions, PendingOptions } from './api/lifecycle/forget.ts';
 export type { ContinueOptions, MissingTabs } from './api/lifecycle/continuer.ts';
 export type { ReachableCopy, StandbyState } from './core/replication/replica-contract.ts';

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseLineage } from '../../src/snapshots/lineage-id.ts';
 import type { SnapshotSummary } from '../../src/snapshots/index.ts';
+import { parseSecret } from '../../src/runtime/secrets/generated-secret.ts';
 import {
   connectionOf,
   dataFolderOf,
@@ -79,6 +80,15 @@ ${SECRET_USAGE} It need not be that of the snapshot.`,
       origin: originOf(values.page),
       retire: retiredBy(values),
     }));
+    const { network } = connection;
+    const secret = secretOfEnvironment(network);
+    // Only its vault can confirm a changed secret, and the restore contacts no server.
+    if (secret !== undefined && parseSecret(network, secret)?.name) {
+      throw new CommandError(
+        'usage',
+        'TABRING_SECRET is a changed secret. Restore under a new one.',
+      );
+    }
     await checkEmpty(data);
     const file = await SnapshotFile.open(path, values.identity);
     const snapshot = await file.verify(signal);
@@ -89,14 +99,13 @@ ${SECRET_USAGE} It need not be that of the snapshot.`,
       throw new CommandError('refused', text);
     }
     const browser = await browserOf(context, values['browser-flag']);
-    const { network } = connection;
     const replace = values.replace === true;
     if (replace) {
       retire.push(...(await lineageOnline(connection, browser, values.force === true)));
       console.log(describeLoss(network, snapshot, retire));
       if (!values.yes) await confirmByName(network, signal);
     }
-    const request = { network, secret: secretOfEnvironment(), replace, retire, allowPartial };
+    const request = { network, secret, replace, retire, allowPartial };
     const lineage = await inNewProfile(data, profile =>
       fill(file, request, { data: profile, origin, browser }),
     );

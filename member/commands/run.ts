@@ -39,7 +39,7 @@ async function run(options: CommandOptions, context: Context): Promise<void> {
   const failed = new AbortController();
   const signal = AbortSignal.any([context.signal, failed.signal]);
   const { network, tabCount, data, degree, space, application } = options;
-  const secret = secretOfEnvironment();
+  const secret = parsing(() => secretOfEnvironment(network));
   const signalingToken = tokenOf(options);
   const folder = new DataFolder(data);
   // The name marks the network before the browser runs. The token does so if the application has the secret.

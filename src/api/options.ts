@@ -134,7 +134,7 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   /**
    * Makes the network private: only tabs with this secret can find it, read it and write to it. A different secret
    * selects a different network, as a different name does. The secret keeps strangers out; members can do everything,
-   * and the data on a member's own disk is not encrypted.
+   * and the data on a member's own disk is not encrypted. `Tabring.newSecret` makes one, and `changeSecret` replaces it.
    */
   readonly secret?: string | Uint8Array | undefined;
   /**

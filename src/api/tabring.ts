@@ -5,6 +5,7 @@ import type { SurveyMember } from '../core/messaging/messaging-message.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
 import type { Role } from '../core/ring/traits.ts';
 import { Part } from '../runtime/part.ts';
+import { newSecret, RANDOM_BYTES } from '../runtime/secrets/generated-secret.ts';
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
@@ -25,6 +26,7 @@ import {
   type TraceEvent,
   type TransactionEvent,
 } from './events.ts';
+import { changeSecret, type ChangeSecretOptions } from './lifecycle/change-secret.ts';
 import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
 import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
@@ -37,7 +39,7 @@ import { reportRollbacks } from './lifecycle/rollback-reports.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
 import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
 import { withBudget } from './messages/limits.ts';
-import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
+import { PAGE_PLATFORM, storedNameOf } from './platform/page-platform.ts';
 import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
 import { testHook } from './platform/test-hook.ts';
@@ -120,7 +122,7 @@ export class Tabring extends RingMessaging {
    *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
    *   `timeout` (30 s by default) when there are other tabs, but none can be reached, or when a new device has waited
    *   for the always-on peer in vain; `other-release` when their release is incompatible; `nobody-there` when no other
-   *   tab is online and this one may not found the network; `aborted`.
+   *   tab is online and this one may not found the network; `secret-changed`, `secret-unknown`, `secret-damaged`; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost<Tabring>();
@@ -194,25 +196,32 @@ export class Tabring extends RingMessaging {
    * Other networks, and the same name with another secret, are not affected.
    *
    * @throws TabringError `invalid-argument`, `unsupported`; `busy` when the outbox has pending actions, unless `force`
-   *   is set; `store-failed` when the browser does not delete a store.
+   *   is set; `store-failed` when the browser does not delete a store; `secret-changed`, `secret-unknown` or
+   *   `secret-damaged` unless the secret is the one with which this browser has joined last.
    */
   static async forget(options: ForgetOptions): Promise<void> {
     // Not a part that is loaded on demand: a logout must work offline, too.
-    const { network, secret } = checkStored('forget', options);
-    const closed = await closedNetworkOf(network, secret);
-    await forgetNetwork(closed?.network ?? network, options.force === true);
+    const network = await storedNameOf(checkStored('forget', options));
+    await forgetNetwork(network, options.force === true);
   }
 
   /**
    * Counts the offline edits that this browser has saved for a network, and that are neither committed nor rejected. It
    * does not join. To send them, join the network and open their collections and actions.
    *
-   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the outbox cannot be read.
+   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the outbox cannot be read; the errors
+   *   of `forget` about the secret.
    */
   static async pending(options: PendingOptions): Promise<number> {
-    const { network, secret } = checkStored('pending', options);
-    const closed = await closedNetworkOf(network, secret);
-    return countUnsent(closed?.network ?? network);
+    return countUnsent(await storedNameOf(checkStored('pending', options)));
+  }
+
+  /**
+   * A random `secret` for a new network, which is safe in a URL. `join` is faster with it than with a typed one, and
+   * rejects with `secret-damaged` if it was cut short.
+   */
+  static newSecret(): string {
+    return newSecret(crypto.getRandomValues(new Uint8Array(RANDOM_BYTES)));
   }
 
   private constructor(parts: RingParts) {
@@ -336,6 +345,18 @@ export class Tabring extends RingMessaging {
     } finally {
       dispose();
     }
+  }
+
+  /**
+   * Replaces the network's secret, and resolves to the new one. This ring continues with it. All other rings with the old
+   * secret end with `secret-changed`, and their browsers keep their data and pending edits for the new one. Needs a vault.
+   *
+   * @throws TabringError `outcome-unknown`: see `onSecret`. After any other error nothing has changed: `invalid-argument`
+   *   without a vault; `secret-changed` if another tab was first; `signaling-unreachable`, `vault-unusable`,
+   *   `vault-refused`, `busy`, `timeout` (60 s by default), `aborted`, `left`, or what `onSecret` throws.
+   */
+  changeSecret(options: ChangeSecretOptions): Promise<string> {
+    return changeSecret(this.#parts, options);
   }
 
   /**

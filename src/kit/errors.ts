@@ -1,8 +1,8 @@
-import { TabringError } from '../core/kernel/errors.ts';
+import { isFinal, TabringError } from '../core/kernel/errors.ts';
 import { retryReasonOf } from '../core/kernel/retry.ts';
 
 export { ProblemEvent } from '../api/problem-event.ts';
-export { CodedError, messageOf, TabringError } from '../core/kernel/errors.ts';
+export { CodedError, isFinal, messageOf, TabringError } from '../core/kernel/errors.ts';
 export { isRetryable, retryReasonOf } from '../core/kernel/retry.ts';
 export { throwImportFailure } from '../runtime/part.ts';
 
@@ -36,7 +36,8 @@ export function isTransient(error: unknown): error is TabringError {
 
 /** Whether the error says that this tab has left the ring for good. */
 export function hasLeft(error: unknown): error is TabringError {
-  return error instanceof TabringError && (error.code === 'left' || error.code === 'superseded');
+  const code = error instanceof TabringError && error.code;
+  return code === 'left' || code === 'superseded' || isFinal(error);
 }
 
 /** Whether a transaction that was rejected with this error may still take effect. */

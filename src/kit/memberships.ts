@@ -1,7 +1,7 @@
 import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
-import { codeOf, isRetryable, type ViewError } from './errors.ts';
+import { codeOf, isFinal, isRetryable, type ViewError } from './errors.ts';
 import { afterWrites, writesOf } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
@@ -238,6 +238,8 @@ export class Membership {
         if (status !== 'left') return;
         for (const stop of this.#stops) stop();
         this.fatal = cause;
+        // Only other options help, as after a join with these.
+        if (isFinal(cause)) this.state = { ring: null, error: cause };
         this.#tell();
       }),
     ];

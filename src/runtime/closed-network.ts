@@ -5,7 +5,8 @@ import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { encode } from '../core/kernel/codec.ts';
 import type { Value } from '../core/kernel/value.ts';
 import type { LinkSecret } from './greeting.ts';
-import type { VaultKeys } from './vault/vault-contract.ts';
+import { parseSecret } from './secrets/generated-secret.ts';
+import { derive, idOf, nameOf, vaultKeysOf, type VaultKeys } from './secrets/keys.ts';
 
 /**
  * Parameters of scrypt: each guess costs 16 MiB and a tenth of a second. So a short secret is slow to find, and
@@ -18,22 +19,41 @@ export type ClosedNetwork = {
    * The name for its peers, the signaling server and the browser, which reveals neither the real name nor the secret.
    */
   readonly network: string;
+  /** The secret only states `network`, so it may be forged. */
+  readonly isChanged: boolean;
+  readonly root: Uint8Array;
+  readonly keyId: string;
   readonly secret: LinkSecret;
-  readonly vaultKeys: VaultKeys;
+  /** Those of a changed secret lack the earlier roots until it is unlocked. */
+  readonly vaultKeys: Required<VaultKeys>;
+  /** The token of `vaultKeys` in hex. */
+  readonly vaultToken: string;
 };
 
-/** The network of this name and secret: another secret gives another network. */
+/** The network of this name and secret. Rejects with `secret-damaged`. */
 export async function closedNetwork(
   name: string,
   secret: string | Uint8Array,
 ): Promise<ClosedNetwork> {
+  const generated = parseSecret(name, secret);
   const salt = utf8ToBytes(`tabring closed network: ${name}`);
-  const root = await scryptAsync(secret, salt, STRETCHING);
-  const derived = (use: string): Uint8Array => hmac(sha256, root, utf8ToBytes(use));
+  if (!generated) return closedNetworkFrom(await scryptAsync(secret, salt, STRETCHING));
+  // HKDF-Extract of RFC 5869: random bits need no stretching.
+  const root = hmac(sha256, salt, generated.bits);
+  return closedNetworkFrom(root, generated.name && `closed ${generated.name}`);
+}
+
+/** `stated` is the derived name in a changed secret. */
+export function closedNetworkFrom(root: Uint8Array, stated: string | null = null): ClosedNetwork {
+  const vaultKeys = vaultKeysOf(root, []);
   return {
-    network: `closed ${bytesToHex(derived('name'))}`,
-    secret: secretOf(derived('links')),
-    vaultKeys: { token: derived('vault token'), key: derived('vault key') },
+    network: stated ?? nameOf(root),
+    isChanged: stated !== null,
+    root,
+    keyId: idOf(root),
+    secret: secretOf(derive(root, 'links')),
+    vaultKeys,
+    vaultToken: bytesToHex(vaultKeys.token),
   };
 }
 

@@ -40,6 +40,16 @@ export function unlessAborted<T>(
   });
 }
 
+/** Never resolves, and rejects as `unlessAborted` does. It need not be awaited. */
+export function untilAborted(
+  signal: AbortSignal,
+  toError?: (reason: unknown) => unknown,
+): Promise<never> {
+  const rejected = unlessAborted(new Promise<never>(() => {}), signal, toError);
+  rejected.catch(() => {}); // The signal may fire after the work that races it.
+  return rejected;
+}
+
 /** The clock on which the deadlines of this environment run: see `Environment.running`. */
 export function deadlineClock<T>(environment: T & { readonly running?: Clock }): T | Clock {
   return environment.running ?? environment;

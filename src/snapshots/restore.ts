@@ -1,5 +1,5 @@
 import { checkNetwork, checkSecret, invalid } from '../api/arguments.ts';
-import { closedNetworkOf } from '../api/platform/page-platform.ts';
+import { closedNetworkOf, storedNameOf } from '../api/platform/page-platform.ts';
 import { TabringError } from '../core/kernel/errors.ts';
 import { idOf } from '../core/kernel/identifier.ts';
 import { assert, type Change, type PeerId } from '../core/kernel/machine.ts';
@@ -67,7 +67,8 @@ export async function restore(source: SnapshotSource, options: RestoreOptions): 
   const { store, replace = false } = checkOptions(options);
   const history = historyOf(options);
   const name = checkNetwork(options.network);
-  const network = (await closedNetworkOf(name, checkSecret(options.secret)))?.network ?? name;
+  const secret = checkSecret(options.secret);
+  const network = (await closedNetworkOf(name, secret))?.network ?? name;
   if (store === undefined) checkBrowser();
   else checks.type('store.open', checks.object('store', store).open, 'function');
   const snapshot = await scan(source, options, item => history.note(item));
@@ -86,7 +87,8 @@ export async function restore(source: SnapshotSource, options: RestoreOptions): 
     history.retire(verifiedLineage(id));
   }
   const plan = { ...options, source, snapshot, history };
-  return store ? fill(store, plan) : fillNewStore(network, plan);
+  if (store) return fill(store, plan);
+  return fillNewStore(await storedNameOf({ network: name, secret }, { isCreating: true }), plan);
 }
 
 function historyOf({ replace, allowPartial, retire = [] }: RestoreOptions): History {

@@ -1,6 +1,5 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerId } from '../../core/kernel/machine.ts';
-import { closedNetwork } from '../../runtime/closed-network.ts';
 import { announceStore } from '../../runtime/lifecycle/siblings.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
 import type { Session } from '../../runtime/session-contract.ts';
@@ -16,6 +15,7 @@ import {
   type ImportOptions,
 } from '../../runtime/store/transfer.ts';
 import { checkNetwork, checkSecret, invalid } from '../arguments.ts';
+import { closedNetworkOf, storedNameOf } from '../platform/page-platform.ts';
 
 /** See `Tabring.export`. */
 export async function exportPeer(
@@ -47,6 +47,10 @@ export async function importPeer(file: Blob | Uint8Array, options: ImportOptions
   if (!isPeerIdOfStore(peer)) {
     throw invalid('the file has a custom peer id, which cannot be imported into IndexedDB');
   }
+  await storedNameOf(
+    { network: options.network, secret: options.secret ?? null },
+    { isCreating: true },
+  );
   await makeStoreOf({ network, peer, make: store => importStore(bytes, store, checked) });
   announceStore(network, peer);
   return peer;
@@ -61,8 +65,7 @@ async function checkImport({
     throw invalid("replicas must be 'keep' or 'relearn'");
   }
   const name = checkNetwork(given);
-  const known = checkSecret(secret);
-  const network = known === null ? name : (await closedNetwork(name, known)).network;
+  const network = (await closedNetworkOf(name, checkSecret(secret)))?.network ?? name;
   return { network, replicas };
 }
 

@@ -10,6 +10,8 @@ import { pageLocks } from '../../runtime/page-locks.ts';
 import { PageProfile } from '../../runtime/page-profile.ts';
 import { Part } from '../../runtime/part.ts';
 import { checkBrowser } from '../../runtime/platform.ts';
+import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
+import { pageKeyMemory, secretChanged, standingOf } from '../../runtime/secrets/key-memory.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { PageSession } from '../../runtime/session.ts';
 import { afterForget, watchForget } from '../../runtime/store/forget-notice.ts';
@@ -31,12 +33,29 @@ const SLOT_COUNT = 1_024;
 /** Networks with a secret: most have none. */
 const closedPart = new Part(() => import('../../runtime/closed-network.ts'));
 
-/** Null for a network without a secret. */
+/** Changed secrets. */
+export const secretsPart = new Part(() => import('./changed-secrets.ts'));
+
+/** Null for a network without a secret. Its stores may be of another secret: see `storedNameOf`. */
 export async function closedNetworkOf(
   network: string,
   secret: CheckedOptions['secret'],
 ): Promise<ClosedNetwork | null> {
   return secret === null ? null : (await closedPart.load()).closedNetwork(network, secret);
+}
+
+/** The name of the network's stores. Rejects unless the secret opens them without the server. */
+export async function storedNameOf(
+  { network, secret }: Pick<CheckedOptions, 'network' | 'secret'>,
+  { isCreating = false } = {},
+): Promise<string> {
+  const closed = await closedNetworkOf(network, secret);
+  const standing = closed && standingOf(closed, pageKeyMemory(closed.network));
+  if (standing === 'superseded') throw secretChanged();
+  if (closed && standing === 'unproven') {
+    await (await secretsPart.load()).checkUnused(closed, isCreating);
+  }
+  return closed?.network ?? network;
 }
 
 export const PAGE_ENVIRONMENT: Environment = {
@@ -69,28 +88,43 @@ export const PAGE_PLATFORM: Platform = {
       const network = closed?.network ?? options.network;
       await afterClosings(network, deadline);
       await afterForget(network, deadline);
-      return new PageTab(options, closed);
+      return new PageTab(options, closed && (await keysOf(closed, options, deadline)));
     };
   },
 };
+
+/** Rejects unless the secret may open this browser's stores. */
+async function keysOf(
+  closed: ClosedNetwork,
+  options: CheckedOptions,
+  signal: AbortSignal,
+): Promise<TabKeys> {
+  const memory = pageKeyMemory(closed.network);
+  const mayRemember = options.store !== 'memory' && pageLocks() !== null;
+  const keys = { closed, memory, mayRemember, environment: PAGE_ENVIRONMENT };
+  if (standingOf(closed, memory) === 'superseded') throw secretChanged();
+  if (!closed.isChanged) return keys;
+  const { unlockInPage } = await secretsPart.load();
+  return { ...keys, closed: await unlockInPage(keys, options.signaling, signal) };
+}
 
 class PageTab implements Tab {
   readonly network: string;
   readonly store: OwnStore;
   readonly #options: CheckedOptions;
   readonly storagePrefix: string | null;
-  readonly #closed: ClosedNetwork | null;
+  readonly keys: TabKeys | null;
   readonly #iceServers: ReturnType<typeof iceServersOf>;
   readonly #profile: PageProfile;
   readonly #meter = new StorageMeter(() => this.#listener?.onStorageChanged());
   readonly #onProblem = (error: TabringError): void => this.#listener?.onProblem(error);
   #listener: TabListener | null = null;
 
-  constructor(options: CheckedOptions, closed: ClosedNetwork | null) {
-    const network = closed?.network ?? options.network;
+  constructor(options: CheckedOptions, keys: TabKeys | null) {
+    const network = keys?.closed.network ?? options.network;
     this.network = network;
     this.#options = options;
-    this.#closed = closed;
+    this.keys = keys;
     this.#iceServers = iceServersOf(options.iceServers, this.#onProblem);
     this.store = new OwnStore({ network, kind: options.store, onPassedOver: this.#onProblem });
     const { role, label, placement } = options;
@@ -134,7 +168,7 @@ class PageTab implements Tab {
     const iceServers = this.#iceServers;
     const onTrace = (text: string): void => request.onTrace('bootstrap', text);
     const alwaysOn = this.role === 'always-on' ? { token, onTokenRefused: this.#onProblem } : null;
-    const keys = this.#closed?.vaultKeys;
+    const { closed, memory } = this.keys ?? {};
     const onVault = (): void => session.openVault();
     const session: PageSession = new PageSession({
       ...request,
@@ -145,7 +179,7 @@ class PageTab implements Tab {
       iceServers,
       localLinks,
       ...(version !== null && { version }),
-      ...(this.#closed && { secret: this.#closed.secret }),
+      ...(closed && { secret: closed.secret }),
       profile: this.#profile,
       bootstrap: openBootstrap({
         network,
@@ -155,10 +189,21 @@ class PageTab implements Tab {
         alwaysOn,
         onTrace,
         onVault,
+        vaultToken: closed?.vaultToken,
+        onRefused: error => session.onRefused(error),
       }),
       store,
-      ...(keys &&
-        signaling && { vault: { keys, signaling, storagePrefix, isWanted: this.#options.vault } }),
+      ...(closed &&
+        memory &&
+        signaling && {
+          vault: {
+            keys: closed.vaultKeys,
+            signaling,
+            storagePrefix,
+            isWanted: this.#options.vault,
+            isSuperseded: () => standingOf(closed, memory) === 'superseded',
+          },
+        }),
     });
     return session;
   }

@@ -2,6 +2,7 @@ import type { TabringError } from '../../core/kernel/errors.ts';
 import type { PeerConfig } from '../../core/peer/contract.ts';
 import type { Role } from '../../core/ring/traits.ts';
 import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
+import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import type { Session, SessionListener } from '../../runtime/session-contract.ts';
 import type { OwnStore } from '../../runtime/store/own-store.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
@@ -32,6 +33,8 @@ export interface Tab {
   /** See `Tabring.storagePrefix`. Absent in a simulation. */
   readonly storagePrefix?: string | null;
   readonly store: TabStore;
+  /** Null without a secret. */
+  readonly keys: TabKeys | null;
   /** The last known state of the browser's storage. */
   readonly storage: StorageState;
   readonly hasWebLocks: boolean;

@@ -70,7 +70,11 @@ export class CodedError<Code extends string = string> extends Error {
  * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated or gone. Keys wait then. Thrown by
  *   `join` in a browser that has no data, and finds no other tab.
  * - `vault-deleted`: thrown by `join`, and reported as a `problem`, after `deleteVault`. The browser's data stays.
- * - `secret-changed`: thrown by `join`, and reported as a `problem`, when the network has a newer secret.
+ * - `secret-changed`: thrown by `join`, and reported as a `problem`, when the network has a newer secret. The ring
+ *   ends, and the browser keeps its data and pending edits for that secret.
+ * - `secret-unknown`: thrown when the vault does not confirm a changed secret: its change has not taken effect, or it is
+ *   forged. Or when a call other than `join` is the first in this browser to use one.
+ * - `secret-damaged`: thrown when a generated secret is cut short or altered.
  * - `superseded`: thrown when another tab runs this peer now; this one has stopped.
  * - `left`: thrown when the peer has left the ring, or was told to while the call was under way, also by
  *   `Tabring.forget` in any tab of this browser.
@@ -103,6 +107,8 @@ export type TabringErrorCode =
   | 'vault-unusable'
   | 'vault-deleted'
   | 'secret-changed'
+  | 'secret-unknown'
+  | 'secret-damaged'
   | 'superseded'
   | 'left';
 
@@ -124,4 +130,12 @@ export class TabringError extends CodedError<TabringErrorCode> {
 
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
+}
+
+/** Whether the server has refused the network's secret for good. */
+export function isFinal(
+  error: unknown,
+): error is TabringError & { readonly code: 'secret-changed' | 'vault-deleted' } {
+  const code = error instanceof TabringError && error.code;
+  return code === 'secret-changed' || code === 'vault-deleted';
 }

@@ -30,6 +30,8 @@ const REASONS = new Map<unknown, RetryReason>([
   ['aborted', 'stopped'],
   ['left', 'stopped'],
   ['superseded', 'stopped'],
+  ['secret-changed', 'stopped'],
+  ['vault-deleted', 'stopped'],
 ]);
 
 export function retryReasonOf(code: unknown): RetryReason | undefined {

@@ -5,6 +5,7 @@ import { partitionKey, toElement } from '../replication/content/sort-key.ts';
 import { ancestryOf, supersedes } from '../replication/lineage/ancestry.ts';
 import { Fork, type Branch } from '../replication/lineage/changes/fork.ts';
 import type { Put } from '../replication/lineage/changes/records.ts';
+import { listDifferences } from '../replication/lineage/changes/superseded.ts';
 import {
   lineageOf,
   LOSSY,
@@ -14,7 +15,7 @@ import {
   staysKey,
   WHOLE,
 } from '../replication/lineage/lineage-tag.ts';
-import { RECOVERIES } from '../replication/lineage/recoveries-key.ts';
+import { RECOVERIES, SECRET_CHANGED } from '../replication/lineage/recoveries-key.ts';
 import { dateBefore } from '../replication/lineage/recovery.ts';
 import {
   AWAITED_KEY,
@@ -50,12 +51,14 @@ export type Mending = {
   /** Must be whole. Its values win conflicts. */
   readonly kept: Side;
   readonly delivered: readonly Delivered[];
+  /** The sides under a superseded key, whose changes are listed and not applied. */
+  readonly listed: readonly Delivered[];
   /** The lineages that have lived only in logs. A store that has data of one all the same is set aside. */
   readonly ended: readonly RingTerms[];
   /** The lineages that live in browsers, and are to merge into the new one. */
   readonly living: readonly Lineage[];
-  /** `kept` is the store of a restore, so its lineage has no other data. */
-  readonly isRestore: boolean;
+  /** With `restore`, `kept` is the store of a restore, so its lineage has no other data. */
+  readonly reason: 'mend' | 'restore' | 'rekey';
   readonly onConflict: OnLineageConflict | null;
 };
 
@@ -127,6 +130,9 @@ export function mendedStore(mending: Mending): Change[] {
     const fork = new Fork({ kept: { ...kept, items }, other, base });
     write(fork.deliver({ sender, receiver: nameOf(lineage), onConflict }));
   }
+  for (const { other, base } of mending.listed) {
+    write(listDifferences({ kept: { ...kept, items }, other, base }, nameOf(lineage)));
+  }
   const [latest, clean] = [LATEST_KEY, CLEAN_KEY].map(key => items.get(key)?.value);
   write([cleanNote(lineage, latest ?? null, clean ?? null), ...mergeNotes(lineage, true)]);
   write(former.map(one => ({ key: staysKey(lineage, one), value: Uint8Array.of(1) })));
@@ -139,15 +145,19 @@ export function mendedStore(mending: Mending): Change[] {
 }
 
 /** A peer of an ended lineage empties its store when it meets the new one, and a continuation delivers only its changes. */
-function endRecords({ nowMs, kept, ended, isRestore }: Mending, lineage: Lineage): Put[] {
+function endRecords({ nowMs, kept, ended, reason }: Mending, lineage: Lineage): Put[] {
   const end = (of: RingTerms, how: number): Put => ({
     key: overKey(lineageOf(of)),
     value: Uint8Array.of(how),
   });
   const ends = ended.map(one => end(one, discards(kept, one) ? RETIRED : LOSSY));
-  if (isRestore) return [...ends, end(kept.terms, WHOLE)];
+  if (reason === 'restore') return [...ends, end(kept.terms, WHOLE)];
   const former = [...new Set(ended.map(one => nameOf(lineageOf(one))))];
-  const record = encode({ reason: 'continued', atMs: nowMs, former });
+  const record = encode({
+    reason: reason === 'rekey' ? SECRET_CHANGED : 'continued',
+    atMs: nowMs,
+    former,
+  });
   return [
     ...ends,
     { key: AWAITED_KEY, value: null },

@@ -7,7 +7,10 @@ import type { ServerBootstrapOptions } from './server-bootstrap.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
 
 export type OpenBootstrapOptions = Pick<BroadcastBootstrapOptions, 'network' | 'localLinks'> &
-  Pick<ServerBootstrapOptions, 'iceServers' | 'alwaysOn' | 'onTrace' | 'onVault'> & {
+  Pick<
+    ServerBootstrapOptions,
+    'iceServers' | 'alwaysOn' | 'onTrace' | 'onVault' | 'vaultToken' | 'onRefused'
+  > & {
     /** Null for tabs of this browser only. */
     readonly signaling: string | null;
   };

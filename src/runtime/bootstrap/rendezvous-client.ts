@@ -26,6 +26,7 @@ export type RendezvousClientOptions = {
   readonly network: string;
   /** The server's token, sent with every request. */
   readonly operatorToken?: string | undefined;
+  readonly vaultToken?: string | undefined;
   readonly clock: Clock;
   readonly timeoutMs: number;
 };
@@ -73,8 +74,8 @@ export class RendezvousClient {
     signal: AbortSignal,
   ): Promise<SignalingAnswer> {
     // Sent as text, so that browsers need no preflight request to another origin.
-    const { network, operatorToken } = this.#options;
-    const text = JSON.stringify({ network, operatorToken, ...page, ...request });
+    const { network, operatorToken, vaultToken } = this.#options;
+    const text = JSON.stringify({ network, operatorToken, vaultToken, ...page, ...request });
     const { status, body } = await this.#fetch({ method: 'POST', body: text }, signal);
     return parseAnswer(status, body);
   }

@@ -1,4 +1,4 @@
-import { TabringError } from '../../core/kernel/errors.ts';
+import { isFinal, TabringError } from '../../core/kernel/errors.ts';
 import { pageClock, type Clock } from '../clock.ts';
 import type { Link } from '../link/link.ts';
 import { PageTunnels, tunnelPart } from '../tunnel/page-tunnels.ts';
@@ -15,7 +15,7 @@ import {
 import { ServerTunnels } from './server-tunnels.ts';
 import { newShardSecret } from './shard.ts';
 import { parseSignalingAddress } from './signaling-address.ts';
-import { invalid, NotConnected, type SignalingAnswer } from './signaling-answer.ts';
+import { invalid, NotConnected, UnknownToken, type SignalingAnswer } from './signaling-answer.ts';
 import { deadline, pause, throwIfAborted } from '../wait.ts';
 import { runningClock } from '../running-clock.ts';
 
@@ -65,6 +65,10 @@ export type ServerBootstrapOptions = {
   readonly onTrace?: (text: string) => void;
   /** Called with each answer that says that the network has a vault. */
   readonly onVault?: () => void;
+  /** See `ClosedNetwork`. The server requires it after a change of the secret. */
+  readonly vaultToken?: string | undefined;
+  /** Called with `secret-changed` or `vault-deleted`. */
+  readonly onRefused?: (error: TabringError) => void;
 };
 
 /** Maximum number of failed contacts, and of reached ones, kept, and reported to the server in one request. */
@@ -90,7 +94,7 @@ export class ServerBootstrap implements PageBootstrap {
   readonly #config: ServerBootstrapConfig;
   readonly #clock: Clock;
   readonly #onTrace: (text: string) => void;
-  readonly #onVault: (() => void) | undefined;
+  readonly #vault: Pick<ServerBootstrapOptions, 'onVault' | 'vaultToken' | 'onRefused'>;
   readonly #alwaysOn: AlwaysOnOptions | null;
   readonly #client: RendezvousClient;
   readonly #connection: ServerConnection;
@@ -120,7 +124,8 @@ export class ServerBootstrap implements PageBootstrap {
     this.#config = { ...SERVER_BOOTSTRAP_CONFIG, ...options.config };
     this.#clock = clock;
     this.#onTrace = options.onTrace ?? (() => {});
-    this.#onVault = options.onVault;
+    this.#vault = options;
+    const { vaultToken } = options;
     const load = (): Promise<IceLease> => this.#hello(this.#closed.signal);
     // Credentials also expire while the page is paused.
     this.#issued = new IceCache({
@@ -133,11 +138,19 @@ export class ServerBootstrap implements PageBootstrap {
     const { requestMs: timeoutMs } = this.#config;
     this.#alwaysOn = options.alwaysOn ?? null;
     const operatorToken = this.#alwaysOn?.token ?? undefined;
-    this.#client = new RendezvousClient({ address, network, operatorToken, clock, timeoutMs });
+    this.#client = new RendezvousClient({
+      address,
+      network,
+      operatorToken,
+      vaultToken,
+      clock,
+      timeoutMs,
+    });
     this.#network = network;
     this.#pageTunnels = new PageTunnels({
       url: address.url,
       network,
+      vaultToken,
       clock,
       onSilent: () => this.#connection.reopen(),
     });
@@ -275,10 +288,14 @@ export class ServerBootstrap implements PageBootstrap {
       const failed = [...this.#failed];
       const received = await this.#client.ask(request, { id, token, failed }, signal);
       for (const contact of failed) this.#failed.delete(contact);
-      if (received.hasVault) this.#onVault?.();
+      if (received.hasVault) this.#vault.onVault?.();
       return received;
     });
-    this.#lastRequest = answer.catch(() => {}); // Reported to the caller.
+    // The caller gets the error too, but may work in the background.
+    this.#lastRequest = answer.catch((error: unknown) => {
+      if (error instanceof UnknownToken) this.#vault.onVault?.();
+      if (isFinal(error)) this.#vault.onRefused?.(error);
+    });
     return answer;
   }
 
@@ -297,7 +314,12 @@ export class ServerBootstrap implements PageBootstrap {
   #listen(): void {
     this.#keepConnection();
     if (!this.#tunnels.isOffered) return;
-    this.#connection.sayListen({ network: this.#network, peers: this.#tunnels.peers });
+    const [{ vaultToken }, { peers }] = [this.#vault, this.#tunnels];
+    this.#connection.sayListen({
+      network: this.#network,
+      peers,
+      ...(vaultToken && { vaultToken }),
+    });
   }
 
   #onOpen(): void {

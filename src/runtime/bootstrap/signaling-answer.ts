@@ -67,6 +67,13 @@ export type Hello = IceLease & { readonly hasTunnels: boolean; readonly isShared
 /** Thrown when the server does not know this page's websocket (any more). */
 export class NotConnected extends Error {}
 
+/** The server has a vault's folder from before the last change of the secret. That passes when a tab repeats the change. */
+export class UnknownToken extends TabringError {
+  constructor(message: string) {
+    super('signaling-unreachable', `The signaling server has refused the secret: ${message}`);
+  }
+}
+
 /** Parses the server's description of itself. Throws `TabringError`. */
 export function parseHello(status: number, body: string): Hello {
   const {
@@ -100,6 +107,8 @@ function parse<Schema extends v.GenericSchema>(
   if (!refusal.success) throw isFromProxy(status, body) ? unreachable(status) : wrongStatus(status);
   const { code, message } = refusal.output.error;
   if (code === 'not-connected') throw new NotConnected(message);
+  if (code === 'secret-changed' || code === 'vault-deleted') throw new TabringError(code, message);
+  if (code === 'wrong-token') throw new UnknownToken(message);
   if (code === 'full') {
     throw new TabringError('signaling-unreachable', `The signaling server is full: ${message}`);
   }

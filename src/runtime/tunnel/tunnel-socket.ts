@@ -34,6 +34,7 @@ export type TunnelSocketOptions = {
   /** The base URL of the signaling server. */
   readonly url: string;
   readonly network: string;
+  readonly vaultToken?: string | undefined;
   readonly clock: Clock;
   /** The websocket has fallen silent, so the page's other websockets are probably dead too. */
   onSilent?(): void;
@@ -102,7 +103,15 @@ export class TunnelSocket {
       else opened.fail(new TabringError('unreachable', 'the server has no tunnel to that tab'));
     };
     this.#calls.set(id, { exchange, onAnswer });
-    this.#say({ type: 'call', id, network: this.#options.network, to, key: exchange.key });
+    const { network, vaultToken } = this.#options;
+    this.#say({
+      type: 'call',
+      id,
+      network,
+      to,
+      key: exchange.key,
+      ...(vaultToken && { vaultToken }),
+    });
     this.#test();
     try {
       return await unlessAborted(opened.reached, signal);

@@ -63,7 +63,7 @@ async function extend(
 }
 
 /** Begins again if a compaction removes the records meanwhile. */
-async function readAnew(site: LogSite, ask: Ask): Promise<LogContent | null> {
+export async function readAnew(site: LogSite, ask: Ask): Promise<LogContent | null> {
   for (let range = await ask({ type: 'follow', from: 0 }); range.last > 0;) {
     try {
       return await readRecords(site, range, { fetch: fetcherOf(ask), usesCache: true });

@@ -4,6 +4,7 @@ import type { Branch } from '../../core/replication/lineage/changes/fork.ts';
 import type { Delivered, Side } from '../../core/peer/mending.ts';
 import type { Upkeep } from '../../core/peer/contract.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
+import type { VaultKeys } from '../secrets/keys.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import type { Mark } from './frames.ts';
 import { unusable } from './log-content.ts';
@@ -15,9 +16,11 @@ import {
   type History,
 } from './log-history.ts';
 import { imageOf, itemsOf } from './log-image.ts';
+import { LogMemory } from './log-memory.ts';
 import { GONE, isUnusable, keepLog, reaches, readCopy, readLog, type Log } from './read-log.ts';
+import { EmptyShelf } from './shelf.ts';
 import type { Ask } from './vault-connection.ts';
-import type { VaultSite } from './vault-contract.ts';
+import type { LogSite, VaultSite } from './vault-contract.ts';
 
 const OLDER = 'the server has an older log than this browser has seen';
 
@@ -27,6 +30,8 @@ export type Order =
   | { readonly type: 'mend'; readonly heir?: Lineage }
   /** `read` gives the tab's own store, whose peer has not started. */
   | { readonly type: 'restore'; read(): Promise<StoreImage> }
+  /** The generation gets another token. `revived`: the superseded keys with which the server's log is sealed. */
+  | { readonly type: 'rekey'; readonly revived?: VaultKeys }
   /** The log is unusable, but the tab's lineage works without it. */
   | { readonly type: 'replace'; readonly by: RingTerms };
 
@@ -35,6 +40,8 @@ export type Plan = {
   readonly type: 'plan';
   readonly kept: Side;
   readonly delivered: readonly Delivered[];
+  /** The sides under a superseded key. */
+  readonly listed: readonly Delivered[];
   readonly ended: readonly RingTerms[];
   readonly histories: readonly History[];
   /** The server's log, if it is readable. */
@@ -66,17 +73,23 @@ export async function judgeLog(
   // The cache can hide that the server has lost a block, so it does not decide whether a log is fine after all.
   const options = { checksMark: false, onProgress, ...(order && { usesCache: false }) } as const;
   let [log, error]: [Log | null, TabringError | null] = [null, null];
+  const revived = order?.type === 'rekey' && order.revived;
+  // A superseded log must not get into the cache.
+  const reader = revived
+    ? { ...site, keys: revived, memory: new LogMemory(site, new EmptyShelf()) }
+    : site;
   try {
-    log = await readLog(site, ask, options);
+    log = await readLog(reader, ask, options);
+    if (log && revived) log = { ...log, isSuperseded: true };
   } catch (thrown) {
     if (!isUnusable(thrown)) throw thrown;
     error = thrown;
   }
-  const isFine = !error && (!mark || (log !== null && reaches(log, mark)));
+  const isFine = !error && !revived && (!mark || (log !== null && reaches(log, mark)));
   const serve = { type: 'serve', log } as const;
   if (isFine && (!order || order.type === 'replace' || log?.head.isEnd)) return serve;
   const judge = new Judge(site, ask, await site.upkeep());
-  const verdict = await judge.decide(log, { mark, order });
+  const verdict = await judge.decide(log, { mark, order, reader });
   if (log && verdict?.type === 'serve') keepLog(site, log);
   if (verdict) return verdict;
   if (isFine) return serve;
@@ -99,12 +112,12 @@ class Judge {
   /** Null if a person has to decide, or if no whole data is there for the order. */
   async decide(
     log: Log | null,
-    { mark, order }: { readonly mark: Mark | null; readonly order: Order | null },
+    { mark, order, reader }: { mark: Mark | null; order: Order | null; reader: LogSite },
   ): Promise<Verdict | null> {
     const site = this.#site;
     if (!this.#ask.hasBlobs || (!log && !order)) return withoutCopy(log, mark);
     const server = this.#sourceOf(log, last =>
-      readLog(site, this.#ask, { checksMark: false, last }),
+      readLog(reader, this.#ask, { checksMark: false, last }),
     );
     const copy = this.#sourceOf(await this.#readCopy(), last => readCopy(site, { last }));
     const sources = [server, copy].filter(source => source !== null);
@@ -113,6 +126,9 @@ class Judge {
       return this.#plan([{ side: restored, log: null, replay: async () => null }, ...sources], log);
     }
     if (order?.type === 'mend') return this.#plan(sources, log);
+    if (order?.type === 'rekey') {
+      return isTrusted(order.revived ? copy : server) ? this.#plan(sources, log) : null;
+    }
     if (order?.type === 'replace') {
       const { supersedes, isSameNetwork } = this.#core;
       const isInOrder = ({ side: { terms } }: Source): boolean =>
@@ -135,6 +151,7 @@ class Judge {
     const { discards, hasEnded, Fork } = this.#core;
     const serve = { type: 'serve', log: server.log } as const;
     if (discards(server.side, copy.side.terms) || (isLater && has(server, copy))) return serve;
+    if (copy.log?.isSuperseded) return this.#plan([server, copy], server.log);
     if (discards(copy.side, server.side.terms) || has(copy, server)) return null;
     const base = await this.#baseOf(server, copy);
     const addsNothing = (): boolean =>
@@ -146,8 +163,28 @@ class Judge {
     return isFork ? this.#plan([server, copy], server.log) : null;
   }
 
-  /** Null if none of the sources is whole. Otherwise the first that is stays, and the others are delivered to it. */
+  /** A source under a superseded key is only listed, unless nothing else is left. */
   async #plan(sources: readonly Source[], replaces: Log | null): Promise<Plan | null> {
+    const superseded = sources.some(isTrusted) ? sources.filter(one => one.log?.isSuperseded) : [];
+    const current = sources.filter(one => !superseded.includes(one));
+    const merged = await this.#merge(current);
+    if (!merged) return null;
+    const { kept, delivered } = merged;
+    const listed: Delivered[] = [];
+    for (const other of superseded.filter(one => !has(kept, one))) {
+      listed.push({ other: other.side, base: await this.#baseOf(kept, other) });
+    }
+    const others = superseded.flatMap(({ log }) => (log ? [historyOf(log)] : []));
+    const histories = [...merged.histories, ...others];
+    // Browsers have the other cells of a log that is not whole, and deliver them by themselves.
+    const ended = sources.flatMap(({ log, side }) => (log && side.isWhole ? side.terms : []));
+    return { type: 'plan', kept: kept.side, delivered, listed, ended, histories, replaces };
+  }
+
+  /** Null if none of the sources is whole. Otherwise the first that is stays, and the others are delivered to it. */
+  async #merge(
+    sources: readonly Source[],
+  ): Promise<(Pick<Plan, 'delivered' | 'histories'> & { kept: Source }) | null> {
     const { discards } = this.#core;
     let left = sources.filter(one => !sources.some(({ side }) => discards(side, one.side.terms)));
     // A restore has no runs, so it counts as one.
@@ -165,9 +202,7 @@ class Judge {
     for (const other of left.filter(one => one !== kept)) {
       delivered.push({ other: other.side, base: await this.#baseOf(kept, other) });
     }
-    // Browsers have the other cells of a log that is not whole, and deliver them by themselves.
-    const ended = sources.flatMap(({ log, side }) => (log && side.isWhole ? side.terms : []));
-    return { type: 'plan', kept: kept.side, delivered, ended, histories, replaces };
+    return { kept, delivered, histories };
   }
 
   /** The server's log stays, unless it is only a beginning of the copy, or of a network that was founded later. */
@@ -236,6 +271,10 @@ class Judge {
 function withoutCopy(log: Log | null, mark: Mark | null): Verdict | null {
   if (!log || !mark || log.head.peer === mark.peer) return null;
   return log.head.generation >= mark.generation ? { type: 'serve', log } : null;
+}
+
+function isTrusted(source: Source | null): boolean {
+  return source !== null && source.side.isWhole && !source.log?.isSuperseded;
 }
 
 function has({ log }: Source, { log: other }: Source): boolean {

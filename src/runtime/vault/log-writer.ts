@@ -1,5 +1,5 @@
 import { messageOf, TabringError } from '../../core/kernel/errors.ts';
-import { REQUEST_COUNT_MAX, type Note } from './frames.ts';
+import { REQUEST_COUNT_MAX, type Note, type TabFrame } from './frames.ts';
 import { contentsOf, entryOf, type Entry, type Head, type LogContent } from './log-content.ts';
 import { randomName } from './new-log.ts';
 import { keepLog, type Log, type LogSite } from './read-log.ts';
@@ -14,6 +14,8 @@ export type LogWrite = {
   /** Called when the entries are applied, before the cache gets them. */
   readonly onApplied?: () => void;
 };
+
+export type Tokens = Pick<Extract<TabFrame, { type: 'commit' }>, 'token' | 'retired'>;
 
 /** Requests that are under way. `finish` is called when they and all earlier ones are acknowledged. */
 type Sent = { readonly done: Promise<unknown>; readonly finish: () => void };
@@ -89,9 +91,9 @@ export class LogWriter {
     });
   }
 
-  commit(replaces: Uint8Array | null): Promise<void> {
+  commit(replaces: Uint8Array | null, tokens: Tokens = {}): Promise<void> {
     return this.#afterAll(async () => {
-      const done = this.#ask({ type: 'commit', replaces });
+      const done = this.#ask({ type: 'commit', replaces, ...tokens });
       await done; // If it is refused, later writes must not follow.
       return { done, finish: () => (this.#isStaged = false) };
     });

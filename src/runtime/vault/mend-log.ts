@@ -1,7 +1,10 @@
 import type { Change, PeerId } from '../../core/kernel/machine.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import type { Mending } from '../../core/peer/mending.ts';
 import type { Peer } from '../../core/peer/peer.ts';
 import type { Item } from '../../core/replication/replica-message.ts';
+import { earlierKeys } from '../secrets/keys.ts';
+import { TOKEN_COUNT_MAX } from './frames.ts';
 import { sourcesOf, sourcesRecord, type History } from './log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
 import { stageLog } from './new-log.ts';
@@ -13,7 +16,12 @@ import { VaultStore } from './vault-store.ts';
 /** The size of one write of a staged generation, and so the step of its progress. */
 const STEP_BYTES = 128 * 1024;
 
-type Job = { readonly plan: Plan; readonly order: Order | null; onProgress(share: number): void };
+type Job = {
+  readonly plan: Plan;
+  readonly order: Order | null;
+  readonly hasLog: boolean;
+  onProgress(share: number): void;
+};
 
 /** The generation of a damaged log may be unknown here, so the time stands in for it. */
 export function nextGeneration({ environment, memory }: VaultSite, known = 1): number {
@@ -37,7 +45,13 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
     onProgress(at / steps.length);
     await store.write(step);
   }
-  await store.commit(replaces);
+  // A server that has lost the vault no longer knows the earlier tokens.
+  const retired = earlierKeys(site.keys)
+    .slice(0, TOKEN_COUNT_MAX - 1)
+    .map(({ token }) => token)
+    .reverse();
+  const setsToken = retired.length > 0 && (job.order?.type === 'rekey' || !job.hasLog);
+  await store.commit(replaces, setsToken ? { token: site.keys.token, retired } : {});
   await store.close();
 }
 
@@ -69,9 +83,15 @@ async function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): P
       ...(terms ? [{ foundedAtMs: terms.foundedAtMs, id: terms.founder }] : []),
       ...(heir ? [heir] : []),
     ],
-    isRestore: order?.type === 'restore',
+    reason: reasonOf(order),
     onConflict: site.config.onLineageConflict ?? null,
   });
+}
+
+/** A repeated change of the secret starts from a browser's copy, which may lack writes, as after a lost log. */
+function reasonOf(order: Order | null): Mending['reason'] {
+  if (order?.type === 'rekey') return order.revived ? 'mend' : 'rekey';
+  return order?.type === 'restore' ? 'restore' : 'mend';
 }
 
 /** Whether the peer's lineage has lived in a log, and waits for it. */

@@ -45,7 +45,9 @@ async function newLog(
   const peer = (VAULT_PREFIX + randomName(site)) as PeerId;
   const fresh = { incarnation: 0, completeFrom: 1, compactsFrom: 1, deletedMs: null };
   const head: Head = { ...given, peer, ...fresh };
-  const entries = [entryOf('log', 'head', head)];
+  const { roots = [] } = site.keys;
+  const succession = roots.length > 1 ? [entryOf('log', 'roots', roots)] : [];
+  const entries = [entryOf('log', 'head', head), ...succession];
   const [only] = contentsOf(entries) as [Uint8Array];
   const record = await new RecordCipher(site).seal(only, { number: 1, previous: NO_TAG });
   const content = new LogContent();

@@ -15,14 +15,14 @@ import { VaultClient } from './vault-client.ts';
 import type { VaultPeer, VaultPeerOptions, VaultSite, VaultSocket } from './vault-contract.ts';
 
 /** What a page needs to take part in a vault. */
-export type VaultAccess = Pick<VaultSite, 'keys' | 'isWanted'> & {
+export type VaultAccess = Pick<VaultSite, 'keys' | 'isWanted' | 'isSuperseded'> & {
   readonly signaling: string;
   readonly storagePrefix: string | null;
 };
 
 type PageVaultOptions = PagePeerOptions &
   VaultAccess &
-  Pick<VaultSite, 'ended' | 'probe' | 'onChanged' | 'onProblem'> & {
+  Pick<VaultSite, 'ended' | 'probe' | 'onChanged' | 'onProblem' | 'onFatal' | 'onRestart'> & {
     readonly page: PagePeers;
     own(): HostedPeer | null;
     /**
@@ -35,8 +35,6 @@ type PageVaultOptions = PagePeerOptions &
 /** Connects a session of a page to its network's vault. */
 export function openVault(options: PageVaultOptions): VaultClient {
   const { signaling, storagePrefix, ended, profile, config = {} } = options;
-  const route = VAULT_PATH + shardQuery(options.network);
-  const url = parseSignalingAddress(signaling).url.replace(/^http/, 'ws') + route;
   const isLasting = profile?.current.isLasting ?? false;
   const environment: VaultSite['environment'] = {
     now: () => performance.now(),
@@ -52,11 +50,16 @@ export function openVault(options: PageVaultOptions): VaultClient {
     environment,
     memory: new LogMemory({ environment }, shelf),
     upkeep: () => upkeepPart.load(),
-    connect: listener => connect(url, listener),
+    connect: connectorOf(signaling, options.network),
     rank: () => 2 * Number(isLasting) + Number(!document.hidden),
     own: () => options.own()?.driver ?? null,
     run: peer => runPeer(options, peer),
   });
+}
+
+export function connectorOf(signaling: string, network: string): VaultSite['connect'] {
+  const base = parseSignalingAddress(signaling).url.replace(/^http/, 'ws');
+  return listener => connect(base + VAULT_PATH + shardQuery(network), listener);
 }
 
 function connect(url: string, listener: Parameters<VaultSite['connect']>[0]): VaultSocket {

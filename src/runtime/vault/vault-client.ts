@@ -1,5 +1,7 @@
-import { TabringError } from '../../core/kernel/errors.ts';
+import { isFinal, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import { secretChanged } from '../secrets/key-memory.ts';
+import { repeatChange } from '../secrets/rekey.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { BrowserCopy } from './browser-copy.ts';
@@ -7,6 +9,7 @@ import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { contradicts } from './log-history.ts';
 import type { Order } from './log-verdict.ts';
+import { isRefusal } from './own-connection.ts';
 import { GONE } from './read-log.ts';
 import { TICK_MS, VaultConnection, type Renewal } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
@@ -53,6 +56,9 @@ export class VaultClient {
   /** Whether the server's first answer was that there is no log; null before that answer. */
   #isNew: boolean | null = null;
   #isRemoved = false;
+  /** While another connection of this tab changes the token, this client has none, and ignores refusals. */
+  #isAside = false;
+  #wasTokenUnknown = false;
   #hasTriedCopy = false;
   /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
   #job: { readonly order: Order; readonly done: Deferred<boolean>; isBegun: boolean } | null = null;
@@ -191,6 +197,36 @@ export class VaultClient {
     }
   }
 
+  /** Waits for a vault that has all its data. Rejects if there is none, or if it does not work. */
+  async untilRunning(givenUp: Promise<never>): Promise<void> {
+    const { environment, ended } = this.#site;
+    while (!/running|full/.test(this.snapshot?.status ?? '')) {
+      if (!this.snapshot) throw new TabringError('invalid-argument', 'the network has no vault');
+      const error = this.#unusable ?? this.#failure;
+      if (error) throw error;
+      await Promise.race([pause(environment, LOOK_MS, ended), givenUp]);
+    }
+  }
+
+  /** Disconnects for work that changes the token. If that fails, the client connects again. Otherwise the session must end. */
+  async aside<T>(work: (site: VaultSite) => Promise<T>): Promise<T> {
+    if (this.#isAside) throw new TabringError('busy', 'this tab is already changing the vault');
+    this.#isAside = true;
+    this.#disconnect();
+    try {
+      return await work(this.#site);
+    } catch (error) {
+      this.#isAside = false;
+      this.#reconnect();
+      throw error;
+    }
+  }
+
+  /** The server has refused this tab for good. */
+  onRefused(error: TabringError): void {
+    if (!this.#isAside && !this.#site.ended.aborted) this.#site.onFatal(error);
+  }
+
   get #isOver(): boolean {
     return this.#isRemoved || this.#site.ended.aborted;
   }
@@ -254,13 +290,24 @@ export class VaultClient {
   }
 
   #connect(): void {
-    if (this.#isOver) return;
+    if (this.#isOver || this.#isAside || this.#connection) return;
     const connection: VaultConnection = new VaultConnection(this.#site, {
       onState: state => this.#onState(state, connection),
-      onLost: error => this.#reconnect(error),
+      onLost: error => this.#onLost(error),
     });
     this.#connection = connection;
     this.#renew();
+  }
+
+  #onLost(error: Error): void {
+    const isRevived = isRefusal(error, 'wrong-token') && (this.#site.keys.roots?.length ?? 0) > 1;
+    if (!isRevived) return this.#reconnect(error);
+    this.#wasTokenUnknown = true;
+    this.#disconnect();
+    repeatChange(this.#site).then(
+      () => this.#reconnect(),
+      (failure: unknown) => this.#reconnect(failure),
+    );
   }
 
   #disconnect(): void {
@@ -275,6 +322,7 @@ export class VaultClient {
     let delayMs = 0;
     if (error !== undefined) {
       this.#failure = failureOf(error);
+      if (isFinal(this.#failure)) return this.onRefused(this.#failure);
       this.#job?.done.fail(this.#failure);
       this.#job = null;
       const isAway = this.#failure.code === 'signaling-unreachable';
@@ -309,6 +357,7 @@ export class VaultClient {
 
   #tickLater(): void {
     this.#site.environment.after(TICK_MS, () => {
+      if (this.#site.isSuperseded()) this.onRefused(secretChanged());
       if (this.#isOver) return;
       this.#tickLater();
       this.#connection?.tick(this.#renewal);
@@ -332,6 +381,8 @@ export class VaultClient {
   }
 
   #onState(state: ServerState, connection: VaultConnection): void {
+    // With a change of the token, the server forgets the network's members.
+    if (this.#wasTokenUnknown) return this.#site.onRestart('the change of the secret was repeated');
     const { term } = state;
     const isNewTerm = term !== (this.#server?.term ?? null);
     this.#server = state;

@@ -5,10 +5,14 @@ export function notCreated(cause: string): TabringError {
   return new TabringError('vault-refused', `no vault is created: ${cause}`);
 }
 
+/** A store wraps the error of its request. */
+export function causeOf(error: unknown): unknown {
+  return error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
+}
+
 /** Why a connection or a run has ended, as the page is told. */
 export function failureOf(error: unknown): TabringError {
-  const cause =
-    error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
+  const cause = causeOf(error);
   if (cause instanceof TabringError) return cause;
   if (
     cause instanceof VaultRefusal &&

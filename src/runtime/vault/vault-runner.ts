@@ -192,7 +192,8 @@ export class VaultRunner {
     const [site, { ask }] = [this.#site, this.#ports];
     const onProgress = (share: number): void => this.#advance(share);
     const verdict = await judgeLog(site, ask, { order, onProgress });
-    if (verdict.type === 'plan') await mendLog(site, ask, { plan: verdict, order, onProgress });
+    const job = { order, hasLog: this.#ports.server().hasLog, onProgress };
+    if (verdict.type === 'plan') await mendLog(site, ask, { ...job, plan: verdict });
     throwIfAborted(this.#stopped.signal);
     this.#advance(null);
     if (order === this.#ports.order) this.#ports.onOrderDone(verdict.type === 'plan');

@@ -160,7 +160,8 @@ export class FirstContacts {
     const { network, signaling } = this.#world;
     const isKnown =
       signaling.listsMembers || run.host.profile.browser === other.host.profile.browser;
-    return isKnown && network.canOpen(run, other);
+    const isSameKey = !run.owner || !other.owner || run.owner.keyId === other.owner.keyId;
+    return isKnown && isSameKey && network.canOpen(run, other);
   }
 
   #found(run: PeerRun, position: Id | null): void {

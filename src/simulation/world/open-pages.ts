@@ -1,6 +1,7 @@
 import type { JoinOptions } from '../../api/options.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { parseSecret } from '../../runtime/secrets/generated-secret.ts';
 import type { SessionWorld } from './page-world.ts';
 import { never, Page } from './page.ts';
 import type { SimulatedPeer } from './peer-run.ts';
@@ -83,7 +84,8 @@ export class OpenPages {
     const { check, joinIn } = await this.#world.loop.external(loading);
     if (page.isOver) return never();
     const checked = check(options);
-    this.#checkNetwork(checked.network, JSON.stringify(checked.secret));
+    const isChanged = checked.secret && parseSecret(checked.network, checked.secret)?.name;
+    this.#checkNetwork(checked.network, isChanged ? null : JSON.stringify(checked.secret));
     const { signal: _signal, ...lasting } = options;
     this.#options.set(page.host, lasting);
     const ring = await joinIn(this.#world, page, { options, checked });
@@ -117,10 +119,11 @@ export class OpenPages {
     for (const lost of [host, ...page.formerHosts]) this.#world.discard(lost);
   }
 
-  #checkNetwork(network: string, secret: string): void {
+  /** `secret` is null for a changed one. */
+  #checkNetwork(network: string, secret: string | null): void {
     this.#network ??= network;
     this.#secret ??= secret;
-    if (network === this.#network && secret === this.#secret) return;
+    if (network === this.#network && (secret ?? this.#secret) === this.#secret) return;
     const text = 'all tabs of a simulation must join with the same network and secret';
     throw new TabringError('invalid-argument', text);
   }

@@ -10,7 +10,16 @@ import type { SimulatedStore } from './simulated-store.ts';
 /** The simulated line, disk and peer on which the real code of a vault runs. */
 export type SimulatedSite = Omit<
   VaultSite,
-  'isWanted' | 'ended' | 'own' | 'onChanged' | 'onProblem'
+  | 'network'
+  | 'keys'
+  | 'isSuperseded'
+  | 'isWanted'
+  | 'ended'
+  | 'own'
+  | 'onChanged'
+  | 'onProblem'
+  | 'onFatal'
+  | 'onRestart'
 >;
 
 export type SiteOptions = Pick<VaultSite, 'config'> & {
@@ -22,6 +31,8 @@ export type SiteOptions = Pick<VaultSite, 'config'> & {
 export interface SessionWorld extends PageClockWorld {
   /** Whether the signaling server says that the network has a vault. */
   hasVault(): boolean;
+  /** What the tabs of the page's browser share on its disk. */
+  browserData(page: Page): Map<string, unknown>;
   vaultSite(page: Page, options: SiteOptions): SimulatedSite;
   /** Starts a run of the peer, which then looks for members. Without an owner the simulation supervises it. */
   start(host: SimulatedPeer, owner: RunOwner | null): PeerRun;

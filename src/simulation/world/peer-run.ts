@@ -41,6 +41,8 @@ export type RunOwner = {
   /** Overrides that of the simulation, key by key. */
   readonly config: PeerConfig;
   readonly version: string | null;
+  /** Only runs with the same key make a first contact. */
+  readonly keyId: string;
   /** The replication degree of a network that this run founds; null for that of the simulation. */
   readonly degree: number | null;
   readonly mayFound: boolean;

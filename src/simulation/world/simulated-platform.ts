@@ -6,6 +6,7 @@ import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
 import { upkeepPart } from '../../runtime/late-parts.ts';
+import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { MemoryDisk, MemoryStore } from '../../runtime/store/memory-store.ts';
 import type { StoreImage } from '../../runtime/store/peer-store.ts';
@@ -13,6 +14,7 @@ import type { StorageState } from '../../runtime/store/storage-meter.ts';
 import type { SessionWorld } from './page-world.ts';
 import type { Page } from './page.ts';
 import type { SimulatedPeer } from './peer-run.ts';
+import { keysOf } from './simulated-keys.ts';
 import { imageOf, SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
 
@@ -36,7 +38,8 @@ export async function joinIn(
   { options, checked }: { readonly options: JoinOptions; readonly checked: CheckedOptions },
 ): Promise<Tabring> {
   const degree = options.replicationDegree === undefined ? null : checked.degree;
-  const tab = new SimulatedTab(world, page, { ...checked, degree });
+  const keys = await keysOf(world, page, checked);
+  const tab = new SimulatedTab(world, page, { ...checked, degree, keys });
   const platform = {
     environment: page.environment,
     check: () => checked,
@@ -48,11 +51,15 @@ export async function joinIn(
   return ring;
 }
 
-type TabOptions = Omit<CheckedOptions, 'degree'> & { readonly degree: number | null };
+type TabOptions = Omit<CheckedOptions, 'degree'> & {
+  readonly degree: number | null;
+  readonly keys: TabKeys;
+};
 
 class SimulatedTab implements Tab {
   readonly network: string;
   readonly store: TabStore;
+  readonly keys: TabKeys;
   readonly storage: StorageState = { isPersistent: true, usageBytes: null, quotaBytes: null };
   readonly hasWebLocks = true;
   readonly #world: SessionWorld;
@@ -61,6 +68,7 @@ class SimulatedTab implements Tab {
 
   constructor(world: SessionWorld, page: Page, options: TabOptions) {
     this.network = options.network;
+    this.keys = options.keys;
     this.#world = world;
     this.#page = page;
     this.#options = options;
@@ -114,6 +122,8 @@ class SimulatedTab implements Tab {
       version,
       storage,
       wantsVault,
+      closed: this.keys.closed,
+      keyMemory: this.keys.memory,
     });
   }
 

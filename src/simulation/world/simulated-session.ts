@@ -5,8 +5,10 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import type { PeerEvent, PeerInput } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
+import type { ClosedNetwork } from '../../runtime/closed-network.ts';
 import { alwaysOnAway, nobodyThere } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';
+import { standingOf, type KeyMemory } from '../../runtime/secrets/key-memory.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
 import { STORE_TABLES } from '../../runtime/store/changes.ts';
 import type { StoreImage } from '../../runtime/store/peer-store.ts';
@@ -30,6 +32,8 @@ export type SimulatedSessionOptions = SessionRequest &
   Pick<RunOwner, 'degree' | 'version'> & {
     readonly storage: 'indexeddb' | 'memory';
     readonly wantsVault: boolean;
+    readonly closed: ClosedNetwork;
+    readonly keyMemory: KeyMemory;
   };
 
 /** A session whose peer the simulation runs, on simulated links and a simulated disk. */
@@ -170,6 +174,7 @@ export class SimulatedSession implements Session {
       config,
       degree,
       version,
+      keyId: this.#options.closed.keyId,
       mayFound,
       isReturning,
       meter: new TrafficMeter(),
@@ -220,17 +225,26 @@ export class SimulatedSession implements Session {
 
   #openVault(): VaultClient {
     const { config, wantsVault, storage, onHostedChanged, onProblem } = this.#options;
+    const { closed, keyMemory, onFatal, onRestart } = this.#options;
     return (this.vault ??= new VaultClient({
       ...this.#world.vaultSite(this.#page, {
         config,
         hasDisk: storage !== 'memory',
         ownRun: () => this.#run,
       }),
+      network: closed.network,
+      keys: closed.vaultKeys,
+      isSuperseded: () => standingOf(closed, keyMemory) === 'superseded',
       isWanted: wantsVault,
       ended: this.#ended.signal,
       own: () => this.driver,
       onChanged: onHostedChanged,
       onProblem: error => onProblem?.(error),
+      onFatal: error => {
+        void this.end();
+        onFatal(error);
+      },
+      onRestart,
     }));
   }
 

@@ -31,7 +31,7 @@ import type {
 import type { SimulatedVault } from './simulated-vault.ts';
 import { Tabs } from './tabs.ts';
 import { Timeline } from './timeline.ts';
-import { vaultSite } from './vault-site.ts';
+import { browserData, vaultSite } from './vault-site.ts';
 import type { WorldParts } from './world-parts.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
@@ -112,6 +112,7 @@ export class Simulation {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
     return {
       hasVault: () => this.#signaling.isUp && this.vault.log.isInUse,
+      browserData: page => browserData(this.#parts, page),
       vaultSite: (page, options) => {
         const { steps, contacts } = this.#runs;
         const probe = (run: PeerRun): void => contacts.onProbe(run, []);

@@ -5,3 +5,6 @@ export const RECOVERIES = 'tabring/recoveries';
 
 /** The partition whose sort keys are the lineages that a restore has retired without knowing of them. */
 export const RETIREMENTS = 'tabring/retirements';
+
+/** The `reason` of the record that a change of the network's secret leaves in `RECOVERIES`. */
+export const SECRET_CHANGED = 'secret-changed';

@@ -1,6 +1,6 @@
 import type { Tabring, Transaction } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
-import { RECOVERIES } from '../../../kit/recoveries.ts';
+import { RECOVERIES, SECRET_CHANGED } from '../../../kit/recoveries.ts';
 import { asService } from '../../../kit/transactions.ts';
 import type { Wait } from '../../../kit/waiting.ts';
 import { AccessError } from '../errors.ts';
@@ -54,7 +54,7 @@ const REASONS: Record<Exclude<Verdict, 'serving'>, string> = {
   'no-address': 'the network has no address yet: call gateway.create() once',
   outdated: 'another gateway has rules of a higher version: reload this page',
   'needs-review':
-    'the network was restored, rolled back or continued without a majority: review its people, and call gateway.resume()',
+    'the network was restored, rolled back or continued without a majority, or has a new secret: review its people, and call gateway.resume()',
 };
 
 /**
@@ -157,10 +157,15 @@ export class Authority {
 
   /** Returns the address. */
   async resume(isAddressNew: boolean, wait: Wait): Promise<string> {
-    const keys = isAddressNew ? await createAddress(this.#ring) : null;
+    let fresh: ReturnType<typeof createAddress> | undefined;
     return this.change(async tx => {
       const before = await this.rootIn(tx, { isPeer: true });
       if (before.version > this.#version) throw refusal('outdated');
+      // Every holder of the former secret knows the gateway key.
+      const isKnown = [...(await readAll<{ reason: string }>(tx, RECOVERIES))].some(
+        ([id, { reason }]) => reason === SECRET_CHANGED && !before.recoveries.includes(id),
+      );
+      const keys = isAddressNew || isKnown ? await (fresh ??= createAddress(this.#ring)) : null;
       if (!keys && (await this.#isReviewed(before))) return before.address;
       const root: Root = { ...before, ...keys, ...(await this.#acknowledge(tx)) };
       tx.put(ROOT_KEY, root);

@@ -30,7 +30,7 @@ import { sharedRows, type Services } from './services.ts';
  * - `no-address`: nobody has called `create` yet.
  * - `no-majority`: it cannot read the ring.
  * - `outdated`: another gateway has a higher `version`. Reload the page.
- * - `needs-review`: the network was restored or rolled back, or continues without a majority. See `resume`.
+ * - `needs-review`: the network was restored or rolled back, continues without a majority, or has a new secret. See `resume`.
  * - `closed`: it was closed, or its ring was left.
  */
 export type GatewayStatus =
@@ -150,7 +150,8 @@ export class Gateway extends Resource {
 
   /**
    * Ends the status `needs-review` in all gateways, and voids all invitations. Review `people` first: a recovery can
-   * bring back a removed person. With `newAddress`, it also replaces the gateway key, in any status.
+   * bring back a removed person. With `newAddress`, it also replaces the gateway key, in any status. After a change of
+   * the network's secret it always does.
    */
   resume(
     options: WaitOptions & { readonly newAddress?: boolean | undefined } = {},

@@ -1,0 +1,71 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { closedNetwork, type ClosedNetwork } from '../closed-network.ts';
+import type { VaultClient } from '../vault/vault-client.ts';
+import type { VaultSite } from '../vault/vault-contract.ts';
+import { failureOf } from '../vault/vault-errors.ts';
+import { untilAborted } from '../wait.ts';
+import { changedSecret, RANDOM_BYTES } from './generated-secret.ts';
+import { rekey } from './rekey.ts';
+import { remember, withRoots, type Lock } from './unlock.ts';
+
+/** The roots of all secrets must fit into the first record of a log. */
+const CHANGE_COUNT_MAX = 400;
+
+/** The keys of a tab, which outlive its sessions. */
+export type TabKeys = Lock & { closed: ClosedNetwork };
+
+type Job = {
+  /** The name that was given to `join`. */
+  readonly name: string;
+  readonly keys: TabKeys;
+  readonly givenUp: Promise<never>;
+  onSecret(secret: string): unknown;
+};
+
+/** See `Tabring.changeSecret`. When it resolves, the tab has the new keys, and its session must end. */
+export async function changeSecret(vault: VaultClient, job: Job): Promise<string> {
+  const { name, keys, givenUp } = job;
+  const { environment, closed: old } = keys;
+  if (old.vaultKeys.roots.length > CHANGE_COUNT_MAX) {
+    throw new TabringError(
+      'invalid-argument',
+      `a secret can be changed only ${CHANGE_COUNT_MAX} times`,
+    );
+  }
+  await vault.untilRunning(givenUp);
+  const bits = environment.randomBytes(new Uint8Array(RANDOM_BYTES));
+  const secret = changedSecret(name, bits, old.network.slice(-64));
+  const fresh = await closedNetwork(name, secret);
+  const next = withRoots(fresh, [...old.vaultKeys.roots, fresh.root]);
+  await Promise.race([job.onSecret(secret), givenUp]);
+  await vault.aside(async site => {
+    const text = 'the tab has left the ring during the change of the secret';
+    const ended = untilAborted(site.ended, () => new TabringError('unreachable', text));
+    await commit(site, next, Promise.race([givenUp, ended]));
+    await remember(next, keys).catch((cause: unknown) => Promise.reject(unknownOutcome(cause)));
+  });
+  keys.closed = next;
+  return secret;
+}
+
+async function commit(
+  site: VaultSite,
+  next: ClosedNetwork,
+  givenUp: Promise<never>,
+): Promise<void> {
+  let isSent = false;
+  const onCommitting = (isUnderWay: boolean): void => void (isSent = isUnderWay);
+  try {
+    if (await rekey(site, { from: site.keys, to: next.vaultKeys, givenUp, onCommitting })) return;
+  } catch (error) {
+    throw isSent ? unknownOutcome(error) : failureOf(error);
+  }
+  const text = 'the secret cannot be changed, because the vault alone does not have all data';
+  throw new TabringError('vault-refused', text);
+}
+
+function unknownOutcome(cause: unknown): TabringError {
+  const text =
+    'the secret may have been changed: use the new one if the old one gets secret-changed';
+  return new TabringError('outcome-unknown', text, { cause });
+}

@@ -1,0 +1,68 @@
+import { unusable } from '../vault/log-content.ts';
+import { judgeLog } from '../vault/log-verdict.ts';
+import { mendLog } from '../vault/mend-log.ts';
+import { asRunner, asVisitor, isRefusal } from '../vault/own-connection.ts';
+import type { Ask } from '../vault/vault-connection.ts';
+import type { VaultSite } from '../vault/vault-contract.ts';
+import { untilAborted } from '../wait.ts';
+import { earlierKeys, type VaultKeys } from './keys.ts';
+
+type Change = {
+  /** The keys whose token the server has now. */
+  readonly from: VaultKeys;
+  readonly to: VaultKeys;
+  readonly givenUp: Promise<never>;
+  /** The commit is sent, or has been refused after all. */
+  onCommitting?(isUnderWay: boolean): void;
+};
+
+/**
+ * Stages the vault's data under other keys, and commits it together with their token. If those are the site's own keys,
+ * the server's log is a superseded one: this browser's copy stays then. False if no such data is whole.
+ */
+export function rekey(site: VaultSite, change: Change): Promise<boolean> {
+  const { from, to, givenUp, onCommitting } = change;
+  return asRunner({ ...site, keys: from }, givenUp, async ask => {
+    const order = { type: 'rekey', ...(to === site.keys && { revived: from }) } as const;
+    const job = { order, hasLog: true, onProgress: () => {} };
+    const plan = await judgeLog(site, ask, job);
+    if (plan.type !== 'plan') return false;
+    const watched = (request: Parameters<Ask>[0]): ReturnType<Ask> => {
+      if (request.type !== 'commit') return ask(request);
+      onCommitting?.(true);
+      return ask(request).catch((error: unknown) => {
+        if (isRefusal(error, 'superseded') || isRefusal(error, 'changed')) onCommitting?.(false);
+        throw error;
+      });
+    };
+    const { hasBlobs } = ask;
+    await mendLog({ ...site, keys: to }, Object.assign(watched, { hasBlobs }), { ...job, plan });
+    await site.memory.copies(); // Saves the browser's copy, from which the change can be repeated.
+    return true;
+  });
+}
+
+/**
+ * The server does not know the site's token, because a folder from before the change was put back. Resolves when it does
+ * again. Otherwise rejects with the server's refusal, or with `vault-unusable`.
+ */
+export async function repeatChange(site: VaultSite): Promise<void> {
+  const givenUp = untilAborted(site.ended);
+  const greet = (keys: VaultKeys): Promise<unknown> =>
+    asVisitor({ ...site, keys }, givenUp, ask => ask({ type: 'follow', from: 0 }));
+  for (const from of earlierKeys(site.keys)) {
+    try {
+      await greet(from);
+      if (await rekey(site, { from, to: site.keys, givenUp })) return;
+      throw unusable("the server has a log from before the secret's change");
+    } catch (error) {
+      if (isRefusal(error, 'wrong-token')) continue;
+      if (!isRefusal(error, 'secret-changed')) throw error;
+      // Another browser has been faster, with these keys or with later ones.
+      return void (await greet(site.keys).catch((own: unknown) => {
+        throw isRefusal(own, 'wrong-token') ? error : own;
+      }));
+    }
+  }
+  await greet(site.keys);
+}

@@ -1,0 +1,37 @@
+import type { CheckedOptions } from '../../api/options.ts';
+import { closedNetwork, closedNetworkFrom } from '../../runtime/closed-network.ts';
+import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
+import { parseSecret } from '../../runtime/secrets/generated-secret.ts';
+import { secretChanged, standingOf, type KeyMemory } from '../../runtime/secrets/key-memory.ts';
+import { unlock } from '../../runtime/secrets/unlock.ts';
+import type { SessionWorld } from './page-world.ts';
+import { never, type Page } from './page.ts';
+
+/** A simulation has one network, so its first secret skips the costly derivation. */
+const FIRST = closedNetworkFrom(new Uint8Array(32));
+
+/** The keys of a simulated page. Rejects unless its secret may open the stores of its browser. */
+export async function keysOf(
+  world: SessionWorld,
+  page: Page,
+  { network, secret, store }: CheckedOptions,
+): Promise<TabKeys> {
+  const disk = world.browserData(page);
+  const memory: KeyMemory = {
+    get remembered() {
+      return (disk.get('keys') as KeyMemory['remembered'] | undefined) ?? null;
+    },
+    set remembered(value) {
+      if (!page.isOver) disk.set('keys', value);
+    },
+  };
+  const { environment } = page;
+  const keys = { closed: FIRST, memory, mayRemember: store !== 'memory', environment };
+  if (secret === null || !parseSecret(network, secret)?.name) {
+    if (standingOf(FIRST, memory) === 'superseded') throw secretChanged();
+    return keys;
+  }
+  const { connect } = world.vaultSite(page, { config: {}, hasDisk: false, ownRun: () => null });
+  const closed = await closedNetwork(network, secret);
+  return { ...keys, closed: await unlock(closed, { ...keys, connect }, never()) };
+}
