@@ -14,48 +14,77 @@ const MESSAGES = {
 
 export type PassRefusal = keyof typeof MESSAGES;
 
-/** Why a vault with this access refuses the pass; null if it does not. */
-export function refusalOfPass(access: Access | null, { vaultToken }: Pass): PassRefusal | null {
-  const hash = vaultToken === undefined ? null : hashOf(Buffer.from(vaultToken, 'hex'));
-  return ((access && refusalOf(access, hash))?.code ?? null) as PassRefusal | null;
-}
-
-export const refusePass = (code: PassRefusal): Refusal => new Refusal(403, code, MESSAGES[code]);
-
 /** Keeps pages out of a network whose vault is deleted, or has another token than theirs by now. */
 export class Admission {
   readonly #vaults: Vaults | null;
+  readonly #onExpelled: (page: string) => void;
   /** The pass with which each connected page has entered its network. */
   readonly #passes = new Map<string, Pass>();
+  /** The last pass of each page in `admit`, while it is being checked. */
+  readonly #unchecked = new Map<string, Pass>();
 
-  constructor(vaults: Vaults | null) {
+  constructor(vaults: Vaults | null, onExpelled: (page: string) => void) {
     this.#vaults = vaults;
+    this.#onExpelled = onExpelled;
   }
 
-  /** While the database is down, all passes count. Links still need the network's secret. */
-  async accessOf(network: string): Promise<Access | null> {
-    if (!network.startsWith('closed ')) return null;
-    return (await this.#vaults?.vaultOf(network).catch(() => null)) ?? null; // The storage reports it.
-  }
-
+  /** Null if the pass is accepted. Never rejects. */
   async refusalOf(pass: Pass): Promise<PassRefusal | null> {
-    return refusalOfPass(await this.accessOf(pass.network), pass);
+    return refusalOfPass(await this.#accessOf(pass.network), pass);
   }
 
-  has(page: string, { network, vaultToken }: Pass): boolean {
-    const pass = this.#passes.get(page);
-    return pass?.network === network && pass.vaultToken === vaultToken;
+  /** Enters the page, or expels it and throws a `Refusal`. */
+  check(page: string, pass: Pass, access: Access | null): void {
+    const code = refusalOfPass(access, pass);
+    if (!code) return this.#enter(page, pass);
+    this.#expel(page);
+    throw new Refusal(403, code, MESSAGES[code]);
   }
 
-  enter(page: string, { network, vaultToken }: Pass): void {
-    this.#passes.set(page, { network, vaultToken });
+  /** Calls `onAdmitted` unless the pass is refused, or the page leaves or shows another one meanwhile. Never rejects. */
+  async admit(page: string, pass: Pass, onAdmitted: () => void): Promise<void> {
+    const known = this.#passes.get(page);
+    const isKnown = known?.network === pass.network && known.vaultToken === pass.vaultToken;
+    this.#unchecked.set(page, pass);
+    const refusal = isKnown ? null : await this.refusalOf(pass);
+    if (this.#unchecked.get(page) !== pass) return;
+    this.#unchecked.delete(page);
+    if (refusal) return;
+    this.#enter(page, pass);
+    onAdmitted();
   }
 
   leave(page: string): void {
     this.#passes.delete(page);
+    this.#unchecked.delete(page);
   }
 
-  pagesWith(isWanted: (pass: Pass) => boolean): string[] {
-    return [...this.#passes].filter(([, pass]) => isWanted(pass)).map(([page]) => page);
+  /** Expels the network's pages that its vault refuses by now. Resolves with the test for such a pass. Never rejects. */
+  async review(network: string): Promise<(pass: Pass) => boolean> {
+    const access = await this.#accessOf(network);
+    const isRefused = (pass: Pass): boolean =>
+      pass.network === network && refusalOfPass(access, pass) !== null;
+    for (const [page, pass] of this.#passes) if (isRefused(pass)) this.#expel(page);
+    return isRefused;
   }
+
+  #enter(page: string, { network, vaultToken }: Pass): void {
+    this.#passes.set(page, { network, vaultToken });
+  }
+
+  #expel(page: string): void {
+    this.#passes.delete(page);
+    this.#onExpelled(page);
+  }
+
+  /** While the database is down, all passes count. Links still need the network's secret. */
+  async #accessOf(network: string): Promise<Access | null> {
+    if (!network.startsWith('closed ')) return null;
+    return (await this.#vaults?.vaultOf(network).catch(() => null)) ?? null; // The storage reports it.
+  }
+}
+
+function refusalOfPass(access: Access | null, { vaultToken }: Pass): PassRefusal | null {
+  const hash = vaultToken === undefined ? null : hashOf(Buffer.from(vaultToken, 'hex'));
+  return ((access && refusalOf(access, hash))?.code ?? null) as PassRefusal | null;
 }

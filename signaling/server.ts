@@ -7,10 +7,9 @@ import {
   listening,
   parseLastFrames,
   TUNNEL_PATH,
-  type Listening,
 } from '../src/runtime/tunnel/frames.ts';
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
-import { Admission, refusalOfPass, refusePass, type Pass } from './admission.ts';
+import { Admission } from './admission.ts';
 import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
 import { Marks } from './marks.ts';
@@ -106,8 +105,6 @@ class Signaling {
   readonly #vaultSockets: VaultSockets;
   readonly #incidents: Incidents;
   readonly #admission: Admission;
-  /** What each page has last said of its names, while its pass is being checked. */
-  readonly #unchecked = new Map<string, Listening>();
   readonly #shards = new Shards();
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
@@ -116,7 +113,10 @@ class Signaling {
 
   constructor(server: Server, options: SignalingOptions, { vaults, incidents }: Parts) {
     this.#vaults = vaults;
-    this.#admission = new Admission(vaults);
+    this.#admission = new Admission(vaults, page => {
+      this.#rendezvous.renounce(page, performance.now());
+      this.#tunnels?.names.delete(page);
+    });
     this.#server = server;
     this.#options = options;
     this.#incidents = incidents;
@@ -177,27 +177,8 @@ class Signaling {
 
   /** Forgets the members, names and tunnels of a network whose token its vault now refuses. */
   async revoke(network: string): Promise<void> {
-    const access = await this.#admission.accessOf(network);
-    const isRefused = (pass: Pass): boolean =>
-      pass.network === network && !!refusalOfPass(access, pass);
-    for (const page of this.#admission.pagesWith(isRefused)) this.#expel(page);
+    const isRefused = await this.#admission.review(network);
     this.#tunnels?.breakAll(isRefused);
-  }
-
-  #expel(page: string): void {
-    this.#admission.leave(page);
-    this.#rendezvous.renounce(page, performance.now());
-    this.#tunnels?.names.delete(page);
-  }
-
-  async #onListen(page: string, said: Listening): Promise<void> {
-    this.#unchecked.set(page, said);
-    const refusal = this.#admission.has(page, said) ? null : await this.#admission.refusalOf(said);
-    if (this.#unchecked.get(page) !== said) return;
-    this.#unchecked.delete(page);
-    if (refusal) return;
-    this.#admission.enter(page, said);
-    this.#tunnels?.names.set(page, said);
   }
 
   #onUpgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
@@ -222,10 +203,10 @@ class Signaling {
       onLeave: id => this.#rendezvous.renounce(id, performance.now()),
       onListen: (id, payload) => {
         const { success, output } = v.safeParse(listening, payload, { abortEarly: true });
-        if (success) void this.#onListen(id, output);
+        if (success)
+          void this.#admission.admit(id, output, () => this.#tunnels?.names.set(id, output));
       },
       onGone: (id, isGoodbye) => {
-        this.#unchecked.delete(id);
         this.#admission.leave(id);
         this.#tunnels?.names.delete(id);
         if (isGoodbye) this.#rendezvous.close(id, performance.now());
@@ -306,12 +287,7 @@ class Signaling {
     }
     this.#authenticate(asked);
     const known = (vault !== 'unknown' && vault) || null;
-    const refusal = refusalOfPass(known, asked);
-    if (refusal) {
-      this.#expel(asked.id);
-      throw refusePass(refusal);
-    }
-    this.#admission.enter(asked.id, asked);
+    this.#admission.check(asked.id, asked, known);
     const hasVault = known?.isInUse;
     this.#askedVault = hasVault ? asked.network : null;
     const answer = this.#answer(asked);

@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { mkdir, open, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/stored-log.ts';
 
 /** What the name of a segment's file says. Each replacement of the log begins a generation. */
@@ -54,6 +53,9 @@ export const markerOf = (generation: number): string => `${prefixOf(generation)}
 /** Has the hashes of the vault's tokens, one in a line. It counts together with its generation, and outlasts it. */
 export const tokensFileOf = (generation: number): string => `${prefixOf(generation)}.tokens`;
 
+/** Stands for the tokens of a damaged file. It matches no token. */
+export const DAMAGED_TOKEN = 'damaged';
+
 export const isTokensFile = (file: string): boolean => /^\d{4,}\.tokens$/.test(file);
 
 export const blobFolderOf = (generation: number): string => `${prefixOf(generation)}.blobs`;
@@ -93,9 +95,7 @@ export async function listVault(folder: string): Promise<Listing> {
 
 async function readTokens(path: string): Promise<string[]> {
   const text = await readFile(path, 'utf8');
-  if (/^([\da-f]{64}\n)+$/.test(text)) return text.trim().split('\n');
-  // This is not `damaged`, because then a tab with any token could replace the log.
-  throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
+  return /^([\da-f]{64}\n)+$/.test(text) ? text.trim().split('\n') : [DAMAGED_TOKEN];
 }
 
 /** Creates a folder durably, unless it exists. Its parent must exist. */

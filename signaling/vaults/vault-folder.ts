@@ -1,10 +1,12 @@
 import { readdir, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/stored-log.ts';
 import { BlobFolder } from './blob-folder.ts';
 import {
   blobFolderOf,
   codeOf,
+  DAMAGED_TOKEN,
   DELETED,
   EXPIRED,
   generationOf,
@@ -77,6 +79,9 @@ export class VaultFolder {
     if (this.tail) state = this.tail.isEnd ? 'ended' : 'used';
     this.#disk.ledger.enter(this.path, state && { network, state, access, ...sum(usages) });
     checkFormat(format);
+    if (access.tokens.includes(DAMAGED_TOKEN)) {
+      throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
+    }
     return listing;
   }
 

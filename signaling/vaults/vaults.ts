@@ -166,8 +166,8 @@ export class Vaults {
       await attend(server);
       this.#attended.delete(tab);
       server.remove(tab);
-      if (log.refusalOf(hello.token)) this.#options.onRevoked?.(hello.network);
       await server.idle;
+      if (log.refusalOf(hello.token)) this.#options.onRevoked?.(hello.network);
     });
   }
 }

@@ -3,26 +3,16 @@ import type { StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, type Usage } from '../limits.ts';
 import { noLog } from '../storage.ts';
 import type { Query } from './database.ts';
+import type { PgVault, Task } from './pg-vault.ts';
 import type { VaultRow } from './tables.ts';
-import type { Totals } from './totals.ts';
 
 const PIECES = 'tabring_vaults v join tabring_pieces p on p.vault = v.key where v.id = $1';
 
-type Vault = {
-  readonly id: string;
-  readonly query: Query;
-  readonly totals: Totals;
-  /** Runs a transaction that has locked the vault's row. */
-  locked<Result>(
-    task: (query: Query, row: VaultRow | undefined) => Promise<Result>,
-  ): Promise<Result>;
-};
-
 /** The pieces of a vault's files in PostgreSQL. They never change, so they need no fence. */
 export class PgFiles implements StoredFiles {
-  readonly #vault: Vault;
+  readonly #vault: PgVault;
 
-  constructor(vault: Vault) {
+  constructor(vault: PgVault) {
     this.#vault = vault;
   }
 
@@ -39,8 +29,8 @@ export class PgFiles implements StoredFiles {
   }
 
   async get(name: string): Promise<Uint8Array | null> {
-    const { id, query } = this.#vault;
-    const [row] = await query<{ bytes: Buffer }>(
+    const { id, database } = this.#vault;
+    const [row] = await database.query<{ bytes: Buffer }>(
       `select p.bytes from ${PIECES} and name = $2`,
       id,
       name,
@@ -49,9 +39,9 @@ export class PgFiles implements StoredFiles {
   }
 
   async list(prefix: string, after: string): Promise<string[]> {
-    const { id, query } = this.#vault;
+    const { id, database } = this.#vault;
     // The letter g sorts behind all hex digits.
-    const rows = await query<{ name: string }>(
+    const rows = await database.query<{ name: string }>(
       `select name from ${PIECES} and name > $2 and name between $3 and $4 order by name limit $5`,
       ...[id, after, prefix, `${prefix}g`, BLOB_NAME_COUNT_MAX],
     );
@@ -70,14 +60,18 @@ export class PgFiles implements StoredFiles {
   }
 
   async freeBytes(): Promise<number> {
-    const { id, query, totals } = this.#vault;
-    const [row] = await query<VaultRow>('select file_cost from tabring_vaults where id = $1', id);
-    return (await totals.fileRoom(query, Number(row?.file_cost ?? 0), 0)).freeBytes;
+    const { id, database, totals } = this.#vault;
+    const [row] = await database.query<VaultRow>(
+      'select file_cost from tabring_vaults where id = $1',
+      id,
+    );
+    return (await totals.fileRoom(database.query, Number(row?.file_cost ?? 0), 0)).freeBytes;
   }
 
   /** The task resolves with what it has added. */
   async #change(task: (query: Query, row: VaultRow) => Promise<Usage>): Promise<void> {
-    const growth = await this.#vault.locked(async (query, row) => {
+    const { access, transfers, totals } = this.#vault;
+    const change: Task<Usage> = async (query, row) => {
       if (!row) throw noLog();
       const added = await task(query, row);
       await query(
@@ -85,7 +79,7 @@ export class PgFiles implements StoredFiles {
         ...[row.key, added.bytes, added.cost],
       );
       return added;
-    });
-    this.#vault.totals.growFiles(growth);
+    };
+    totals.growFiles(await transfers.run(() => this.#vault.locked(access, change)));
   }
 }

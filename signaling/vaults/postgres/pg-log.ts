@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import type { Access, Generation, StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
@@ -9,7 +8,6 @@ import {
   changedTokens,
   checkFormat,
   checkNotDeleted,
-  countIdle,
   NEW_LOG,
   noLog,
   notOpen,
@@ -20,13 +18,14 @@ import {
 } from '../storage.ts';
 import type { Database, Query } from './database.ts';
 import { PgFiles } from './pg-files.ts';
-import { APPEND, BLOBS, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
+import { PgVault, type Task } from './pg-vault.ts';
+import { APPEND, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
 import {
   accessOf,
   commitStaged,
+  deleteData,
   deleteGeneration,
   deleteGenerations,
-  deletePieces,
   RECORD_COST_BYTES,
   recount,
   setAccess,
@@ -36,8 +35,6 @@ import type { Totals } from './totals.ts';
 
 /** One generation as this process has left it. No two generations of a database have the same `id`. */
 type Span = { readonly id: string; first: number; last: number };
-
-type Task<Result> = (query: Query, row: VaultRow | undefined) => Promise<Result>;
 
 type ChangeOptions = {
   readonly isFenced: boolean;
@@ -58,12 +55,8 @@ export class PgLog implements VaultLog {
 
   readonly #id: string;
   readonly #database: Database;
-  readonly #totals: Totals;
+  readonly #vault: PgVault;
   readonly #queue = new Queue();
-  /** Blobs and pieces wait here and not for the vault's row, so that an append waits for one of them at most. */
-  readonly #blobQueue = new Queue();
-  /** As last seen, also if another process has the vault. */
-  #row: VaultRow | undefined;
   /** Null if this object has not opened the vault, or has found none. */
   #fence: string | null = null;
   /** Null before `open`, and while the log is gone or damaged. */
@@ -73,34 +66,30 @@ export class PgLog implements VaultLog {
   constructor(id: string, database: Database, totals: Totals) {
     this.#id = id;
     this.#database = database;
-    this.#totals = totals;
-    this.files = new PgFiles({
-      ...{ id, totals, query: database.query },
-      locked: task => {
-        const { access } = this;
-        return this.#blobQueue.run(() => this.#locked(access, task));
-      },
-    });
+    this.#vault = new PgVault(id, database, totals);
+    this.files = new PgFiles(this.#vault);
   }
 
   get access(): Access {
-    return accessOf(this.#row);
+    return this.#vault.access;
   }
 
   get exists(): boolean {
-    return Boolean(this.#row?.generation);
+    return Boolean(this.#vault.row?.generation);
   }
 
   get format(): number {
-    return this.#row?.format ?? 1;
+    return this.#vault.row?.format ?? 1;
   }
 
   get noRoom(): string | null {
-    return this.#row?.generation || this.#row?.staged ? null : this.#totals.noRoom;
+    return this.#vault.row?.generation || this.#vault.row?.staged
+      ? null
+      : this.#vault.totals.noRoom;
   }
 
   get dataBytesMax(): number {
-    return this.#totals.dataBytesMax;
+    return this.#vault.totals.dataBytesMax;
   }
 
   get first(): number {
@@ -118,9 +107,9 @@ export class PgLog implements VaultLog {
   refresh(): Promise<string | null> {
     return this.#queue.run(async () => {
       const sql = 'select * from tabring_vaults where id = $1';
-      [this.#row] = await this.#database.query<VaultRow>(sql, this.#id);
+      [this.#vault.row] = await this.#database.query<VaultRow>(sql, this.#id);
       checkFormat(this.format);
-      return this.#row?.network ?? null;
+      return this.#vault.row?.network ?? null;
     });
   }
 
@@ -176,11 +165,11 @@ export class PgLog implements VaultLog {
   }
 
   getBlob(name: string): Promise<Uint8Array | null> {
-    return this.#getBlob(null, name);
+    return this.#vault.getBlob(null, name);
   }
 
   listBlobs(): Promise<string[]> {
-    return this.#listBlobs(null);
+    return this.#vault.listBlobs(null);
   }
 
   deleteBlobs(names: readonly string[]): Promise<void> {
@@ -189,7 +178,7 @@ export class PgLog implements VaultLog {
 
   replace(record: Uint8Array, options: { isEnd: boolean; format: number }): Promise<void> {
     return this.#queue.run(async () => {
-      if (!options.isEnd) await this.#checkRoom(usageOf(record));
+      if (!options.isEnd) await this.#vault.checkRoom(usageOf(record));
       const id = await this.#begin(async (query, row, generation) => {
         const sql = 'insert into tabring_records values ($1, $2, 1, $3)';
         await query(sql, row.key, generation, record);
@@ -218,8 +207,8 @@ export class PgLog implements VaultLog {
         append: record => run(() => this.#append(span, record)),
         trim: first => run(() => this.#trim(span, first)),
         putBlob: (name, bytes) => this.#putBlob(span.id, name, bytes),
-        getBlob: name => this.#getBlob(span.id, name),
-        listBlobs: () => this.#listBlobs(span.id),
+        getBlob: name => this.#vault.getBlob(span.id, name),
+        listBlobs: () => this.#vault.listBlobs(span.id),
         deleteBlobs: names => run(() => this.#deleteBlobs(span, names)),
       };
     });
@@ -259,36 +248,21 @@ export class PgLog implements VaultLog {
     return this.#queue.run(() =>
       this.#change({ isFenced: false, mayCreate: true, access }, async (query, row) => {
         if (!row) throw noLog();
-        await this.#erase(query, row);
+        this.#current = this.#staged = null;
+        await deleteData(query, row);
         await setAccess(query, row, next);
       }),
     );
   }
 
-  async touch(): Promise<void> {
-    const sql = 'update tabring_vaults set idle_days = null where id = $1';
-    if (typeof this.#row?.idle_days === 'number') await this.#database.query(sql, this.#id);
+  touch(): Promise<void> {
+    return this.#vault.touch();
   }
 
-  age(today: number, daysMax: number): Promise<boolean> {
-    // This takes no fence, because another process may serve the vault.
-    return this.#locked(null, async (query, row) => {
-      if (!row?.generation) return false;
-      const idle = row.idle_days === null ? null : { days: row.idle_days, day: row.idle_day };
-      const { days, day } = countIdle(idle, today);
-      const sql = 'update tabring_vaults set idle_days = $2, idle_day = $3 where key = $1';
-      await query(sql, row.key, days, day);
-      if (days <= daysMax) return false;
-      await this.#erase(query, row);
-      this.#take(await recount(query, row));
-      return true;
-    });
-  }
-
-  async #erase(query: Query, row: VaultRow): Promise<void> {
-    this.#current = this.#staged = null;
-    await deleteGenerations(query, row, null);
-    await deletePieces(query, row);
+  async age(today: number, daysMax: number): Promise<boolean> {
+    const isExpired = await this.#vault.age(today, daysMax);
+    if (isExpired) this.#current = null;
+    return isExpired;
   }
 
   /** Stages a generation in place of any other, and creates the vault if necessary. Resolves with its id. */
@@ -297,7 +271,8 @@ export class PgLog implements VaultLog {
     return this.#change({ isFenced: true, mayCreate: true }, async (query, row) => {
       if (!row) throw noLog();
       checkNotDeleted(accessOf(row));
-      if (!row.generation && !row.staged && row.tokens.length > 0) await this.#totals.admit(query);
+      if (!row.generation && !row.staged && row.tokens.length > 0)
+        await this.#vault.totals.admit(query);
       await deleteGeneration(query, row, row.staged);
       const [{ staged } = { staged: '' }] = await query<{ staged: string }>(
         `update tabring_vaults set staged = nextval('tabring_generations'), written_at = now()
@@ -319,11 +294,11 @@ export class PgLog implements VaultLog {
 
   async #append(span: Span, record: Uint8Array): Promise<void> {
     const usage = usageOf(record);
-    await this.#checkRoom(usage);
+    await this.#vault.checkRoom(usage);
     const values = [...this.#valuesOf(span), span.last + 1, record, usage.bytes, usage.cost];
     const [row] = await this.#database.query<VaultRow>(APPEND, ...values);
     if (!row) throw this.#superseded();
-    this.#take(row);
+    this.#vault.take(row);
     span.last += 1;
   }
 
@@ -335,9 +310,9 @@ export class PgLog implements VaultLog {
 
   #putBlob(generation: string | null, name: string, bytes: Uint8Array): Promise<void> {
     const { tokens } = this.access;
-    return this.#blobQueue.run(async () => {
+    return this.#vault.transfers.run(async () => {
       const usage = blobUsage(bytes.length);
-      await this.#checkRoom(usage);
+      await this.#vault.checkRoom(usage);
       const values = [this.#id, generation, name, bytes, usage.bytes, usage.cost];
       const put = async (): Promise<VaultRow | undefined> =>
         (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence, tokens))[0];
@@ -348,20 +323,9 @@ export class PgLog implements VaultLog {
         throw generation === null ? noLog() : abandoned();
       }
       // This answer may be older than one about the records, so only its size is taken.
-      if (this.#row) this.#take({ ...this.#row, bytes: row.bytes, cost: row.cost });
+      if (this.#vault.row)
+        this.#vault.take({ ...this.#vault.row, bytes: row.bytes, cost: row.cost });
     });
-  }
-
-  async #getBlob(generation: string | null, name: string): Promise<Uint8Array | null> {
-    const sql = `select b.bytes from ${BLOBS} and name = $3`;
-    const [row] = await this.#database.query<{ bytes: Buffer }>(sql, this.#id, generation, name);
-    return row?.bytes ?? null;
-  }
-
-  async #listBlobs(generation: string | null): Promise<string[]> {
-    const sql = `select name from ${BLOBS}`;
-    const rows = await this.#database.query<{ name: string }>(sql, this.#id, generation);
-    return rows.map(row => row.name);
   }
 
   #deleteBlobs(span: Span, names: readonly string[]): Promise<void> {
@@ -376,33 +340,22 @@ export class PgLog implements VaultLog {
     });
   }
 
-  /** Runs a transaction that has locked the vault's row. It fails if the `access` that has admitted the call is outdated. */
-  #locked<Result>(access: Access | null, task: Task<Result>): Promise<Result> {
-    return this.#database.transaction(async query => {
-      const sql = 'select * from tabring_vaults where id = $1 for no key update';
-      const [row] = await query<VaultRow>(sql, this.#id);
-      if (!access || isDeepStrictEqual(access, accessOf(row))) return task(query, row);
-      this.#take(row);
-      throw new VaultRefusal('failed', 'the vault has been deleted, or has another token now');
-    });
-  }
-
   async #change<Result>(
     { isFenced, mayCreate, access = this.access }: ChangeOptions,
     task: Task<Result>,
   ): Promise<Result> {
-    const [result, changed] = await this.#locked(access, async (query, row) => {
+    const [result, changed] = await this.#vault.locked(access, async (query, row) => {
       if (isFenced && (row?.fence ?? null) !== this.#fence) throw this.#superseded();
       if (mayCreate) row ??= await this.#create(query);
       return [await task(query, row), row && (await recount(query, row))] as const;
     });
     this.#fence = changed?.fence ?? null;
-    this.#take(changed);
+    this.#vault.take(changed);
     return result;
   }
 
   async #create(query: Query): Promise<VaultRow> {
-    await this.#totals.admit(query);
+    await this.#vault.totals.admit(query);
     const [row] = await query<VaultRow>(
       `insert into tabring_vaults (id, network, fence) select $1, $2, ${NEXT_FENCE}
       from (select 0 as fence) as first on conflict do nothing returning *`,
@@ -430,16 +383,6 @@ export class PgLog implements VaultLog {
   /** The values of `OURS` and `HAS_RECORD`. */
   #valuesOf({ id, first, last }: Span): unknown[] {
     return [this.#id, this.#fence, id, last < first ? null : last];
-  }
-
-  #checkRoom(added: Usage): Promise<void> {
-    return this.#totals.checkRoom(this.#database.query, Number(this.#row?.cost ?? 0), added);
-  }
-
-  #take(row: VaultRow | undefined): void {
-    const growth = (name: keyof Usage) => Number(row?.[name] ?? 0) - Number(this.#row?.[name] ?? 0);
-    this.#totals.grow({ bytes: growth('bytes'), cost: growth('cost') });
-    this.#row = row;
   }
 
   #opened(): Span {

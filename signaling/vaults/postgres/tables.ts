@@ -118,7 +118,7 @@ export async function deleteGeneration(
   );
 }
 
-/** As `deleteGeneration`, for all but the one that is kept. */
+/** As `deleteGeneration`, for all but the one that is `kept`, which is staged afterwards. */
 export async function deleteGenerations(
   query: Query,
   { key }: VaultRow,
@@ -132,7 +132,13 @@ export async function deleteGenerations(
   );
 }
 
-export async function deletePieces(query: Query, { key }: VaultRow): Promise<void> {
+/** As `deleteGeneration`, for all generations and files. */
+export async function deleteData(query: Query, row: VaultRow): Promise<void> {
+  await deleteGenerations(query, row, null);
+  await deletePieces(query, row);
+}
+
+async function deletePieces(query: Query, { key }: VaultRow): Promise<void> {
   await query(
     `with pieces as (delete from tabring_pieces where vault = $1)
     update tabring_vaults set file_bytes = 0, file_cost = 0 where key = $1`,

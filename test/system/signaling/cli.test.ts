@@ -153,6 +153,7 @@ describe('npm run signaling', () => {
       [['--always-on='], /--always-on must be a network name/],
       [['--vaults='], /--vaults must be the path of a folder/],
       [['--vaults=$DATABASE_URL'], /--vaults must be the path of a folder/],
+      [['--vaults', 'unused', '--vault-expiry', '0'], /--vault-expiry must be at least 1 day/],
       [['--vault-count', '5'], /--vault-count needs --vaults DIR/],
       [['--vaults', 'unused', '--vault-size', '5x'], /--vault-size must be a size such as/],
       [['--site='], /--site must be the path of a folder/],

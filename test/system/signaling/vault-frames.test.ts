@@ -17,6 +17,7 @@ const frameOf = (type: string, fields = {}) => object({ type: fc.constant(type),
 const requestOf = (type: string, fields = {}) =>
   frameOf(type, { id: count, term: count, ...fields });
 const name = fc.nat().map(blobNameOf);
+const pieceName = name.map(half => half + half);
 const note = fc.option(
   object({
     status: fc.constantFrom('starting', 'unusable'),
@@ -43,6 +44,11 @@ const tabFrame = fc.oneof(
   frameOf('getBlobs', { id: count, names: fc.array(name) }),
   frameOf('listBlobs', { id: count, after: text }),
   frameOf('follow', { id: count, from: count }),
+  frameOf('putPiece', { id: count, name: pieceName, bytes: record }),
+  frameOf('getPiece', { id: count, name: pieceName }),
+  frameOf('listPieces', { id: count, prefix: name, after: pieceName }),
+  frameOf('deletePieces', { id: count, names: fc.array(pieceName), peer: fc.constant('vault-a') }),
+  frameOf('deleteVault', { id: count }),
 );
 
 const serverFrame = fc.oneof(

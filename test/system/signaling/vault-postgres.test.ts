@@ -19,13 +19,17 @@ import {
 import { startSignaling } from '../../../signaling/server.ts';
 import { copyVaults } from '../../../signaling/vaults/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
+import { Database } from '../../../signaling/vaults/postgres/database.ts';
 import { Vaults } from '../../../signaling/vaults/vaults.ts';
 import { BLOB_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { STORES } from '../releases/68aefb55/home.ts';
 import { restoreFolder } from '../releases/stored.ts';
+import { changeToken, describeAccess, NEW, OLD, runnerAt, serverAt } from './vault-access.ts';
 import {
   A,
+  answersOf,
+  commit,
   contentsOf,
   describeStorage,
   describeStoredLog,
@@ -36,6 +40,7 @@ import {
   RECORDS,
   setupOf,
   storageAt,
+  TOKENS,
 } from './vault-conformance.ts';
 
 const TAKEN = { code: 'failed', message: /another server has opened/ };
@@ -63,6 +68,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
 
   describeStoredLog('PostgreSQL', setupOf(emptyDatabase));
   describeStorage('PostgreSQL', emptyDatabase);
+  describeAccess('PostgreSQL', emptyDatabase);
 
   it('fails the health check while a trial write hangs', async t => {
     const url = await emptyDatabase();
@@ -159,6 +165,39 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
         for (let i = 0; i < 16; i++) await other.putBlob(blobNameOf(i), blob);
       };
       await assert.rejects(puts(), { code: 'full', message: /--vaults-size/ });
+    });
+
+    it('lets an earlier token change nothing at a process that has not heard of the change', async t => {
+      const url = await emptyDatabase();
+      const runner = await runnerAt(await serverAt(t, url));
+      const requests = [
+        { type: 'open' },
+        { type: 'deleteVault' },
+        { type: 'putPiece', name: A + A, bytes: NEXT },
+        { type: 'putBlob', name: A, bytes: NEXT },
+      ] as const;
+      const tabs: VaultClient[] = [];
+      for (const _ of requests) tabs.push(await VaultClient.join(await serverAt(t, url), OLD));
+      await changeToken(runner);
+      const rowsOf = () =>
+        sql(url, 'select *, (select count(*) from tabring_blobs) from tabring_vaults');
+      const before = await rowsOf();
+      for (const [i, request] of requests.entries()) await assert.rejects(tabs[i]!.ask(request));
+      await assert.rejects(tabs[0]!.renew(), { code: 'secret-changed' });
+      assert.deepEqual(await rowsOf(), before);
+      assert.equal((await (await VaultClient.join(await serverAt(t, url), NEW)).load()).last, 1);
+    });
+
+    it('dismisses a silent tab of an earlier token at the next survey', async t => {
+      const url = await emptyDatabase();
+      const [runner, vaults] = [await runnerAt(await serverAt(t, url)), await Vaults.open(url, {})];
+      t.after(() => vaults.close());
+      const frames: object[] = [];
+      await vaults.visit(OLD, { ...OLD, send: frame => frames.push(frame) }, async () => {
+        await changeToken(runner);
+        await vaults.survey();
+      });
+      assert.match(inspect(frames), /secret-changed/);
     });
 
     it('names the network whose tabs must connect again', async t => {
@@ -260,7 +299,31 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
     });
   });
 
+  it('says that it is read-only', async () => {
+    const url = await emptyDatabase();
+    const { query } = new Database(
+      `${url}?options=-c%20default_transaction_read_only%3Don`,
+      () => {},
+    );
+    await assert.rejects(query('create table t ()'), /it is read-only \(25006\)/);
+  });
+
   describe('at the start', () => {
+    it('upgrades tables without files and tokens', async t => {
+      const { url, first } = await setUp(t);
+      await fill(first);
+      const columns = ['tokens', 'is_deleted', 'idle_days', 'idle_day', 'file_bytes', 'file_cost'];
+      await sql(
+        url,
+        `update tabring_server set version = 1; drop table tabring_pieces;
+        alter table tabring_vaults ${columns.map(name => `drop ${name}`).join()}`,
+      );
+      const log = await logIn(await storageAt(t, url));
+      await log.open(2);
+      await log.files.put(A + A, NEXT);
+      assert.deepEqual((await contentsOf(log)).records, RECORDS);
+    });
+
     it('refuses tables of a later version', async t => {
       const { url } = await setUp(t);
       await sql(url, 'update tabring_server set version = 3');
@@ -317,6 +380,35 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
         assert.deepEqual(await seen('ended'), [2, false, { first: 1, records: [NEXT], blobs: {} }]);
         await fill(await logIn(storage, 'new'));
       }
+    });
+
+    it('keeps files, tokens and markers', async t => {
+      const [from, url, back] = [temporaryFolder(), await emptyDatabase(), temporaryFolder()];
+      const source = await storageAt(t, from);
+      const [home, expired] = [await fill(await logIn(source)), await logIn(source, 'second')];
+      await home.files.put(A + A, NEXT);
+      await commit(home, [TOKENS[1]!]);
+      await commit(await fill(expired), [TOKENS[2]!]);
+      for (const day of [1, 2]) await expired.age(day, 0);
+      await (await fill(await logIn(source, 'third'))).delete();
+      await source.close();
+      for (const [a, b] of [
+        [from, url],
+        [from, url],
+        [url, back],
+      ] as const) {
+        assert.deepEqual(await copyVaults(a, b), { vaults: 3, bytes: 200 });
+      }
+      const storage = await storageAt(t, back);
+      assert.deepEqual(await (await logIn(storage)).files.get(A + A), NEXT);
+      assert.deepEqual(answersOf(await logIn(storage)), ['secret-changed', 'ok', 'wrong-token']);
+      assert.deepEqual(answersOf(await logIn(storage, 'second')), [
+        'wrong-token',
+        'secret-changed',
+        'ok',
+      ]);
+      assert.equal(answersOf(await logIn(storage, 'third'))[2], 'vault-deleted');
+      assert.equal(storage.status.vaults, 1);
     });
 
     it('gives back the label and the bytes of a folder of release 68aefb55', async () => {

@@ -18,6 +18,7 @@ import { SignalingProcess } from '../../../src/testing/signaling-process.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
 import { long } from '../../support/scale.ts';
 import { startReleasedSignaling } from '../releases/signaling.ts';
+import { changeToken, NEW as CHANGED } from './vault-access.ts';
 import { A, B, contentsOf, fill, NEXT, RECORDS, storageAt } from './vault-conformance.ts';
 
 const HELLO = latestHelloOf('home');
@@ -42,8 +43,7 @@ const FOLDER: Place = {
   create: newFolder,
   async countGenerations(place) {
     const files = existsSync(join(place, ID)) ? readdirSync(join(place, ID)) : [];
-    return new Set(files.filter(name => !name.startsWith('format')).map(name => parseInt(name)))
-      .size;
+    return new Set(files.filter(name => /^\d/.test(name)).map(name => parseInt(name))).size;
   },
 };
 
@@ -113,9 +113,55 @@ async function killAtEachStep(t: TestContext, kind: Place, hasLog: boolean): Pro
   assert.fail('the tab never finished');
 }
 
+/** What is left of a vault with one record and one piece: the answers to both tokens, and the numbers of generations and pieces. */
+const ACCESS = {
+  before: [[undefined, 'wrong-token'], 1, 1],
+  changed: [['secret-changed', undefined], 1, 1],
+  deleted: [['vault-deleted', 'vault-deleted'], 0, 0],
+};
+
+async function killEachChange(
+  t: TestContext,
+  kind: Place,
+  end: 'changed' | 'deleted',
+): Promise<void> {
+  for (let step = kind === FOLDER ? 1 : 3; step < 40; step++) {
+    const place = await kind.create();
+    const record = await visit(await storageAt(t, place), async log => {
+      await log.replace(NEXT, { isEnd: false, format: 2 });
+      await log.files.put(A + A, NEXT);
+      return log.read(1);
+    });
+    const options = { port: 0, host: '127.0.0.1', args: ['--vaults', place], command };
+    const server = await SignalingProcess.start({ ...options, env: { KILL_AT: String(step) } });
+    let isDone = false;
+    try {
+      const tab = await VaultClient.join(server, HELLO);
+      await tab.load();
+      await (end === 'changed' ? changeToken(tab) : tab.ask({ type: 'deleteVault' }));
+      isDone = true;
+    } catch (error) {
+      if (!(error instanceof Disconnected)) throw error;
+    } finally {
+      await server.stop('SIGKILL');
+    }
+    const left = await visit(await storageAt(t, place), async log => {
+      if (log.exists) assert.deepEqual(await log.read(1), record);
+      const answers = [HELLO, CHANGED].map(({ token }) => log.refusalOf(token)?.code);
+      return [answers, await kind.countGenerations(place), (await log.files.list('', '')).length];
+    });
+    const isBefore = !isDone && isDeepStrictEqual(left, ACCESS.before);
+    assert.deepEqual(left, isBefore ? ACCESS.before : ACCESS[end], `killed before step ${step}`);
+    if (isDone) return assert.ok(step > 3, `only ${step} steps`);
+  }
+  assert.fail('the tab never finished');
+}
+
 describe('a server that is killed at each step', () => {
   it('replaces a log of format 1 in a folder', t => killAtEachStep(t, FOLDER, true));
   long(it)('creates a log in a folder', t => killAtEachStep(t, FOLDER, false));
+  it('has one token that works', t => killEachChange(t, FOLDER, 'changed'));
+  long(it)('has deleted all of a vault, or nothing', t => killEachChange(t, FOLDER, 'deleted'));
 
   it('leaves a folder that release 68aefb55 reads whole, or refuses', async t => {
     for (const step of [1, 2, 3]) {
@@ -153,5 +199,7 @@ describe('a server that is killed at each step', () => {
     };
     it('replaces a log of format 1', t => killAtEachStep(t, database, true));
     long(it)('creates a log', t => killAtEachStep(t, database, false));
+    long(it)('has one token that works', t => killEachChange(t, database, 'changed'));
+    long(it)('has deleted all, or nothing', t => killEachChange(t, database, 'deleted'));
   });
 });

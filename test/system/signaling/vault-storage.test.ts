@@ -2,13 +2,16 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
+import { blobNameOf } from '../../../scripts/lab/vault-client.ts';
 import { copyVaults } from '../../../signaling/vaults/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
 import { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { stopClock } from './clients.ts';
+import { describeAccess } from './vault-access.ts';
 import {
   A,
+  commit,
   contentsOf,
   describeStorage,
   describeStoredLog,
@@ -19,6 +22,7 @@ import {
   RECORDS,
   setupOf,
   storageAt,
+  TOKENS,
 } from './vault-conformance.ts';
 
 const ROOT = temporaryFolder();
@@ -33,6 +37,7 @@ describeStoredLog('memory', async () => {
 });
 describeStoredLog('files', setupOf(newFolder));
 describeStorage('files', newFolder);
+describeAccess('files', newFolder);
 
 async function setUp(t: TestContext, options: Parameters<typeof storageAt>[2] = {}) {
   const place = newFolder();
@@ -98,6 +103,42 @@ describe("a vault's folder", () => {
     await log.putBlob(A, NEXT);
     fs.truncateSync(join(folder, '0001.blobs', A));
     await assert.rejects(log.getBlob(A), { code: 'damaged', message: `blob ${A} has 0 bytes` });
+  });
+
+  it('is refused while its tokens are damaged, and no other takes its network', async t => {
+    const { storage, log, place, folder } = await setUp(t);
+    await commit(log, [TOKENS[1]!]);
+    await storage.close();
+    fs.truncateSync(join(folder, '0002.tokens'));
+    const again = await storageAt(t, place, { onError: () => {} });
+    assert.equal((await again.vaultOf(log.network))?.id, hashOf('home'));
+    await assert.rejects(logIn(again), /tokens is damaged/);
+  });
+
+  it('takes an empty piece for a missing one, and notices deleted files', async t => {
+    const { storage, log, folder } = await setUp(t);
+    await log.files.put(A + A, NEXT);
+    fs.truncateSync(join(folder, 'files', A, A));
+    assert.equal(await log.files.get(A + A), null);
+    await log.files.put(A + A, NEXT);
+    assert.deepEqual(await log.files.get(A + A), NEXT);
+    fs.rmSync(join(folder, 'files', A), { recursive: true });
+    await storage.survey();
+    assert.equal(storage.status.vaultFileBytes, 0);
+  });
+
+  it('lists 1,024 pieces at a time', async t => {
+    const { log, folder } = await setUp(t);
+    const names = Array.from(
+      { length: 1_030 },
+      (_, i) => `${i % 3}`.repeat(32) + blobNameOf(i),
+    ).sort();
+    for (const name of names) {
+      fs.mkdirSync(join(folder, 'files', name.slice(0, 32)), { recursive: true });
+      fs.writeFileSync(join(folder, 'files', name.slice(0, 32), name.slice(32)), 'x');
+    }
+    assert.deepEqual(await log.files.list('', ''), names.slice(0, 1_024));
+    assert.deepEqual(await log.files.list('', names[1_023]!), names.slice(1_024));
   });
 
   it('fails the health check until a trial write works', async t => {

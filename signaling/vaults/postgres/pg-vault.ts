@@ -1,0 +1,85 @@
+import { isDeepStrictEqual } from 'node:util';
+import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
+import type { Access } from '../../../src/runtime/vault/stored-log.ts';
+import { Queue } from '../files.ts';
+import type { Usage } from '../limits.ts';
+import { countIdle } from '../storage.ts';
+import type { Database, Query } from './database.ts';
+import { BLOBS } from './statements.ts';
+import { accessOf, deleteData, recount, type VaultRow } from './tables.ts';
+import type { Totals } from './totals.ts';
+
+export type Task<Result> = (query: Query, row: VaultRow | undefined) => Promise<Result>;
+
+/** A vault's row, and what any process may do with it without the fence. */
+export class PgVault {
+  /** As last seen, also if another process has the vault. */
+  row: VaultRow | undefined;
+  readonly id: string;
+  readonly database: Database;
+  readonly totals: Totals;
+  /** Blobs and pieces wait here and not for the vault's row, so that an append waits for one of them at most. */
+  readonly transfers = new Queue();
+
+  constructor(id: string, database: Database, totals: Totals) {
+    this.id = id;
+    this.database = database;
+    this.totals = totals;
+  }
+
+  get access(): Access {
+    return accessOf(this.row);
+  }
+
+  /** Runs a transaction that has locked the row. It fails if the `access` that has admitted the call is outdated. */
+  locked<Result>(access: Access | null, task: Task<Result>): Promise<Result> {
+    return this.database.transaction(async query => {
+      const sql = 'select * from tabring_vaults where id = $1 for no key update';
+      const [row] = await query<VaultRow>(sql, this.id);
+      if (!access || isDeepStrictEqual(access, accessOf(row))) return task(query, row);
+      this.take(row);
+      throw new VaultRefusal('failed', 'the vault has been deleted, or has another token now');
+    });
+  }
+
+  async getBlob(generation: string | null, name: string): Promise<Uint8Array | null> {
+    const sql = `select b.bytes from ${BLOBS} and name = $3`;
+    const [row] = await this.database.query<{ bytes: Buffer }>(sql, this.id, generation, name);
+    return row?.bytes ?? null;
+  }
+
+  async listBlobs(generation: string | null): Promise<string[]> {
+    const sql = `select name from ${BLOBS}`;
+    const rows = await this.database.query<{ name: string }>(sql, this.id, generation);
+    return rows.map(row => row.name);
+  }
+
+  checkRoom(added: Usage): Promise<void> {
+    return this.totals.checkRoom(this.database.query, Number(this.row?.cost ?? 0), added);
+  }
+
+  take(row: VaultRow | undefined): void {
+    const growth = (name: keyof Usage) => Number(row?.[name] ?? 0) - Number(this.row?.[name] ?? 0);
+    this.totals.grow({ bytes: growth('bytes'), cost: growth('cost') });
+    this.row = row;
+  }
+
+  async touch(): Promise<void> {
+    const sql = 'update tabring_vaults set idle_days = null where id = $1';
+    if (typeof this.row?.idle_days === 'number') await this.database.query(sql, this.id);
+  }
+
+  age(today: number, daysMax: number): Promise<boolean> {
+    return this.locked(null, async (query, row) => {
+      if (!row?.generation) return false;
+      const idle = row.idle_days === null ? null : { days: row.idle_days, day: row.idle_day };
+      const { days, day } = countIdle(idle, today);
+      const sql = 'update tabring_vaults set idle_days = $2, idle_day = $3 where key = $1';
+      await query(sql, row.key, days, day);
+      if (days <= daysMax) return false;
+      await deleteData(query, row);
+      this.take(await recount(query, row));
+      return true;
+    });
+  }
+}
