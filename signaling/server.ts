@@ -203,8 +203,9 @@ class Signaling {
       onLeave: id => this.#rendezvous.renounce(id, performance.now()),
       onListen: (id, payload) => {
         const { success, output } = v.safeParse(listening, payload, { abortEarly: true });
-        if (success)
+        if (success) {
           void this.#admission.admit(id, output, () => this.#tunnels?.names.set(id, output));
+        }
       },
       onGone: (id, isGoodbye) => {
         this.#admission.leave(id);

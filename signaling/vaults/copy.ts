@@ -75,8 +75,9 @@ async function copyVault(
   const origin = await open(source, from);
   if (((await to.refresh()) ?? network) !== network) throw new Error(DIFFERS);
   const isCopied = to.exists;
-  if (!isCopied && needsMarker(from.access) && !needsMarker(to.access))
+  if (!isCopied && needsMarker(from.access) && !needsMarker(to.access)) {
     await to.inherit(from.access);
+  }
   if (!isDeepStrictEqual(from.access, to.access)) throw new Error(DIFFERS);
   if (!isCopied && from.exists) {
     await to.open(1);

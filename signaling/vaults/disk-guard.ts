@@ -1,9 +1,16 @@
 import { join } from 'node:path';
 import { BLOB_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import { codeOf, unlessMissing } from './files.ts';
-import { LockLost } from './lock.ts';
+import type { Ledger } from './ledger.ts';
+import { LockLost, type FolderLock } from './lock.ts';
 import { changed } from './segment.ts';
-import type { Disk } from './vault-folder.ts';
+
+/** What the vaults of one folder share. */
+export type Disk = {
+  readonly ledger: Ledger;
+  readonly lock: FolderLock;
+  readonly onError: (error: unknown) => void;
+};
 
 /** A failed write fails the health check for this long. From then on, a trial write decides. */
 const FAILURE_MS = 30_000;

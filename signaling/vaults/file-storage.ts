@@ -1,12 +1,12 @@
 import { mkdir, readdir, realpath, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import type { Disk } from './disk-guard.ts';
 import { FileLog } from './file-log.ts';
 import { codeOf, unlessMissing } from './files.ts';
 import { Ledger } from './ledger.ts';
 import { FolderLock } from './lock.ts';
 import { LogsInUse, needsMarker, type Storage, type StorageOptions } from './storage.ts';
-import type { Disk } from './vault-folder.ts';
 
 /** The vaults in the operator's folder. A vault's `FileLog` stays while it has a log, so that its files are verified once. */
 export class FileStorage implements Storage {

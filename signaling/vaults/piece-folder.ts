@@ -6,10 +6,10 @@ import {
   FILE_PREFIX_CHARS,
 } from '../../src/runtime/vault/frames.ts';
 import type { StoredFiles } from '../../src/runtime/vault/stored-log.ts';
+import type { Disk } from './disk-guard.ts';
 import { createFolder, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, sum, type Usage } from './limits.ts';
 import { noLog } from './storage.ts';
-import type { Disk } from './vault-folder.ts';
 
 /** The pieces of a vault's files, with a folder for each file. Changes run one at a time, so that the size is exact. */
 export class PieceFolder implements StoredFiles {
@@ -99,8 +99,9 @@ export class PieceFolder implements StoredFiles {
       (await unlessMissing(stat(this.#path)))?.ctimeMs;
     return this.#queue.run(async () => {
       const beforeMs = await changedMs();
-      if (beforeMs !== this.#changedMs)
+      if (beforeMs !== this.#changedMs) {
         this.#disk.ledger.enterPieces(this.#vault, await this.#sum());
+      }
       this.#changedMs = beforeMs;
       await task();
       if (this.#changedMs === null) this.#changedMs = await changedMs();

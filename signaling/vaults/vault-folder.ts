@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/stored-log.ts';
 import { BlobFolder } from './blob-folder.ts';
+import type { Disk } from './disk-guard.ts';
 import {
   blobFolderOf,
   codeOf,
   DAMAGED_TOKEN,
-  DELETED,
+  type DELETED,
   EXPIRED,
   generationOf,
   isTokensFile,
@@ -21,18 +22,10 @@ import {
   type Listing,
   type SegmentName,
 } from './files.ts';
-import type { Entry, Ledger } from './ledger.ts';
+import type { Entry } from './ledger.ts';
 import { recordUsage, sum } from './limits.ts';
-import type { FolderLock } from './lock.ts';
 import { PieceFolder } from './piece-folder.ts';
 import { checkFormat, countIdle, needsMarker, OPEN_ACCESS } from './storage.ts';
-
-/** What the vaults of one folder share. */
-export type Disk = {
-  readonly ledger: Ledger;
-  readonly lock: FolderLock;
-  readonly onError: (error: unknown) => void;
-};
 
 /** An empty file whose name has the fields of `Idle`. */
 const IDLE = /^idle-(\d+)-days-on-(\d+)$/;

@@ -20,8 +20,9 @@ export class PgFiles implements StoredFiles {
     const [{ id, totals }, usage] = [this.#vault, blobUsage(bytes.length)];
     return this.#change(async (query, row) => {
       if (!row.generation || row.is_ended) throw noLog();
-      if ((await query(`select from ${PIECES} and name = $2`, id, name)).length > 0)
+      if ((await query(`select from ${PIECES} and name = $2`, id, name)).length > 0) {
         return NO_USAGE;
+      }
       checkFileRoom(await totals.fileRoom(query, Number(row.file_cost), usage.cost), usage);
       await query('insert into tabring_pieces values ($1, $2, $3)', row.key, name, bytes);
       return usage;

@@ -11,7 +11,6 @@ import {
   NEW_LOG,
   noLog,
   notOpen,
-  OTHER_TOKEN,
   refusalAt,
   type Origin,
   type VaultLog,
@@ -271,8 +270,9 @@ export class PgLog implements VaultLog {
     return this.#change({ isFenced: true, mayCreate: true }, async (query, row) => {
       if (!row) throw noLog();
       checkNotDeleted(accessOf(row));
-      if (!row.generation && !row.staged && row.tokens.length > 0)
+      if (!row.generation && !row.staged && row.tokens.length > 0) {
         await this.#vault.totals.admit(query);
+      }
       await deleteGeneration(query, row, row.staged);
       const [{ staged } = { staged: '' }] = await query<{ staged: string }>(
         `update tabring_vaults set staged = nextval('tabring_generations'), written_at = now()
@@ -323,8 +323,9 @@ export class PgLog implements VaultLog {
         throw generation === null ? noLog() : abandoned();
       }
       // This answer may be older than one about the records, so only its size is taken.
-      if (this.#vault.row)
+      if (this.#vault.row) {
         this.#vault.take({ ...this.#vault.row, bytes: row.bytes, cost: row.cost });
+      }
     });
   }
 
@@ -344,26 +345,15 @@ export class PgLog implements VaultLog {
     { isFenced, mayCreate, access = this.access }: ChangeOptions,
     task: Task<Result>,
   ): Promise<Result> {
-    const [result, changed] = await this.#vault.locked(access, async (query, row) => {
-      if (isFenced && (row?.fence ?? null) !== this.#fence) throw this.#superseded();
-      if (mayCreate) row ??= await this.#create(query);
+    const [result, changed] = await this.#vault.locked(access, async (query, found) => {
+      if (isFenced && (found?.fence ?? null) !== this.#fence) throw this.#superseded();
+      const row = found ?? (mayCreate ? await this.#vault.create(query, this.network) : undefined);
+      if (mayCreate && !row) throw this.#superseded();
       return [await task(query, row), row && (await recount(query, row))] as const;
     });
     this.#fence = changed?.fence ?? null;
     this.#vault.take(changed);
     return result;
-  }
-
-  async #create(query: Query): Promise<VaultRow> {
-    await this.#vault.totals.admit(query);
-    const [row] = await query<VaultRow>(
-      `insert into tabring_vaults (id, network, fence) select $1, $2, ${NEXT_FENCE}
-      from (select 0 as fence) as first on conflict do nothing returning *`,
-      ...[this.#id, this.network],
-    );
-    if (row) return row;
-    const own = await query('select from tabring_vaults where id = $1', this.#id);
-    throw own.length > 0 ? this.#superseded() : new VaultRefusal('full', OTHER_TOKEN);
   }
 
   async #isOurs(): Promise<boolean> {

@@ -89,8 +89,9 @@ export class PgStorage implements Storage {
     const rows = await database.query<VaultRow & { id: string }>(sql, [...all.keys()]);
     const found = new Map(rows.map(row => [row.id, row]));
     for (const [id, log] of all) {
-      if (!log.exists || !isDeepStrictEqual(log.access, accessOf(found.get(id))))
+      if (!log.exists || !isDeepStrictEqual(log.access, accessOf(found.get(id)))) {
         await log.refresh();
+      }
     }
   }
 

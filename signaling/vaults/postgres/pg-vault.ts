@@ -3,9 +3,9 @@ import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import type { Access } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
 import type { Usage } from '../limits.ts';
-import { countIdle } from '../storage.ts';
+import { countIdle, OTHER_TOKEN } from '../storage.ts';
 import type { Database, Query } from './database.ts';
-import { BLOBS } from './statements.ts';
+import { BLOBS, NEXT_FENCE } from './statements.ts';
 import { accessOf, deleteData, recount, type VaultRow } from './tables.ts';
 import type { Totals } from './totals.ts';
 
@@ -52,6 +52,20 @@ export class PgVault {
     const sql = `select name from ${BLOBS}`;
     const rows = await this.database.query<{ name: string }>(sql, this.id, generation);
     return rows.map(row => row.name);
+  }
+
+  /** Inserts the row. Resolves without one if another process has been faster. */
+  async create(query: Query, network: string): Promise<VaultRow | undefined> {
+    await this.totals.admit(query);
+    const [row] = await query<VaultRow>(
+      `insert into tabring_vaults (id, network, fence) select $1, $2, ${NEXT_FENCE}
+      from (select 0 as fence) as first on conflict do nothing returning *`,
+      ...[this.id, network],
+    );
+    if (row || (await query('select from tabring_vaults where id = $1', this.id)).length > 0) {
+      return row;
+    }
+    throw new VaultRefusal('full', OTHER_TOKEN);
   }
 
   checkRoom(added: Usage): Promise<void> {

@@ -134,7 +134,13 @@ describe('--site', () => {
     const cacheOf = async (path: string) => (await get(path)).headers['cache-control'];
     assert.match((await cacheOf('/assets/app-Bx3_k9aQ.js'))!, /immutable/);
     assert.match((await cacheOf('/assets/app-Bx3-k9aQ.js'))!, /immutable/);
-    for (const path of ['/', '/rows/7', '/script.js', '/assets/my-calendar.js', '/assets/lib-v2-Final.js']) {
+    for (const path of [
+      '/',
+      '/rows/7',
+      '/script.js',
+      '/assets/my-calendar.js',
+      '/assets/lib-v2-Final.js',
+    ]) {
       assert.equal(await cacheOf(path), 'no-cache', path);
     }
     const known = { 'if-none-match': (await get('/')).headers.etag };

@@ -100,8 +100,9 @@ export function describeAccess(name: string, newPlace: NewPlace): void {
       const [runner, other] = [await runnerAt(server), await VaultClient.join(server, OLD)];
       await other.ask({ type: 'deleteVault' });
       await assert.rejects(runner.append(2, NEXT), { code: 'vault-deleted' });
-      for (const hello of [OLD, NEW])
+      for (const hello of [OLD, NEW]) {
         assert.deepEqual(await answersTo(server, hello), thrice('vault-deleted'));
+      }
     });
 
     it("deletes pieces only for the running vault's ring, and never during staging", async t => {
@@ -148,7 +149,11 @@ export function describeAccess(name: string, newPlace: NewPlace): void {
         return vault?.isInUse ?? false;
       };
       const first = await startSignaling({ port: 0, vaults: place });
-      await runnerAt(first).finally(() => first.close());
+      try {
+        await runnerAt(first);
+      } finally {
+        await first.close();
+      }
       assert.ok(await run([1, 2, 3], {}), 'without the option');
       assert.ok(await run([4, 5, 6], { vaultExpiry: 1, isOpen: true }));
       assert.ok(await run([7, 8], { vaultExpiry: 1 }));
