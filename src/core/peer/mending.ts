@@ -62,9 +62,6 @@ export type Mending = {
   readonly onConflict: OnLineageConflict | null;
 };
 
-/** The common state of two sides that were founded apart. */
-export const NO_DATA: Branch = { items: new Map(), undecided: new Set(), isWhole: true };
-
 /** Null for a store without a place. A write whose outcome is not stored counts, because it may have been confirmed. */
 export function sideOf(content: Omit<Parameters<typeof readRecords>[0], 'unread'>): Side | null {
   const place = placeIn(content);

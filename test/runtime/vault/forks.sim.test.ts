@@ -80,6 +80,11 @@ const MERGED = {
   listed: { both: 'Ann', seat: { id: 'seat', name: 'Ann' } },
 };
 
+const countOnce: Work = async ring => {
+  await rowsOf(ring).insertAll([{ id: 'today', sold: 1 }, { id: 'no number' }]);
+  await Promise.all([ring.put('likes', 1), ring.put('text', 'equal')]);
+};
+
 /** Overwrites a large value until the log has dropped all that it has now. */
 const compacting =
   (home: Home): Work =>
@@ -103,6 +108,36 @@ describe('a fork of a vault', () => {
       expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
       expect([ann.mendCount, bob.mendCount, home.sim.vault.log.replacedCount]).to.eql([0, 0, 1]);
       expect(home.problems).to.eql([]);
+    }),
+  );
+
+  it(
+    'lists a new number that both sides have counted alike, and no other equal insertion',
+    inHome(async home => {
+      const [ann, bob] = await begun(home);
+      const lastNight = home.sim.vault.log.copy();
+      await ann.visit(countOnce);
+      home.putBack(lastNight);
+      await bob.visit(countOnce);
+      await ann.visit();
+      expect((await outcome(home)).listed).to.eql({ likes: 1, today: { id: 'today', sold: 1 } });
+    }),
+  );
+
+  it(
+    'lists no equal insertion of a network that was founded while the volume was missing',
+    inHome(async home => {
+      const [ann, bob] = [new Person(home), new Person(home)];
+      await ann.visit(countOnce);
+      const volume = home.sim.vault.log.copy();
+      home.putBack();
+      await bob.visit(ring => countOnce(ring).then(() => ring.put('one', 'Bob')));
+      home.putBack(volume);
+      await bob.visit();
+      expect(await outcome(home, 'likes', 'one')).to.deep.include({
+        values: [1, 'Bob'],
+        listed: {},
+      });
     }),
   );
 

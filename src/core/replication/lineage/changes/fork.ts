@@ -8,7 +8,7 @@ import { deliveryName, tagOfLineage } from './names.ts';
 import { deliveryNote, rowEntries, toPut, wholeRow, type Put } from './records.ts';
 import { SlotData, UNCERTAIN } from './slot-data.ts';
 import { forwardedRecords } from './slot-offers.ts';
-import { copyStep, isSameState, type State } from './steps.ts';
+import { copyStep, FINAL, isSameState, newStep, type State } from './steps.ts';
 
 /** One state of a network's data. */
 export type Branch = {
@@ -18,6 +18,9 @@ export type Branch = {
   /** False if slots are missing, so that an absent key says nothing. */
   readonly isWhole: boolean;
 };
+
+/** The common state of two branches that were founded apart. */
+export const NO_DATA: Branch = { items: new Map(), undecided: new Set(), isWhole: true };
 
 /** Who delivers, to which lineage, and who decides the conflicts of keys. */
 export type Route = {
@@ -83,6 +86,7 @@ export class Fork {
     const items = [...this.#other.items.values()].filter(({ key }) => !isOriginsKey(key));
     const puts = forwardedRecords(new SlotData(0, items, 0), { sender, root: sender, delivery });
     const keptRows = this.#rowsOf(this.#kept);
+    const baseRows = this.#rowsOf(this.#base ?? NO_DATA);
     for (const [key, difference] of this.#differences) {
       const kind = kindOf(key, this.#labels);
       if (kind.type !== 'row') {
@@ -91,8 +95,11 @@ export class Fork {
       }
       const [{ collection, row }, { before, after, isBlind }] = [kind, difference];
       const part = { row, from: sender, hops: [delivery], isApplied: false, author, stamp: 1 };
-      const entries = rowEntries(collection, key, { ...part, kind: 'inherited', before, after });
-      if (isBlind && !keptRows.has(JSON.stringify(kind))) {
+      const name = JSON.stringify(kind);
+      const isTwin = this.#isInsertion(difference) && keptRows.has(name) && !baseRows.has(name);
+      const change = { kind: isTwin ? 'own' : 'inherited', before, after } as const;
+      const entries = rowEntries(collection, key, { ...part, ...change });
+      if (isBlind && !keptRows.has(name)) {
         const deletion = { from: delivery, before: UNCERTAIN, after: null };
         entries.push(...wholeRow(collection, row, deletion));
       }
@@ -114,13 +121,23 @@ export class Fork {
     return isSameState(before, after) ? null : { before, after, isBlind: false };
   }
 
+  /**
+   * Whether `other` has made the value by itself since the two parted. If `kept` has the same new number, both have counted.
+   * Equal values of branches that were founded apart are sample data, and stay one.
+   */
+  #isInsertion({ before, isBlind }: Difference): boolean {
+    return before === null && !isBlind && this.#base !== NO_DATA;
+  }
+
   #deliverKey(key: string, difference: Difference, route: Route & { author: string }): Put[] {
     const { before, after, isBlind } = difference;
     const { author, receiver, onConflict } = route;
     const head = headOfState(key);
     const heads = head && [this.#differences.get(head)?.before ?? null, valueIn(this.#other, head)];
-    const steps = [copyStep({ author, name: '' }, before, after)];
     const theirs = valueIn(this.#kept, key);
+    const isTwin = this.#isInsertion(difference) && theirs !== null;
+    const step = copyStep({ author, name: '' }, before, after);
+    const steps = [isTwin ? newStep(step.id, FINAL, before, after) : step];
     const merged = mergeKey(
       { key, steps, ...(heads && { heads }) },
       [foundOf(theirs), foundOf(null), foundOf(head === null ? null : valueIn(this.#kept, head))],
