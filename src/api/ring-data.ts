@@ -28,6 +28,7 @@ import type { Conflict } from './conflicts/conflict.ts';
 import type { ConflictList } from './conflicts/conflict-list.ts';
 import type { RingParts } from './ring-parts.ts';
 import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
+import { setProgress } from './lifecycle/progress.ts';
 
 /** The methods of a `Tabring` that read and write its data. */
 export abstract class RingData extends EventTarget {
@@ -39,6 +40,10 @@ export abstract class RingData extends EventTarget {
     super();
     this.#parts = parts;
     setWrites(this, parts.writes);
+    setProgress(this, () => {
+      const { progress, session } = parts.supervisor;
+      return `${progress} ${session?.driver?.peer.keeper?.observing.line.movedMs}`;
+    });
   }
 
   /**

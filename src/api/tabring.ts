@@ -26,7 +26,7 @@ import {
   type TransactionEvent,
 } from './events.ts';
 import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
-import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
+import { timeoutUnlessMoving } from './lifecycle/progress.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
@@ -310,7 +310,7 @@ export class Tabring extends RingMessaging {
    * queues are not consumed, until the others return or a tab calls this with `forGood`.
    *
    * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
-   *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
+   *   keeps waiting); `timeout` (by default after 60 s in which no data has moved), `aborted`, `left`.
    */
   continueWithout(options: ContinueOptions = {}): Promise<void> {
     return this.#parts.supervisor.continuer.start(options);
@@ -321,14 +321,15 @@ export class Tabring extends RingMessaging {
    * creates no other one.
    *
    * @throws TabringError `unreachable` unless members with a disk take all data: the vault then stays;
-   *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (60 s by default),
-   *   `aborted`, `left`.
+   *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (by default after 60 s
+   *   in which no data has moved), `aborted`, `left`.
    */
   async removeVault(options: CallOptions = {}): Promise<void> {
     const { supervisor } = this.#parts;
     const timeoutMs = checkCall(options, 60_000);
     supervisor.checkNotLeft();
-    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment);
+    const progress = supervisor.copyProgress(options);
+    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment, progress);
     try {
       const { vault } = await Promise.race([supervisor.ready, givenUp]);
       if (!vault) throw invalid('the network has no vault');
@@ -503,7 +504,7 @@ export class Tabring extends RingMessaging {
   /**
    * Gives up this peer's share of the data. Like `close`, but it always hands the data over to other peers. The store is
    * then removed if members with a disk have all its data; browsers on probation do not count. Otherwise, and at the
-   * timeout, the data stays in this browser for the next tab.
+   * timeout, the data stays in this browser for the next tab. The default timeout of 10 s starts again while data moves.
    */
   async leave(options: CallOptions = {}): Promise<void> {
     await this.#parts.supervisor.end('leave', options);

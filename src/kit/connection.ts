@@ -1,1 +1,1 @@
-export { isDisconnected } from '../runtime/store/connection.ts';
+export { Connection } from '../runtime/store/connection.ts';

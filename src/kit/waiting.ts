@@ -2,6 +2,12 @@ import type { CallOptions, Environment } from '../index.ts';
 import { onAbort } from '../runtime/abort.ts';
 import { unlessAborted, deadlineClock } from '../runtime/wait.ts';
 
+export {
+  afterStandstill,
+  NO_PROGRESS,
+  progressOf,
+  setProgress,
+} from '../api/lifecycle/progress.ts';
 export { onAbort } from '../runtime/abort.ts';
 export { deadlineClock, Deferred, unlessAborted } from '../runtime/wait.ts';
 

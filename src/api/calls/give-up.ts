@@ -3,6 +3,7 @@ import { TabringError } from '../../core/kernel/errors.ts';
 import type { Clock } from '../../runtime/clock.ts';
 import { CALL_TIMEOUT_MS, checkTimeout } from '../arguments.ts';
 import type { CallOptions } from '../options.ts';
+import { afterStandstill, NO_PROGRESS } from '../lifecycle/progress.ts';
 import { deadlineClock } from '../../runtime/wait.ts';
 
 /** The peer itself reports a timeout. If it is too busy to do so, the page ends the call this much later. */
@@ -36,12 +37,13 @@ export function checkCall({ timeoutMs, signal }: CallOptions, defaultMs = CALL_T
 
 /**
  * Rejects when the signal fires, or a little after the operation should have timed out by itself. Time spent waiting
- * in line behind other calls does not count towards the timeout.
+ * in line behind other calls does not count towards the timeout. The timeout starts again if there was `progress`.
  */
 export function giveUpAfter(
   timeoutMs: number,
   signal: AbortSignal | undefined,
   environment: Clock,
+  progress = NO_PROGRESS,
 ): GivingUp {
   const clock = deadlineClock(environment);
   let rejectNow: (error: TabringError) => void = () => undefined;
@@ -54,7 +56,7 @@ export function giveUpAfter(
   let holdCount = 0;
   const run = (): (() => void) => {
     runsSinceMs = clock.now();
-    return clock.after(leftMs + GRACE_MS, () =>
+    return afterStandstill(clock, leftMs + GRACE_MS, progress, () =>
       rejectNow(new TabringError('timeout', `the call timed out after ${timeoutMs} ms`)),
     );
   };

@@ -9,6 +9,7 @@ import { describe, invalid } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
+import type { Progress } from './progress.ts';
 import type { TabStore } from '../platform/platform.ts';
 
 /** Default timeout of `continueWithout`, which copies all reachable data. */
@@ -57,6 +58,8 @@ export interface ContinuerPorts {
   /** Whether the session still runs. */
   isCurrent(session: Session): boolean;
   isGuest(): boolean;
+  /** See `Supervisor.copyProgress`. */
+  copyProgress(options: CallOptions): Progress;
   readonly store: TabStore;
   /** Ends the session, runs `prepare` unless the page is paused meanwhile, and begins another session. */
   restart(why: string, prepare: () => Promise<void>): void;
@@ -85,7 +88,8 @@ export class Continuer {
     if (this.#ports.isGuest()) {
       throw invalid("a guest stores no data and cannot continue: call setRole('member') first");
     }
-    const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, this.#ports.environment);
+    const [{ environment }, progress] = [this.#ports, this.#ports.copyProgress(options)];
+    const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, environment, progress);
     this.#forGoodCount += Number(forGood);
     try {
       await this.#join(givenUp);

@@ -39,6 +39,11 @@ export class Drain {
     this.#copies = copies;
   }
 
+  /** When this peer last sent some data that another one lacked. */
+  get sentMs(): number {
+    return Math.max(this.#copies.sentMs, this.movedMs);
+  }
+
   /** Emits `replica.drained` when the peer may go. Returns whether another check is needed. */
   check(out: ReplicaOut): boolean {
     const { ring, slots, config } = this.#parts;
@@ -64,7 +69,7 @@ export class Drain {
     const isComplete = isTaken && !this.#ports.isNeeded();
     // Coming back for the sake of a transaction would disturb all peers, so it rather waits for the outcome.
     const patienceMs = config.drainMs * (isTaken ? NEEDED_FACTOR : 1);
-    const idleMs = out.now - Math.max(this.#progress.phaseMs, this.#copies.sentMs, this.movedMs);
+    const idleMs = out.now - Math.max(this.#progress.phaseMs, this.sentMs);
     const isStuck = !this.#ports.isConnected() || idleMs >= patienceMs;
     if (!isComplete && !isStuck) {
       // The peer that should take a cell over may not know that this peer owns it.

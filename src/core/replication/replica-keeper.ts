@@ -479,6 +479,11 @@ export class ReplicaKeeper {
     this.observing.onSlotsChanged(slots, out);
   }
 
+  /** Grows while a copy to or from this peer moves. */
+  get copyProgress(): number {
+    return this.readPost.portionCount + Math.max(0, this.#drain.sentMs);
+  }
+
   /** A link has carried more of a copy that this peer sends. */
   onCopyMoving(nowMs: number): void {
     this.#drain.movedMs = nowMs;

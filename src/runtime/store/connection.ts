@@ -24,3 +24,37 @@ export async function reopening<Database, T>(
     return work(await reopen(database, error));
   }
 }
+
+/** A connection to a database that is opened on demand, and again after `close`. */
+export class Connection<Database extends { close(): void }> {
+  readonly #open: () => Promise<Database>;
+  #opening: Promise<Database> | null = null;
+
+  /** `open` must reject once the owner has ended, because it would create a deleted database again. */
+  constructor(open: () => Promise<Database>) {
+    this.#open = open;
+  }
+
+  /** See `reopening`. Calls begin in their order. `mayRepeat` tells whether the failed work has had no effect. */
+  async use<T>(work: (database: Database) => Promise<T>, mayRepeat = () => true): Promise<T> {
+    const opening = this.#connect();
+    const reopen: Reopen<Database> = async (_, error) => {
+      if (this.#opening === opening) this.close();
+      if (!mayRepeat()) throw error;
+      return this.#connect();
+    };
+    return reopening(await opening, reopen, work);
+  }
+
+  close(): void {
+    this.#opening?.then(database => database.close()).catch(() => {}); // It has never opened.
+    this.#opening = null;
+  }
+
+  #connect(): Promise<Database> {
+    const opening = (this.#opening ??= this.#open());
+    // The callers get the error, and the next one tries again.
+    opening.catch(() => this.#opening === opening && this.close());
+    return opening;
+  }
+}

@@ -1,7 +1,7 @@
 import { Deferred } from '../wait.ts';
+import { BlockAudit, DAMAGE_NOTICE, listBlobs } from './block-audit.ts';
 import type { BlockRef, SlotBlocks } from './block-table.ts';
 import { fold, sealBlock, type SealedBlock } from './fold.ts';
-import { BLOB_NAME_COUNT_MAX } from './frames.ts';
 import { entryOf, sizeOf } from './log-content.ts';
 import { failStore, type LogWriter } from './log-writer.ts';
 import { Pace } from './pace.ts';
@@ -43,6 +43,7 @@ export class Compaction {
   readonly #ask: Ask;
   readonly #writer: LogWriter;
   readonly #pace: Pace;
+  readonly #audit: BlockAudit;
   /** Stays rejected after a failure. */
   #running: Promise<void> | null = null;
   #stepped = new Deferred<void>();
@@ -58,10 +59,11 @@ export class Compaction {
     this.#ask = ask;
     this.#writer = writer;
     this.#pace = new Pace(site.environment, PIECE_BYTES / 2);
+    this.#audit = new BlockAudit(site, ask, this.#writer);
     this.#mayHaveStrays = this.#isUnfinished;
   }
 
-  /** Compacts the log while that is due. Rejects with `store-failed`. */
+  /** Compacts the log while that is due, and audits its blocks in between. Rejects with `store-failed`. */
   run(): Promise<void> {
     if (!this.#running && this.#hasWork) {
       this.#running = this.#steps().catch(failStore);
@@ -96,7 +98,7 @@ export class Compaction {
   }
 
   get #hasWork(): boolean {
-    return !this.#isStopped && (this.#isUnfinished || this.#isDue);
+    return !this.#isStopped && (this.#isUnfinished || this.#isDue || this.#audit.isDue);
   }
 
   get #isDue(): boolean {
@@ -139,6 +141,7 @@ export class Compaction {
     const { content, head } = writer;
     if (head.completeFrom > content.first) return writer.trim();
     if (!this.#isUnfinished) {
+      if (!this.#isDue) return this.#audit.step();
       return writer.writeAfterAll(() => ({
         head: { compactsFrom: content.last + 1, deletedMs: null },
         beginsSegment: true,
@@ -225,11 +228,9 @@ export class Compaction {
   async #sweep(): Promise<void> {
     this.#mayHaveStrays = false;
     const writer = this.#writer;
-    const named = new Set(writer.content.blocks.names());
-    for (let after = this.#ask.hasBlobs ? '' : undefined; after !== undefined;) {
-      const { names = [] } = await this.#ask({ type: 'listBlobs', after, ...writer.generation });
+    const named = new Set([...writer.content.blocks.names(), DAMAGE_NOTICE]);
+    for await (const names of listBlobs(this.#ask, writer)) {
       await this.#delete(names.filter(name => !named.has(name)));
-      after = names[BLOB_NAME_COUNT_MAX - 1];
     }
   }
 

@@ -1,6 +1,7 @@
 import { deleteDB, openDB, type DBSchema, type IDBPDatabase } from 'idb';
 import * as v from 'valibot';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { Connection } from '../store/connection.ts';
 import { withinDeadline } from '../store/deadline.ts';
 import { storeError } from '../store/peer-database.ts';
 import { tryStorage } from '../web-storage.ts';
@@ -18,7 +19,7 @@ export class PageShelf implements Shelf {
   readonly isOnDisk = true;
   readonly #prefix: string;
   readonly #ended: AbortSignal;
-  #database: Promise<Database> | null = null;
+  readonly #connection = new Connection(() => this.#open());
   #mark: Mark | null = null;
   /** `Tabring.forget` deletes the database, so it must not be made again. */
   #isOver = false;
@@ -97,38 +98,26 @@ export class PageShelf implements Shelf {
   }
 
   async #use<T>(work: (database: Database) => Promise<T>): Promise<T> {
-    const attempt = (): Promise<T> => this.#open().then(work);
     try {
-      // A browser may close a connection without an event, as Safari does in the background.
-      const answer = attempt().catch((error: unknown) => {
-        if ((error as Error | null)?.name !== 'InvalidStateError') throw error;
-        this.#close();
-        return attempt();
-      });
-      return await withinDeadline("using the vault's cache", answer);
+      return await withinDeadline("using the vault's cache", this.#connection.use(work));
     } catch (error) {
-      this.#close();
+      this.#connection.close();
       throw storeError(error, "the vault's cache cannot be used");
     }
   }
 
   async #open(): Promise<Database> {
     if (this.#isOver) throw new TabringError('store-lost', "the vault's cache is closed");
-    return (this.#database ??= openDB<Schema>(`${this.#prefix}vault-copy`, 1, {
+    return openDB<Schema>(`${this.#prefix}vault-copy`, 1, {
       upgrade: database => void database.createObjectStore('pieces'),
       blocking: () => this.#end(),
-    }));
+    });
   }
 
   #end(): void {
     this.#isOver = true;
     for (const transaction of this.#uncommitted) transaction.abort();
     this.#uncommitted.clear();
-    this.#close();
-  }
-
-  #close(): void {
-    this.#database?.then(database => database.close()).catch(() => {}); // It has never opened.
-    this.#database = null;
+    this.#connection.close();
   }
 }

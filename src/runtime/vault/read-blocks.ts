@@ -11,7 +11,11 @@ import type { LogSite } from './vault-contract.ts';
 const CACHED_COUNT = 256;
 
 /** Why a blob that the log names cannot be used. */
-export type BlobFault = { readonly name: string; readonly cause: string };
+export type BlobFault = {
+  readonly name: string;
+  readonly cause: string;
+  readonly isMissing: boolean;
+};
 
 export type BlockSources = {
   /** Null if only the cache is read. */
@@ -47,7 +51,8 @@ export async function readBlocks(
     for (const name of named.names) blobs.opened.delete(name);
   }
   const [{ name } = { name: null }] = ask ? [] : lacking;
-  return name ? { name, cause: `the browser's copy lacks block ${name}` } : blobs.fault;
+  if (!name) return blobs.fault;
+  return { name, cause: `the browser's copy lacks block ${name}`, isMissing: true };
 }
 
 function blobsOf({ names, ref: [, storedBytes] }: NamedBlock): Wanted[] {
@@ -97,7 +102,10 @@ class OpenedBlobs {
 
   async #take(name: string, blob: Uint8Array | null): Promise<void> {
     const fault = await this.#open(name, blob);
-    if (fault || !blob) return void (this.fault ??= { name, cause: `block ${name} ${fault}` });
+    if (fault || !blob) {
+      this.fault ??= { name, cause: `block ${name} ${fault}`, isMissing: !blob };
+      return;
+    }
     this.#site.memory.putBlob(name, blob);
     this.#content.unkept.blobs.set(name, blob);
   }

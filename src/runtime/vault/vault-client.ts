@@ -104,6 +104,11 @@ export class VaultClient {
     return this.#runner?.run ?? null;
   }
 
+  /** See `VaultRunner`. */
+  get peer(): VaultRunner['peer'] {
+    return this.#runner?.peer;
+  }
+
   get #isLoading(): boolean {
     if (this.#server) return this.#runner?.isLoading ?? false;
     return !this.#isOver && this.#failureCount === 0;

@@ -99,6 +99,11 @@ export class VaultRunner {
     return this.#state.status === 'running' && !this.#isEnding ? this.#run : null;
   }
 
+  /** The same peer, also while it joins or hands its cells over. */
+  get peer(): Peer | undefined {
+    return this.#run?.peer;
+  }
+
   /** Whether the vault's peer has most cells of every slot, in the lineage of the tab. */
   get hasMajority(): boolean {
     const peer = this.run?.peer;

@@ -2,7 +2,7 @@ import type { Value } from '../../index.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
 import { guarded } from '../../kit/listeners.ts';
 import { reportOutsideWrite } from '../../kit/transactions.ts';
-import { onAbort, type WaitOptions } from '../../kit/waiting.ts';
+import { onAbort, progressOf, type WaitOptions } from '../../kit/waiting.ts';
 import { trackWrite } from '../../kit/writes.ts';
 import {
   checkOptions,
@@ -368,12 +368,15 @@ export class Collection<Row, Input = Row> extends Resource {
 
   /**
    * Returns all rows, unordered, from a local copy of the collection. The first call loads the copy; later calls apply
-   * what has changed. Rejects with `incomplete` if the copy is not complete within `timeoutMs` (default 10,000).
+   * what has changed. Rejects with `incomplete` if the copy is not complete within `timeoutMs`, or by default
+   * after 10 s in which no rows have arrived.
    */
   async localRows(options: StoreCallOptions = {}): Promise<readonly Row[]> {
     const { timeoutMs = LOCAL_TIMEOUT_MS, signal } = options;
     const copy = await this.#rows.use(rows => rows.copy());
-    if (await within(this.#context.environment, copy.refresh(), timeoutMs, signal)) {
+    const { environment, store } = this.#context;
+    const progress = options.timeoutMs === undefined ? progressOf(store) : undefined;
+    if (await within(environment, copy.refresh(), timeoutMs, signal, progress)) {
       return [...copy.rows.values()] as Row[];
     }
     const text = `the local copy of ${this.name} was not complete within ${timeoutMs} ms`;

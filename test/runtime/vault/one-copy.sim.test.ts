@@ -257,15 +257,19 @@ describe('a line of 64 kbit/s', () => {
   const network = { bulkBytesPerSecond: 8_000 };
 
   it(
-    'carries the data of a vault that is removed, and of a tab that leaves',
+    'carries the data of a vault that is removed, and of a tab that leaves, for longer than the default timeouts',
     inHome(
       async home => {
         const ann = await home.open();
-        await ann.put('large', noise(home, 150_000), { timeoutMs: 600_000 });
-        await ann.removeVault({ timeoutMs: 600_000 });
+        for (let i = 0; i < 6; i++) {
+          await ann.put(`large ${i}`, noise(home, 100_000), { timeoutMs: 600_000 });
+        }
+        const startMs = home.sim.nowMs;
+        await ann.removeVault();
+        expect(home.sim.nowMs - startMs).to.be.above(65_000);
         const bob = await home.open(MEMBER);
-        await ann.leave({ timeoutMs: 600_000 });
-        expect(await bob.get('large')).to.have.length(150_000);
+        await ann.leave();
+        expect(await bob.get('large 5')).to.have.length(100_000);
       },
       { network },
     ),
@@ -283,7 +287,10 @@ describe('a line of 64 kbit/s', () => {
         const visitor = await home.open({ store: 'memory' });
         home.sim.stopSignaling();
         expect(await codeOf(visitor.get('k'))).to.equal('no-majority');
-        await visitor.continueWithout({ timeoutMs });
+        expect(await codeOf(visitor.continueWithout({ timeoutMs: 1_000 }))).to.equal('timeout');
+        const startMs = home.sim.nowMs;
+        await visitor.continueWithout();
+        expect(home.sim.nowMs - startMs).to.be.above(65_000);
         expect(visitor.lineage.isContinuation).to.equal(true);
         expect(await visitor.get('large 5')).to.have.length(100_000);
       },

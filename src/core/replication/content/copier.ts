@@ -170,7 +170,8 @@ export class Copier {
       ...replicasOf(known.view, source),
       ...(known.before ? replicasOf(known.before, source) : []),
     ];
-    post.ask(source, placement.cell(slot, own?.[0] ?? 0), message, requestTimeoutMs, onAnswer);
+    const cell = placement.cell(slot, own?.[0] ?? 0);
+    post.ask(source, cell, message, requestTimeoutMs, onAnswer, undefined, post.onPortion);
   }
 
   #onPulled(
@@ -215,6 +216,7 @@ export class Copier {
       out.count('replica.strangeAnswer'); // Another request would get the same answer.
       return copy.onEnd();
     }
+    if (answer.different.length > 0) this.#parts.post.onPortion();
     this.#onDifferent(copy, held, answer.different, out);
   }
 
@@ -333,6 +335,7 @@ export class Copier {
     const message = { type: 'replica.fetch', keys: some } as const;
     this.#ask(copy, slot, message, answer => {
       if (answer?.type !== 'replica.fetchOk' || answer.asked === 0) return onEnd(false);
+      this.#parts.post.onPortion();
       const asked = some.slice(0, answer.asked);
       const wanted = new Set(asked);
       const found = answer.items.filter(({ key }) => wanted.has(key));

@@ -39,7 +39,12 @@ export class ReadLine {
     this.#reader = reader;
   }
 
-  /** Whether rows of any read have arrived lately. */
+  /** When rows of any read have last arrived. */
+  get movedMs(): number {
+    return this.#movedMs;
+  }
+
+  /** Whether that was lately. */
   isMoving(nowMs: number): boolean {
     return nowMs - this.#movedMs < SILENCE_MS;
   }

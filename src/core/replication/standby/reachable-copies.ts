@@ -3,7 +3,7 @@ import type { Roster } from '../../ring/roster.ts';
 import { itemBytes } from '../content/item-bytes.ts';
 import { all } from '../lineage/roll-call.ts';
 import type { ReplicaOut } from '../replica-contract.ts';
-import type { Item } from '../replica-message.ts';
+import type { Item, ReplicaRouted } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { isSameLineage, type Lineage } from '../views/view.ts';
 import { stampOf } from './copy-store.ts';
@@ -85,19 +85,22 @@ export class ReachableCopies {
       return onRead(table && { items, floors: [...table.floors] });
     }
     const pages: StandbyReadOk[] = [];
-    const ask = (from: Omit<StandbyRead, 'type'>): void =>
-      post.askByName(peer, { type: 'standby.read', ...from }, PAGE_MS, page => {
+    const ask = (from: Omit<StandbyRead, 'type'>): void => {
+      const onAnswer = (page: ReplicaRouted | null): void => {
         if (page?.type !== 'standby.readOk' || page.stamp === null) return onRead(null);
         if (page.stamp !== (pages[0] ?? page).stamp) {
           return attempt < ATTEMPT_COUNT_MAX ? this.read(peer, onRead, attempt + 1) : onRead(null);
         }
         pages.push(page);
+        post.onPortion();
         const { next, floors } = page;
         if (!next) return onRead({ items: pages.flatMap(({ items }) => items), floors });
         const isLater = next.slot > from.slot || (next.slot === from.slot && next.from > from.from);
         if (isLater) ask(next);
         else onRead(null);
-      });
+      };
+      post.askByName(peer, { type: 'standby.read', ...from }, PAGE_MS, onAnswer, post.onPortion);
+    };
     ask({ slot: 0, from: 0 });
   }
 

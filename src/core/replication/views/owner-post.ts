@@ -18,6 +18,8 @@ export function patience(baseMs: number, failureCount: number): number {
  * where most owners stand; an owner that does not answer there is looked up.
  */
 export class OwnerPost<Request, Routed> {
+  /** The number of calls of `onPortion`. */
+  portionCount = 0;
   readonly #router: NameRouter<Request, Routed>;
   protected readonly placement: Placement;
   readonly #whereabouts: Whereabouts;
@@ -27,6 +29,9 @@ export class OwnerPost<Request, Routed> {
     this.placement = placement;
     this.#whereabouts = whereabouts;
   }
+
+  /** A portion of a copy that this peer has asked for has arrived, or has moved on its way. */
+  readonly onPortion = (): void => void (this.portionCount += 1);
 
   isSuspected(peer: PeerId): boolean {
     return this.#whereabouts.isSuspected(peer);
@@ -81,8 +86,9 @@ export class OwnerPost<Request, Routed> {
     payload: Request,
     timeoutMs: number,
     onAnswer: (answer: Routed | null) => void,
+    onMoving?: () => void,
   ): void {
-    const options = { timeoutMs, only: peer };
+    const options = { timeoutMs, only: peer, ...(onMoving && { onMoving }) };
     const anywhere = this.placement.anchor(0);
     if (!this.isGone(peer)) return this.#router.request(anywhere, payload, options, onAnswer);
     this.#whereabouts.locate(peer, position => {

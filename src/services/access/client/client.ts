@@ -4,7 +4,7 @@ import { closing, Resource, type Closing } from '../../../kit/closing.ts';
 import { Listeners, reporterOf } from '../../../kit/listeners.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 import { reportOutsideWrite } from '../../../kit/transactions.ts';
-import { withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
+import { setProgress, withTimeout, type WaitOptions } from '../../../kit/waiting.ts';
 import { countWrites, hasWrites, trackWrite, writesEnded, writesOf } from '../../../kit/writes.ts';
 import type { PendingAction } from '../../collections/index.ts';
 import {
@@ -174,6 +174,7 @@ export class Client extends Resource {
     this.#stops.push(...stops.filter(stop => stop !== undefined));
     for (const name of ['AccessError', 'Refusal']) revivers.set(name, errorOf);
     Object.defineProperty(this, REMOTE, { value: this.#remote() });
+    setProgress(this, () => this.#connection.partCount);
   }
 
   /** The user that a gateway has named last, also in an earlier visit; a visitor after `forget`. Each change creates a new object. */

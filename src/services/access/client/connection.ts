@@ -70,6 +70,8 @@ export class Connection {
   user: User;
   /** That of the latest link. */
   welcome: Welcome | null = null;
+  /** Counts the parts of long answers that have arrived. */
+  partCount = 0;
   readonly environment: Environment;
   /** Called when `status`, `error`, `user` or `welcome` has changed. */
   readonly listeners: Listeners;
@@ -343,6 +345,7 @@ export class Connection {
 
   #onFrame(frame: GatewayFrame): void {
     if (frame.type === 'piece' || frame.type === 'items') {
+      this.partCount += 1;
       this.#requests.forEach(entry => entry.onMoving?.());
     }
     if (frame.type === 'piece' || frame.type === 'got') {

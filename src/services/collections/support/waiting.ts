@@ -4,7 +4,9 @@ import { environmentOf } from './environment.ts';
 import { aborted, checks, CollectionError } from '../model/errors.ts';
 import type { PartitionStore } from './store.ts';
 import {
+  afterStandstill,
   Deferred,
+  NO_PROGRESS,
   unlessAborted as unlessFired,
   withTimeout,
   type WaitOptions,
@@ -19,17 +21,17 @@ export function unlessAborted<T>(promise: Promise<T>, signal?: AbortSignal): Pro
   return unlessFired(promise, signal, aborted);
 }
 
-/** Whether the promise has resolved in time. Rejects as `unlessAborted` does. */
+/** Whether the promise has resolved in time, which starts again after `progress`. Rejects as `unlessAborted` does. */
 export function within(
   environment: Environment,
   promise: Promise<unknown>,
   timeoutMs: number,
   signal?: AbortSignal,
+  progress = NO_PROGRESS,
 ): Promise<boolean> {
   const late = new Deferred<boolean>();
-  const cancel = deadlineClock(environment).after(Math.min(timeoutMs, TIMER_MS_MAX), () =>
-    late.reach(false),
-  );
+  const [clock, limitMs] = [deadlineClock(environment), Math.min(timeoutMs, TIMER_MS_MAX)];
+  const cancel = afterStandstill(clock, limitMs, progress, () => late.reach(false));
   const first = Promise.race([promise.then(() => true), late.reached]);
   return unlessAborted(first, signal).finally(cancel);
 }

@@ -1,6 +1,7 @@
 import { openDB, type DBSchema, type IDBPDatabase } from 'idb';
 import * as v from 'valibot';
 import type { DiskFile } from './disk.ts';
+import { Connection } from '../../../kit/connection.ts';
 import { inMicrotask } from '../../../kit/microtask.ts';
 
 /** The state of a file, and the name of its blob. A file of at most one piece has no blob. */
@@ -28,6 +29,8 @@ interface Schema extends DBSchema {
   facts: { key: 'id' | 'note'; value: unknown };
 }
 
+type Database = IDBPDatabase<Schema>;
+
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const ENTRY = v.object({
   id: v.string(),
@@ -51,57 +54,39 @@ export class Catalog {
   readonly bytes = { cache: 0, kept: 0 };
   /** Called with the id of each entry that has changed. */
   readonly listeners = new Set<(id: string) => void>();
-  readonly #database: IDBPDatabase<Schema>;
+  readonly #connection: Connection<Database>;
   readonly #channel: BroadcastChannel;
   /** Transactions take effect in the order of their creation, but their results may arrive in another. */
   #lastTurn = 0;
   #runningCount = 0;
   readonly #appliedTurns = new Map<string, number>();
+  #hasOpened = false;
   #isClosed = false;
 
-  private constructor(database: IDBPDatabase<Schema>, onError: (error: unknown) => void) {
-    this.#database = database;
-    this.#channel = new BroadcastChannel(`${database.name}/changed`);
+  /** `onLost` is called when the database is deleted: by `Tabring.forget`, the user or the browser. */
+  constructor(name: string, onLost: () => void, onError: (error: unknown) => void) {
+    this.#connection = new Connection(() => this.#open(name, onLost));
+    this.#channel = new BroadcastChannel(`${name}/changed`);
     this.#channel.onmessage = ({ data: id }: MessageEvent<string>) => {
       this.refresh(id).catch((error: unknown) => this.#isClosed || onError(error));
     };
   }
 
-  /** `onLost` is called when the database is deleted: by `Tabring.forget`, the user or the browser. */
-  static async open(
-    name: string,
-    onLost: () => void,
-    onError: (error: unknown) => void,
-  ): Promise<Catalog> {
-    const database = await openDB<Schema>(name, 1, {
-      upgrade(created) {
-        created.createObjectStore('entries').createIndex('blob', 'blob');
-        for (const store of ['manifests', 'pieces', 'facts'] as const) {
-          created.createObjectStore(store);
-        }
-      },
-      blocking: onLost,
-      terminated: onLost,
-    });
-    return new Catalog(database, onError);
-  }
-
   /** Reads all entries. Resolves to the disk's id, which is `newId` for a new disk. */
   async load(newId: string): Promise<string> {
-    const { store, done } = this.#database.transaction('facts', 'readwrite', {
-      durability: 'strict',
+    const [id] = await this.#connection.use(database => {
+      const { store, done } = database.transaction('facts', 'readwrite', { durability: 'strict' });
+      const identify = async (): Promise<string> => {
+        const stored = await store.get('id');
+        if (typeof stored === 'string') return stored;
+        await store.put(newId, 'id');
+        return newId;
+      };
+      return Promise.all([identify(), done]);
     });
-    const identify = async (): Promise<string> => {
-      const id = await store.get('id');
-      if (typeof id === 'string') return id;
-      await store.put(newId, 'id');
-      return newId;
-    };
-    const [id] = await Promise.all([identify(), done]);
     await this.#inTurn(async apply => {
-      for (const entry of (await this.#database.getAll('entries')).map(entryOf)) {
-        if (entry) apply(entry.id, entry);
-      }
+      const stored = await this.#connection.use(database => database.getAll('entries'));
+      for (const entry of stored.map(entryOf)) if (entry) apply(entry.id, entry);
     });
     return id;
   }
@@ -109,7 +94,7 @@ export class Catalog {
   /** Reads an entry again. */
   refresh(id: string): Promise<Entry | undefined> {
     return this.#inTurn(async apply => {
-      const entry = entryOf(await this.#database.get('entries', id));
+      const entry = entryOf(await this.#connection.use(database => database.get('entries', id)));
       apply(id, entry);
       return entry;
     });
@@ -124,14 +109,16 @@ export class Catalog {
     update: (former: Entry | undefined) => Entry | undefined,
     { manifest, piece, isDurable = false }: Contents & { readonly isDurable?: boolean } = {},
   ): Promise<Change> {
-    return this.#inTurn(async apply => {
-      const tx = this.#database.transaction(['entries', 'manifests', 'pieces'], 'readwrite', {
+    let mayHaveCommitted = false;
+    const transact = (database: Database): Promise<[Change, void]> => {
+      const tx = database.transaction(['entries', 'manifests', 'pieces'], 'readwrite', {
         durability: isDurable ? 'strict' : 'relaxed',
       });
       const write = async (): Promise<Change> => {
         const former = entryOf(await tx.objectStore('entries').get(id));
         const entry = update(former);
         if (entry === former) return { former, entry };
+        mayHaveCommitted = true;
         await Promise.all(
           entry === undefined
             ? Array.from(tx.objectStoreNames, store => tx.objectStore(store).delete(id))
@@ -143,7 +130,10 @@ export class Catalog {
         );
         return { former, entry };
       };
-      const [change] = await Promise.all([write(), tx.done]);
+      return Promise.all([write(), tx.done]);
+    };
+    return this.#inTurn(async apply => {
+      const [change] = await this.#connection.use(transact, () => !mayHaveCommitted);
       apply(id, change.entry);
       if (change.entry !== change.former && !this.#isClosed) this.#channel.postMessage(id);
       return change;
@@ -155,29 +145,52 @@ export class Catalog {
     store: 'manifests' | 'pieces',
     id: string,
   ): Promise<Uint8Array<ArrayBuffer> | null> {
-    const bytes = await this.#database.get(store, id);
+    const bytes = await this.#connection.use(database => database.get(store, id));
     return bytes instanceof Uint8Array ? (bytes as Uint8Array<ArrayBuffer>) : null;
   }
 
   async hasBlob(name: string): Promise<boolean> {
-    return entryOf(await this.#database.getFromIndex('entries', 'blob', name)) !== undefined;
+    const found = this.#connection.use(database => database.getFromIndex('entries', 'blob', name));
+    return entryOf(await found) !== undefined;
   }
 
   readNote(): Promise<unknown> {
-    return this.#database.get('facts', 'note');
+    return this.#connection.use(database => database.get('facts', 'note'));
   }
 
   async writeNote(value: unknown): Promise<void> {
-    await this.#database.put('facts', value, 'note');
+    await this.#connection.use(database => database.put('facts', value, 'note'));
   }
 
   close(): void {
     this.#isClosed = true;
     this.#channel.close();
-    this.#database.close();
+    this.#connection.close();
   }
 
-  /** `work` must create its transaction before its first `await`. */
+  async #open(name: string, onLost: () => void): Promise<Database> {
+    if (this.#isClosed) throw new DOMException('the catalog is closed', 'InvalidStateError');
+    const database = await openDB<Schema>(name, 1, {
+      upgrade: (created, _before, _version, tx) => {
+        // A connection that was closed silently has not heard of the deletion.
+        if (this.#hasOpened) {
+          tx.done.catch(() => {}); // The opening rejects too.
+          tx.abort();
+          return onLost();
+        }
+        created.createObjectStore('entries').createIndex('blob', 'blob');
+        for (const store of ['manifests', 'pieces', 'facts'] as const) {
+          created.createObjectStore(store);
+        }
+      },
+      blocking: onLost,
+      terminated: onLost,
+    });
+    this.#hasOpened = true;
+    return database;
+  }
+
+  /** `work` must ask for its transaction before its first `await`. */
   async #inTurn<T>(
     work: (apply: (id: string, entry: Entry | undefined) => void) => Promise<T>,
   ): Promise<T> {

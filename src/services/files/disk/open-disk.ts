@@ -54,7 +54,7 @@ async function openBrowserDisk(
   try {
     const blobs = await BlobStore.open(name);
     lifetime.until(() => blobs.close(closed()));
-    const catalog = await Catalog.open(name, () => lifetime.end(closed('was deleted')), onError);
+    const catalog = new Catalog(name, () => lifetime.end(closed('was deleted')), onError);
     lifetime.until(() => catalog.close());
     const id = await catalog.load(randomHex(environment, DISK_ID_BYTES));
     const parts = { catalog, blobs, locks, lifetime, wallMs: () => environment.wallMs() };

@@ -101,7 +101,7 @@ describe('the offline copy of a client', () => {
       await device.load();
       const statuses = new Set<string>();
       outbox(device.client).observe(({ status }) => statuses.add(status));
-      expect(await device.db.comments.localRows({ timeoutMs: 600_000 })).to.have.length(180);
+      expect(await device.db.comments.localRows()).to.have.length(180);
       expect([...statuses]).not.to.include('offline');
     }));
 

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Tabring } from '../../../../src/index.ts';
+import { PageShelf } from '../../../../src/runtime/vault/page-shelf.ts';
 import { collection, outbox } from '../../../../src/services/collections/index.ts';
 import { Stubs } from '../../../support/stubs.ts';
 
@@ -35,5 +36,21 @@ describe('a page whose IndexedDB connections were closed without an event', () =
     expect(await collection(back, 'notes').get('a')).to.deep.equal({ id: 'a' });
     expect(await back.get('key')).to.equal(1);
     await back.close();
+  });
+
+  it("still reads and writes the vault's cache", async () => {
+    const ended = new AbortController();
+    const shelf = new PageShelf(`${network}/`, ended.signal);
+    const { transaction } = IDBDatabase.prototype;
+    // Each connection serves one transaction.
+    stubs.replace(IDBDatabase.prototype, 'transaction', function (this: IDBDatabase, ...args) {
+      const begun = transaction.apply(this, args);
+      this.close();
+      return begun;
+    });
+    expect(await shelf.get(['key'])).to.deep.equal([undefined]);
+    await shelf.write({ puts: new Map([['key', 1]]), deletions: [] });
+    expect(await shelf.get(['key'])).to.deep.equal([1]);
+    ended.abort();
   });
 });

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { collection, outbox } from '../../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
+import { codeOf } from '../../../support/errors.ts';
 import { NETWORK, until } from '../../../support/world.ts';
 import { Household } from './household.ts';
 import type { SimulatedBrowser } from './simulated-browser.ts';
@@ -31,7 +32,7 @@ function countRows(sim: Simulation): { count: number } {
 
 async function copyIn(ring: Tabring): Promise<readonly Note[]> {
   const notes = notesOf(ring);
-  await notes.localRows({ timeoutMs: 300_000 });
+  await notes.localRows();
   while (outbox(ring).state.status !== 'online') await pause(ring);
   await outbox(ring).flush();
   return notes.where({}).all({ optimistic: true });
@@ -106,6 +107,7 @@ describe('a returning offline copy', () => {
         await until(household.sim, () => own.get(-edits.length));
         expect(keysIn(browser, 'table'), 'the copy has not arrived').to.deep.equal([]);
 
+        expect(await codeOf(notes.localRows({ timeoutMs: 1_000 }))).to.equal('incomplete');
         expect(await copyIn(ring)).to.have.length(rows.length + edits.length);
         expect([...statuses]).to.deep.equal(['connecting', 'online']);
         expect(sent.count).to.be.below(1.2 * rows.length);
@@ -113,7 +115,7 @@ describe('a returning offline copy', () => {
       { network: { ...NETWORK, bulkBytesPerSecond: 8_000 } },
     ));
 
-  it('packs the rows of release 0.6.0, and keeps them and an edit if the tab dies at any write', () =>
+  it('keeps the rows of release 0.6.0 in the form that it reads, and sends its edit', () =>
     Household.withHost(async (household, host) => {
       const own = notesOf(host, false);
       await own.insertAll(rowsOf(5));
@@ -126,26 +128,13 @@ describe('a returning offline copy', () => {
       household.sim.heal();
       loosen(browser);
 
-      let crashCount = 0;
-      while (keysIn(browser, 'row').length > 0) {
-        let writeCount = 0;
-        const tab = (ring = await browser.open(ring));
-        browser.onWrite = () => void (++writeCount > crashCount && browser.crash(tab));
-        notesOf(tab);
-        await household.until(() => !household.sim.isOpen(tab));
-        crashCount += 1;
-
-        browser.onWrite = () => {};
-        const copy = browser.snapshot();
-        ring = await browser.open(ring);
-        household.cut(ring);
-        expect(await notesOf(ring).where({}).all({ optimistic: true })).to.deep.equal(rowsOf(6));
-        browser.close(ring);
-        household.sim.heal();
-        browser.disk = copy;
-      }
-      expect(crashCount).to.be.above(1);
+      ring = await browser.open(ring);
+      household.cut(ring);
+      expect(await notesOf(ring).where({}).all({ optimistic: true })).to.deep.equal(rowsOf(6));
+      browser.close(ring);
+      household.sim.heal();
       expect(await copyIn(await browser.open(ring))).to.deep.equal(rowsOf(6));
+      expect([keysIn(browser, 'row').length, keysIn(browser, 'pack')]).to.deep.equal([6, []]);
       expect(await own.where({}).all()).to.deep.equal(rowsOf(6));
     }));
 });

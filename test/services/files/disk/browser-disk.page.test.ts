@@ -1,6 +1,8 @@
 import { expect } from 'chai';
+import { deleteDB } from 'idb';
 import { openDisk, PIECE_BYTES, type Disk } from '../../../../src/services/files/disk/index.ts';
 import { Tabring } from '../../../../src/index.ts';
+import { Stubs } from '../../../support/stubs.ts';
 import { codeOf, describeDisk, expectPiece, fileOf, pieceOf } from './conformance.ts';
 
 describe("a browser's disk", () => {
@@ -63,6 +65,32 @@ describe("a browser's disk", () => {
     await disk.write('f', 0, pieceOf(1));
     await expectPiece(disk, 'f', 0, pieceOf(1));
     disk.close();
+  });
+
+  it('reopens a catalog that was closed without an event, unless it has been deleted', async () => {
+    const [used, stubs] = [new Set<IDBDatabase>(), new Stubs()];
+    const { transaction } = IDBDatabase.prototype;
+    stubs.replace(IDBDatabase.prototype, 'transaction', function (this: IDBDatabase, ...args) {
+      used.add(this);
+      return transaction.apply(this, args);
+    });
+    try {
+      const disk = await newProfile()();
+      const closeAll = (): void => used.forEach(database => database.close());
+      closeAll();
+      await disk.create(fileOf('f', 7));
+      await disk.write('f', 0, pieceOf(1, 7));
+      closeAll();
+      await expectPiece(disk, 'f', 0, pieceOf(1, 7));
+      closeAll();
+      await deleteDB(`${prefix}files`);
+      expect(await codeOf(disk.readNote())).to.equal('closed');
+      expect((await indexedDB.databases()).map(({ name }) => name)).not.to.include(
+        `${prefix}files`,
+      );
+    } finally {
+      stubs.restore();
+    }
   });
 
   it('evicts cache that no tab uses, the oldest first', async () => {

@@ -54,7 +54,7 @@ async function formsOnDisk(): Promise<string[]> {
 }
 
 describe('an open tab of release 68aefb55', () => {
-  it('misses no row and loses no edit beside today’s, which packs their copy when it is alone', () =>
+  it('misses no row and loses no edit beside today’s, which keeps their copy readable when it is alone', () =>
     withRelease('68aefb55', { profile: true }, async browser => {
       const open = async (path: string): Promise<Tab> => {
         const tab = await browser.openTab(path);
@@ -81,7 +81,7 @@ describe('an open tab of release 68aefb55', () => {
       const alone = await open(TODAY);
       await add(alone, 'e');
       await untilShown(alone, 'abcde');
-      assert.deepEqual(await alone.evaluate(formsOnDisk), ['pack']);
+      assert.deepEqual(await alone.evaluate(formsOnDisk), ['row']);
 
       const late = await open(`${OLD}?wait`);
       await untilShown(late, 'abcde');

@@ -93,8 +93,6 @@ export class Engine {
     };
     const mirror = new Mirror({
       ...parts,
-      // A client of an earlier release holds no lock, so nothing shows that it is open.
-      mayPack: async () => !remote && ((await device.isAlone?.()) ?? true),
       hasUndo: () => storesWithUndo.has(ring),
       onChange: () => this.#onChange(),
     });

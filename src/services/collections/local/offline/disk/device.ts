@@ -21,8 +21,6 @@ export interface Device {
   ): Promise<T>;
   /** Runs `work` while no other tab does. Rejects if a tab takes the lock away because `work` takes too long. */
   exclusively(work: () => Promise<void>): Promise<void>;
-  /** While this tab has the lock: whether no other page runs a peer. Default true. */
-  isAlone?(): Promise<boolean>;
   /** Tells the other tabs that the disk has changed. */
   announce(): void;
   /** Sets the listener for the announcements of other tabs. */
