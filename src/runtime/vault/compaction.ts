@@ -19,6 +19,12 @@ const IMPORT_BYTES = 16 * 2 ** 20;
 const IMPORT_WRITE_BYTES = 32 * 1024;
 const IMPORT_MS = 1_500;
 
+/**
+ * Items count in full towards the vault's limit until they are compressed. So an import no longer postpones a compaction
+ * once they take the first share of the room that is left, and waits for it at the second.
+ */
+const TAIL_SHARES = { due: 1 / 2, behind: 3 / 4 };
+
 /** A step takes no further slot after this time. A runner that leaves loses only its last step. */
 const STEP_MS = 1_000;
 
@@ -44,6 +50,7 @@ export class Compaction {
   readonly #writer: LogWriter;
   readonly #pace: Pace;
   readonly #audit: BlockAudit;
+  readonly #tailShare: () => number;
   /** Stays rejected after a failure. */
   #running: Promise<void> | null = null;
   #stepped = new Deferred<void>();
@@ -54,7 +61,8 @@ export class Compaction {
   #mayHaveStrays: boolean;
   #isStopped = false;
 
-  constructor(site: LogSite, ask: Ask, writer: LogWriter) {
+  constructor(site: LogSite, ask: Ask, writer: LogWriter, tailShare: () => number) {
+    this.#tailShare = tailShare;
     this.#site = site;
     this.#ask = ask;
     this.#writer = writer;
@@ -103,7 +111,8 @@ export class Compaction {
 
   get #isDue(): boolean {
     const [{ head, content }, { environment }] = [this.#writer, this.#site];
-    const isImporting = environment.now() < this.#importEndMs;
+    const isImporting =
+      environment.now() < this.#importEndMs && this.#tailShare() < TAIL_SHARES.due;
     if (content.bytesFrom(content.first) > this.#limitBytes(isImporting)) return true;
     // Another runner's clock may have been ahead.
     return head.deletedMs !== null && Math.abs(environment.wallMs() - head.deletedMs) >= DAY_MS;
@@ -112,7 +121,8 @@ export class Compaction {
   get #isBehind(): boolean {
     const { head, content } = this.#writer;
     const share = this.#isUnfinished ? 1 / 2 : 1;
-    return content.bytesFrom(head.compactsFrom) > share * this.#limitBytes(true);
+    const hasRoom = this.#tailShare() < TAIL_SHARES.behind;
+    return content.bytesFrom(head.compactsFrom) > share * this.#limitBytes(hasRoom);
   }
 
   /** The size of the log at which a compaction begins. Every visit reads the whole log, so it is kept short. */

@@ -6,6 +6,9 @@ import type { PeerMessage } from '../../core/peer/protocol.ts';
 const UNFENCED =
   /^(link|detector|ring|roster|routing|linkKeeper|directory|survey|mail|broadcast|group)\./;
 
+/** These stay true however late they arrive. An idle tab would ask the server for them several times a minute. */
+const TIMELESS = new Set(['view.chosen', 'observe.subscribeOk']);
+
 /**
  * The vault's peer has a majority by itself, so a run that was replaced without noticing could serve stale reads. This
  * makes all that a step says about data or views wait for a write that begins after the step, if need be an empty one.
@@ -14,7 +17,7 @@ const UNFENCED =
  */
 export function fence(self: PeerId, effects: readonly PeerEffect[]): readonly PeerEffect[] {
   const isFenced = (effect: PeerEffect): effect is Extract<PeerEffect, { type: 'send' }> =>
-    effect.type === 'send' && effect.to !== self && !UNFENCED.test(typeOf(effect.message));
+    effect.type === 'send' && effect.to !== self && needsFence(effect.message);
   const answers = effects.filter(isFenced);
   if (answers.length === 0) return effects;
   const writes = effects.filter(effect => effect.type === 'persist');
@@ -31,7 +34,8 @@ export function fence(self: PeerId, effects: readonly PeerEffect[]): readonly Pe
   ];
 }
 
-function typeOf(message: PeerMessage): string {
+function needsFence(message: PeerMessage): boolean {
   const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
-  return isRouted ? message.payload.type : message.type;
+  const { type } = isRouted ? message.payload : message;
+  return !UNFENCED.test(type) && !TIMELESS.has(type);
 }

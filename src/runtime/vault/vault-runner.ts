@@ -14,7 +14,7 @@ import { mendLog, nextGeneration, releaseCopies } from './mend-log.ts';
 import type { Log } from './read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
-import { isAtLimit, wouldFill } from './vault-size.ts';
+import { isAtLimit, tailShare, wouldFill } from './vault-size.ts';
 import { replaceLog, VaultStore } from './vault-store.ts';
 
 /** Interval of the checks whether the network can take a new vault. */
@@ -171,7 +171,11 @@ export class VaultRunner {
     if (log?.head.isEnd) return this.#become('removed');
     if (!log) await this.#untilServed(own => this.#isNeeded(own));
     log ??= await replaceLog(this.#site, this.#ports.ask, { generation: 1, isEnd: false });
-    const store = (this.#store = new VaultStore(this.#site, this.#ports.ask, log));
+    const store: VaultStore = new VaultStore(this.#site, this.#ports.ask, log, () => {
+      const items = this.peer?.keeper?.items;
+      return items ? tailShare(items, store.blockTotals, this.#ports.server().dataBytesMax) : 0;
+    });
+    this.#store = store;
     if (!store.hasPlace) await this.#untilServed(own => this.#isNeeded(own));
     this.#run = await this.#startPeer(store, log.head.peer);
     await this.#enter(this.#run);

@@ -22,6 +22,11 @@ export function isAtLimit(items: ItemTable, blocks: BlockTotals, bytesMax: numbe
   return isReached();
 }
 
+/** How much of the room beside the blocks the newer items take. At 1 the limit is reached. */
+export function tailShare(items: ItemTable, blocks: BlockTotals, bytesMax: number): number {
+  return (loggedBytes(items) - loggedBytes(blocks)) / Math.max(1, bytesMax - blocks.storedBytes);
+}
+
 /** Estimates whether a browser's items would fill a new vault. */
 export function wouldFill(items: ItemTable, bytesMax: number, isCompressed: boolean): boolean {
   const bytes = loggedBytes(items);

@@ -117,6 +117,16 @@ describe('a vault', () => {
   );
 
   it(
+    'takes an import that fits only when it is compressed',
+    inHome(async home => {
+      home.sim.vault.log.dataBytesMax = 1_500_000;
+      const ann = await home.open();
+      for (let i = 0; i < 100; i++) await ann.put(`k${i}`, 'row '.repeat(10_000));
+      expect(ann.snapshot().vault?.status).to.equal('running');
+    }),
+  );
+
+  it(
     'is removed by a member that has just joined',
     inHome(async home => {
       await home.night(await home.open());

@@ -1,5 +1,6 @@
 // Who runs a vault, and what a replaced runner may still do. Simulated tabs run the real code of both sides.
 import { expect } from 'chai';
+import { collection } from '../../../src/services/collections/index.ts';
 import { codeOf, DELAY_MS, inHome, isRunner } from './home.ts';
 
 describe('the runner of a vault', () => {
@@ -61,17 +62,19 @@ describe('the runner of a vault', () => {
   }
 
   it(
-    'renews seldom while it is alone and idle, and stays the runner when another tab comes',
+    'asks seldom while it is alone and idle, and stays the runner when another tab comes',
     inHome(async home => {
       const { sim } = home;
       const ann = await home.open();
       await ann.put('k', 1);
+      await collection(ann, 'notes', { offline: true }).put({ id: 'a' });
       await sim.sleep(120_000);
       const { server } = sim.vault;
       const [receive, types] = [server.receive.bind(server), [] as string[]];
       server.receive = (tab, frame) => (types.push(frame.type), receive(tab, frame));
       await sim.sleep(600_000);
       expect(types.filter(type => type === 'renew')).to.have.length.within(30, 60);
+      expect(types).to.have.length.below(130);
       const bob = await home.open();
       await sim.sleep(10_000);
       expect([await bob.get('k'), isRunner(ann)]).to.eql([1, true]);
