@@ -1,11 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
-/** The delay in each direction. Without it, requests that a page sends together would look like a chain. */
-const DELAY_MS = 50;
-
 /** A proxy between one page and its server, which counts what passes. */
 export class Line {
+  /** In each direction. Without it, requests that a page sends together would look like a chain. */
+  delayMs = 50;
   upBytes = 0;
   downBytes = 0;
   /** The longest chain of a message to the server, an answer, a message after that answer, and so on. */
@@ -46,9 +45,9 @@ export class Line {
       setTimeout(() => {
         onArrived();
         to.write(bytes);
-      }, DELAY_MS);
+      }, this.delayMs);
     });
     from.on('error', () => {}); // A browser that ends resets its connections, and `close` follows.
-    from.on('close', () => setTimeout(() => to.end(), DELAY_MS));
+    from.on('close', () => setTimeout(() => to.end(), this.delayMs));
   }
 }

@@ -38,6 +38,7 @@ export function measure(rowCount: number | null): Promise<string> {
       const own = await withLab({ folder, signaling: ['--grace-ms', '0'] }, lab =>
         visits(lab, { page: TABRING, port: lab.signaling.port }, rows),
       );
+      tell(`tabring: ${JSON.stringify(own)}`);
       const server = await serveYjs();
       const yjs = await withLab({ folder }, lab =>
         visits(lab, { page: YJS, ...server }, rows),
@@ -68,9 +69,11 @@ async function visits(lab: Lab, library: Library, rows: readonly Expense[]): Pro
     return [begun, cost];
   };
 
-  const founder = await Visit.begin(lab, { ...library, profile: ann });
+  const founder = await Visit.begin(lab, { ...library, profile: ann, isFilling: true });
   const json = JSON.stringify(rows);
-  await founder.tab.evaluate(async text => (await window.club).fill(JSON.parse(text)), json);
+  // `Tab.evaluate` would end a large import after four minutes.
+  await founder.tab.page.evaluate(async text => (await window.club).fill(JSON.parse(text)), json);
+  tell(`imported: ${JSON.stringify(await founder.cost())}`);
   await add(founder);
   await founder.rest();
   await founder.end();

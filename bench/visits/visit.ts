@@ -26,6 +26,14 @@ export interface Cost {
   readonly processorMs: number;
 }
 
+interface VisitOptions {
+  readonly profile: string;
+  readonly page: string;
+  readonly port: number;
+  /** The visit that imports the rows is not measured, so its line has no delay. */
+  readonly isFilling?: boolean;
+}
+
 /** Runs in the page before its scripts. */
 function countChannelBytes(): void {
   window.channelBytes = 0;
@@ -70,12 +78,14 @@ export class Visit {
 
   static async begin(
     lab: Lab,
-    { profile, page, port }: { profile: string; page: string; port: number },
+    { profile, page, port, isFilling = false }: VisitOptions,
   ): Promise<Visit> {
     const browser = await lab.launch({ profile, args: [`--user-agent=${PHONE}`] });
     await browser.context.addInitScript(countChannelBytes);
     const line = new Line();
-    const tab = await browser.openTab(`/${page}?server=${await line.open(port)}`);
+    if (isFilling) line.delayMs = 0;
+    const query = `server=${await line.open(port)}${isFilling ? '&filling' : ''}`;
+    const tab = await browser.openTab(`/${page}?${query}`);
     const session = await browser.context.newCDPSession(tab.page);
     await session.send('Performance.enable');
     return new Visit(browser, line, tab, session);

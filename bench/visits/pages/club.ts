@@ -30,6 +30,9 @@ export const SHOWN_COUNT = 50;
 /** The server's address, as the benchmark has put it into that of the page. */
 export const SERVER = new URLSearchParams(location.search).get('server') ?? '';
 
+/** Set for the visit that calls `fill`. It need not show the rows before that has ended. */
+export const IS_FILLING = new URLSearchParams(location.search).has('filling');
+
 /** The list on the page. */
 export class List {
   readonly #waiting = new Map<string, () => void>();
