@@ -114,6 +114,7 @@ const actionSchema = v.object({
       creation: v.nullable(name),
       isPromised: v.exactOptional(v.boolean()),
       shares: v.exactOptional(name),
+      takesAny: v.exactOptional(v.boolean()),
     }),
     SEEN_COUNT_MAX,
   ),

@@ -23,6 +23,8 @@ export interface Edit {
   readonly promised: readonly Id[];
   /** The keys of the rows that only such a run has created, and that it updates, but would create if they were missing. */
   readonly shared: readonly Id[];
+  /** The rows that an action has promised, and that count as its own if this edit creates them. */
+  readonly standsIn: readonly Id[];
   /** The names of the pending edits that have created its rows, or moved a row out of its cascade. */
   readonly needs: readonly string[];
   /** Whether the real local rows may have differed from `saw`. */
@@ -84,6 +86,7 @@ export function editOf(
       targets: [],
       promised: [],
       shared: [],
+      standsIn: [],
       needs: [],
     };
   }
@@ -117,6 +120,9 @@ export function editOf(
     promised: used.filter(id => creators?.get(id)?.write.type === 'action'),
     shared: written.flatMap(({ id, before }) =>
       before && !isBound(id) && isOtherAction(creators?.get(id)?.write, given.write) ? id : [],
+    ),
+    standsIn: written.flatMap(({ id, before }) =>
+      before && !isBound(id) && creators?.get(id)?.write.type === 'action' ? id : [],
     ),
     needs: [
       ...used.flatMap(id => creators?.get(id)?.name ?? []),
@@ -225,7 +231,7 @@ function withOrigins(edit: Edit, run: Outcome, isSame: boolean): Outcome {
     if (!entry || !(isOwn || first || isAnsweredAlike)) continue;
     rows.set(id, { ...entry, origins: [...entry.origins, isOwn ? edit.name : shareOf(edit.name)] });
   }
-  for (const id of createdBy(run).filter(one => edit.shared.includes(one))) {
+  for (const id of createdBy(run).filter(one => edit.standsIn.includes(one))) {
     const [entry, creator] = [rows.get(id), edit.saw.get(id)!.origins[0]!];
     if (entry) rows.set(id, { ...entry, origins: [...entry.origins, shareOf(creator)] });
   }

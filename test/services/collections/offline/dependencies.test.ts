@@ -75,6 +75,11 @@ function appOf(ring: Tabring) {
       await seats.in(tx).put({ id: 7, name: `${name}|` });
       return name.length;
     },
+    async countAndBook(tx, id: number) {
+      const { name = '' } = (await seats.in(tx).get(7)) ?? {};
+      await seats.in(tx).put({ id: 7, name: `${name}|` });
+      await seats.in(tx).insert({ id, name: 'Ann' });
+    },
     async tally(tx, id: number) {
       const { name = '' } = (await seats.in(tx).get(id)) ?? {};
       await seats.in(tx).put({ id, name: `${name}|` });
@@ -220,6 +225,15 @@ describe('an offline edit', () => {
         expect([ann.codes().at(-1), await bob.get(7)]).to.deep.equal([DEPENDS, THEIRS]);
       }));
   }
+
+  it('that counts commits on the counter that a second try of a rejected action has created', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await bob.insert({ id: 8, name: 'Bob' });
+      for (const id of [8, 9]) await ann.calls.countAndBook(id).saved;
+      await ann.calls.tally(7).saved;
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['duplicate'], '||']);
+    }));
 
   it('that counts commits on the counter of another person', () =>
     offline([], async ({ ann, bob, reconnect }) => {

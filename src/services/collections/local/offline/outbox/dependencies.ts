@@ -181,11 +181,16 @@ export function orphanError(
   return orphan ? dependencyError(orphan, orphan.by) : null;
 }
 
-function isAnotherRow(row: StoredRow, { creation, shares }: SeenRow, own: string): boolean {
+function isAnotherRow(
+  row: StoredRow,
+  { creation, shares, takesAny }: SeenRow,
+  own: string,
+): boolean {
   const ids = creationsOf(row);
   if (shares === undefined) {
     return creation !== null && !ids.some(id => ['', creation, own].includes(id));
   }
+  if (takesAny) return false;
   // Many people have written a row with so many ids, and their shares may have displaced this one.
   if (ids.length >= ID_COUNT_MAX) return false;
   return !ids.some(id => ['', shares, shareOf(shares), own].includes(id));

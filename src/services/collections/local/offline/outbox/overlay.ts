@@ -88,8 +88,9 @@ export class Overlay {
       const creator = this.#creators.get(name);
       // Only the commit of the row's creator tells a counter from a claim. The same action treats a found row as that would.
       const isOther = creator && (creator.group !== action.group || creator.name !== action.name);
-      if (isOther && isPromised && creation && written.has(name)) {
-        rows.set(name, { collection, id, creation: null, shares: creation });
+      if (isPromised && creation && written.has(name)) {
+        const takes = isOther ? {} : { takesAny: true };
+        rows.set(name, { collection, id, creation: null, shares: creation, ...takes });
       } else rows.delete(name);
     }
     // If such a move is rejected, the deletion would cascade to a row that its author has taken to safety.
