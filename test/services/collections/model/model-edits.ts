@@ -23,8 +23,8 @@ export interface Edit {
   readonly promised: readonly Id[];
   /** The keys of the rows that only such a run has created, and that it updates, but would create if they were missing. */
   readonly shared: readonly Id[];
-  /** The rows that an action has promised, and that count as its own if this edit creates them. */
-  readonly standsIn: readonly Id[];
+  /** The action that has first promised each row. The row counts as its own if this edit creates it. */
+  readonly standsIn: ReadonlyMap<Id, string>;
   /** The names of the pending edits that have created its rows, or moved a row out of its cascade. */
   readonly needs: readonly string[];
   /** Whether the real local rows may have differed from `saw`. */
@@ -86,7 +86,7 @@ export function editOf(
       targets: [],
       promised: [],
       shared: [],
-      standsIn: [],
+      standsIn: new Map(),
       needs: [],
     };
   }
@@ -121,8 +121,12 @@ export function editOf(
     shared: written.flatMap(({ id, before }) =>
       before && !isBound(id) && isOtherAction(creators?.get(id)?.write, given.write) ? id : [],
     ),
-    standsIn: written.flatMap(({ id, before }) =>
-      before && !isBound(id) && creators?.get(id)?.write.type === 'action' ? id : [],
+    standsIn: new Map(
+      written
+        .filter(
+          ({ id, before }) => before && !isBound(id) && creators?.get(id)?.write.type === 'action',
+        )
+        .map(({ id }) => [id, creators!.get(id)!.standsIn.get(id) ?? saw.get(id)!.origins[0]!]),
     ),
     needs: [
       ...used.flatMap(id => creators?.get(id)?.name ?? []),
@@ -145,11 +149,11 @@ export function commit(rows: Rows, edit: Edit, terms: Terms, turn: Turn): Outcom
   const [run, refusal] = [outcomes[0]!, { rows, code: REFUSED }];
   const isSeen = (id: Id, now = rows.get(id)): boolean =>
     now?.origins.includes(saw.get(id)!.origins[0]!) ?? false;
+  const isOfPromise = (id: Id, origin: string): boolean =>
+    [edit.standsIn.get(id), shareOf(edit.standsIn.get(id)!)].includes(origin);
   const isWrong = ({ id, before }: Change): boolean =>
     shared.includes(id)
-      ? !!before &&
-        !isSeen(id, before) &&
-        !before.origins.includes(shareOf(saw.get(id)!.origins[0]!))
+      ? !!before && !before.origins.some(origin => isOfPromise(id, origin))
       : targets.includes(id) && (before ? !isSeen(id, before) : promised.includes(id));
   const isLostParent = (id: Id): boolean =>
     promised.includes(id) && !targets.includes(id) && !isSeen(id);
@@ -231,8 +235,8 @@ function withOrigins(edit: Edit, run: Outcome, isSame: boolean): Outcome {
     if (!entry || !(isOwn || first || isAnsweredAlike)) continue;
     rows.set(id, { ...entry, origins: [...entry.origins, isOwn ? edit.name : shareOf(edit.name)] });
   }
-  for (const id of createdBy(run).filter(one => edit.standsIn.includes(one))) {
-    const [entry, creator] = [rows.get(id), edit.saw.get(id)!.origins[0]!];
+  for (const id of createdBy(run).filter(one => edit.standsIn.has(one))) {
+    const [entry, creator] = [rows.get(id), edit.standsIn.get(id)!];
     if (entry) rows.set(id, { ...entry, origins: [...entry.origins, shareOf(creator)] });
   }
   return { ...run, rows };

@@ -235,6 +235,21 @@ describe('an offline edit', () => {
       expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([['duplicate'], '||']);
     }));
 
+  it('that counts commits on the counter that it has seen from a second try, if that fails too', () =>
+    offline([], async ({ ann, bob, reconnect }) => {
+      await ann.calls.countAndBook(8).saved;
+      await ann.calls.countAndBook(9).saved;
+      await ann.calls.tally(7).saved;
+      await ann.box.cancel(ann.box.state.pending[0]!.id);
+      await ann.calls.tally(7).saved;
+      await bob.insert({ id: 9, name: 'Bob' });
+      await reconnect();
+      expect([ann.codes(), (await bob.get(7))?.name]).to.deep.equal([
+        ['cancelled', 'duplicate'],
+        '||',
+      ]);
+    }));
+
   it('that counts commits on the counter of another person', () =>
     offline([], async ({ ann, bob, reconnect }) => {
       await bob.insert({ id: 7, name: 'Bob' });

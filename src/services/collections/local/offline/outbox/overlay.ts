@@ -89,8 +89,10 @@ export class Overlay {
       // Only the commit of the row's creator tells a counter from a claim. The same action treats a found row as that would.
       const isOther = creator && (creator.group !== action.group || creator.name !== action.name);
       if (isPromised && creation && written.has(name)) {
+        // The creator may stand in for an earlier action, and another edit may yet stand in for both.
+        const first = creator?.seen?.find(row => rowName(row.collection, row.id) === name)?.shares;
         const takes = isOther ? {} : { takesAny: true };
-        rows.set(name, { collection, id, creation: null, shares: creation, ...takes });
+        rows.set(name, { collection, id, creation: null, shares: first ?? creation, ...takes });
       } else rows.delete(name);
     }
     // If such a move is rejected, the deletion would cascade to a row that its author has taken to safety.
