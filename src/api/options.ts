@@ -132,6 +132,11 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   /** How long `continue` waits for the other tabs first, in milliseconds. Default 30,000; at least 1,000. */
   readonly continueAfterMs?: number | undefined;
   /**
+   * If false, this tab never continues without missing tabs or the server: `continueWithout` rejects, and no element offers
+   * it. Use it for money and bookings. A damaged or lost vault can still be mended. Default true.
+   */
+  readonly mayContinue?: boolean | undefined;
+  /**
    * Makes the network private: only tabs with this secret can find it, read it and write to it. A different secret
    * selects a different network, as a different name does. The secret keeps strangers out; members can do everything,
    * and the data on a member's own disk is not encrypted.
@@ -201,6 +206,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly onLineageConflict: LineageConflictHandler | null;
   /** Null: waits without limit. */
   readonly continueAfterMs: number | null;
+  readonly mayContinue: boolean;
 };
 
 /** All options; the type makes the compiler check that none is missing. */
@@ -219,6 +225,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   onLineageConflict: true,
   onMajorityLoss: true,
   continueAfterMs: true,
+  mayContinue: true,
   secret: true,
   vault: true,
   mayFound: true,
@@ -286,7 +293,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     onProgress,
     onMerge,
     onLineageConflict,
-    continueAfterMs: checkMajorityLoss(options),
+    ...checkMajorityLoss(options),
   };
 }
 
@@ -302,19 +309,22 @@ function checkVault({ vault = false, secret, signaling }: JoinOptions, isInPage:
 function checkMajorityLoss({
   onMajorityLoss = 'wait',
   continueAfterMs = CONTINUE_AFTER_MS,
+  mayContinue = true,
   store,
-}: JoinOptions): number | null {
+}: JoinOptions): Pick<CheckedOptions, 'continueAfterMs' | 'mayContinue'> {
+  if (typeof mayContinue !== 'boolean') throw invalid('mayContinue must be a boolean');
   if (onMajorityLoss !== 'wait' && onMajorityLoss !== 'continue') {
     throw invalid("onMajorityLoss must be 'wait' or 'continue'");
   }
   if (!Number.isFinite(continueAfterMs) || continueAfterMs < CONTINUE_AFTER_MS_MIN) {
     throw invalid(`continueAfterMs must be a number of at least ${CONTINUE_AFTER_MS_MIN}`);
   }
-  if (onMajorityLoss === 'wait') return null;
+  if (onMajorityLoss === 'wait') return { continueAfterMs: null, mayContinue };
+  if (!mayContinue) throw invalid("onMajorityLoss must be 'wait' if mayContinue is false");
   if (typeof store === 'object') {
     const text =
       "onMajorityLoss: 'continue' needs a second store, so store must be 'indexeddb' or 'memory'";
     throw invalid(text);
   }
-  return continueAfterMs;
+  return { continueAfterMs, mayContinue };
 }

@@ -293,11 +293,17 @@ export class Tabring extends RingMessaging {
   /** The peers of `waitingFor` with their labels, and why they are needed; null when no peer is missing. */
   get missing(): MissingTabs | null {
     const { reason = null, missing = [], share = 0 } = this.#parts.supervisor.awaited ?? {};
-    const canContinue = share > 0 && this.role !== 'guest';
+    const canContinue =
+      share > 0 && this.role !== 'guest' && this.#parts.supervisor.mayContinue(true);
     const copy = share > 0 && this.#parts.supervisor.reachableCopy;
     const willContinue = canContinue && this.#parts.options.continueAfterMs !== null;
     const more = { ...(copy && { copy }), ...(willContinue && { willContinue }) };
     return reason && { reason, peers: missing, canContinue, ...more };
+  }
+
+  /** The option `mayContinue` of `join`. */
+  get mayContinue(): boolean {
+    return this.#parts.options.mayContinue;
   }
 
   /**
@@ -309,8 +315,8 @@ export class Tabring extends RingMessaging {
    * copy can be written or deleted, but until then reading it rejects with `no-majority`. Objects are read-only and
    * queues are not consumed, until the others return or a tab calls this with `forGood`.
    *
-   * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
-   *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
+   * @throws TabringError `invalid-argument` in a guest, which stores no data, and with `mayContinue: false` unless
+   *   `forGood` mends an unusable vault; `store-full` or `store-failed` (the tab keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
    */
   continueWithout(options: ContinueOptions = {}): Promise<void> {
     return this.#parts.supervisor.continuer.start(options);

@@ -34,6 +34,7 @@ export interface ReactElements {
     | 'localLinks'
     | 'onMajorityLoss'
     | 'continueAfterMs'
+    | 'mayContinue'
     | 'secret'
     | 'vault'
     | 'mayFound'
@@ -49,6 +50,7 @@ export interface ReactElements {
     readonly 'local-links'?: TabRing['localLinks'];
     readonly 'on-majority-loss'?: TabRing['onMajorityLoss'];
     readonly 'continue-after-ms'?: number | string | undefined;
+    readonly 'may-continue'?: 'true' | 'false' | undefined;
     readonly 'may-found'?: 'true' | 'false' | undefined;
     readonly 'confirm-close'?: 'true' | 'false' | undefined;
     readonly 'timeout-ms'?: number | string | undefined;

@@ -33,6 +33,7 @@ describe('<tab-ring> in a site', () => {
       continueAfterMs: 5,
       timeoutMs: 7,
       mayFound: true,
+      mayContinue: true,
       vault: true,
       confirmClose: true,
       defer: true,

@@ -75,6 +75,7 @@ describe('<tab-ring>', () => {
       secret: 'open sesame',
       vault: '',
       'may-found': 'false',
+      'may-continue': 'true',
       version: '2',
       'timeout-ms': '9000',
     });
@@ -101,6 +102,7 @@ describe('<tab-ring>', () => {
       secret: 'open sesame',
       vault: true,
       mayFound: false,
+      mayContinue: true,
       version: '2',
       timeoutMs: 9_000,
     });

@@ -33,7 +33,7 @@ export type MissingTabs = {
    * with less is often a private window, which never returns.
    */
   readonly peers: readonly MissingPeer[];
-  /** Whether `continueWithout` would end the wait. */
+  /** Whether this tab may call `continueWithout`, and that would end the wait. */
   readonly canContinue: boolean;
   /** Set if this tab continues by itself after `continueAfterMs`. */
   readonly willContinue?: true;
@@ -57,6 +57,8 @@ export interface ContinuerPorts {
   /** Whether the session still runs. */
   isCurrent(session: Session): boolean;
   isGuest(): boolean;
+  /** Whether the option `mayContinue` allows the call now. */
+  isAllowed(isForGood: boolean): boolean;
   readonly store: TabStore;
   /** Ends the session, runs `prepare` unless the page is paused meanwhile, and begins another session. */
   restart(why: string, prepare: () => Promise<void>): void;
@@ -84,6 +86,9 @@ export class Continuer {
     }
     if (this.#ports.isGuest()) {
       throw invalid("a guest stores no data and cannot continue: call setRole('member') first");
+    }
+    if (!this.#ports.isAllowed(forGood)) {
+      throw invalid('with mayContinue: false, only forGood is allowed, to mend an unusable vault');
     }
     const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, this.#ports.environment);
     this.#forGoodCount += Number(forGood);

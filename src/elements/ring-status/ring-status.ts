@@ -184,7 +184,9 @@ export class RingStatusElement extends BaseElement {
       ...this.#continueView,
     };
     // A new vault cannot start while keys wait for browsers, so the user must be able to end that wait.
-    const canEnd = this.ring?.role !== 'guest' && (vault?.status !== 'starting' || ofTabs !== null);
+    const mayEnd = this.ring?.mayContinue !== false || vault?.status === 'unusable';
+    const canEnd =
+      mayEnd && this.ring?.role !== 'guest' && (vault?.status !== 'starting' || ofTabs !== null);
     const progress = this.ring ? vault?.progress : this.#source.joinProgress;
     return html`${renderVault(vault, { ...view, missing: ofVault, progress })}
     ${ofTabs ? renderMissing({ ...view, missing: ofTabs }) : nothing}

@@ -54,6 +54,10 @@ export abstract class JoinOptionsElement extends BaseElement {
   @property({ attribute: 'continue-after-ms', converter: converterOf(NUMBER) })
   continueAfterMs?: number;
 
+  /** If false, the tab never continues without the others, and no element offers it. The attribute is `true` or `false`. */
+  @property({ attribute: 'may-continue', converter: converterOf(TRUE_OR_FALSE) })
+  mayContinue?: boolean;
+
   /**
    * Closes the network to tabs without this secret. Everyone who can load the markup can read the attribute, so set
    * the property if the markup is public. The property is never copied to the attribute.
@@ -112,6 +116,7 @@ export abstract class JoinOptionsElement extends BaseElement {
       onLineageConflict: this.onLineageConflict,
       onMajorityLoss: this.onMajorityLoss || undefined,
       continueAfterMs: readValue(this.continueAfterMs, 'continue-after-ms', NUMBER),
+      mayContinue: readValue(this.mayContinue, 'may-continue', TRUE_OR_FALSE),
       secret: this.secret,
       vault: readValue(this.vault, 'vault', TRUE_OR_FALSE),
       mayFound: readValue(this.mayFound, 'may-found', TRUE_OR_FALSE),

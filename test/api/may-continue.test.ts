@@ -1,0 +1,58 @@
+import { expect } from 'chai';
+import { codeOf, inHome, WITHOUT_VAULT } from '../runtime/vault/home.ts';
+
+const STRICT = { mayContinue: false };
+
+describe('mayContinue: false', () => {
+  it(
+    'keeps a tab waiting for a missing one',
+    inHome(async ({ sim }) => {
+      const options = { ...WITHOUT_VAULT, ...STRICT, role: 'member' } as const;
+      const ann = await sim.join(options);
+      const bob = await sim.join(options);
+      await ann.put('k', 1);
+      await sim.sleep(20_000);
+      sim.crash(ann);
+      await sim.sleep(20_000);
+      expect(bob.missing).to.include({ reason: 'majority', canContinue: false });
+      for (const forGood of [false, true]) {
+        expect(await codeOf(bob.continueWithout({ forGood }))).to.equal('invalid-argument');
+      }
+      await sim.reload(ann);
+      expect(await bob.get('k')).to.equal(1);
+    }),
+  );
+
+  it(
+    'waits for a server that is down, and mends a log that is gone',
+    inHome(async home => {
+      const ann = await home.open(STRICT);
+      await ann.put('k', 1);
+      await home.sim.sleep(5_000);
+      home.sim.stopSignaling();
+      await home.sim.sleep(30_000);
+      expect(ann.missing?.canContinue).to.equal(false);
+      expect(await codeOf(ann.continueWithout({ forGood: true }))).to.equal('invalid-argument');
+
+      home.putBack();
+      await home.sim.sleep(30_000);
+      expect(ann.missing?.canContinue).to.equal(true);
+      expect(await codeOf(ann.continueWithout())).to.equal('invalid-argument');
+      await ann.continueWithout({ forGood: true });
+      await home.night(ann);
+      expect(await home.readAlone('k')).to.eql([1]);
+    }),
+  );
+
+  it(
+    "must be a boolean, and excludes onMajorityLoss: 'continue'",
+    inHome(async home => {
+      for (const options of [
+        { mayContinue: 'false' as never },
+        { ...STRICT, onMajorityLoss: 'continue' } as const,
+      ]) {
+        expect(await codeOf(home.open(options))).to.equal('invalid-argument');
+      }
+    }),
+  );
+});
