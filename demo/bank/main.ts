@@ -27,7 +27,13 @@ function setUsable(isUsable: boolean): void {
 
 function start(): void {
   const query = new URLSearchParams(location.search);
-  const peer = joinPage('bank', { placement: 'spread' });
+  const peer = joinPage('bank', {
+    placement: 'spread',
+    mayContinue: false,
+    // A browser that arrives while all others are closed opens a second bank. When the two meet, one of them stays as a
+    // whole: a choice for each account would change the total.
+    onMerge: ({ theirs }) => theirs,
+  });
   linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
   find('#from', HTMLSelectElement).append(...ACCOUNTS.map(option));

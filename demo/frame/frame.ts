@@ -1,6 +1,7 @@
 import type { JoinOptions, Tabring } from 'tabring';
 import { peerColour, peerName, RingStatusElement, TabRing } from 'tabring/elements';
 import { pageOptions, type PageOptions } from './address.ts';
+import { offerFreshStart } from './afresh.ts';
 import { find } from './find.ts';
 import { openInvitation } from './invitation.ts';
 import { followVersions } from './new-version.ts';
@@ -22,16 +23,18 @@ export function showPeer(ring: Tabring): void {
   const status = find('ring-status', RingStatusElement);
   // Inside a `<tab-ring>` the element finds the ring by itself.
   if (status.closest('tab-ring') === null) status.ring = ring;
+  if (!ring.mayContinue) offerFreshStart(ring);
   followVersions(ring);
 }
 
 /**
  * Starts the frame, and joins with the page's `<tab-ring>`. Its events fire after this function has returned. Pages that
  * show how the ring works ask for spread placement: by default one tab would hold all replicas of its browser.
+ * Pages with money or bookings pass `mayContinue: false`.
  */
 export function joinPage(
   defaultNetwork: string,
-  more: Pick<JoinOptions, 'placement'> = {},
+  more: Pick<JoinOptions, 'placement' | 'mayContinue' | 'onMerge'> = {},
 ): TabRing {
   const options = pageOptions(defaultNetwork);
   const element = find('tab-ring', TabRing);

@@ -57,7 +57,7 @@ export function showTogether(ring: Tabring): void {
       () => (said.textContent = `${name} did not answer.`),
     );
   });
-  void poll(ring, async () => {
+  void poll(ring, summary, async () => {
     const { answer, unanswered } = await ring.ask<Summary>(null, SUMMARY);
     if (!answer) return;
     summary.textContent = describe(answer, unanswered);
@@ -91,13 +91,23 @@ function answerWaves(ring: Tabring): void {
   });
 }
 
-/** Calls `look` repeatedly while the page is visible. */
-async function poll(ring: Tabring, look: () => Promise<void>): Promise<void> {
-  while (ring.status !== 'left') {
+/** Calls `look` repeatedly while `section` is on the screen or near it. Each call costs every tab a message. */
+async function poll(ring: Tabring, section: Element, look: () => Promise<void>): Promise<void> {
+  let [isNear, wake] = [false, (): void => {}];
+  const watcher = new IntersectionObserver(
+    entries => {
+      isNear = entries.at(-1)?.isIntersecting ?? false;
+      wake();
+    },
+    { rootMargin: '100px' },
+  );
+  watcher.observe(section);
+  for (let isFirst = true; ring.status !== 'left'; isFirst = false) {
     // After a failure the last totals stay; the header reports the ring's problems.
-    if (!document.hidden) await look().catch(() => undefined);
-    await new Promise(resolve => setTimeout(resolve, LOOK_MS));
+    if ((isNear || isFirst) && !document.hidden) await look().catch(() => undefined);
+    await new Promise<void>(resolve => setTimeout((wake = resolve), LOOK_MS));
   }
+  watcher.disconnect();
 }
 
 function showOthers(list: HTMLElement, others: readonly PeerId[]): void {

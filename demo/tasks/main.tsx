@@ -1,14 +1,14 @@
 import { StrictMode, useEffect } from 'react';
 import { createRoot } from 'react-dom/client';
-import { explainError, peerName } from 'tabring/elements';
+import { explainError, peerName, RingStatusElement } from 'tabring/elements';
 import { useRing } from 'tabring/react';
-import { pageOptions, wantsSamples } from '../frame/address.ts';
+import { wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { showPeer, startFrame } from '../frame/frame.ts';
 import { Board } from './board.tsx';
+import { describeConflict } from './describe-conflict.ts';
+import { isShared, options, SharedBoard } from './shared-board.tsx';
 import { StoredData } from './stored-data.tsx';
-
-const options = pageOptions('tasks');
 
 function App() {
   const { ring, error } = useRing(options);
@@ -19,20 +19,24 @@ function App() {
   }, [ring]);
   if (error) {
     const { title, advice } = explainError(error);
-    return <p role="alert">{`${title}. ${advice} Reload the page to try again.`}</p>;
+    return <p role="alert">{`${title}. ${advice}`}</p>;
   }
   if (!ring) return <p className="hint">Joining…</p>;
   return (
     <>
-      <Board ring={ring} name={peerName(ring.id)} hasSamples={wantsSamples()} />
+      <Board ring={ring} name={peerName(ring.id)} hasSamples={wantsSamples() && !isShared} />
       <StoredData ring={ring} />
     </>
   );
 }
 
 startFrame(options);
+find('ring-status', RingStatusElement).describe = describeConflict;
+// The fragment names the board.
+addEventListener('hashchange', () => location.reload());
 createRoot(find('#board', HTMLElement)).render(
   <StrictMode>
     <App />
+    <SharedBoard />
   </StrictMode>,
 );

@@ -2,10 +2,12 @@ import { parseArgs } from 'node:util';
 
 export const PORT = 5173;
 export const SIGNALING_PORT = 9000;
+export const VAULTS_FOLDER = '.demo-vaults';
 
 export const USAGE = `npm start -- [--port N] [--host NAME] [--signaling-port N] [--no-signaling] [--dev]
 
 Serves the demo, and starts the signaling server through which its tabs meet for the first time.
+That server keeps the task board's shared boards in ${VAULTS_FOLDER}, encrypted.
   --port N            port of the demo (default ${PORT}, or the next free one)
   --host NAME         address of the demo (default 127.0.0.1: this machine only; 0.0.0.0: all interfaces)
   --signaling-port N  port of the signaling server, on this machine only; the demo proxies

@@ -19,6 +19,7 @@ import {
   SIGNALING_PORT,
   USAGE,
   UsageError,
+  VAULTS_FOLDER,
   type StartOptions,
 } from './start-options.ts';
 
@@ -68,7 +69,12 @@ async function startSignaling(options: StartOptions): Promise<SignalingProcess> 
   const { port: demoPort, signalingPort: asked } = options;
   const ports = { asked, standard: SIGNALING_PORT, ...(demoPort ? { taken: demoPort } : {}) };
   const port = await choosePort('--signaling-port', SIGNALING_HOST, ports);
-  return startSignalingProcess({ port, host: SIGNALING_HOST });
+  return startSignalingProcess({ port, host: SIGNALING_HOST, args: [vaultsFlag(port)] });
+}
+
+/** Only one server can use a folder, and a second demo gets another port. */
+function vaultsFlag(port: number): string {
+  return `--vaults=${VAULTS_FOLDER}/${port}`;
 }
 
 /** The folder with the built pages; null when their sources are to be served. */
@@ -128,7 +134,7 @@ function describe(urls: readonly string[], signaling: SignalingProcess | undefin
     lines.push(
       `  signaling server: ${url}, process ${pid}`,
       `    to stop it alone:   ${stop}`,
-      `    to start it again:  npm run signaling -- --port ${port}`,
+      `    to start it again:  npm run signaling -- --port ${port} ${vaultsFlag(port)}`,
     );
   } else {
     lines.push('  no signaling server: tabs of one browser find each other directly');

@@ -16,6 +16,7 @@ export { RingLog, type TraceSource } from './ring-log/ring-log.ts';
 export { RingTransaction } from './ring-transaction/ring-transaction.ts';
 export type { TransactionSource } from './ring-transaction/transaction-source.ts';
 export { RingStatusElement } from './ring-status/ring-status.ts';
+export type { DescribeConflict } from './ring-status/conflict-title.ts';
 export { ringContext } from './shared/context.ts';
 // For elements of layers and applications that look and behave like these.
 export { customElement } from './shared/custom-element.ts';

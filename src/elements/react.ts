@@ -70,7 +70,7 @@ export interface ReactElements {
     'ring' | 'source' | 'linesMax' | 'paused' | 'topics' | 'elapsed',
     'lines-max'
   >;
-  'ring-status': ReactProps<RingStatusElement, 'ring'>;
+  'ring-status': ReactProps<RingStatusElement, 'ring' | 'describe'>;
   'ring-transaction': ReactProps<RingTransaction, 'ring' | 'source' | 'phaseMs', 'phase-ms'>;
 }
 

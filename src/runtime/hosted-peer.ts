@@ -233,7 +233,8 @@ export class HostedPeer {
     // Its store is being emptied: the next read comes after that.
     if (event.type === 'lineage.over') {
       if (event.isSetAside) retire(this.#options.network, this.id);
-      if (event.isSetAside && event.endNotice) noteRetired(this.#options.network);
+      const cause = event.retired ? 'restored' : 'merged';
+      if (event.isSetAside && event.endNotice) noteRetired(this.#options.network, cause);
       const why = 'another network of the same name has taken the place of its own';
       queueMicrotask(() => !this.isStopped && this.#options.onRestart(why, null)); // After the step.
     }

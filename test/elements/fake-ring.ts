@@ -38,6 +38,7 @@ export class FakeRing extends EventTarget {
   surveysUnderWay = 0;
   surveysUnderWayMax = 0;
   #conflicts: readonly Conflict[] = [];
+  readonly #timers = new Set<() => void>();
 
   constructor(state: RingSnapshot = randomRing(5)) {
     super();
@@ -137,6 +138,18 @@ export class FakeRing extends EventTarget {
   }
 
   setRole(): void {}
+
+  after(_delayMs: number, callback: () => void): () => void {
+    this.#timers.add(callback);
+    return () => void this.#timers.delete(callback);
+  }
+
+  /** Fires the timers of `after`. */
+  passTime(): void {
+    const due = [...this.#timers];
+    this.#timers.clear();
+    for (const callback of due) callback();
+  }
 
   async close(): Promise<void> {
     this.#call('close');

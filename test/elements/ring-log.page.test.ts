@@ -4,7 +4,7 @@ import { TraceEvent, type TraceData } from '../../src/api/events.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
 import { FakeRing } from './fake-ring.ts';
 import { randomRing } from './fixtures.ts';
-import { all, one, Playground, textOf, until, update } from './helpers.ts';
+import { all, frames, one, Playground, textOf, until, update } from './helpers.ts';
 
 describe('<ring-log>', () => {
   const page = new Playground(600);
@@ -28,6 +28,18 @@ describe('<ring-log>', () => {
       'isolated',
       'store-full: No room',
     ]);
+  });
+
+  it('draws no line while it is folded away, and all when it is opened', async () => {
+    const details = page.add(document.createElement('details'));
+    details.append(log);
+    await frames();
+    const before = texts();
+    ring.trace('Successor is 7f3a');
+    await frames();
+    expect(texts()).to.deep.equal(before);
+    details.open = true;
+    await until(() => texts().includes('Successor is 7f3a'), 'the line');
   });
 
   it('marks what brings peers together, and what parts them, by the data of the trace', async () => {
@@ -196,9 +208,10 @@ describe('<ring-status>', () => {
       );
       ring.lineage = { id: '2/continuer', isContinuation: true };
       ring.problem(new TabringError('no-majority', 'this tab continues without Ann'));
+      ring.dispatchEvent(new Event('lineagechange'));
       await element.updateComplete;
       const texts = all(element, '.status, .waiting, .problem').map(textOf);
-      expect(texts).to.have.length(4);
+      expect(texts).to.have.length(3);
       expect(texts.join(' ')).not.to.match(/\b(tab|peer|replica|network|ring|backup)s?\b/i);
     });
   }
@@ -208,7 +221,7 @@ describe('<ring-status>', () => {
     const ring = new FakeRing({ ...state, platform: { storage: 'memory', hasWebLocks: false } });
     const element = await statusOf(ring);
     expect(textOf(one(element, '[role=status]'))).to.equal('Nobody else is here');
-    expect(all(element, '.caveat').map(textOf)).to.deep.equal([
+    expect(all(element, '.caveat p').map(textOf)).to.deep.equal([
       'This page was not loaded over https, so this tab keeps data in memory only: data that no other tab holds is lost when it closes.',
       'Without Web Locks, closed tabs take longer to detect.',
     ]);
@@ -233,7 +246,7 @@ describe('<ring-status>', () => {
     ring.problem(new TabringError('unreachable', 'no answer'));
     ring.problem(new TabringError('store-lost', 'cleared'));
     await element.updateComplete;
-    expect(textOf(one(element, '.waiting > p'))).to.include('stored in this browser');
+    expect(textOf(one(element, '.waiting > details'))).to.include('stored in this browser');
     expect(all(element, 'details:not([open]) [part=continue]')).to.have.length(1);
     expect(all(element, '.problem')).to.have.length(2);
     one(element, '.waiting > details > summary').focus();
@@ -255,7 +268,7 @@ describe('<ring-status>', () => {
     });
     const element = await statusOf(ring);
     expect(textOf(one(element, '[part=continuation]'))).to.include('queued jobs wait');
-    one(element, 'summary').click();
+    for (const summary of all(element, 'summary')) summary.click();
     const button = one(element, '[part=continue-for-good]');
     button.focus();
     button.click();

@@ -102,6 +102,47 @@ describe('the conflicts in <ring-status>', () => {
     ]);
   });
 
+  it('shows what the differing fields were before', async () => {
+    const [base, kept, other] = ['To do', 'Doing', 'Done'].map(list => ({ title: 'Paint', list }));
+    await open([
+      conflict('a', { kind: 'row', fields: ['list'], base, kept, other }),
+      conflict('b', { kind: 'row', base, kept: undefined, other }),
+      conflict('c', { base: '<b>green</b>' }),
+      conflict('d'),
+    ]);
+    const bases = all(element, '[part=conflict-base] p').map(textOf);
+    expect(bases).to.deep.equal(['list: To do', 'list: To do', '<b>green</b>']);
+  });
+
+  it('titles a conflict by `describe`, and never by a generated id', async () => {
+    const row = {
+      kind: 'row',
+      collection: 'cards',
+      key: crypto.randomUUID().replace(/.{4}$/, '1234'),
+    } as const;
+    await open([
+      conflict('a', { ...row, kept: undefined, other: { id: row.key, title: 'Paint' } }),
+      conflict('b', { ...row, kept: { at: 1 }, code: 'overlap', otherKey: row.key }),
+    ]);
+    const titles = (): string[] => all(element, '.name').map(textOf);
+    expect(titles()).to.deep.equal(['Paint in cards', 'An entry in cards']);
+    expect(textOf(one(element, '[part=conflicts]'))).not.to.include(row.key);
+    await update(element, { describe: ({ code }) => code && `<b>${code}</b>` });
+    expect(titles()).to.deep.equal(['Paint in cards', '<b>overlap</b>']);
+  });
+
+  it('keeps all that were listed at the press, and no later one', async () => {
+    const listed = Array.from({ length: 23 }, (_, i) => conflict(String(i)));
+    await open(listed);
+    one(element, '[part=keep-all]').focus();
+    one(element, '[part=keep-all]').click();
+    ring.setConflicts([...listed.slice(1), conflict('late')]);
+    await frames();
+    expect(choices()).to.deep.equal(listed.map(({ id }) => `resolve ${id} kept`));
+    expect(all(element, '.name').map(textOf)).to.deep.equal(['key late']);
+    expect(focused()).to.equal(one(element, '[part=status]'));
+  });
+
   it('stores each choice, and keeps the focus when its entry disappears', async () => {
     await open([conflict('a'), conflict('b')]);
     expect(all(element, 'li:first-child button').map(textOf)).to.deep.equal([

@@ -8,6 +8,7 @@ import { all, one, Playground, textOf, update } from './helpers.ts';
 
 const VAULT = { id: 'vault-1' as PeerId, label: 'Vault', sinceMs: 0, presentMs: 0 };
 const ANN = { ...VAULT, id: 'ann' as PeerId, label: 'Ann' };
+const AWAY = 'The server is not available, so this page keeps trying.';
 
 describe('the vault in <ring-status>', () => {
   const page = new Playground(360);
@@ -25,6 +26,12 @@ describe('the vault in <ring-status>', () => {
     const peer = status === 'running' || status === 'full' ? VAULT.id : null;
     ring.change({ ...ring.state, vault: { status, peer, runner: null, cause } });
     await update(element);
+  }
+
+  /** Lets the wait last, and opens the disclosure of its message. */
+  async function waitAndOpen(): Promise<void> {
+    ring.passTime();
+    one(await update(element), '.waiting > details > summary').click();
   }
 
   const text = (): string => [...element.shadowRoot!.children].map(textOf).join(' ');
@@ -45,21 +52,26 @@ describe('the vault in <ring-status>', () => {
     const vault = { status: 'starting', peer: null, runner: null, cause: null } as const;
     ring.change({ ...ring.state, vault: { ...vault, progress: 0.4 } });
     await update(element);
-    expect(titles()).to.deep.equal(['Transferring the data.']);
+    expect(titles()).to.deep.equal(['Keep this page open while the data is transferred.']);
     expect(one(element, 'progress')).to.include({ value: 0.4, max: 1 });
     await become('running');
     expect(all(element, 'progress')).to.have.length(0);
   });
 
   for (const [status, title, offered] of [
-    ['starting', 'Transferring the data.', []],
-    ['running', 'Waiting for the data on the server.', []],
-    ['away', 'The server is not available.', ['Continue without the server']],
-    ['unusable', 'The data on the server cannot be used.', ['Continue for good']],
+    [
+      'starting',
+      'Keep this page open while the data is transferred.',
+      ['Continue without the server'],
+    ],
+    ['running', 'Waiting for the data on the server.', ['Continue without the server']],
+    ['away', AWAY, ['Continue without the server']],
+    ['unusable', 'The server has lost some or all of the data.', ['Continue for good']],
   ] as const) {
     it(`is no missing browser while it is ${status}`, async () => {
       await become(status, VAULT, ANN);
       expect(titles()).to.deep.equal([title]);
+      await waitAndOpen();
       expect(buttons()).to.deep.equal(offered);
       expect(all(element, 'button').map(textOf), 'a way out').to.include('Continue for good');
       expect(text()).not.to.match(/other browser|private window|Vault|\bthe[my]\b/);
@@ -92,13 +104,14 @@ describe('the vault in <ring-status>', () => {
 
   it('lets the user continue without the browsers that keep it from being created', async () => {
     await become('starting', ANN);
-    expect(titles()).to.deep.equal(['Waiting for another browser.']);
+    expect(titles()).to.deep.equal(['Ask Ann to open this page.']);
+    one(element, '.waiting > details > summary').click();
     expect(buttons()).to.deep.equal(['Continue without them']);
   });
 
   it('blames no browser while the server is away', async () => {
     await become('away', ANN);
-    expect(titles()).to.deep.equal(['The server is not available.']);
+    expect(titles()).to.deep.equal([AWAY]);
   });
 
   it('makes no claim about others while the server is away', async () => {
@@ -109,18 +122,28 @@ describe('the vault in <ring-status>', () => {
     }
   });
 
-  it('does not urge a page that works offline to continue', async () => {
-    ring.isOfflineEnabled = true;
-    await become('away', VAULT);
-    expect(buttons()).to.deep.equal([]);
-    one(element, '[part~=vault] > details > summary').click();
-    expect(buttons()).to.deep.equal(['Continue without the server']);
+  it('offers no continuing in a short outage, also after a long one', async () => {
+    for (let outage = 0; outage < 2; outage++) {
+      await become('away', VAULT);
+      expect(all(element, 'button')).to.have.length(0);
+      await waitAndOpen();
+      expect(buttons()).to.deep.equal(['Continue without the server']);
+      await become('running');
+    }
+  });
+
+  it('offers to mend a lost log at once', async () => {
+    await become('unusable', VAULT);
+    const summary = one(element, '.waiting > details > summary');
+    expect(textOf(summary)).to.equal('Repair it from this browser');
+    summary.click();
+    expect(buttons()).to.deep.equal(['Continue for good']);
   });
 
   it('offers to end a continuation once, and not while it starts', async () => {
     ring.lineage.isContinuation = true;
     await become('unusable', VAULT);
-    expect(buttons()).to.deep.equal(['Continue for good']);
+    expect(all(element, 'button').map(textOf)).to.deep.equal(['Continue for good']);
     await become('starting');
     expect(all(element, 'button')).to.have.length(0);
     expect(text()).not.to.include('browsers');
@@ -130,6 +153,7 @@ describe('the vault in <ring-status>', () => {
     const asked: unknown[] = [];
     ring.asTabring.continueWithout = async options => void asked.push(options);
     await become('unusable', VAULT);
+    await waitAndOpen();
     one(element, 'button').focus();
     one(element, 'button').click();
     await become('running');

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { RingStore, type KeySelectEvent, type KeysChangeEvent } from '../../src/elements/index.ts';
 import { formatValue } from '../../src/elements/shared/format-value.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
+import type { GetOptions, Tabring } from '../../src/index.ts';
 import { sleep } from '../support/promises.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, press, textOf, until, update } from './helpers.ts';
@@ -78,6 +79,23 @@ describe('<ring-store>', () => {
     await until(() => result().includes('Too few replicas are online.'), 'the failure');
     expect(result()).to.include('1 of 4 replicas answered');
     expect(all(element, '.key'), 'a key that was not stored').to.have.length(0);
+  });
+
+  it('shows the last known value while a key waits, and says why', async () => {
+    const get = ring.get.bind(ring);
+    ring.values.set('a', 'old');
+    ring.missing = { reason: 'majority', peers: [], canContinue: true };
+    ring.asTabring.get = (async (key: string, { consistency }: GetOptions = {}) => {
+      if (ring.missing && consistency !== 'local') throw new TabringError('no-majority', 'away');
+      return get(key);
+    }) as Tabring['get'];
+    await update(element, { keys: ['a', 'b'] });
+    await until(() => rows().join() === 'old,no known value', 'the copies');
+    expect(textOf(one(element, '[part=last-known]'))).to.include('may have newer ones');
+    submit('get', 'a');
+    await until(() => result() === 'The last known value of “a” is: old', 'read');
+    ring.missing = null;
+    await until(() => all(element, '[part=last-known]').length === 0, 'the current values');
   });
 
   it('does one thing at a time', async () => {

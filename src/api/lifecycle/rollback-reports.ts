@@ -1,7 +1,7 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import { RECOVERIES } from '../../core/replication/lineage/recoveries-key.ts';
 import { clearRollback, onRollback, readRollback } from '../../runtime/store/rollback-notes.ts';
-import { onRetired } from '../../runtime/store/set-aside.ts';
+import { onRetired, type Retirement } from '../../runtime/store/set-aside.ts';
 import type { Partition } from '../data/partition.ts';
 import type { RingStatus } from '../monitoring/snapshot.ts';
 import { ProblemEvent } from '../problem-event.ts';
@@ -43,10 +43,11 @@ export function reportRollbacks(ring: Ring, network: string, label: string | nul
       write();
     });
   };
-  const reportRetired = (): void => {
+  const reportRetired = (cause: Retirement): void => {
     const text =
       'a merge or a restore may have dropped changes, so this browser keeps its copy: see retiredStores';
-    setTimeout(() => ring.dispatchEvent(new ProblemEvent(new TabringError('store-retired', text))));
+    const error = new TabringError('store-retired', text, { cause });
+    setTimeout(() => ring.dispatchEvent(new ProblemEvent(error)));
   };
   const stops = [onRollback(report), onRetired(network, reportRetired)];
   ring.addEventListener('statuschange', () => {

@@ -102,7 +102,12 @@ export class RingLog extends BaseElement {
       if (ring) this.#note('status', `${ring.status}, network “${ring.network}”`);
     },
   });
-  readonly #frame = new Frame(this);
+  /** A busy peer adds lines in every frame. In a closed `<details>`, drawing them would cost time for nothing. */
+  readonly #frame = new Frame(this, () => {
+    if (this.checkVisibility?.() ?? true) this.requestUpdate();
+    else this.#updateWhenShown();
+  });
+  #watcher: IntersectionObserver | undefined;
   readonly #hidden = new Set<Topic>();
   #lines: readonly Line[] = [];
   #shown: readonly Line[] = [];
@@ -136,6 +141,7 @@ export class RingLog extends BaseElement {
     super.disconnectedCallback();
     this.#stopSource?.();
     this.#stopSource = undefined;
+    this.#watcher?.disconnect();
   }
 
   protected override willUpdate(changed: PropertyValues<this>): void {
@@ -178,6 +184,15 @@ export class RingLog extends BaseElement {
     >
       ${topic}
     </button>`;
+  }
+
+  #updateWhenShown(): void {
+    this.#watcher ??= new IntersectionObserver((entries, watcher) => {
+      if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
+      watcher.disconnect();
+      this.requestUpdate();
+    });
+    this.#watcher.observe(this);
   }
 
   #followSource(): void {

@@ -2,7 +2,15 @@ import { html, nothing, type TemplateResult } from 'lit';
 import { repeat } from 'lit/directives/repeat.js';
 import type { Conflict } from '../../api/conflicts/conflict.ts';
 import type { Value } from '../../core/kernel/value.ts';
-import { formatValue } from '../shared/format-value.ts';
+import {
+  fieldsOf,
+  isGenerated,
+  renderText,
+  renderTitle,
+  textOf,
+  type DescribeConflict,
+} from './conflict-title.ts';
+import { renderNotice } from './render-notice.ts';
 import type { Words } from './words.ts';
 
 /** Further conflicts are only counted. */
@@ -15,7 +23,8 @@ export type ConflictsView = {
   readonly conflicts: readonly Conflict[];
   /** The ids of the conflicts whose choice is being stored. */
   readonly resolving: ReadonlySet<string>;
-  readonly onResolve: (id: string, use: Choice) => void;
+  readonly describe: DescribeConflict | undefined;
+  readonly onResolve: (ids: readonly string[], use: Choice) => void;
 };
 
 /** Counts the conflicts, and offers both values of each behind a disclosure. */
@@ -30,26 +39,31 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
     ({ id }) => id,
     conflict => renderConflict(conflict, view),
   );
-  return html`<div class="waiting conflicts" part="conflicts">
-    <p role="status">
-      <strong>${words.text('conflicts.title', { count })}</strong>
-      ${words.text('conflicts.advice')}
-    </p>
-    <details>
-      <summary>${words.text('conflicts.compare')}</summary>
+  const ids = view.conflicts.map(({ id }) => id);
+  const keepAll = html`<button
+    type="button"
+    part="keep-all"
+    aria-disabled=${ids.every(id => view.resolving.has(id))}
+    @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve(ids, 'kept')}
+  >
+    ${words.text('conflicts.keepAll')}
+  </button>`;
+  return renderNotice({
+    part: 'conflicts',
+    sentence: words.text('conflicts.title', { count }),
+    summary: words.text('conflicts.compare'),
+    details: html`<p>${words.text('conflicts.advice')}</p>
       <ul>
         ${entries}
         ${moreCount > 0 ? html`<li>${words.text('status.more', { count: moreCount })}</li>` : nothing}
       </ul>
-    </details>
-  </div>`;
+      ${count > 1 ? keepAll : nothing}`,
+  });
 }
 
 function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult {
-  const { id, key, collection, partition } = conflict;
+  const { id } = conflict;
   const { words } = view;
-  const place = collection ?? partition;
-  const name = renderText(key, words);
   const renderSide = (use: Choice, title: string, action: string): TemplateResult =>
     html`<div class="version">
       <small>${title}</small>
@@ -59,16 +73,14 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
         part=${use === 'kept' ? 'keep' : 'use-other'}
         aria-describedby="name-${id} ${use}-${id}"
         aria-disabled=${view.resolving.has(id)}
-        @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve(id, use)}
+        @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve([id], use)}
       >
         ${action}
       </button>
     </div>`;
   return html`<li part="conflict">
-    <p id="name-${id}">
-      ${place === undefined ? name : words.parts('conflicts.name', { key: name, place: renderText(place, words) })}
-    </p>
-    ${renderNote(conflict, words)}
+    <p class="name" id="name-${id}">${renderTitle(conflict, words, view.describe)}</p>
+    ${renderNote(conflict, words)} ${renderBase(conflict, words)}
     <div class="versions">
       ${renderSide('kept', words.text('conflicts.current'), words.text('conflicts.keep'))}
       ${conflict.code ? nothing : renderSide('other', words.text('conflicts.other'), words.text('conflicts.useOther'))}
@@ -84,7 +96,11 @@ function renderNote(conflict: Conflict, words: Words): TemplateResult | typeof n
     return html`<p>${words.parts('conflicts.deletedWith', { places })}</p>`;
   }
   if (code === 'overlap' || code === 'duplicate') {
-    return html`<p>${words.parts(`conflicts.${code}`, { key: renderText(otherKey, words) })}</p>`;
+    const key = renderText(
+      isGenerated(otherKey) ? words.text('conflicts.another') : otherKey,
+      words,
+    );
+    return html`<p>${words.parts(`conflicts.${code}`, { key })}</p>`;
   }
   if (!code) return nothing;
   return html`<p>
@@ -97,53 +113,64 @@ function isFirstClick({ detail }: MouseEvent): boolean {
   return detail <= 1;
 }
 
+/** What the value was before the two changes. */
+function renderBase(conflict: Conflict, words: Words): TemplateResult | typeof nothing {
+  const { base, code, kind, other } = conflict;
+  if (base === undefined || code) return nothing;
+  const names = differingFields(conflict);
+  // Against a deletion no field differs, so the fields that the other side has changed are shown.
+  const changed = names.length > 0 ? names : differences(base, other ?? conflict.kept);
+  if (kind === 'row' && changed.length === 0) return nothing;
+  return html`<div class="base" part="conflict-base">
+    <small>${words.text('conflicts.base')}</small>
+    ${kind === 'row' ? renderFields(changed, [base, other], words) : html`<p>${renderDifference(base, words, other)}</p>`}
+  </div>`;
+}
+
 function renderValue(conflict: Conflict, use: Choice, words: Words): TemplateResult {
-  const { kind, fields } = conflict;
   const [value, rival] = [conflict[use], conflict[use === 'kept' ? 'other' : 'kept']];
   if (value === undefined) return html`<p><em>${words.text('conflicts.deleted')}</em></p>`;
-  if (kind !== 'row') return html`<p>${renderDifference(value, words, rival)}</p>`;
-  const [row, rivalRow] = [fieldsOf(value), fieldsOf(rival)];
-  const isDifferent = (field: string): boolean =>
-    JSON.stringify(row.get(field)) !== JSON.stringify(rivalRow.get(field));
-  // A row that conflicts as a whole names no fields.
-  const names = fields.length > 0 || !rival ? fields : [...row.keys()].filter(isDifferent);
-  const differing = names.map(field => {
-    const found = row.get(field);
-    const shown =
-      found === undefined
-        ? html`<em>${words.text('conflicts.notSet')}</em>`
-        : renderDifference(found, words, rivalRow.get(field));
-    return html`<p>
-      <strong
-        >${words.parts('conflicts.field', { field: renderText(field, words), value: shown })}</strong
-      >
-    </p>`;
-  });
+  if (conflict.kind !== 'row') return html`<p>${renderDifference(value, words, rival)}</p>`;
+  const names = differingFields(conflict);
   // A row may have many fields. Those that need no decision share one line, which is shortened as a whole.
-  const rest = [...row]
-    .filter(([field]) => !names.includes(field))
+  const rest = [...fieldsOf(value)]
+    .filter(([field, found]) => !names.includes(field) && !isGenerated(found))
     .map(([field, found]) => words.text('conflicts.field', { field, value: textOf(found, words) }));
-  return html`${differing}
+  return html`${renderFields(names, [value, rival], words)}
     <p>${renderText(words.list(rest), words)}</p>`;
 }
 
-function fieldsOf(row: Value | undefined): Map<string, Value> {
-  return new Map(Object.entries(Object(row) as Record<string, Value>));
+/** A row that conflicts as a whole names no fields. */
+function differingFields({ fields, kept, other }: Conflict): readonly string[] {
+  return fields.length > 0 || !kept || !other ? fields : differences(kept, other);
+}
+
+function differences(row: Value | undefined, rival: Value | undefined): string[] {
+  const [one, other] = [fieldsOf(row), fieldsOf(rival)];
+  return [...new Set([...one.keys(), ...other.keys()])].filter(
+    field => JSON.stringify(one.get(field)) !== JSON.stringify(other.get(field)),
+  );
+}
+
+function renderFields(
+  names: readonly string[],
+  [row, rival]: readonly [Value, Value | undefined],
+  words: Words,
+): TemplateResult[] {
+  const [own, other] = [fieldsOf(row), fieldsOf(rival)];
+  return names.map(name => {
+    const found = own.get(name);
+    const value =
+      found === undefined
+        ? html`<em>${words.text('conflicts.notSet')}</em>`
+        : renderDifference(found, words, other.get(name));
+    const field = renderText(name, words);
+    return html`<p><strong>${words.parts('conflicts.field', { field, value })}</strong></p>`;
+  });
 }
 
 function renderDifference(value: Value, words: Words, rival: Value | undefined): TemplateResult {
   return value === ''
     ? html`<em>${words.text('conflicts.empty')}</em>`
     : renderText(value, words, rival);
-}
-
-function renderText(value: Value, words: Words, rival?: Value): TemplateResult {
-  return html`<bdi>${textOf(value, words, rival)}</bdi>`;
-}
-
-function textOf(value: Value, words: Words, rival?: Value): string {
-  return formatValue(value, rival, {
-    shortened: (text, count) => words.text('conflicts.shortened', { text, count }),
-    bytes: (bytes, count) => words.text('conflicts.bytes', { bytes, count }),
-  });
 }

@@ -2,10 +2,15 @@ import { html, nothing, type TemplateResult } from 'lit';
 import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
 import { PRESENT_MS_MAX } from '../../core/replication/lineage/unknown-slots.ts';
 import { peerName, shortName } from '../shared/names.ts';
+import { renderNotice } from './render-notice.ts';
 import type { Words } from './words.ts';
 
 /** Further peers are only counted. */
 const NAMED_COUNT_MAX = 5;
+const ASKED_COUNT_MAX = 3;
+
+/** The label that `tabring-member` gives its peer, which nobody can ask to open a page. */
+const ALWAYS_ON_LABEL = 'always-on peer';
 
 export type ContinueView = {
   readonly words: Words;
@@ -13,6 +18,8 @@ export type ContinueView = {
   readonly texts: 'continue' | 'vault';
   /** Whether only continuing for good ends the wait. */
   readonly isFinal: boolean;
+  /** False while the wait is expected to end by itself. */
+  readonly isOffered: boolean;
   /** The kind of continuation that is in progress. */
   readonly continuing: 'for-now' | 'for-good' | null;
   readonly onContinue: (forGood: boolean) => void;
@@ -25,39 +32,45 @@ export type MissingView = ContinueView & {
   readonly isContinuation: boolean;
 };
 
-/** Says which peers are missing, and offers to continue without them. */
+/** Says who must return. Continuing without them is a risk, so it is among the details. */
 export function renderMissing(view: MissingView): TemplateResult {
   const { missing, isOfflineEnabled, words } = view;
-  const count = missing.peers.length;
-  const cause = words.text(count === 0 ? 'missing.damagedTitle' : 'missing.title', { count });
+  const isDamaged = missing.peers.length === 0;
   const effect = `missing.${isOfflineEnabled ? 'offline' : missing.reason}` as const;
-  const details = renderDetails(view);
-  // A page that works offline needs no decision, so it does not urge the user to take the risk.
-  return html`<div class="waiting" part="waiting">
-    <p role="status">
-      <strong>${cause}</strong> ${words.text(count === 0 ? 'missing.damaged' : effect)}
-      ${missing.willContinue && count > 0 ? words.text('missing.willContinue') : nothing}
-    </p>
-    ${
-      isOfflineEnabled
-        ? html`<details>
-            <summary>${words.text('missing.who')}</summary>
-            ${details}
-          </details>`
-        : details
-    }
-  </div>`;
+  return renderNotice({
+    part: 'waiting',
+    sentence: isDamaged ? words.text('missing.damagedTitle') : sayWhoIsMissing(missing, words),
+    summary: words.text(isDamaged ? 'status.details' : 'missing.who'),
+    details: html`<p>${words.text(isDamaged ? 'missing.damaged' : effect)}</p>
+      ${renderPeers(missing, words)} ${missing.canContinue ? renderChoices(view) : nothing}`,
+  });
+}
+
+function sayWhoIsMissing({ peers, willContinue }: MissingTabs, words: Words): unknown {
+  if (willContinue) return words.text('missing.willContinue');
+  const labels = [...new Set(peers.map(({ label }) => label))];
+  const names = labels.filter(label => label !== null);
+  if (labels.includes(ALWAYS_ON_LABEL)) return words.text('status.waiting');
+  const canAsk = names.length === labels.length && names.length <= ASKED_COUNT_MAX;
+  return words.parts(canAsk ? words.prefer('missing.ask', 'missing.title') : 'missing.title', {
+    count: peers.length,
+    names: html`<bdi>${words.list(names, 'long')}</bdi>`,
+  });
 }
 
 /** Says what is paused in a continuation, and offers to end it. */
 export function renderContinuation(view: ContinueView, canContinue: boolean): TemplateResult {
-  return html`<div class="waiting" part="continuation">
-    <p role="status">
-      <strong>${view.words.text('continue.pausedTitle')}</strong>
-      ${view.words.text(`${view.texts}.paused`)}
-    </p>
-    ${canContinue ? renderForGood(view) : nothing}
-  </div>`;
+  const { isFinal, isOffered, texts, words } = view;
+  const hasChoice = canContinue && isOffered;
+  return renderNotice({
+    part: 'continuation',
+    sentence: words.text('continue.pausedTitle'),
+    summary: words.text(
+      hasChoice && isFinal ? words.prefer('vault.mend', 'vault.choices') : 'status.details',
+    ),
+    details: html`<p>${words.text(`${texts}.paused`)}</p>
+      ${hasChoice ? renderForGood(view) : nothing}`,
+  });
 }
 
 /** Behind a disclosure, because the step cannot be undone. It is open if there is no other way. */
@@ -78,17 +91,14 @@ function renderForGood(view: ContinueView): TemplateResult {
   </details>`;
 }
 
-function renderDetails(view: MissingView): TemplateResult {
-  const { missing, words } = view;
-  const { peers, canContinue } = missing;
+function renderPeers({ peers }: MissingTabs, words: Words): TemplateResult {
   // A label says more than an id, so those peers are named first.
   const sorted = peers.toSorted((a, b) => Number(a.label === null) - Number(b.label === null));
   const moreCount = peers.length - NAMED_COUNT_MAX;
   return html`<ul>
-      ${sorted.slice(0, NAMED_COUNT_MAX).map(peer => renderPeer(peer, words))}
-      ${moreCount > 0 ? html`<li>${words.text('status.more', { count: moreCount })}</li>` : nothing}
-    </ul>
-    ${canContinue ? renderChoices(view) : nothing}`;
+    ${sorted.slice(0, NAMED_COUNT_MAX).map(peer => renderPeer(peer, words))}
+    ${moreCount > 0 ? html`<li>${words.text('status.more', { count: moreCount })}</li>` : nothing}
+  </ul>`;
 }
 
 /** The ways to continue, each with its risk. */

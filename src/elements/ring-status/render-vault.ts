@@ -3,6 +3,16 @@ import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { VaultSnapshot } from '../../runtime/vault/vault-contract.ts';
 import { renderChoices, type MissingView } from './render-missing.ts';
+import { renderNotice } from './render-notice.ts';
+import type { Words } from './words.ts';
+
+type State = 'starting' | 'mending' | 'waiting' | 'away' | 'full' | 'unusable';
+
+export type VaultView = Omit<MissingView, 'missing'> & {
+  /** Null unless keys wait for the vault. */
+  readonly missing: MissingTabs | null;
+  readonly progress: number | undefined;
+};
 
 /** The vault has a majority by itself, so the browsers that are missing with it do not matter. */
 export function missesVault(
@@ -14,40 +24,53 @@ export function missesVault(
   return missing?.peers.some(({ id }) => isVaultPeer(id)) ?? false;
 }
 
-/** Says what is wrong with the vault. `missing` is null unless keys wait for the vault. */
+/** Says what is wrong with the vault, and names the way out. */
 export function renderVault(
   vault: VaultSnapshot | undefined,
-  view: Omit<MissingView, 'missing'> & {
-    readonly missing: MissingTabs | null;
-    readonly progress: number | undefined;
-  },
+  view: VaultView,
 ): TemplateResult | typeof nothing {
-  const { missing, isOfflineEnabled, progress, words } = view;
-  const { status = progress === undefined ? 'running' : 'starting', cause = null } = vault ?? {};
-  const isQuiet = status === 'running' || (status === 'starting' && progress === undefined);
-  if (!missing && isQuiet) return nothing;
-  const state = status === 'running' || (missing && status === 'full') ? 'waiting' : status;
-  const title = words.text(state === 'unusable' ? 'error.vault-unusable' : `vault.${state}Title`);
-  const advice = words.text(state === 'unusable' ? 'advice.vault-unusable' : `vault.${state}`);
+  const state = stateOf(vault, view);
+  if (state === null) return nothing;
+  const { missing, isOfflineEnabled, isOffered, progress, words } = view;
+  const title = titleOf(state, words);
+  const hasChoices = missing?.canContinue && isOffered && progress === undefined;
+  const isStored = missing && isOfflineEnabled && (state === 'waiting' || state === 'away');
+  const cause = state === 'unusable' || state === 'away' ? vault?.cause : null;
+  const code = state === 'unusable' ? 'vault-unusable' : 'signaling-unreachable';
   const choices =
-    missing?.canContinue && progress === undefined ? renderChoices({ ...view, missing }) : nothing;
-  // A vault that runs or starts is usually reached in a moment, and a page that works offline can wait for the server.
-  const canWait =
-    state === 'waiting' || state === 'starting' || (state === 'away' && isOfflineEnabled);
-  return html`<div class="waiting" part=${missing ? 'vault waiting' : 'vault'}>
-    <p role="status">
-      <strong>${words.text('problem.title', { title })}</strong>
-      ${canWait && state !== 'starting' && missing && isOfflineEnabled ? words.text('missing.offline') : advice}
-    </p>
-    ${progress === undefined ? nothing : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`}
-    ${cause && status === 'unusable' ? html`<small>${words.text('problem.details', { message: cause, code: 'vault-unusable' })}</small>` : nothing}
-    ${
-      canWait && choices !== nothing
-        ? html`<details>
-            <summary>${words.text('vault.choices')}</summary>
-            ${choices}
-          </details>`
-        : choices
-    }
-  </div>`;
+    state === 'unusable' ? words.prefer('vault.mend', 'vault.choices') : 'vault.choices';
+  return renderNotice({
+    part: missing ? 'vault waiting' : 'vault',
+    sentence: words.text('problem.title', { title }),
+    progress:
+      progress === undefined
+        ? nothing
+        : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`,
+    summary: words.text(hasChoices ? choices : 'status.details'),
+    details: html`<p>${isStored ? words.text('missing.offline') : adviceOf(state, words)}</p>
+      ${cause ? html`<small>${words.text('problem.details', { message: cause, code })}</small>` : nothing}
+      ${hasChoices ? renderChoices({ ...view, missing }) : nothing}`,
+  });
+}
+
+/** Null if the user need not know of the vault. */
+function stateOf(vault: VaultSnapshot | undefined, view: VaultView): State | null {
+  const { missing, progress, continuing } = view;
+  const { status = progress === undefined ? 'running' : 'starting' } = vault ?? {};
+  if (status === 'starting' && continuing === 'for-good') return 'mending';
+  if (status === 'starting') return missing || progress !== undefined ? status : null;
+  if (status === 'running') return missing && 'waiting';
+  return missing && status === 'full' ? 'waiting' : status;
+}
+
+function titleOf(state: State, words: Words): string {
+  if (state === 'mending')
+    return words.text(words.prefer('vault.mendingTitle', 'vault.startingTitle'));
+  if (state !== 'unusable') return words.text(`vault.${state}Title`);
+  return words.text(words.prefer('vault.unusableTitle', 'error.vault-unusable'));
+}
+
+function adviceOf(state: State, words: Words): string {
+  if (state === 'unusable') return words.text('advice.vault-unusable');
+  return words.text(`vault.${state === 'mending' ? 'starting' : state}`);
 }

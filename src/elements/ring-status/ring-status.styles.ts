@@ -38,7 +38,10 @@ export const styles = css`
     background: none;
   }
 
-  .blocked .mark,
+  .blocked .mark {
+    border-color: var(--_merge);
+  }
+
   .isolated .mark,
   .failed .mark,
   .left .mark {
@@ -76,12 +79,13 @@ export const styles = css`
     max-inline-size: 40em;
     margin-block-start: 0.5em;
     padding-inline-start: 0.75em;
-    border-inline-start: 3px solid var(--_suspect);
+    border-inline-start: 3px solid var(--_merge);
     text-wrap: pretty;
   }
 
   .waiting progress {
     inline-size: 100%;
+    accent-color: var(--_peer);
   }
 
   .waiting ul {
@@ -116,13 +120,26 @@ export const styles = css`
 
   summary {
     inline-size: fit-content;
-    padding-block: 0.15em;
+    padding-block: 0.25em;
     color: var(--_muted);
     cursor: pointer;
   }
 
-  details {
+  details details,
+  details > p + p {
     margin-block-start: 0.5em;
+  }
+
+  .name {
+    font-weight: 600;
+  }
+
+  .base {
+    margin-block: 0.2em;
+  }
+
+  .base strong {
+    font-weight: normal;
   }
 
   .since {

@@ -2,20 +2,24 @@ import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import type { Conflict } from '../../api/conflicts/conflict.ts';
 import type { MissingTabs } from '../../api/lifecycle/continuer.ts';
-import type { RingSnapshot } from '../../api/monitoring/snapshot.ts';
+import type { RingSnapshot, RingStatus } from '../../api/monitoring/snapshot.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { TabringError, TabringErrorCode } from '../../core/kernel/errors.ts';
 import type { VaultSnapshot } from '../../runtime/vault/vault-contract.ts';
 import { BaseElement } from '../shared/base-element.ts';
+import type { JoinState } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
-import { isTabringError } from '../shared/error-text.ts';
+import { isEndOfLink, isTabringError } from '../shared/error-text.ts';
 import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
 import { ERROR_TEXTS } from '../texts/errors.ts';
 import { STATUS_TEXTS } from '../texts/status.ts';
 import { Translator } from '../texts/translator.ts';
+import type { DescribeConflict } from './conflict-title.ts';
+import { Patience } from './patience.ts';
 import { renderConflicts, type Choice, type ConflictsView } from './render-conflicts.ts';
 import { renderContinuation, renderMissing, type ContinueView } from './render-missing.ts';
+import { renderCaveats, renderProblem } from './render-problems.ts';
 import { missesVault, renderVault } from './render-vault.ts';
 import { styles } from './ring-status.styles.ts';
 import type { Words } from './words.ts';
@@ -30,7 +34,8 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
 ]);
 
 /**
- * Shows the peer's status, limits of this page, the conflicts of merges, and problems that no call reports.
+ * Shows the peer's status, limits of this page, the conflicts of merges, and problems that no call reports. Each
+ * state has one sentence, and its details fold away.
  *
  * @summary The peer's status and its problems.
  * @csspart status - The status as text.
@@ -45,28 +50,37 @@ const JOIN_CODES: ReadonlySet<TabringErrorCode> = new Set([
  * @csspart conflicts - The number of conflicts, and their list.
  * @csspart conflict - One conflict.
  * @csspart conflict-value - One of its two values.
+ * @csspart conflict-base - Its value before the two changes.
+ * @csspart keep-all - The button that keeps the current value of every conflict.
  * @csspart keep - The button that keeps the current value.
  * @csspart use-other - The button that uses the other value.
  * @csspart caveat - A limit of this page.
  * @cssprop --tabring-surface - Background of buttons.
  * @cssprop --tabring-muted - Secondary text.
  * @cssprop --tabring-peer - The indicator of a working peer.
+ * @cssprop --tabring-merge - The indicator of a waiting peer, and the border of messages that are no problems.
  * @cssprop --tabring-suspect - The indicator of a failed or isolated peer, and problems.
  */
 @customElement('ring-status')
 export class RingStatusElement extends BaseElement {
   static override styles = [theme, controls, styles];
 
+  /** Titles a conflict. Default: its key, or the title or name of a row with a generated key. */
+  @property({ attribute: false }) describe: DescribeConflict | undefined;
+
+  readonly #patience = new Patience(this);
   readonly #words: Words = new Translator(this, { ...STATUS_TEXTS, ...ERROR_TEXTS });
   readonly #source = new RingController(this, {
     listeners: {
       statuschange: () => this.#onStatusChange(),
       ringchange: () => this.#onRingChange(),
-      lineagechange: () => this.#onLineageChange(),
-      problem: ({ error }) => this.#report(error),
+      lineagechange: () => this.requestUpdate(),
+      // The only problem with this code says that the tab has continued, which its lineage shows.
+      problem: ({ error }) => error.code !== 'no-majority' && this.#report(error),
     },
     onRing: ring => {
       this.#isWaiting = false;
+      this.#patience.end();
       this.#problems.clear();
       this.#joinFailures.clear();
       this.#platform = ring?.snapshot().platform; // The platform of a page never changes.
@@ -102,25 +116,57 @@ export class RingStatusElement extends BaseElement {
 
   protected override render(): TemplateResult {
     const status = this.ring?.status ?? this.#source.joinState ?? 'idle';
-    const isWaiting = this.ring ? this.#isWaiting : this.#source.isWaitingForAlwaysOn;
-    // A tab that has lost its vault cannot tell whether there are others.
-    const isCutOff =
-      status === 'isolated' || (status === 'alone' && this.#vault?.status === 'away');
-    const shown = isCutOff && this.#vault ? 'idle' : status;
-    const text = this.#words.text(`status.${isWaiting ? 'waiting' : shown}`);
-    const isInVault = this.#vault !== undefined && !this.#isContinuation;
+    const isBlocked = this.#missing !== null || this.#isVaultDown;
     return html`<p
-        class="status ${status} ${this.#missing ? 'blocked' : ''}"
+        class="status ${status} ${isBlocked ? 'blocked' : ''}"
         part="status"
         role="status"
         tabindex="-1"
       >
-        <span class="mark" aria-hidden="true"></span>${text}
+        <span class="mark" aria-hidden="true"></span>${this.#headline(status)}
       </p>
-      ${status === 'left' ? html`<p class="caveat" part="caveat">${this.#words.text('status.leftAdvice')}</p>` : nothing}
-      ${this.#renderWaiting()} ${renderConflicts(this.#conflictsView)}
-      ${[...this.#problems.values()].map(error => this.#renderProblem(error))}
-      ${this.#platform ? renderCaveats(this.#platform, isInVault, this.#words) : nothing}`;
+      ${this.#renderNotices(status)}`;
+  }
+
+  /** Never contradicts a notice below it. */
+  #headline(status: RingStatus | JoinState): string {
+    const words = this.#words;
+    const isWaiting = this.ring ? this.#isWaiting : this.#source.isWaitingForAlwaysOn;
+    if (isWaiting) return words.text('status.waiting');
+    const isOnRing = status === 'joined' || status === 'alone';
+    // A tab that has lost its vault cannot tell whether there are others.
+    if ((isOnRing && this.#isVaultDown) || (status === 'isolated' && this.#vault)) {
+      return words.text('status.idle');
+    }
+    if (isOnRing && this.#isContinuation) return words.text('problem.continued');
+    if (status !== 'joined') return words.text(`status.${status}`);
+    if (this.#missing) return words.text(words.prefer('status.blocked', 'status.waiting'));
+    const hasServer = !this.#problems.has('signaling-unreachable');
+    return words.text(
+      hasServer ? 'status.joined' : words.prefer('status.withoutServer', 'status.joined'),
+    );
+  }
+
+  #renderNotices(status: RingStatus | JoinState): TemplateResult {
+    const words = this.#words;
+    const problems = [...this.#problems.values()];
+    // Nothing else matters then, and continuing would only hide that the link has ended.
+    const end = problems.find(isEndOfLink);
+    if (end) return renderProblem(end, words);
+    const isInVault = this.#vault !== undefined && !this.#isContinuation;
+    const reload = html`<p class="caveat" part="caveat">${words.text('status.leftAdvice')}</p>`;
+    return html`${status === 'left' ? reload : this.#renderWaiting()}
+    ${renderConflicts(this.#conflictsView)}
+    ${problems.map(error => renderProblem(error, words, () => this.#onDismiss(error.code)))}
+    ${this.#platform ? renderCaveats(this.#platform, isInVault, words) : nothing}`;
+  }
+
+  get #isVaultDown(): boolean {
+    return this.#vault?.status === 'away' || this.#vault?.status === 'unusable';
+  }
+
+  get #waitsForServer(): boolean {
+    return this.#vault?.status === 'away' || missesVault(this.#missing, this.#vault);
   }
 
   get #isContinuation(): boolean {
@@ -131,10 +177,12 @@ export class RingStatusElement extends BaseElement {
     const isOfVault = this.#missing
       ? missesVault(this.#missing, this.#vault)
       : this.#vault !== undefined;
+    const isFinal = this.#vault?.status === 'unusable';
     return {
       words: this.#words,
       texts: isOfVault ? 'vault' : 'continue',
-      isFinal: this.#vault?.status === 'unusable',
+      isFinal,
+      isOffered: isFinal || !this.#waitsForServer || this.#patience.isOver,
       continuing: this.#continuing,
       onContinue: forGood => void this.#continue(forGood),
     };
@@ -145,7 +193,8 @@ export class RingStatusElement extends BaseElement {
       words: this.#words,
       conflicts: this.#conflicts,
       resolving: this.#resolving,
-      onResolve: (id, use) => void this.#resolve(id, use),
+      describe: this.describe,
+      onResolve: (ids, use) => void this.#resolve(ids, use),
     };
   }
 
@@ -161,17 +210,19 @@ export class RingStatusElement extends BaseElement {
     });
   }
 
-  async #resolve(id: string, use: Choice): Promise<void> {
-    if (this.#resolving.has(id)) return;
-    this.#resolving.add(id);
+  /** One after the other, because choices of rows write a common key. A failure leaves the rest listed. */
+  async #resolve(chosen: readonly string[], use: Choice): Promise<void> {
+    const { ring } = this;
+    const ids = chosen.filter(id => !this.#resolving.has(id));
+    for (const id of ids) this.#resolving.add(id);
     this.requestUpdate();
     try {
-      await this.ring?.resolveConflict(id, use);
+      for (const id of ids) await ring?.resolveConflict(id, use);
     } catch (error) {
       if (isTabringError(error)) this.#report(error);
       else reportError(error);
     }
-    this.#resolving.delete(id);
+    for (const id of ids) this.#resolving.delete(id);
     this.requestUpdate();
   }
 
@@ -209,6 +260,8 @@ export class RingStatusElement extends BaseElement {
 
   protected override willUpdate(): void {
     this.#focused = (this.shadowRoot?.activeElement ?? null) as HTMLElement | null;
+    if (this.ring && this.isConnected && this.#waitsForServer) this.#patience.begin(this.ring);
+    else this.#patience.end();
   }
 
   /** Keeps the focus in the element if its button has just been removed or moved. */
@@ -224,30 +277,10 @@ export class RingStatusElement extends BaseElement {
     (list ?? this.renderRoot.querySelector<HTMLElement>('.status'))?.focus();
   }
 
-  #renderProblem({ code, message }: TabringError): TemplateResult {
-    const words = this.#words;
-    // The only problem with this code reports that the tab has continued.
-    const hasContinued = code === 'no-majority';
-    const title = words.text(hasContinued ? 'problem.continued' : `error.${code}`);
-    const details = html`${words.text(`advice.${code}`)}
-      <small>${words.text('problem.details', { message, code })}</small>`;
-    return html`<div class="problem" part="problem" role="alert">
-      <div>
-        <strong id="problem-${code}">${words.text('problem.title', { title })}</strong>
-        ${hasContinued ? nothing : details}
-      </div>
-      <button
-        type="button"
-        aria-describedby="problem-${code}"
-        @click=${() => {
-          this.#dismiss(code);
-          // The button that had the focus is removed.
-          this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
-        }}
-      >
-        ${words.text('problem.dismiss')}
-      </button>
-    </div>`;
+  #onDismiss(code: TabringErrorCode): void {
+    this.#dismiss(code);
+    // The button that had the focus is removed, or passes to the next problem.
+    this.renderRoot.querySelector<HTMLElement>('.status')?.focus();
   }
 
   #onStatusChange(): void {
@@ -259,11 +292,6 @@ export class RingStatusElement extends BaseElement {
       for (const code of this.#joinFailures) this.#dismiss(code);
       this.#joinFailures.clear();
     }
-    this.requestUpdate();
-  }
-
-  #onLineageChange(): void {
-    if (!this.#isContinuation) this.#problems.delete('no-majority');
     this.requestUpdate();
   }
 
@@ -290,8 +318,7 @@ export class RingStatusElement extends BaseElement {
         message === vault.cause ||
         code === 'vault-unusable' ||
         (code === 'signaling-unreachable' && vault.status === 'away') ||
-        (code === 'store-full' && vault.status === 'full' && !snapshot.store.isFull) ||
-        (code === 'no-majority' && this.#isContinuation);
+        (code === 'store-full' && vault.status === 'full' && !snapshot.store.isFull);
       if (isReplaced) this.#problems.delete(code);
     }
   }
@@ -310,20 +337,6 @@ export class RingStatusElement extends BaseElement {
     this.#problems.delete(code);
     this.requestUpdate();
   }
-}
-
-function renderCaveats(
-  { storage, hasWebLocks }: RingSnapshot['platform'],
-  isInVault: boolean,
-  words: Words,
-): TemplateResult {
-  const caveats = [
-    ...(storage === 'memory' && !isInVault
-      ? [words.text(hasWebLocks ? 'status.memoryOnly' : 'status.insecure')]
-      : []),
-    ...(hasWebLocks ? [] : [words.text('status.noLocks')]),
-  ];
-  return html`${caveats.map(text => html`<p class="caveat" part="caveat">${text}</p>`)}`;
 }
 
 declare global {

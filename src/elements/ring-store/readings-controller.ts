@@ -1,4 +1,5 @@
 import type { LitElement } from 'lit';
+import type { CallOptions } from '../../api/options.ts';
 import type { Tabring } from '../../api/tabring.ts';
 import type { TabringError } from '../../core/kernel/errors.ts';
 import type { Value } from '../../core/kernel/value.ts';
@@ -6,9 +7,11 @@ import { toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
 import { PollController } from '../shared/poll-controller.ts';
 
+/** `isLastKnown`: the key waits for missing browsers, so this is the nearest copy. */
+type Found = { readonly value: Value | undefined; readonly isLastKnown: boolean };
+
 type Result =
-  | { readonly type: 'value'; readonly value: Value }
-  | { readonly type: 'none' }
+  | ({ readonly type: 'found' } & Found)
   | { readonly type: 'failed'; readonly error: TabringError };
 
 /** The result of the last read of a key. `changes` counts how often the result has changed. */
@@ -18,6 +21,8 @@ export type Reading = Result & { readonly changes: number };
 const PERIOD_MS = 2_000;
 /** Timeout of a read: a key that cannot be read must not delay the others. */
 const READ_TIMEOUT_MS = 4_000;
+/** While some keys wait, a read that takes longer is most likely one of them. */
+const WAITING_TIMEOUT_MS = 1_000;
 
 /** Reads a list of keys repeatedly, one key after the other. */
 export class ReadingsController {
@@ -37,6 +42,10 @@ export class ReadingsController {
 
   of(key: string): Reading | undefined {
     return this.#readings.get(key);
+  }
+
+  get hasLastKnown(): boolean {
+    return [...this.#readings.values()].some(one => one.type === 'found' && one.isLastKnown);
   }
 
   /** Sets the ring and the keys to read. Results of another ring are forgotten. */
@@ -76,16 +85,28 @@ export class ReadingsController {
   }
 }
 
+/** Reads the current value, or else the last known one if the key waits for missing browsers. */
+export async function readKey(ring: Tabring, key: string, options: CallOptions): Promise<Found> {
+  try {
+    const brief = ring.missing && { timeoutMs: WAITING_TIMEOUT_MS };
+    return { value: await ring.get(key, { ...options, ...brief }), isLastKnown: false };
+  } catch (thrown) {
+    const { code } = toTabringError(thrown);
+    if (!ring.missing || (code !== 'no-majority' && code !== 'timeout')) throw thrown;
+    return { value: await ring.get(key, { ...options, consistency: 'local' }), isLastKnown: true };
+  }
+}
+
 async function read(ring: Tabring, key: string, signal: AbortSignal): Promise<Result> {
   try {
-    const value = await ring.get(key, { signal, timeoutMs: READ_TIMEOUT_MS });
-    return value === undefined ? { type: 'none' } : { type: 'value', value };
+    return { type: 'found', ...(await readKey(ring, key, { signal, timeoutMs: READ_TIMEOUT_MS })) };
   } catch (thrown) {
     return { type: 'failed', error: toTabringError(thrown) };
   }
 }
 
 function textOf(reading: Result): string {
-  if (reading.type === 'value') return `value ${formatValue(reading.value)}`;
-  return reading.type === 'failed' ? `failed ${reading.error.code}` : reading.type;
+  if (reading.type === 'failed') return `failed ${reading.error.code}`;
+  const { value, isLastKnown } = reading;
+  return `${isLastKnown} ${value === undefined ? 'none' : `value ${formatValue(value)}`}`;
 }

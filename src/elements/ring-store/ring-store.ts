@@ -1,4 +1,4 @@
-import { html, type TemplateResult } from 'lit';
+import { html, nothing, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { keyed } from 'lit/directives/keyed.js';
 import { repeat } from 'lit/directives/repeat.js';
@@ -12,7 +12,7 @@ import { RingController } from '../shared/ring-controller.ts';
 import { controls, theme } from '../shared/theme.ts';
 import { KeySelectEvent } from './key-select-event.ts';
 import { KeysChangeEvent } from './keys-change-event.ts';
-import { ReadingsController, type Reading } from './readings-controller.ts';
+import { readKey, ReadingsController, type Reading } from './readings-controller.ts';
 import { styles } from './ring-store.styles.ts';
 
 type Action = 'put' | 'get' | 'delete';
@@ -34,13 +34,15 @@ const BUSY: Readonly<Record<Action, string>> = {
 const KEYS_MAX = 12;
 
 /**
- * A form to store, read and delete values on the ring, and a list of the used keys with their current values.
+ * A form to store, read and delete values on the ring, and a list of the used keys with their current values. While a
+ * key waits for missing browsers, it shows the last known value, and says so.
  *
  * @summary A form and a list for the values on the ring.
  * @event {KeySelectEvent} keyselect - A key of the list was selected or deselected.
  * @event {KeysChangeEvent} keyschange - The user has changed the list of keys.
  * @csspart form - The form.
  * @csspart result - The result of the last request.
+ * @csspart last-known - The note that the list has last known values.
  * @csspart keys - The list of keys.
  * @csspart key - One key of the list, a button.
  * @cssprop --tabring-surface - Background of fields and buttons.
@@ -89,7 +91,11 @@ export class RingStore extends BaseElement {
   }
 
   protected override render(): TemplateResult {
-    return html`${this.#renderForm()}
+    const note = html`<p class="empty" part="last-known">
+      These are the last known values. A browser that is closed now may have newer ones, so changes
+      wait for it.
+    </p>`;
+    return html`${this.#renderForm()} ${this.#readings.hasLastKnown ? note : nothing}
     ${
       this.keys.length === 0
         ? html`<p class="empty">Keys you use are listed here, with their values.</p>`
@@ -201,11 +207,15 @@ export class RingStore extends BaseElement {
         await ring.delete(key, { signal });
         return `Deleted “${key}”.`;
       case 'get': {
-        const value = await ring.get(key, { signal });
+        const { value, isLastKnown } = await readKey(ring, key, { signal });
         const isStillMeant = this.#field('key').value === key;
         if (isStillMeant) this.#field('value').value = typeof value === 'string' ? value : '';
-        if (value === undefined) return `Nothing is stored under “${key}”.`;
-        return `“${key}” is: ${formatValue(value)}`;
+        if (value === undefined) {
+          return isLastKnown
+            ? `No value of “${key}” is known here.`
+            : `Nothing is stored under “${key}”.`;
+        }
+        return `${isLastKnown ? 'The last known value of ' : ''}“${key}” is: ${formatValue(value)}`;
       }
     }
   }
@@ -245,7 +255,7 @@ export class RingStore extends BaseElement {
   /** Shows a key and its current value in the form; never the value of another key, which the user might then store. */
   #choose(key: string): void {
     const reading = this.#readings.of(key);
-    const value = reading?.type === 'value' ? reading.value : '';
+    const value = reading?.type === 'found' ? reading.value : '';
     this.#field('key').value = key;
     this.#field('value').value = typeof value === 'string' ? value : '';
     this.#select(key);
@@ -267,18 +277,19 @@ export class RingStore extends BaseElement {
 function renderReading(reading: Reading | undefined): TemplateResult {
   if (reading === undefined) return html`<span class="value none">…</span>`;
   const isNews = reading.changes > 0 ? 'news' : '';
-  switch (reading.type) {
-    case 'value': {
-      const text = formatValue(reading.value);
-      return text === ''
-        ? html`<span class="value none ${isNews}">empty text</span>`
-        : html`<bdi class="value ${isNews}">${text}</bdi>`;
-    }
-    case 'none':
-      return html`<span class="value none ${isNews}">no value</span>`;
-    case 'failed':
-      return html`<span class="value failed">${describeError(reading.error).title}</span>`;
+  if (reading.type === 'failed') {
+    return html`<span class="value failed">${describeError(reading.error).title}</span>`;
   }
+  const { value, isLastKnown } = reading;
+  if (value === undefined) {
+    return html`<span class="value none ${isNews}"
+      >${isLastKnown ? 'no known value' : 'no value'}</span
+    >`;
+  }
+  const text = formatValue(value);
+  return text === ''
+    ? html`<span class="value none ${isNews}">empty text</span>`
+    : html`<bdi class="value ${isNews}">${text}</bdi>`;
 }
 
 declare global {

@@ -64,11 +64,13 @@ export class MotionController implements ReactiveController {
     if (!isSame(targets, to)) {
       const now = this.#places();
       this.#ghosts = isMotionWelcome(this.#host) && targets.size > 0 ? departed(now, targets) : [];
+      // A new peer appears at its target at once. If no other moves or leaves, no further frame is drawn.
+      const from = new Map([...targets].map(([peer, place]) => [peer, now.get(peer) ?? place]));
+      const isMoving = this.#ghosts.length > 0 || !isSame(from, targets);
       this.#tween = {
-        // A new peer appears at its target at once.
-        from: new Map([...targets].map(([peer, place]) => [peer, now.get(peer) ?? place])),
+        from,
         to: targets,
-        startedAt: isMotionWelcome(this.#host) && now.size > 0 ? performance.now() : -DURATION_MS,
+        startedAt: isMotionWelcome(this.#host) && isMoving ? performance.now() : -DURATION_MS,
       };
     }
     return this.#places();

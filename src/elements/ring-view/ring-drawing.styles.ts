@@ -62,7 +62,6 @@ export const drawing = css`
 
   .pointer {
     --_colour: var(--_peer);
-    animation: fade-in 0.5s;
   }
 
   .succ .line {
@@ -93,7 +92,6 @@ export const drawing = css`
   /* Links and fingers. */
   .chord {
     --_colour: var(--_muted);
-    animation: fade-in 0.5s;
   }
 
   .chord .line {
@@ -139,7 +137,6 @@ export const drawing = css`
 
   .chord.opening .line {
     stroke-dasharray: 5 5;
-    animation: march 0.8s linear infinite;
   }
 
   .chord.suspected {
@@ -287,8 +284,9 @@ export const drawing = css`
     transform-origin: 0 0;
   }
 
+  /* Each frame of an animation paints the whole drawing again, so a tab that stays alone comes to rest. */
   .alone .pulse {
-    animation: pulse 2.4s ease-out infinite;
+    animation: pulse 2.4s ease-out 3;
   }
 
   .ghost {
@@ -381,12 +379,6 @@ export const drawing = css`
       opacity: 1;
     }
     to {
-      opacity: 0;
-    }
-  }
-
-  @keyframes fade-in {
-    from {
       opacity: 0;
     }
   }

@@ -7,6 +7,8 @@ import { PollController } from '../shared/poll-controller.ts';
 const PERIOD_MS_MIN = 2_000;
 /** A survey is one message per peer: in a large ring the same traffic is spread over more time. */
 const PERIOD_MS_PER_PEER = 100;
+/** Each survey that finds nothing new lengthens the next interval by one period, up to so many. */
+const PERIOD_COUNT_MAX = 4;
 /** Minimum pause between surveys while the ring changes. */
 const PAUSE_MS_MIN = 300;
 const PAUSE_MS_PER_PEER = 10;
@@ -20,6 +22,8 @@ export class SurveyController {
   #ring: Tabring | undefined;
   #neighbours = '';
   #peerCount = 1;
+  #periodCount = 1;
+  #found = '';
 
   constructor(host: LitElement, onDone: () => void) {
     this.#poll = new PollController(host, {
@@ -27,14 +31,14 @@ export class SurveyController {
         await this.#survey(signal);
         onDone();
       },
-      delayMs: () => PERIOD_MS_MIN + PERIOD_MS_PER_PEER * this.#peerCount,
+      delayMs: () => this.#periodCount * (PERIOD_MS_MIN + PERIOD_MS_PER_PEER * this.#peerCount),
       delayMsMin: () => PAUSE_MS_MIN + PAUSE_MS_PER_PEER * this.#peerCount,
     });
   }
 
   set ring(ring: Tabring | undefined) {
     this.#ring = ring;
-    this.#neighbours = '';
+    this.#neighbours = this.#found = '';
     this.#poll.restart();
   }
 
@@ -53,6 +57,9 @@ export class SurveyController {
     const ring = this.#ring;
     if (ring === undefined || !['joined', 'alone'].includes(ring.status)) return;
     // A changing ring may lose the survey; the next round repeats it.
-    await ring.survey({ signal }).catch(() => {});
+    const found = await ring.survey({ signal }).then(JSON.stringify, () => '');
+    const isSame = found !== '' && found === this.#found;
+    this.#periodCount = isSame ? Math.min(this.#periodCount + 1, PERIOD_COUNT_MAX) : 1;
+    this.#found = found;
   }
 }

@@ -20,6 +20,11 @@ export function describeError({ code }: TabringError): ErrorText {
   return { title: ERROR_TEXTS[`error.${code}`], advice: ERROR_TEXTS[`advice.${code}`] };
 }
 
+/** Whether the error has ended the network for this link, so that neither a reload nor another attempt helps. */
+export function isEndOfLink({ code }: TabringError): boolean {
+  return ['secret-changed', 'vault-deleted'].includes(code);
+}
+
 /** Converts a thrown value to a `TabringError`: anything else comes from a bug. */
 export function toTabringError(thrown: unknown): TabringError {
   if (isTabringError(thrown)) return thrown;

@@ -8,7 +8,7 @@ import { ROLES } from '../../core/ring/traits.ts';
 import { enter, identityOf, keyOf, memberships, type Membership } from '../../kit/memberships.ts';
 import { joinStateContext, ringContext } from '../shared/context.ts';
 import { customElement } from '../shared/custom-element.ts';
-import { toTabringError } from '../shared/error-text.ts';
+import { isEndOfLink, toTabringError } from '../shared/error-text.ts';
 import { controls, themeOn } from '../shared/theme.ts';
 import { ERROR_TEXTS } from '../texts/errors.ts';
 import { STATUS_TEXTS } from '../texts/status.ts';
@@ -143,15 +143,18 @@ export class TabRing extends JoinOptionsElement {
     if (!error) return nothing;
     const { code, message } = error;
     const words = this.#words;
+    // A user meets the end of a link in ordinary use, so it has no message for developers.
+    const isEnd = isEndOfLink(error);
+    const details = html`<small>${words.text('problem.details', { message, code })}</small>`;
     const retry = html`<button part="retry" type="button" @click=${this.#onRetryClick}>
       ${words.text('status.retry')}
     </button>`;
     return html`<div class="error" part="error" role="alert">
       <div>
-        <strong>${words.text(`error.${code}`)}</strong><span>${words.text(`advice.${code}`)}</span
-        ><small>${words.text('problem.details', { message, code })}</small>
+        <strong>${words.text(`error.${code}`)}</strong
+        ><span>${words.text(`advice.${code}`)}</span>${isEnd ? nothing : details}
       </div>
-      ${isFailed ? retry : nothing}
+      ${isFailed && !isEnd ? retry : nothing}
     </div>`;
   }
 

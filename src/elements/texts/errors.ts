@@ -38,7 +38,7 @@ export const ERROR_TEXTS = {
   'advice.busy': 'A limit was reached. Try again in a moment.',
   'error.signaling-unreachable': 'The signaling server does not answer',
   'advice.signaling-unreachable':
-    'Tabs that are connected keep working. Others cannot connect until it is back.',
+    'Until it is back, nobody new can connect, and reading and saving may have to wait.',
   'error.signaling-invalid': 'Not a signaling server',
   'advice.signaling-invalid': 'The server sent an unexpected response. Check the signaling URL.',
   'error.store-full': 'Storage is full',
@@ -51,7 +51,7 @@ export const ERROR_TEXTS = {
     'The user or the browser deleted the site’s data. The tab continues as a new peer.',
   'error.store-retired': 'Some changes may be missing',
   'advice.store-retired':
-    'The data was put back to a backup, or combined with the work of others. That may have dropped changes. This browser keeps a copy of what it had.',
+    'The data was put back to a backup, or combined with the work of others. Changes since that backup are gone, and combining can drop some. This browser keeps a copy of what it had.',
   'error.incomplete-backup': 'The backup lacks some files',
   'advice.incomplete-backup':
     'Keep your earlier backups. Try again when the people who have the files are online.',
@@ -62,7 +62,7 @@ export const ERROR_TEXTS = {
   'advice.vault-refused': 'Tell the operator of this site.',
   'error.vault-unusable': 'The data on the server cannot be used',
   'advice.vault-unusable':
-    'It is damaged, outdated or gone. Tell the operator of this site, and do not clear this browser’s data.',
+    'It is damaged, outdated or gone. Ask the operator of this site to put it back, and do not clear this browser’s data.',
   'error.superseded': 'Another tab took over',
   'advice.superseded': 'Another tab of this browser now runs this tab’s peer.',
   'error.left': 'Not on the ring',

@@ -4,13 +4,16 @@ export const STATUS_TEXTS = {
   'status.failed': 'Could not connect',
   'status.joining': 'Connecting…',
   'status.joined': 'Connected',
+  'status.withoutServer': 'Connected to the others',
+  'status.blocked': 'Waiting',
   'status.alone': 'Nobody else is here',
   'status.isolated': 'Disconnected from the others',
   'status.paused': 'Paused',
   'status.left': 'Disconnected',
-  'status.leftAdvice': 'What you see may be outdated. Reload the page to connect again.',
+  'status.leftAdvice': 'Reload the page to see the latest data.',
   'status.waiting': 'Waiting for the device that keeps the data…',
   'status.retry': 'Try again',
+  'status.details': 'Details',
   'status.more': 'and {count} more',
   'status.memoryOnly':
     'This tab keeps data in memory only: data that no other tab holds is lost when it closes.',
@@ -22,11 +25,13 @@ export const STATUS_TEXTS = {
   /** `message` is English, and meant for developers. Use `{code}` or an empty text instead. */
   'problem.details': '{message}',
   'problem.continued': 'Continuing without the others',
+  'problem.restored': 'The data was put back to a backup',
   'problem.dismiss': 'OK',
 
+  'missing.ask': 'Ask {names} to open this page.',
   'missing.title': {
-    one: 'Waiting for another browser.',
-    other: 'Waiting for {count} other browsers.',
+    one: 'Waiting for another browser to open this page.',
+    other: 'Waiting for {count} other browsers to open this page.',
   },
   'missing.majority': 'Until they return, some data cannot be read or changed.',
   'missing.merge':
@@ -34,10 +39,10 @@ export const STATUS_TEXTS = {
   'missing.no-copy': 'Only they have some of the data. It cannot be read until they return.',
   'missing.offline':
     'Meanwhile, this page has only the data that is already stored in this browser.',
-  'missing.willContinue': 'If they do not return soon, this page continues without them.',
+  'missing.willContinue': 'If the others do not return soon, this page continues without them.',
   'missing.damagedTitle': 'Some stored data is damaged.',
   'missing.damaged': 'It cannot be read or changed, because too few intact copies are left.',
-  'missing.who': 'Who is missing',
+  'missing.who': 'Details',
   /** `name` is English, such as "Teal Otter". `{id}` has the first characters of the peer's id. */
   'missing.unnamed': 'Unnamed browser ({name})',
   'missing.since': 'missing since {time}',
@@ -63,15 +68,20 @@ export const STATUS_TEXTS = {
     'If you continue for good, everything works again at once, but without the data that only they have. If they return after all, their changes are still combined with yours. Where both sides changed the same thing, your side’s value stays, and theirs is listed. This cannot be undone.',
   'continue.forGoodButton': 'Continue for good',
 
-  'vault.startingTitle': 'Transferring the data',
-  'vault.starting': 'Keep this page open. It continues automatically.',
+  'vault.startingTitle': 'Keep this page open while the data is transferred',
+  'vault.mendingTitle': 'Keep this page open while the data on the server is repaired',
+  'vault.starting':
+    'On a slow connection, that can take minutes. The page then continues automatically.',
   'vault.waitingTitle': 'Waiting for the data on the server',
-  'vault.waiting': 'It comes through another tab, which cannot be reached yet.',
-  'vault.awayTitle': 'The server is not available',
-  'vault.away': 'Reading and saving may have to wait. This page reconnects automatically.',
-  'vault.fullTitle': 'The storage on the server is full',
+  'vault.waiting':
+    'It comes through another tab, which cannot be reached yet. This page keeps trying.',
+  'vault.awayTitle': 'The server is not available, so this page keeps trying',
+  'vault.away': 'Reading and saving may have to wait until it is back.',
+  'vault.fullTitle': 'The storage on the server is full, so delete something to make room',
   'vault.full':
-    'Nothing can be added. Delete some data, or ask the operator of this site for more space.',
+    'Nothing can be added until then. The operator of this site can also give it more space.',
+  'vault.unusableTitle': 'The server has lost some or all of the data',
+  'vault.mend': 'Repair it from this browser',
   'vault.choices': 'If you cannot wait',
   'vault.risk':
     'If you continue without the server, your changes are combined with those of others when it is back. Where both changed the same thing, both values are kept and listed for a person to choose. Until then, shared objects are read-only and queued jobs wait, if this page has any.',
@@ -89,9 +99,14 @@ export const STATUS_TEXTS = {
   'conflicts.advice': 'Choose which version stays. Your choice applies to everyone.',
   'conflicts.compare': 'Compare the versions',
   'conflicts.name': '{key} in {place}',
+  'conflicts.unnamed': 'An entry',
+  /** Stands for `{key}` in the notes on two entries. */
+  'conflicts.another': 'another entry',
+  'conflicts.base': 'Before the changes',
   'conflicts.current': 'Current version',
   'conflicts.other': 'Other version',
   'conflicts.keep': 'Keep',
+  'conflicts.keepAll': 'Keep all',
   'conflicts.useOther': 'Use the other',
   'conflicts.overlap': 'It overlaps {key}. Correct one of the two.',
   'conflicts.duplicate': 'It has the same unique value as {key}. Correct one of the two.',

@@ -65,19 +65,28 @@ export class Translator<Key extends keyof Texts> implements ReactiveController {
     return new Date(atMs).toLocaleString(this.#lang, format);
   }
 
-  list(items: readonly string[]): string {
-    return new Intl.ListFormat(this.#lang, { style: 'narrow' }).format(items);
+  list(items: readonly string[], style: Intl.ListFormatStyle = 'narrow'): string {
+    return new Intl.ListFormat(this.#lang, { style }).format(items);
+  }
+
+  /** Returns `key`, unless the page has set only the text that an earlier release showed in its place. */
+  prefer(key: Key, former: Key): Key {
+    return !this.#findSet(key) && this.#findSet(former) ? former : key;
   }
 
   readonly #update = (): void => this.#host.requestUpdate();
 
   /** A text with the language that it is written in, whose plural rules apply. */
   #find(key: Key): [lang: string, text: ElementText] {
+    return this.#findSet(key) ?? ['en', this.#english[key]];
+  }
+
+  #findSet(key: Key): [lang: string, text: ElementText] | null {
     for (const lang of [...(this.#lang ? widerTags(this.#lang) : []), 'en']) {
       const text = registry().tables.get(lang)?.[key];
       if (text !== undefined) return [lang, text];
     }
-    return ['en', this.#english[key]];
+    return null;
   }
 }
 

@@ -23,18 +23,25 @@ export function retire(network: string, peer: PeerId): void {
   tryStorage(() => localStorage.setItem(nameOf(network, peer), 'retired'));
 }
 
-/** The networks whose pages have not been told yet that a merge or a restore has retired a store. */
-const untold = new Set<string>();
+export type Retirement = 'merged' | 'restored';
+
+/** The networks whose pages have not been told yet that a merge or a restore has retired a store, and which it was. */
+const untold = new Map<string, Retirement>();
 const listeners = new Set<() => void>();
 
-export function noteRetired(network: string): void {
-  untold.add(network);
+export function noteRetired(network: string, cause: Retirement): void {
+  // A merge may have dropped changes unasked, so a restore does not hide it.
+  if (untold.get(network) !== 'merged') untold.set(network, cause);
   for (const listener of listeners) listener();
 }
 
 /** Calls back once for the stores that merges and restores have retired in this page, also before this call. */
-export function onRetired(network: string, tell: () => void): () => void {
-  const listener = (): void => void (untold.delete(network) && tell());
+export function onRetired(network: string, tell: (cause: Retirement) => void): () => void {
+  const listener = (): void => {
+    const cause = untold.get(network);
+    untold.delete(network);
+    if (cause) tell(cause);
+  };
   listeners.add(listener);
   listener();
   return () => void listeners.delete(listener);

@@ -66,7 +66,7 @@ async function untilBoard(tab: Tab, lists: Lists): Promise<void> {
 }
 
 async function continueAlone({ page }: Tab): Promise<void> {
-  await page.getByText('Who is missing').click();
+  await page.locator('[part=waiting] > details > summary').click();
   await page.getByRole('button', { name: 'Continue without them' }).click();
   await page.getByText('Continuing without the others').waitFor();
 }
@@ -116,6 +116,8 @@ describe('two people who edit the task board on different days', () => {
       }
       const status = meeting[1].page.locator('ring-status');
       await status.getByText('Compare the versions').click();
+      await status.getByText('The card “Sweep”').waitFor();
+      assert.match(await status.locator('[part=conflict-base]').innerText(), /list: To do/);
       const values = await status.locator('[part=conflict-value]').allInnerTexts();
       const lists = values.map(text => /^list: (\w+).*title: Sweep/s.exec(text)?.[1]);
       assert.deepEqual(new Set(lists), new Set(['Doing', 'Done']));

@@ -137,7 +137,10 @@ describe('the demo, without a server', () => {
               state: () => document.querySelector('.together')?.textContent,
             },
           );
-        for (const tab of [first, second]) await says(tab, 'summary', '2 tabs hold 2 replicas');
+        for (const tab of [first, second]) {
+          await tab.page.locator('#summary').scrollIntoViewIfNeeded();
+          await says(tab, 'summary', '2 tabs hold 2 replicas');
+        }
 
         const title = await second.page.title();
         const name = title.split(' · ')[0]!;

@@ -109,6 +109,29 @@ describe('npm start', () => {
       }
     }));
 
+  it('keeps a shared board, so that a new device opens it while nobody is online', () =>
+    withDemo([], async ({ url }) => {
+      const browser = await TabBrowser.launch(url);
+      try {
+        const author = await browser.openTab('/demo/tasks/');
+        await author.page.getByRole('button', { name: 'New shared board' }).click();
+        await author.page.getByText('The server keeps this board').waitFor();
+        await author.page.getByLabel('New card').first().fill('Buy paint');
+        await author.page.keyboard.press('Enter');
+        await author.page.locator('.card:not(.pending)', { hasText: 'Buy paint' }).waitFor();
+        const link = author.page.url();
+        await author.close();
+
+        const { page } = await browser.openTab(link, await browser.newContext());
+        await page.getByRole('listitem', { name: 'Buy paint' }).waitFor();
+        await page.goto(link.slice(0, -1));
+        await page.getByRole('alert').waitFor();
+        expect(await page.getByLabel('New card').count(), 'a mistyped link').to.equal(0);
+      } finally {
+        await browser.close();
+      }
+    }));
+
   it('builds its pages again only when they would be others', async () => {
     const folder = await builtPages('/signaling/');
     const { ino } = statSync(join(folder, 'index.html'));

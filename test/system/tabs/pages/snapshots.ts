@@ -15,4 +15,8 @@ declare global {
 window.snapshots = snapshots;
 window.reasons = [];
 window.ring?.on('lineagechange', ({ reason }) => window.reasons.push(reason));
-window.ring?.on('problem', ({ error }) => (window.isRetired ||= error.code === 'store-retired'));
+window.ring?.on(
+  'problem',
+  ({ error }) =>
+    (window.isRetired ||= error.code === 'store-retired' && error.cause === 'restored'),
+);

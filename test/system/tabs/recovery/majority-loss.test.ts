@@ -18,6 +18,8 @@ function reads(tab: Tab, key: string, value: string): Promise<unknown> {
 /** Uses `<ring-status>` by keyboard, once it names the missing tab. */
 async function pressContinue(tab: Tab): Promise<void> {
   await tab.evaluate(() => window.showStatus());
+  await tab.page.getByText('Ask Ann to open this page.').waitFor();
+  await tab.page.locator('[part=waiting] > details > summary').press('Enter');
   await tab.page.getByText('Ann missing since').waitFor();
   await tab.page.getByRole('button', { name: 'Continue without them' }).press('Enter');
   await tab.page.getByText('Continuing without the others').waitFor();

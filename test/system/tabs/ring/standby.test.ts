@@ -36,6 +36,7 @@ describe('the standby copy of a member that is no owner', () => {
       await last.page.reload();
       await untilKept(last, 'kept', 'value');
       await last.evaluate(() => window.showStatus());
+      await last.page.locator('[part=waiting] > details > summary').press('Enter');
       await last.page
         .getByText(/^\s*The data here is from/)
         .first()

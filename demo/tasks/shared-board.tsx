@@ -1,0 +1,44 @@
+import type { JoinOptions } from 'tabring';
+import { pageOptions } from '../frame/address.ts';
+
+const PREFIX = '#board=';
+/** The secret of the board that this tab has been asked to create. */
+const CREATED = 'tasks new board';
+
+const page = pageOptions('tasks');
+/** It is in the link's fragment, which browsers do not send to servers. */
+const secret = location.hash.startsWith(PREFIX) ? location.hash.slice(PREFIX.length) : null;
+
+export const isShared = secret !== null;
+
+/** Only the button creates a board, so a mistyped link gives an error instead of an empty one. */
+export const options: JoinOptions =
+  secret === null
+    ? page
+    : { ...page, secret, vault: true, mayFound: sessionStorage.getItem(CREATED) === secret };
+
+function createBoard(): void {
+  const created = crypto.randomUUID();
+  sessionStorage.setItem(CREATED, created);
+  location.hash = PREFIX + created;
+}
+
+/** Says where this board is kept, and creates one that the server keeps. */
+export function SharedBoard() {
+  const canCreate = page.signaling !== undefined && isSecureContext;
+  const own = canCreate
+    ? 'Only browsers keep this board. A shared board also works when nobody else is online.'
+    : 'Only browsers keep this board. A shared board needs a signaling server, and https or localhost.';
+  return (
+    <p className="shared">
+      <button disabled={!canCreate} onClick={createBoard}>
+        New shared board
+      </button>
+      <span className="hint">
+        {isShared
+          ? 'The server keeps this board, encrypted. Whoever has its link can open it at any time.'
+          : own}
+      </span>
+    </p>
+  );
+}
