@@ -1,25 +1,45 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import type { Generation } from '../../../src/runtime/vault/stored-log.ts';
+import type { Access, Generation, StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
 import { blobUsage, type Usage } from '../limits.ts';
 import { damaged } from '../records.ts';
 import {
   abandoned,
+  changedTokens,
   checkFormat,
+  checkNotDeleted,
   NEW_LOG,
   noLog,
   notOpen,
-  OTHER_TOKEN,
+  refusalAt,
   type Origin,
   type VaultLog,
 } from '../storage.ts';
 import type { Database, Query } from './database.ts';
-import { APPEND, BLOBS, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
-import { deleteGeneration, RECORD_COST_BYTES, recount, type VaultRow } from './tables.ts';
+import { PgFiles } from './pg-files.ts';
+import { PgVault, type Task } from './pg-vault.ts';
+import { APPEND, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
+import {
+  accessOf,
+  commitStaged,
+  deleteData,
+  deleteGeneration,
+  deleteGenerations,
+  RECORD_COST_BYTES,
+  recount,
+  setAccess,
+  type VaultRow,
+} from './tables.ts';
 import type { Totals } from './totals.ts';
 
 /** One generation as this process has left it. No two generations of a database have the same `id`. */
 type Span = { readonly id: string; first: number; last: number };
+
+type ChangeOptions = {
+  readonly isFenced: boolean;
+  readonly mayCreate?: boolean;
+  readonly access?: Access;
+};
 
 /**
  * A vault's log in PostgreSQL.
@@ -30,15 +50,12 @@ type Span = { readonly id: string; first: number; last: number };
 export class PgLog implements VaultLog {
   network = '';
   onSuperseded = (): void => {};
+  readonly files: StoredFiles;
 
   readonly #id: string;
   readonly #database: Database;
-  readonly #totals: Totals;
+  readonly #vault: PgVault;
   readonly #queue = new Queue();
-  /** Blobs wait here and not for the vault's row, so that an append waits for one of them at most. */
-  readonly #blobQueue = new Queue();
-  /** As last seen, also if another process has the vault. */
-  #row: VaultRow | undefined;
   /** Null if this object has not opened the vault, or has found none. */
   #fence: string | null = null;
   /** Null before `open`, and while the log is gone or damaged. */
@@ -48,23 +65,30 @@ export class PgLog implements VaultLog {
   constructor(id: string, database: Database, totals: Totals) {
     this.#id = id;
     this.#database = database;
-    this.#totals = totals;
+    this.#vault = new PgVault(id, database, totals);
+    this.files = new PgFiles(this.#vault);
+  }
+
+  get access(): Access {
+    return this.#vault.access;
   }
 
   get exists(): boolean {
-    return Boolean(this.#row?.generation);
+    return Boolean(this.#vault.row?.generation);
   }
 
   get format(): number {
-    return this.#row?.format ?? 1;
+    return this.#vault.row?.format ?? 1;
   }
 
   get noRoom(): string | null {
-    return this.#row ? null : this.#totals.noRoom;
+    return this.#vault.row?.generation || this.#vault.row?.staged
+      ? null
+      : this.#vault.totals.noRoom;
   }
 
   get dataBytesMax(): number {
-    return this.#totals.dataBytesMax;
+    return this.#vault.totals.dataBytesMax;
   }
 
   get first(): number {
@@ -75,12 +99,16 @@ export class PgLog implements VaultLog {
     return this.#current?.last ?? 0;
   }
 
+  refusalOf(token: Uint8Array): VaultRefusal | null {
+    return refusalAt(this.#id, this.access, token);
+  }
+
   refresh(): Promise<string | null> {
     return this.#queue.run(async () => {
       const sql = 'select * from tabring_vaults where id = $1';
-      [this.#row] = await this.#database.query<VaultRow>(sql, this.#id);
+      [this.#vault.row] = await this.#database.query<VaultRow>(sql, this.#id);
       checkFormat(this.format);
-      return this.#row?.network ?? null;
+      return this.#vault.row?.network ?? null;
     });
   }
 
@@ -136,11 +164,11 @@ export class PgLog implements VaultLog {
   }
 
   getBlob(name: string): Promise<Uint8Array | null> {
-    return this.#getBlob(null, name);
+    return this.#vault.getBlob(null, name);
   }
 
   listBlobs(): Promise<string[]> {
-    return this.#listBlobs(null);
+    return this.#vault.listBlobs(null);
   }
 
   deleteBlobs(names: readonly string[]): Promise<void> {
@@ -149,7 +177,7 @@ export class PgLog implements VaultLog {
 
   replace(record: Uint8Array, options: { isEnd: boolean; format: number }): Promise<void> {
     return this.#queue.run(async () => {
-      if (!options.isEnd) await this.#checkRoom(usageOf(record));
+      if (!options.isEnd) await this.#vault.checkRoom(usageOf(record));
       const id = await this.#begin(async (query, row, generation) => {
         const sql = 'insert into tabring_records values ($1, $2, 1, $3)';
         await query(sql, row.key, generation, record);
@@ -178,18 +206,25 @@ export class PgLog implements VaultLog {
         append: record => run(() => this.#append(span, record)),
         trim: first => run(() => this.#trim(span, first)),
         putBlob: (name, bytes) => this.#putBlob(span.id, name, bytes),
-        getBlob: name => this.#getBlob(span.id, name),
-        listBlobs: () => this.#listBlobs(span.id),
+        getBlob: name => this.#vault.getBlob(span.id, name),
+        listBlobs: () => this.#vault.listBlobs(span.id),
         deleteBlobs: names => run(() => this.#deleteBlobs(span, names)),
       };
     });
   }
 
-  commit(): Promise<void> {
+  commit(added?: readonly Uint8Array[]): Promise<void> {
     return this.#queue.run(async () => {
       const staged = this.#staged;
       if (!staged) throw abandoned();
-      await this.#changeSpan(staged, (query, row) => commitStaged(query, row, staged));
+      await this.#changeSpan(staged, async (query, row) => {
+        if (added) {
+          await deleteGenerations(query, row, staged.id);
+          const tokens = changedTokens(this.#id, accessOf(row), added);
+          await setAccess(query, row, { tokens, isDeleted: false });
+        }
+        await commitStaged(query, row, staged);
+      });
       [this.#current, this.#staged] = [staged, null];
     });
   }
@@ -203,11 +238,41 @@ export class PgLog implements VaultLog {
     });
   }
 
+  delete(): Promise<void> {
+    return this.inherit({ tokens: [], isDeleted: true });
+  }
+
+  inherit(next: Access): Promise<void> {
+    const { access } = this;
+    return this.#queue.run(() =>
+      this.#change({ isFenced: false, mayCreate: true, access }, async (query, row) => {
+        if (!row) throw noLog();
+        this.#current = this.#staged = null;
+        await deleteData(query, row);
+        await setAccess(query, row, next);
+      }),
+    );
+  }
+
+  touch(): Promise<void> {
+    return this.#vault.touch();
+  }
+
+  async age(today: number, daysMax: number): Promise<boolean> {
+    const isExpired = await this.#vault.age(today, daysMax);
+    if (isExpired) this.#current = null;
+    return isExpired;
+  }
+
   /** Stages a generation in place of any other, and creates the vault if necessary. Resolves with its id. */
   #begin(fill: (query: Query, row: VaultRow, id: string) => Promise<void>): Promise<string> {
     this.#staged = null;
     return this.#change({ isFenced: true, mayCreate: true }, async (query, row) => {
       if (!row) throw noLog();
+      checkNotDeleted(accessOf(row));
+      if (!row.generation && !row.staged && row.tokens.length > 0) {
+        await this.#vault.totals.admit(query);
+      }
       await deleteGeneration(query, row, row.staged);
       const [{ staged } = { staged: '' }] = await query<{ staged: string }>(
         `update tabring_vaults set staged = nextval('tabring_generations'), written_at = now()
@@ -229,11 +294,11 @@ export class PgLog implements VaultLog {
 
   async #append(span: Span, record: Uint8Array): Promise<void> {
     const usage = usageOf(record);
-    await this.#checkRoom(usage);
+    await this.#vault.checkRoom(usage);
     const values = [...this.#valuesOf(span), span.last + 1, record, usage.bytes, usage.cost];
     const [row] = await this.#database.query<VaultRow>(APPEND, ...values);
     if (!row) throw this.#superseded();
-    this.#take(row);
+    this.#vault.take(row);
     span.last += 1;
   }
 
@@ -244,12 +309,13 @@ export class PgLog implements VaultLog {
   }
 
   #putBlob(generation: string | null, name: string, bytes: Uint8Array): Promise<void> {
-    return this.#blobQueue.run(async () => {
+    const { tokens } = this.access;
+    return this.#vault.transfers.run(async () => {
       const usage = blobUsage(bytes.length);
-      await this.#checkRoom(usage);
+      await this.#vault.checkRoom(usage);
       const values = [this.#id, generation, name, bytes, usage.bytes, usage.cost];
       const put = async (): Promise<VaultRow | undefined> =>
-        (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence))[0];
+        (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence, tokens))[0];
       // An `open` of this object may have been raising the fence.
       const row = (await put()) ?? (await this.#queue.run(put));
       if (!row) {
@@ -257,20 +323,10 @@ export class PgLog implements VaultLog {
         throw generation === null ? noLog() : abandoned();
       }
       // This answer may be older than one about the records, so only its size is taken.
-      if (this.#row) this.#take({ ...this.#row, bytes: row.bytes, cost: row.cost });
+      if (this.#vault.row) {
+        this.#vault.take({ ...this.#vault.row, bytes: row.bytes, cost: row.cost });
+      }
     });
-  }
-
-  async #getBlob(generation: string | null, name: string): Promise<Uint8Array | null> {
-    const sql = `select b.bytes from ${BLOBS} and name = $3`;
-    const [row] = await this.#database.query<{ bytes: Buffer }>(sql, this.#id, generation, name);
-    return row?.bytes ?? null;
-  }
-
-  async #listBlobs(generation: string | null): Promise<string[]> {
-    const sql = `select name from ${BLOBS}`;
-    const rows = await this.#database.query<{ name: string }>(sql, this.#id, generation);
-    return rows.map(row => row.name);
   }
 
   #deleteBlobs(span: Span, names: readonly string[]): Promise<void> {
@@ -285,33 +341,19 @@ export class PgLog implements VaultLog {
     });
   }
 
-  /** Runs a transaction that has locked the vault's row. */
   async #change<Result>(
-    { isFenced, mayCreate }: { readonly isFenced: boolean; readonly mayCreate?: boolean },
-    task: (query: Query, row: VaultRow | undefined) => Promise<Result>,
+    { isFenced, mayCreate, access = this.access }: ChangeOptions,
+    task: Task<Result>,
   ): Promise<Result> {
-    const [result, changed] = await this.#database.transaction(async query => {
-      const sql = 'select * from tabring_vaults where id = $1 for no key update';
-      let [row] = await query<VaultRow>(sql, this.#id);
-      if (isFenced && (row?.fence ?? null) !== this.#fence) throw this.#superseded();
-      if (mayCreate) row ??= await this.#create(query);
+    const [result, changed] = await this.#vault.locked(access, async (query, found) => {
+      if (isFenced && (found?.fence ?? null) !== this.#fence) throw this.#superseded();
+      const row = found ?? (mayCreate ? await this.#vault.create(query, this.network) : undefined);
+      if (mayCreate && !row) throw this.#superseded();
       return [await task(query, row), row && (await recount(query, row))] as const;
     });
     this.#fence = changed?.fence ?? null;
-    this.#take(changed);
+    this.#vault.take(changed);
     return result;
-  }
-
-  async #create(query: Query): Promise<VaultRow> {
-    await this.#totals.admit(query);
-    const [row] = await query<VaultRow>(
-      `insert into tabring_vaults (id, network, fence) select $1, $2, ${NEXT_FENCE}
-      from (select 0 as fence) as first on conflict do nothing returning *`,
-      ...[this.#id, this.network],
-    );
-    if (row) return row;
-    const own = await query('select from tabring_vaults where id = $1', this.#id);
-    throw own.length > 0 ? this.#superseded() : new VaultRefusal('full', OTHER_TOKEN);
   }
 
   async #isOurs(): Promise<boolean> {
@@ -333,16 +375,6 @@ export class PgLog implements VaultLog {
     return [this.#id, this.#fence, id, last < first ? null : last];
   }
 
-  #checkRoom(added: Usage): Promise<void> {
-    return this.#totals.checkRoom(this.#database.query, Number(this.#row?.cost ?? 0), added);
-  }
-
-  #take(row: VaultRow | undefined): void {
-    const growth = (name: keyof Usage) => Number(row?.[name] ?? 0) - Number(this.#row?.[name] ?? 0);
-    this.#totals.grow({ bytes: growth('bytes'), cost: growth('cost') });
-    this.#row = row;
-  }
-
   #opened(): Span {
     if (this.#current) return this.#current;
     throw notOpen();
@@ -359,16 +391,3 @@ const usageOf = ({ length }: Uint8Array): Usage => ({
   bytes: length,
   cost: length + RECORD_COST_BYTES,
 });
-
-async function commitStaged(
-  query: Query,
-  row: VaultRow,
-  { isEnd, format }: Omit<Origin, 'first'>,
-): Promise<void> {
-  if (isEnd) await deleteGeneration(query, row, row.generation);
-  await query(
-    `update tabring_vaults set generation = staged, staged = null, is_ended = $2, format = greatest(format, $3)
-    where key = $1`,
-    ...[row.key, isEnd, format],
-  );
-}
