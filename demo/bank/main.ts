@@ -1,6 +1,7 @@
-import { peerName } from 'tabring/elements';
+import { peerName, RingTransaction } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
+import { ownCommits } from '../frame/own-commits.ts';
 import { showEndIfKilled } from '../frame/sudden-end.ts';
 import { ACCOUNTS } from './bank.ts';
 import { BankPage } from './page.ts';
@@ -27,13 +28,7 @@ function setUsable(isUsable: boolean): void {
 
 function start(): void {
   const query = new URLSearchParams(location.search);
-  const peer = joinPage('bank', {
-    placement: 'spread',
-    mayContinue: false,
-    // A browser that arrives while all others are closed opens a second bank. When the two meet, one of them stays as a
-    // whole: a choice for each account would change the total.
-    onMerge: ({ theirs }) => theirs,
-  });
+  const peer = joinPage('bank', { placement: 'spread', mayContinue: false });
   linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
   find('#from', HTMLSelectElement).append(...ACCOUNTS.map(option));
@@ -46,6 +41,7 @@ function start(): void {
     work.abort();
     work = new AbortController();
     setUsable(true);
+    find('ring-transaction', RingTransaction).source = ownCommits(ring);
     void new BankPage(find, ring, work.signal).run();
   });
   peer.addEventListener('ringerror', () => {

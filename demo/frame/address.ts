@@ -3,7 +3,7 @@ import { version } from './new-version.ts';
 
 export type PageOptions = Pick<
   JoinOptions,
-  'network' | 'signaling' | 'store' | 'localLinks' | 'version'
+  'network' | 'signaling' | 'store' | 'localLinks' | 'version' | 'onMerge'
 >;
 
 /** The options for `join` from the page's URL: `?network=…&signaling=…&store=memory&links=always`. */
@@ -17,6 +17,9 @@ export function pageOptions(defaultNetwork: string): PageOptions {
     // By default the library links tabs of one browser without WebRTC. The demo is meant to show WebRTC.
     localLinks: links === 'always' || links === 'never' ? links : 'fallback',
     version,
+    // A browser that arrives while all others are closed founds a second network, which merges later. A page's keys are
+    // its own bookkeeping, and fit only together: a visitor's choice for one account would change the bank's total.
+    onMerge: ({ mine, theirs = mine }) => theirs,
   };
 }
 

@@ -1,4 +1,4 @@
-import type { Tabring } from 'tabring';
+import type { KeyMerge, Tabring, Value } from 'tabring';
 import { explainError, peerName, RingStore, RingView } from 'tabring/elements';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
@@ -9,7 +9,7 @@ import { showTogether } from './together.ts';
 const LIST_KEY = 'demo/keys';
 const FIRST_KEYS = ['greeting'];
 
-const element = joinPage('demo', { placement: 'spread' });
+const element = joinPage('demo', { placement: 'spread', onMerge: mergeLists });
 const view = find('ring-view', RingView);
 const store = find('ring-store', RingStore);
 const fallback = find('.fallback', HTMLElement);
@@ -34,6 +34,11 @@ store.addEventListener('keyschange', ({ keys }) => {
       `The list of keys was not shared with the other tabs. ${explainError(error).advice}`;
   });
 });
+
+/** Joins the lists of two networks. The visitor decides the conflicts of all other keys. */
+function mergeLists({ key, mine, theirs }: KeyMerge): Value | undefined {
+  return key === LIST_KEY ? [...new Set([theirs ?? [], mine ?? []].flat())] : undefined;
+}
 
 function followKeys(ring: Tabring): void {
   ring.observe(

@@ -1,5 +1,6 @@
 import type { RingLog, RingTransaction, RingView } from 'tabring/elements';
 import type { PeerId } from 'tabring';
+import { ownCommits } from '../frame/own-commits.ts';
 import { PEER_COUNT_MAX, World, type Figures } from './world.ts';
 
 /** Time that one animation frame may spend on the simulation; the rest is for drawing and input. */
@@ -149,7 +150,7 @@ export class Page {
     const peerCount = this.#find('peer-count', HTMLInputElement).valueAsNumber;
     const world = new World({ seed, peerCount });
     this.#view.source = world.ring;
-    this.#commits.source = world.ring;
+    this.#commits.source = ownCommits(world.ring);
     this.#log.clear();
     this.#log.source = world;
     return world;

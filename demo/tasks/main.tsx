@@ -2,13 +2,15 @@ import { StrictMode, useEffect } from 'react';
 import { createRoot } from 'react-dom/client';
 import { explainError, peerName, RingStatusElement } from 'tabring/elements';
 import { useRing } from 'tabring/react';
-import { wantsSamples } from '../frame/address.ts';
+import { pageOptions, wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { showPeer, startFrame } from '../frame/frame.ts';
 import { Board } from './board.tsx';
 import { describeConflict } from './describe-conflict.ts';
-import { isShared, options, SharedBoard } from './shared-board.tsx';
+import { boardOptions, isShared, SharedBoard } from './shared-board.tsx';
 import { StoredData } from './stored-data.tsx';
+
+const options = boardOptions(pageOptions('tasks'));
 
 function App() {
   const { ring, error } = useRing(options);
@@ -36,7 +38,7 @@ find('ring-status', RingStatusElement).describe = describeConflict;
 addEventListener('hashchange', () => location.reload());
 createRoot(find('#board', HTMLElement)).render(
   <StrictMode>
+    <SharedBoard hasServer={options.signaling !== undefined} />
     <App />
-    <SharedBoard />
   </StrictMode>,
 );

@@ -1,21 +1,19 @@
 import type { JoinOptions } from 'tabring';
-import { pageOptions } from '../frame/address.ts';
 
 const PREFIX = '#board=';
 /** The secret of the board that this tab has been asked to create. */
 const CREATED = 'tasks new board';
 
-const page = pageOptions('tasks');
 /** It is in the link's fragment, which browsers do not send to servers. */
 const secret = location.hash.startsWith(PREFIX) ? location.hash.slice(PREFIX.length) : null;
 
 export const isShared = secret !== null;
 
 /** Only the button creates a board, so a mistyped link gives an error instead of an empty one. */
-export const options: JoinOptions =
-  secret === null
-    ? page
-    : { ...page, secret, vault: true, mayFound: sessionStorage.getItem(CREATED) === secret };
+export function boardOptions(page: JoinOptions): JoinOptions {
+  if (secret === null) return page;
+  return { ...page, secret, vault: true, mayFound: sessionStorage.getItem(CREATED) === secret };
+}
 
 function createBoard(): void {
   const created = crypto.randomUUID();
@@ -24,8 +22,8 @@ function createBoard(): void {
 }
 
 /** Says where this board is kept, and creates one that the server keeps. */
-export function SharedBoard() {
-  const canCreate = page.signaling !== undefined && isSecureContext;
+export function SharedBoard({ hasServer }: { readonly hasServer: boolean }) {
+  const canCreate = hasServer && isSecureContext;
   const own = canCreate
     ? 'Only browsers keep this board. A shared board also works when nobody else is online.'
     : 'Only browsers keep this board. A shared board needs a signaling server, and https or localhost.';

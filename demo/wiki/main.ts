@@ -1,6 +1,7 @@
 import type { Tabring } from 'tabring';
 // oxlint-disable-next-line import/no-unassigned-import -- It defines <ring-outbox>.
 import 'tabring/collections/elements';
+import { RingStatusElement } from 'tabring/elements';
 import { wantsSamples } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
@@ -12,6 +13,7 @@ import { WikiAll } from './views/all-pages.ts';
 import { WikiCategories } from './views/categories-view.ts';
 import { WikiChanges } from './views/changes-view.ts';
 import { sendSharedEdits } from './views/co-writing.ts';
+import { describeConflict } from './views/describe-conflict.ts';
 import { WikiFiles } from './views/files-view.ts';
 import { WikiNew } from './views/new-page.ts';
 import { WikiEditor } from './views/page-editor.ts';
@@ -52,6 +54,7 @@ async function showWiki(app: WikiApp, ring: Tabring): Promise<void> {
 }
 
 for (const [name, element] of Object.entries(ELEMENTS)) customElements.define(name, element);
+find('ring-status', RingStatusElement).describe = describeConflict;
 // If the ring is lost, the page keeps its last state, including unsaved text.
 joinPage('wiki').addEventListener('ringready', ({ ring }) => {
   void showWiki(find('wiki-app', WikiApp), ring);

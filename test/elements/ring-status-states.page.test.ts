@@ -35,6 +35,12 @@ describe('the states of <ring-status>', () => {
     });
   }
 
+  it('offer nothing after a changed secret or a deleted vault', async () => {
+    const ends = STATES.filter(([shown]) => /no longer valid|deleted/.test(shown));
+    expect(ends).to.have.length(2);
+    for (const state of ends) expect(all(await show(state), 'button')).to.have.length(0);
+  });
+
   it('keep the sentence of a table that an earlier release has needed', async () => {
     setTexts('de', { 'missing.title': '{count} Browser fehlen.' });
     page.box.lang = 'de';

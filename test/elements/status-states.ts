@@ -85,6 +85,8 @@ export const STATES: readonly (readonly [shown: string, ...steps: Story[]])[] = 
     pressForGood,
     vault('starting', { progress: 0.7 }),
   ],
+  ['Disconnected | This link is no longer valid.', ...LOST, problem('secret-changed'), leave],
+  ['Disconnected | The data has been deleted.', ...LOST, problem('vault-deleted'), leave],
   ['Disconnected | Reload the page to see the latest data.', miss('Ann'), leave],
   [
     'Connected to the others | The signaling server does not answer.',

@@ -318,6 +318,17 @@ describe('<tab-ring>', () => {
     expect(element.ring).not.to.equal(undefined);
   });
 
+  for (const code of ['secret-changed', 'vault-deleted'] as const) {
+    it(`offers no other attempt after ${code}`, async () => {
+      joins.failure = new TabringError(code, 'the message for developers');
+      const element = page.add(make());
+      await tabringErrorOf(element.ready);
+      await element.updateComplete;
+      expect(textOf(one(element, '[role=alert]'))).not.to.include('developers');
+      expect(all(element, 'button')).to.have.length(0);
+    });
+  }
+
   it('repeats a join that may succeed later, and shows its error meanwhile', async () => {
     joins.failure = new TabringError('signaling-unreachable', 'No answer');
     const element = page.add(make());

@@ -22,7 +22,7 @@ export function describeError({ code }: TabringError): ErrorText {
 
 /** Whether the error has ended the network for this link, so that neither a reload nor another attempt helps. */
 export function isEndOfLink({ code }: TabringError): boolean {
-  return ['secret-changed', 'vault-deleted'].includes(code);
+  return code === 'secret-changed' || code === 'vault-deleted';
 }
 
 /** Converts a thrown value to a `TabringError`: anything else comes from a bug. */
