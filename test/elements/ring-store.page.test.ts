@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { RingStore, type KeySelectEvent, type KeysChangeEvent } from '../../src/elements/index.ts';
 import { formatValue } from '../../src/elements/shared/format-value.ts';
 import { TabringError } from '../../src/core/kernel/errors.ts';
-import type { GetOptions, Tabring } from '../../src/index.ts';
+import type { GetOptions } from '../../src/index.ts';
 import { sleep } from '../support/promises.ts';
 import { FakeRing } from './fake-ring.ts';
 import { all, frames, one, Playground, press, textOf, until, update } from './helpers.ts';
@@ -85,10 +85,10 @@ describe('<ring-store>', () => {
     const get = ring.get.bind(ring);
     ring.values.set('a', 'old');
     ring.missing = { reason: 'majority', peers: [], canContinue: true };
-    ring.asTabring.get = (async (key: string, { consistency }: GetOptions = {}) => {
+    ring.get = async (key: string, { consistency }: GetOptions = {}) => {
       if (ring.missing && consistency !== 'local') throw new TabringError('no-majority', 'away');
       return get(key);
-    }) as Tabring['get'];
+    };
     await update(element, { keys: ['a', 'b'] });
     await until(() => rows().join() === 'old,no known value', 'the copies');
     expect(textOf(one(element, '[part=last-known]'))).to.include('may have newer ones');

@@ -64,8 +64,9 @@ function stateOf(vault: VaultSnapshot | undefined, view: VaultView): State | nul
 }
 
 function titleOf(state: State, words: Words): string {
-  if (state === 'mending')
+  if (state === 'mending') {
     return words.text(words.prefer('vault.mendingTitle', 'vault.startingTitle'));
+  }
   if (state !== 'unusable') return words.text(`vault.${state}Title`);
   return words.text(words.prefer('vault.unusableTitle', 'error.vault-unusable'));
 }
