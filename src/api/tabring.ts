@@ -353,7 +353,7 @@ export class Tabring extends RingMessaging {
    *
    * @throws TabringError `outcome-unknown`: see `onSecret`. After any other error nothing has changed: `invalid-argument`
    *   without a vault; `secret-changed` if another tab was first; `signaling-unreachable`, `vault-unusable`,
-   *   `vault-refused`, `busy`, `timeout` (60 s by default), `aborted`, `left`, or what `onSecret` throws.
+   *   `vault-refused`, `busy`, `timeout` (by default after 60 s without progress), `aborted`, `left`, or what `onSecret` throws.
    */
   changeSecret(options: ChangeSecretOptions): Promise<string> {
     return changeSecret(this.#parts, options);

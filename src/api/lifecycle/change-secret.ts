@@ -22,12 +22,13 @@ export async function changeSecret(
   checkFunction('onSecret', (options as Partial<ChangeSecretOptions> | undefined)?.onSecret);
   const timeoutMs = checkCall(options, 60_000);
   supervisor.checkNotLeft();
-  const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, environment);
+  const { givenUp, renew, dispose } = giveUpAfter(timeoutMs, options.signal, environment);
   try {
     const code = await Promise.race([environment.external(secretsPart.load()), givenUp]);
     const { vault } = await Promise.race([supervisor.ready, givenUp]);
     if (!vault || !tab.keys) throw invalid('the network has no vault');
-    const job = { name, keys: tab.keys, givenUp, onSecret: options.onSecret };
+    const onProgress = options.timeoutMs === undefined ? renew : () => {};
+    const job = { onProgress, name, keys: tab.keys, givenUp, onSecret: options.onSecret };
     const secret = await code.changeSecret(vault, job);
     supervisor.restart('the secret has been changed');
     // The change has taken effect, even if the tab is slow to rejoin.

@@ -20,6 +20,7 @@ type Job = {
   readonly keys: TabKeys;
   readonly givenUp: Promise<never>;
   onSecret(secret: string): unknown;
+  onProgress(): void;
 };
 
 /** See `Tabring.changeSecret`. When it resolves, the tab has the new keys, and its session must end. */
@@ -41,22 +42,18 @@ export async function changeSecret(vault: VaultClient, job: Job): Promise<string
   await vault.aside(async site => {
     const text = 'the tab has left the ring during the change of the secret';
     const ended = untilAborted(site.ended, () => new TabringError('unreachable', text));
-    await commit(site, next, Promise.race([givenUp, ended]));
+    await commit(site, next, { ...job, givenUp: Promise.race([givenUp, ended]) });
     await remember(next, keys).catch((cause: unknown) => Promise.reject(unknownOutcome(cause)));
   });
   keys.closed = next;
   return secret;
 }
 
-async function commit(
-  site: VaultSite,
-  next: ClosedNetwork,
-  givenUp: Promise<never>,
-): Promise<void> {
+async function commit(site: VaultSite, next: ClosedNetwork, job: Job): Promise<void> {
   let isSent = false;
   const onCommitting = (isUnderWay: boolean): void => void (isSent = isUnderWay);
   try {
-    if (await rekey(site, { from: site.keys, to: next.vaultKeys, givenUp, onCommitting })) return;
+    if (await rekey(site, { ...job, from: site.keys, to: next.vaultKeys, onCommitting })) return;
   } catch (error) {
     throw isSent ? unknownOutcome(error) : failureOf(error);
   }

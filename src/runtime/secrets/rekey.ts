@@ -12,6 +12,8 @@ type Change = {
   readonly from: VaultKeys;
   readonly to: VaultKeys;
   readonly givenUp: Promise<never>;
+  /** A step of the download or the upload is done. */
+  onProgress?(): void;
   /** The commit is sent, or has been refused after all. */
   onCommitting?(isUnderWay: boolean): void;
 };
@@ -21,10 +23,10 @@ type Change = {
  * the server's log is a superseded one: this browser's copy stays then. False if no such data is whole.
  */
 export function rekey(site: VaultSite, change: Change): Promise<boolean> {
-  const { from, to, givenUp, onCommitting } = change;
+  const { from, to, givenUp, onProgress = () => {}, onCommitting } = change;
   return asRunner({ ...site, keys: from }, givenUp, async ask => {
     const order = { type: 'rekey', ...(to === site.keys && { revived: from }) } as const;
-    const job = { order, hasLog: true, onProgress: () => {} };
+    const job = { order, hasLog: true, onProgress };
     const plan = await judgeLog(site, ask, job);
     if (plan.type !== 'plan') return false;
     const watched = (request: Parameters<Ask>[0]): ReturnType<Ask> => {

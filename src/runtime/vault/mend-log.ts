@@ -51,6 +51,8 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
     .map(({ token }) => token)
     .reverse();
   const setsToken = retired.length > 0 && (job.order?.type === 'rekey' || !job.hasLog);
+  // A new token ends the connection, so no compaction may be under way then.
+  if (setsToken) await store.close();
   await store.commit(replaces, setsToken ? { token: site.keys.token, retired } : {});
   await store.close();
 }

@@ -9,7 +9,7 @@ import { NO_TAG, RecordCipher } from '../../../src/runtime/vault/record-cipher.t
 import { serve } from '../../../src/services/access/gateway/index.ts';
 import { actions, collection, outbox } from '../../../src/services/collections/index.ts';
 import { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { codeOf, DELAY_MS, type Home, HOME, inHome } from '../vault/home.ts';
 
 type Note = { id: string; likes: number };
@@ -98,6 +98,8 @@ describe('changeSecret', () => {
       home.sim.close(bob);
       const second = await change(ann);
       const third = await change(ann);
+      await home.sim.sleep(COPY_MS);
+      expect(codesOf(home)).to.deep.equal([]);
       await home.night(ann);
       expect(await codeOf(home.open({ secret: second }, bob))).to.equal('secret-changed');
       const back = await home.open({ secret: third }, bob);
@@ -147,6 +149,32 @@ describe('changeSecret', () => {
   );
 
   it(
+    'is refused while an always-on peer has a part of the majority',
+    inHome(async home => {
+      const ann = await home.open();
+      await ann.put('k', 1);
+      await home.open({ role: 'always-on' });
+      await home.sim.sleep(30_000);
+      expect(await codeOf(change(ann))).to.equal('vault-refused');
+      expect(await ann.get('k')).to.equal(1);
+    }),
+  );
+
+  it(
+    'goes on past its default timeout while the upload moves',
+    inHome(async home => {
+      const ann = await home.open();
+      for (let i = 0; i < 8; i++) {
+        await ann.put(`k${i}`, ann.environment.randomBytes(new Uint8Array(60_000)));
+      }
+      home.sim.vault.kbps.up = 50;
+      const startMs = home.sim.nowMs;
+      await change(ann);
+      expect(home.sim.nowMs - startMs).to.be.above(70_000);
+    }),
+  );
+
+  it(
     'makes gateways wait for a review, and then gives them a new address once',
     inHome(async home => {
       const ann = await home.open();
@@ -180,42 +208,47 @@ describe('changeSecret', () => {
   );
 
   for (const fault of ['tab', 'server'] as const) {
-    it(`leaves one secret that works if the ${fault} crashes at any step`, async () => {
-      const seen = new Set<string>();
-      const stepMs = isLong ? DELAY_MS : 4 * DELAY_MS;
-      // The last run crashes after the call has ended.
-      for (let delayMs = 5; !seen.has('done'); delayMs += stepMs) {
-        await inHome(async home => {
-          const ann = await home.open();
-          await ann.put('k', 1);
-          let [next, result] = ['', ''];
-          const onSecret = (secret: string): void => void (next = secret);
-          void codeOf(ann.changeSecret({ onSecret })).then(code => (result = code));
-          await home.sim.sleep(delayMs);
-          const isDone = result !== '';
-          if (fault === 'server') {
-            home.sim.stopSignaling();
-            home.sim.startSignaling();
-            await until(home, () => result !== '');
-          }
-          home.sim.crash(ann);
-          // As the guide says: the old secret first, and the new one after `secret-changed`.
-          const old = await codeOf(home.open({}, ann).then(ring => ring.get('k')));
-          const isChanged = old === 'secret-changed';
-          if (!isChanged) expect(old).to.equal('resolved to 1');
-          const fresh = home.open({ secret: next }, isChanged ? ann : undefined);
-          const expected = isChanged ? 'resolved to 1' : 'secret-unknown';
-          expect(await codeOf(fresh.then(ring => ring.get('k'))), `${delayMs} ms`).to.equal(
-            expected,
-          );
-          if (result && result !== 'outcome-unknown') {
-            expect(result.startsWith('resolved'), `${result} at ${delayMs} ms`).to.equal(isChanged);
-          }
-          seen.add(isDone ? 'done' : isChanged ? 'new' : 'old');
-        })();
-      }
-      expect([...seen]).to.deep.equal(['old', 'new', 'done']);
-    });
+    (fault === 'server' ? long(it) : it)(
+      `leaves one secret that works if the ${fault} crashes at any step`,
+      async () => {
+        const seen = new Set<string>();
+        const stepMs = isLong ? DELAY_MS : 4 * DELAY_MS;
+        // The last run crashes after the call has ended.
+        for (let delayMs = 5; !seen.has('done'); delayMs += stepMs) {
+          await inHome(async home => {
+            const ann = await home.open();
+            await ann.put('k', 1);
+            let [next, result] = ['', ''];
+            const onSecret = (secret: string): void => void (next = secret);
+            void codeOf(ann.changeSecret({ onSecret })).then(code => (result = code));
+            await home.sim.sleep(delayMs);
+            const isDone = result !== '';
+            if (fault === 'server') {
+              home.sim.stopSignaling();
+              home.sim.startSignaling();
+              await until(home, () => result !== '');
+            }
+            home.sim.crash(ann);
+            // As the guide says: the old secret first, and the new one after `secret-changed`.
+            const old = await codeOf(home.open({}, ann).then(ring => ring.get('k')));
+            const isChanged = old === 'secret-changed';
+            if (!isChanged) expect(old).to.equal('resolved to 1');
+            const fresh = home.open({ secret: next }, isChanged ? ann : undefined);
+            const expected = isChanged ? 'resolved to 1' : 'secret-unknown';
+            expect(await codeOf(fresh.then(ring => ring.get('k'))), `${delayMs} ms`).to.equal(
+              expected,
+            );
+            if (result && result !== 'outcome-unknown') {
+              expect(result.startsWith('resolved'), `${result} at ${delayMs} ms`).to.equal(
+                isChanged,
+              );
+            }
+            seen.add(isDone ? 'done' : isChanged ? 'new' : 'old');
+          })();
+        }
+        expect([...seen]).to.deep.equal(['old', 'new', 'done']);
+      },
+    );
   }
 });
 
@@ -289,7 +322,7 @@ describe('a folder from before the change', () => {
   }
 
   for (const isCompacted of [false, true]) {
-    it(
+    (isCompacted ? long(it) : it)(
       `is changed again, and its later writes are only listed${isCompacted ? ', also without a common state' : ''}`,
       inHome(async home => {
         const [ann, eve] = [await home.open(), await home.open()];

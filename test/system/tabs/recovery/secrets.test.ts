@@ -118,9 +118,12 @@ describe('a changed secret', () => {
         assert.deepEqual(await outcomesOf(forged), Array(4).fill('secret-unknown'));
         assert.deepEqual(await outcomesOf(secret.slice(0, -1)), Array(4).fill('secret-damaged'));
 
+        // The tunnels require the new token too.
+        await bob.evaluate(() => Reflect.deleteProperty(window, 'RTCPeerConnection'));
         await bob.evaluate(openBoard, placeOf(secret));
         await bob.evaluate(() => board.outbox.flush());
         assert.deepEqual(await outcomesOf(FIRST), Array(4).fill('secret-changed'));
+        await bob.waitFor(() => board.ring.metrics().links.some(({ kind }) => kind === 'tunnel'));
         assert.deepEqual(await ofReleased, ['rejected', 'rejected']);
         await ann.waitFor(async () => (await board.notes.get('bread'))?.likes === 2);
         const found = await bob.evaluate(async () => ({
