@@ -14,7 +14,7 @@ export function callerStamp(): string {
 export function warnOfHotReload(ring: Ring, stamp: string): void {
   if ([...stamps].some(([other, its]) => other.network === ring.network && its !== stamp)) {
     console.warn(
-      `tabring: a hot reload has added a peer of "${ring.network}" to this page. The old code's peer, queue consumers and listeners keep running. Close the old ring before you join: see tabring/docs/start/tutorial.md#hot-reloading.`,
+      `tabring: a hot reload has added a peer of "${ring.network}" to this page. The old code's peer, queue consumers and listeners keep running. Close the old ring before you join: see tabring/docs/build/development.md#hot-reloading.`,
     );
   }
   stamps.set(ring, stamp);

@@ -38,7 +38,7 @@ export const ERROR_TEXTS = {
   'advice.busy': 'A limit was reached. Try again in a moment.',
   'error.signaling-unreachable': 'The signaling server does not answer',
   'advice.signaling-unreachable':
-    'Tabs that are connected keep working. Others cannot connect until it is back.',
+    'Until it is back, others cannot connect, and your changes may have to wait.',
   'error.signaling-invalid': 'Not a signaling server',
   'advice.signaling-invalid': 'The server sent an unexpected response. Check the signaling URL.',
   'error.store-full': 'Storage is full',

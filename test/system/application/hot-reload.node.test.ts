@@ -10,8 +10,8 @@ import { startVite } from './served-project.ts';
 
 declare const rings: Tabring[];
 
-const TUTORIAL = readFileSync(join(ROOT, 'docs/start/tutorial.md'), 'utf8');
-const REMEDY = /## Hot reloading[^]*?```js\n([^]*?)```/.exec(TUTORIAL)![1]!;
+const GUIDE = readFileSync(join(ROOT, 'docs/build/development.md'), 'utf8');
+const REMEDY = /## Hot reloading[^]*?```js\n([^]*?)```/.exec(GUIDE)![1]!;
 const PLAIN = REMEDY.replaceAll(/^.*import\.meta.*$/gm, '');
 
 /** Accepts updates of the modules that it imports, as a component of a framework does. */
@@ -19,7 +19,7 @@ const MAIN = `import { ring } from './ring.js';
 (window.rings ??= []).push(ring);
 import.meta.hot.accept();`;
 
-it('a hot reload in Vite warns of the old peer, unless the page closes it as the tutorial says', async t => {
+it('a hot reload in Vite warns of the old peer, unless the page closes it as the guide says', async t => {
   const page = '<script type="module" src="/main.js"></script>';
   const root = createProject({ 'index.html': page, 'main.js': MAIN, 'ring.js': REMEDY });
   const { vite, url } = await startVite({ root, configFile: false, logLevel: 'warn' });

@@ -2,24 +2,31 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { build } from 'vite';
+import { SignalingProcess } from '../../../../src/testing/signaling-process.ts';
 import { blocksOf } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
+import { blockOf, replaced } from '../../servers/documented.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../../tabs/harness.ts';
 import { createProject } from '../install-package.ts';
 import { startVite } from '../served-project.ts';
 
 /*
- * Goal: the tutorial works as printed. Method: its blocks are written and edited as its text says, in a project with
- * the packed package. A browser context stands for each further browser or device.
+ * Goal: the tutorial and its two sequels work as printed. Method: their blocks are written and edited as the text says,
+ * in a project with the packed package. A browser context stands for each further browser or device.
  */
 
 const project = createProject();
-const blocks = blocksOf('docs/start/tutorial.md');
-assert.equal(blocks.length, 13); // hot-reload.node.test.ts runs the last one.
-const [html = '', list = '', main = '', proxy = '', options = '', https = ''] = blocks;
-const [ownerHtml = '', ownerJs = '', clientHtml = '', clientJs = ''] = blocks.slice(6);
-const [backupHtml = '', backupJs = ''] = blocks.slice(10);
-const listWithSignaling = list.replace(/^export const options = .*\n/m, options);
+const TUTORIAL = 'docs/start/tutorial.md';
+const blocks = blocksOf(TUTORIAL);
+assert.equal(blocks.length, 9);
+const [html = '', list = '', main = '', proxy = '', withSignaling = ''] = blocks;
+const [vaultHtml = '', vaultMain = '', offlineList = '', caddyfile = ''] = blocks.slice(5);
+const [https = ''] = blocksOf('docs/build/development.md'); // hot-reload.node.test.ts runs the other one.
+const sequel = blocksOf('docs/build/invitations.md');
+assert.equal(sequel.length, 7);
+const [options = '', ownerHtml = '', ownerJs = '', clientHtml = '', clientJs = ''] = sequel;
+const [backupHtml = '', backupJs = ''] = sequel.slice(5);
 
 const press = ({ page }: Tab, name: string): Promise<void> =>
   page.getByRole('button', { name }).click();
@@ -32,7 +39,8 @@ async function add({ page }: Tab, item: string): Promise<void> {
 
 const shows = (tab: Tab, items: string): Promise<unknown> =>
   tab.waitFor(
-    text => Array.from(document.querySelectorAll('li'), li => li.textContent).join() === text,
+    text =>
+      Array.from(document.querySelectorAll('li'), li => li.firstChild?.textContent).join() === text,
     { arg: items, what: `${tab.name} lists ${items}`, state: () => document.body.innerText },
   );
 
@@ -44,6 +52,23 @@ async function withVite(step: (url: string) => Promise<void>): Promise<void> {
   } finally {
     await vite.close();
   }
+}
+
+async function buy({ page }: Tab, item: string, buyer: string): Promise<void> {
+  page.once('dialog', dialog => void dialog.accept(buyer));
+  const row = page.getByRole('listitem').filter({ hasText: item });
+  await row.getByRole('button', { name: 'Buy' }).click();
+}
+
+const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
+  page.locator('ring-outbox').getByText(text).first().waitFor();
+
+/** Runs the one command of step 6 in the project. Only the port and the wait for former members differ. */
+function deploy(port: number): Promise<SignalingProcess> {
+  const flags = blockOf(TUTORIAL, 'npx tabring-signaling --site').trim().split(' ').slice(2);
+  const command = [join(project, 'node_modules/tabring/dist/tabring-signaling.js')];
+  const args = [...flags, ...NO_GRACE.signaling];
+  return SignalingProcess.start({ command, args, cwd: project, host: '127.0.0.1', port });
 }
 
 describe('the tutorial', () => {
@@ -76,7 +101,7 @@ describe('the tutorial', () => {
       await Promise.all([first.close(), second.close()]);
     });
 
-    write('list.js', listWithSignaling);
+    write('index.html', replaced(html, /<tab-ring.*/g, withSignaling));
     for (const config of [proxy, https]) {
       write('vite.config.mjs', config);
       await withVite(async url => {
@@ -86,17 +111,71 @@ describe('the tutorial', () => {
         await shows(second, 'tea');
         await add(second, 'jam');
         await shows(first, 'jam,tea');
-        await Promise.all([first.close(), second.close()]);
+        if (config === https) return void (await Promise.all([first.close(), second.close()]));
+
+        await first.close();
+        await add(second, 'oil');
+        await shows(second, 'jam,oil,tea');
+        await second.close();
+        const again = await browser.openTab(url, first.page.context());
+        const oldList = await again.page.locator('ul[style*=gray]').innerText();
+        assert.match(oldList, /^(jam\n)?tea$/); // The last known rows may lack the last commit.
+        await again.close();
       });
     }
   });
 
+  it('is deployed by one command, for people who are never online together', async t => {
+    assert.equal(caddyfile, blockOf('docs/operate/deployment.md', 'reverse_proxy')); // recipes.node.test.ts runs it.
+    write('vite.config.mjs', proxy);
+    write('index.html', vaultHtml);
+    write('main.js', vaultMain);
+    write('list.js', offlineList);
+    await build({ root: project, logLevel: 'error' });
+    let server = await deploy(0);
+    t.after(() => server.stop());
+
+    const annsDevice = await browser.newContext();
+    const ann = await browser.openTab(new URL('/', server.url).href, annsDevice);
+    await press(ann, 'New list');
+    await add(ann, 'tea');
+    await shows(ann, 'tea');
+    await outboxSays(ann, 'All changes saved');
+    const link = ann.page.url();
+    await server.stop();
+    await buy(ann, 'tea', 'Ann');
+    await shows(ann, 'tea (Ann)');
+    await outboxSays(ann, '1 change waiting');
+    await ann.waitFor(() => dispatchEvent(new Event('beforeunload', { cancelable: true })), {
+      what: 'the change is on disk, so the page may close',
+    });
+    await ann.close();
+
+    server = await deploy(server.port);
+    const bob = await openElsewhere(link);
+    await shows(bob, 'tea');
+    await buy(bob, 'tea', 'Bob');
+    await add(bob, 'jam');
+    await shows(bob, 'jam,tea (Bob)');
+    await outboxSays(bob, 'All changes saved');
+    await bob.close();
+
+    const annAgain = await browser.openTab(link, annsDevice);
+    await outboxSays(annAgain, 'Bob already buys it');
+    await shows(annAgain, 'jam,tea (Bob)');
+    await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
+    await shows(annAgain, 'tea (Bob)');
+    await annAgain.close();
+  });
+
   it('admits one person by invitation, and restores the list and the person from a backup', () => {
     write('vite.config.mjs', https);
-    write('list.js', listWithSignaling);
-    write('owner.html', html.replace(/<script.*/, ownerHtml).replace('<script', `${backupHtml}$&`));
+    write('list.js', list);
+    write('options.js', options);
+    const ownerPage = replaced(html, /<tab-ring.*\n.*<script.*/g, ownerHtml);
+    write('owner.html', ownerPage.replace('<script', `${backupHtml}$&`));
     write('owner.js', ownerJs + backupJs);
-    write('index.html', html.replace(/<ring-status.*/, clientHtml));
+    write('index.html', replaced(html, /<tab-ring.*/g, clientHtml));
     write('main.js', clientJs);
     return withVite(async url => {
       const owner = await openElsewhere(`${url}owner.html`);
