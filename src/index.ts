@@ -92,7 +92,7 @@ export type { TransactionId } from './core/replication/locks/plan.ts';
 export type { PeerConfig } from './core/peer/contract.ts';
 export type { PlacementMode, PlacementOption, Role } from './core/ring/traits.ts';
 export type { Tuning } from './core/peer/tuning.ts';
-export type { VaultSnapshot } from './runtime/vault/vault-contract.ts';
+export type { VaultFiles, VaultSnapshot } from './runtime/vault/vault-contract.ts';
 export type { AdoptionPhase } from './runtime/adoption/adoption.ts';
 export type {
   HostedSnapshot,

@@ -8,6 +8,7 @@ import { Part } from '../runtime/part.ts';
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
+import type { VaultFiles } from '../runtime/vault/vault-contract.ts';
 import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
@@ -247,6 +248,11 @@ export class Tabring extends RingMessaging {
     return this.#parts.tab.storagePrefix ?? null;
   }
 
+  /** For layers: the vault's room for files, or null if there is none. Read it anew for each use. */
+  get vaultFiles(): VaultFiles | null {
+    return this.#parts.supervisor.session?.vault?.files ?? null;
+  }
+
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
   get id(): PeerId {
     return this.#parts.supervisor.id;
@@ -320,7 +326,7 @@ export class Tabring extends RingMessaging {
    * Moves the data of the network's vault to the members that are online, and deletes its log. The option `vault` then
    * creates no other one.
    *
-   * @throws TabringError `unreachable` unless members with a disk take all data: the vault then stays;
+   * @throws TabringError `unreachable` unless members with a disk take all data and files: the vault then stays;
    *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (60 s by default),
    *   `aborted`, `left`.
    */

@@ -2,7 +2,7 @@ import { checkLabel } from '../api/lifecycle/roles.ts';
 import { partsOfRings } from '../api/tabring.ts';
 import { Tabring, type JoinOptions, type TabringError } from '../index.ts';
 import { codeOf, isRetryable, type ViewError } from './errors.ts';
-import { afterWrites, writesOf } from './writes.ts';
+import { afterWrites, unsentOf, writesOf } from './writes.ts';
 
 /* The life cycle of the rings that components hold: `<tab-ring>`, and `useRing` of React and Vue. */
 
@@ -167,7 +167,7 @@ export class Membership {
 
   /** The only component turns to other options. The ring is closed at once, unless it has edits that no other ring will send. */
   giveWay(listener: () => void, next: JoinOptions | null): void {
-    const hasEdits = writesOf(this.state.ring ?? undefined)?.unsent?.has(false);
+    const hasEdits = unsentOf(writesOf(this.state.ring ?? undefined));
     if (hasEdits && (!next || placeOf(next) !== this.place)) this.remove(listener);
     else this.close();
   }

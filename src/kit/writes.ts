@@ -1,4 +1,9 @@
-import { BY_LIBRARY, writesOf, type OpenWrites } from '../api/lifecycle/open-writes.ts';
+import {
+  BY_LIBRARY,
+  writesOf,
+  type OpenWrites,
+  type Unsent,
+} from '../api/lifecycle/open-writes.ts';
 import type { CallOptions } from '../index.ts';
 
 export {
@@ -29,7 +34,7 @@ export function byLibrary(options: CallOptions = {}): CallOptions {
 
 /**
  * Closes what a removed component has used, once its writes have paused. The component's code may still be in a loop of
- * awaited writes, and closing would end that loop halfway. A ring or a client then stays open while it has edits to send.
+ * awaited writes, and closing would end that loop halfway. A ring or a client then stays open while it has edits or files to send.
  * Returns a function that ends the wait for the writes.
  */
 export function afterWrites(
@@ -53,13 +58,16 @@ export function afterWrites(
     else closeNow();
   };
   check();
-  return closeNow;
+  return () => {
+    closeNow();
+    if (writes?.parent && writes.files) close(); // The next handle of the files takes their uploads over.
+  };
 }
 
 /** One handle for each outbox is enough. Otherwise a page would gain one with each change of its route while offline. */
 function afterEdits(writes: OpenWrites | undefined, close: () => void): void {
-  const unsent = writes?.unsent;
-  if (!unsent?.has(false)) return close();
+  const unsent = unsentOf(writes);
+  if (!unsent) return close();
   const { sharedName } = unsent;
   if (sharedName !== null) {
     senders.get(sharedName)?.();
@@ -67,6 +75,11 @@ function afterEdits(writes: OpenWrites | undefined, close: () => void): void {
   }
   void unsent.sent(false).then(() => {
     if (sharedName !== null && senders.get(sharedName) === close) senders.delete(sharedName);
-    close();
+    afterEdits(writes, close);
   });
+}
+
+/** The edits that the owner has still to send, or else the files. */
+export function unsentOf(writes: OpenWrites | undefined): Unsent | undefined {
+  return [writes?.unsent, writes?.files].find(each => each?.has(false));
 }

@@ -23,6 +23,10 @@ export interface OpenWrites {
   endedMs?: number;
   /** Set once the owner has an outbox. */
   unsent?: Unsent;
+  /** Set once the owner has files. `count` is the number of those that have not left this browser. */
+  files?: Unsent & { readonly count: number };
+  /** Called when that number may have changed. */
+  onFiles?: () => void;
 }
 
 /** The saved edits that an owner can send. Those that wait for another page or another network do not count. */
@@ -88,17 +92,18 @@ export async function trackWrite<T>(
 }
 
 /** Whether `writesEnded` has anything to wait for. */
-export function hasWrites({ ends, unsent }: OpenWrites): boolean {
-  return ends.size > 0 || (unsent?.has(true) ?? false);
+export function hasWrites({ ends, unsent, files }: OpenWrites): boolean {
+  return ends.size > 0 || [unsent, files].some(each => each?.has(true));
 }
 
 /**
  * Resolves when the present writes have ended, and those that began meanwhile: an edit that is saved only in memory is
  * followed by its commit. It waits for no later ones, because a page may write without a pause. Then it waits for the
- * outbox, while the network answers.
+ * outbox and the files, while the network answers.
  */
 export async function writesEnded(writes: OpenWrites): Promise<void> {
   await Promise.all(writes.ends);
   await Promise.all(writes.ends);
   await writes.unsent?.sent(true);
+  await writes.files?.sent(true);
 }

@@ -10,6 +10,10 @@ export const OUTBOX_TEXTS = {
   'outbox.saving': 'Saving…',
   'outbox.saved': 'All changes saved',
   'outbox.notSaved': { one: '{count} change not saved', other: '{count} changes not saved' },
+  'outbox.localFiles': {
+    one: '{count} file is still only in this browser',
+    other: '{count} files are still only in this browser',
+  },
   'outbox.lastContact': 'Last contact: {time}.',
   'outbox.durable': 'Changes are kept in this browser and sent later.',
   'outbox.notDurable': 'Changes are lost if this tab closes.',

@@ -3,6 +3,7 @@ import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { BrowserCopy } from './browser-copy.ts';
+import { FileSpace } from './file-space.ts';
 import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { contradicts } from './log-history.ts';
@@ -41,6 +42,7 @@ const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault
 export class VaultClient {
   readonly copy: BrowserCopy;
   readonly #site: VaultSite;
+  readonly #files: FileSpace;
   #connection: VaultConnection | null = null;
   /** Null while there is no connection. */
   #server: ServerState | null = null;
@@ -70,6 +72,10 @@ export class VaultClient {
       isRemoved: () => this.#isRemoved,
       claim: () => this.#runner ?? this.#claim(),
     });
+    this.#files = new FileSpace(site, {
+      ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
+      peer: () => this.snapshot?.peer ?? null,
+    });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
     this.#connect();
     this.#tickLater();
@@ -92,6 +98,11 @@ export class VaultClient {
       cause: this.#server && !this.#server.format ? OLD_SERVER : null,
       ...(progress !== undefined && { progress }),
     };
+  }
+
+  /** Null without a vault, and at a server of release 0.6.0. */
+  get files(): FileSpace | null {
+    return this.snapshot && (!this.#server || this.#server.format) ? this.#files : null;
   }
 
   /** Whether this browser has seen a log, so that the network exists even while the server is down. */
@@ -181,6 +192,7 @@ export class VaultClient {
   /** See `Tabring.removeVault`. */
   async remove(givenUp: Promise<never>): Promise<void> {
     const { environment, ended } = this.#site;
+    if (this.#server) await this.files?.handOver(givenUp);
     while (this.snapshot) {
       const error = this.#unusable ?? this.#failure;
       if (error) throw error;

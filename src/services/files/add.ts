@@ -1,4 +1,5 @@
 import type { Tabring } from '../../index.ts';
+import { offlineFiles } from '../../kit/offline-files.ts';
 import { unlessAborted } from '../../kit/waiting.ts';
 import type { Disk, Draft, NewFile } from './disk/disk.ts';
 import { FilesError } from './errors.ts';
@@ -11,8 +12,20 @@ import type { AddedFile, AddOptions, FileData } from './types.ts';
 /** The options of `add`, checked. The signal's reason is the error to throw. */
 type Request = Omit<AddOptions, 'signal' | 'copies'> & { signal: AbortSignal; copies: number };
 
+/** Like `addFile`. In a page with offline attachments, a plain call also saves the file beside the outbox. */
+export async function addOrSave(...[data, request, parts]: Parameters<typeof addFile>) {
+  const { signal, cache, elsewhere, pin } = request;
+  const load = !cache && !elsewhere && pin === undefined && offlineFiles.get(parts.ring);
+  const isPart =
+    typeof data === 'string' || data instanceof ArrayBuffer || ArrayBuffer.isView(data);
+  const blob = load && (isPart ? new Blob([data as BlobPart]) : data);
+  if (!load || !(blob instanceof Blob)) return addFile(data, request, parts);
+  checkSize(blob.size);
+  return (await load()).add(blob, own => addFile(blob, { ...request, signal: own }, parts), signal);
+}
+
 /** Hashes and stores the data piece by piece, and then enters its record. */
-export async function addFile(
+async function addFile(
   data: FileData,
   request: Request,
   { ring: { environment }, disk, keeping }: { ring: Tabring; disk: Disk; keeping: Keeping },

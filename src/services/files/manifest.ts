@@ -14,6 +14,10 @@ export const HASH_BYTES = 32;
 const SIZE_BYTES = 8;
 export const MANIFEST_BYTES_MAX = SIZE_BYTES + PIECE_COUNT_MAX * HASH_BYTES;
 
+export function manifestBytesOf(pieceCount: number): number {
+  return SIZE_BYTES + pieceCount * HASH_BYTES;
+}
+
 export const ID_PATTERN = /^[0-9a-f]{64}$/;
 
 /** The size of a file and the hashes of its pieces. */

@@ -1,6 +1,7 @@
 import type { Tabring } from '../../index.ts';
 import { closing, onLeave, type Closing } from '../../kit/closing.ts';
 import { reporterOf } from '../../kit/listeners.ts';
+import { sharedTime } from '../../kit/time/index.ts';
 import { onAbort } from '../../kit/waiting.ts';
 import { downloadTests, guardUnload, writesOf } from '../../kit/writes.ts';
 import type { Disk } from './disk/disk.ts';
@@ -16,6 +17,8 @@ import { namedHolders } from './swarm/search.ts';
 import { Swarm } from './swarm/swarm.ts';
 import { TabFiles, type FilesParts } from './tab-files.ts';
 import type { AccessRequest, FileId, SharingOptions } from './types.ts';
+import { UnsentFiles } from './unsent-files.ts';
+import { VaultLink } from './vault/vault-link.ts';
 import { isDownload } from './worker/file-path.ts';
 import { serveFiles } from './worker/tab-side.ts';
 
@@ -101,16 +104,26 @@ export class SharedFiles {
     const swarm = new Swarm({ ring, disk, onError, access: this.#callbacks });
     onAbort(signal, () => swarm.close(signal.reason as FilesError));
     const environment = { ...ring.environment, reportError: onError };
-    const port = portOf(ring, environment, settings.timing.pollMs);
+    const vault = new VaultLink(ring, {
+      isGuarded: () => this.#callbacks.authorize !== undefined,
+      read: (id, work) => swarm.fetch(id, ownOnly).run(work),
+    });
+    const port = portOf(
+      ring,
+      environment,
+      settings.timing.pollMs,
+      vault.confirming(sharedTime(ring)),
+    );
     const asks = settings.confirmClose && (writesOf(ring)?.asks() ?? false);
     const holdPage = asks ? guardUnload : undefined;
     downloadTests.add(isDownload);
-    const transfer = transferOf(swarm);
-    const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage });
+    const transfer = transferOf(swarm, vault);
+    const unsent = new UnsentFiles(ring, signal);
+    const keeping = new Keeping({ ...settings, disk, port, transfer, holdPage, vault, unsent });
     onAbort(signal, () => keeping.close());
     const space = disk.isDurable ? settings.space : 0;
     const reminder = new PinReminder({ port, signal });
-    const parts = { ring, disk, space, swarm, keeping, reminder, asks, signal };
+    const parts = { ring, disk, space, swarm, keeping, reminder, vault, asks, signal };
     // The service worker has a handle of its own, so that its responses outlast the others.
     onAbort(signal, serveFiles(new TabFiles(parts, settings.copies, () => {})));
     return parts;
@@ -124,11 +137,15 @@ export class SharedFiles {
   }
 }
 
-function transferOf(swarm: Swarm): Transfer {
-  const begin = (id: FileId, { peers, bytes }: Location, isRepair: boolean): Fetch =>
-    swarm.fetch(id, { origin: namedHolders(peers, bytes), wait: false, isRepair });
+const ownOnly = { origin: namedHolders([]), wait: false, isRepair: false };
+
+function transferOf(swarm: Swarm, { fallback }: VaultLink): Transfer {
+  const begin = (id: FileId, { peers, bytes }: Location): Fetch => {
+    const origin = { ...namedHolders(peers, bytes), fallback };
+    return swarm.fetch(id, { origin, wait: false, isRepair: true });
+  };
   return {
-    fetch: (id, location, signal) => begin(id, location, true).run(f => f.store('kept'), signal),
-    verify: id => begin(id, { peers: [], bytes: null }, false).run(fetch => fetch.verify()),
+    fetch: (id, location, signal) => begin(id, location).run(f => f.store('kept'), signal),
+    verify: id => swarm.fetch(id, ownOnly).run(fetch => fetch.verify()),
   };
 }

@@ -1,12 +1,13 @@
 import type { Tabring, Transaction } from '../../index.ts';
 import { beginActivity } from '../../kit/activity.ts';
 import { closing, Resource, type Closing } from '../../kit/closing.ts';
+import { offlineFiles } from '../../kit/offline-files.ts';
 import { asService, reportOutsideWrite } from '../../kit/transactions.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { onAbort, unlessAborted, waitOf, withSignals, withTimeout } from '../../kit/waiting.ts';
 import type { WaitOptions } from '../../kit/waiting.ts';
-import { beginWrite, countWrites, trackWrite } from '../../kit/writes.ts';
-import { addFile } from './add.ts';
+import { beginWrite, countWrites, trackWrite, writesOf } from '../../kit/writes.ts';
+import { addOrSave } from './add.ts';
 import { checkBytes, checkCopies, checkFetchOptions, checkId } from './arguments.ts';
 import type { Disk } from './disk/disk.ts';
 import { checks, FilesError } from './errors.ts';
@@ -20,6 +21,7 @@ import type { Fetch } from './swarm/fetch.ts';
 import { namedHolders, type Probe } from './swarm/search.ts';
 import type { Swarm } from './swarm/swarm.ts';
 import type * as api from './types.ts';
+import type { VaultLink } from './vault/vault-link.ts';
 import type { ByteRange } from './worker/range.ts';
 import { fileUrl } from './worker/tab-side.ts';
 
@@ -31,6 +33,7 @@ export interface FilesParts {
   readonly swarm: Swarm;
   readonly keeping: Keeping;
   readonly reminder: PinReminder;
+  readonly vault: VaultLink;
   /** Whether the page asks before it unloads during a write of the files, or of an app on them. */
   readonly asks: boolean;
   /** Fires when they are closed for all handles. */
@@ -56,6 +59,7 @@ export class TabFiles extends Resource implements api.Files {
     this.#parts = parts;
     this.#release = release;
     countWrites(this, parts.ring, parts.asks);
+    Object.assign(writesOf(this) ?? {}, { files: writesOf(parts.ring)?.files });
     const stop = onAbort(parts.signal, () => void this.close());
     onAbort(this.#closing.signal, stop);
   }
@@ -72,10 +76,11 @@ export class TabFiles extends Resource implements api.Files {
     try {
       const file = await this.#transfer(
         options,
-        signal => (adding = addFile(data, { ...options, copies, signal }, this.#parts)),
+        signal => (adding = addOrSave(data, { ...options, copies, signal }, this.#parts)),
       );
-      // A caller that names the pin knows that it ends.
-      if (!cache && options.pin === undefined) this.#parts.reminder.onAdded(file.id);
+      // A caller that names the pin knows that it ends. An offline edit may bring its pin much later.
+      const isPlain = !cache && options.pin === undefined && !offlineFiles.has(this.ring);
+      if (isPlain) this.#parts.reminder.onAdded(file.id);
       return file;
     } finally {
       release?.();
@@ -202,14 +207,14 @@ export class TabFiles extends Resource implements api.Files {
 
   #begin(id: api.FileId, options: api.FetchOptions): Fetch {
     const { holders, wait = false } = options;
-    const { swarm, keeping } = this.#parts;
+    const { swarm, keeping, vault } = this.#parts;
     const probe = async (): Promise<Probe> => {
       const { absence, sources } = await keeping.inspect(id, { isDoubted: true });
       return { absence, peers: sources.map(({ peer }) => peer) };
     };
     const origin = holders
       ? namedHolders(holders)
-      : { isKept: true, locate: () => keeping.locate(id), probe };
+      : { isKept: true, locate: () => keeping.locate(id), probe, fallback: vault.fallback };
     return swarm.fetch(checkId(id), {
       origin,
       wait,

@@ -95,7 +95,7 @@ export interface UrlOptions {
  * How safe a file is.
  * - `local`: only this browser's disk has it.
  * - `at-risk`: it can be read, but fewer than `copies` of its keepers are present.
- * - `kept`: at least `copies` of its keepers are present, counting this browser.
+ * - `kept`: at least `copies` of its keepers are present, counting this browser; or the vault has it.
  * - `away`: no browser that has it is present.
  * - `lost`: all of its keepers' disks are lost.
  */

@@ -1,8 +1,7 @@
 import { mutantsOf, type Area } from './mutant.ts';
 
-const [GATEWAY, CLIENT] = ['gateway', 'client'].map(
-  side => `src/services/access/${side}/attachments`,
-);
+const GATEWAY = 'src/services/access/gateway/attachments';
+const OUTBOX = 'src/services/collections/local/offline';
 const PINS = 'src/services/collections/ring/attachments';
 
 /** What keeps a file for those who may read its row, within their quota. */
@@ -66,7 +65,7 @@ export const attachmentTransferArea: Area = {
   name: 'attachment-transfer',
   tests: ['test/services/access/attachments/transfer.test.ts'],
   mutants: mutantsOf({
-    [`${CLIENT}/waiting-room.ts`]: {
+    [`${OUTBOX}/waiting-room.ts`]: {
       'edit-passes-its-row': {
         source: `if (files.length === 0 && !earlier.isBehind(action)) return given;`,
         replacement: `if (files.length === 0) return given;`,
@@ -83,7 +82,7 @@ export const attachmentTransferArea: Area = {
         why: 'The receipt of a later edit makes a waiting one look committed, and it is lost.',
       },
     },
-    [`${CLIENT}/edit-order.ts`]: {
+    [`${OUTBOX}/edit-order.ts`]: {
       'action-passes-what-it-queries': {
         source: `pair(mark('queried', name), mark('wrote', name));`,
         replacement: `pair(mark('queried', name));`,

@@ -81,7 +81,14 @@ export async function isPresent(ring: Tabring, id: FileId): Promise<boolean> {
   return (await (await borrowFiles(ring)).parts.keeping.inspect(id)).absence === null;
 }
 
-/** Resolves when the file has its copies, or no present browser is left to ask for one. */
+/** Whether this browser has the file, and its record will last for a day. Only `add` enters the bytes of an inline file. */
+export async function isEntered(ring: Tabring, id: FileId): Promise<boolean> {
+  const { disk, keeping } = (await borrowFiles(ring)).parts;
+  const file = disk.file(id);
+  return file?.missing === 0 && file.size > INLINE_BYTES && keeping.isPinned(id);
+}
+
+/** Resolves when the vault has the file, or it has its copies, or no present browser is left to ask for one. */
 export async function spread(ring: Tabring, id: FileId): Promise<void> {
   await (await borrowFiles(ring)).parts.keeping.spread(id);
 }

@@ -3,7 +3,7 @@ import { DISKS, diskRowIn, isLost, parseDiskRow, type DiskRow } from './disk-row
 import type { Context } from './port.ts';
 import { newRecord, revived, stamped, stampOf, type FileRecord } from './record.ts';
 import type { DiskStates } from './roster.ts';
-import { FileRows, forEachRow, type StoredFile } from './rows.ts';
+import { FileRows, forEachRow, type StoredFile, type VaultRow } from './rows.ts';
 import { DROPPED_MS, MERGE_MS, SKEW_MS } from './timing.ts';
 
 /** Each file takes four of a transaction's 256 keys and ranges. */
@@ -15,6 +15,7 @@ const BACKGROUND = { priority: 'background' } as const;
 type Step =
   | { readonly type: 'put'; readonly record: FileRecord }
   | { readonly type: 'pin'; readonly untilMs: number }
+  | { readonly type: 'retire'; readonly row: VaultRow }
   | { readonly type: 'delete'; readonly row: 'record' | 'timedPin' | 'bytes' };
 
 /** The shared time of one moment. Each cutoff is computed once, because that may read the disk. */
@@ -38,7 +39,7 @@ function momentOf(context: Context): Moment {
 
 /** The steps that are due for a file: it is released, dropped a day later, and forgotten after 90 days. */
 function dueSteps(file: StoredFile, moment: Moment): Step[] {
-  const { record, pinnedUntil, inlineSize } = file;
+  const { record, pinnedUntil, inlineSize, vaultRows = [] } = file;
   const { nowMs, timing } = moment;
   const pinMs = record?.adder === null ? MERGE_MS : timing.addedMs;
   const isRevived = file.hasPin && record !== null && record.releasedAt !== null;
@@ -47,8 +48,9 @@ function dueSteps(file: StoredFile, moment: Moment): Step[] {
   const hasEnded = pinnedUntil !== null && moment.hasPassed(pinnedUntil - pinMs, pinMs);
   const steps: Step[] = hasEnded ? [{ type: 'delete', row: 'timedPin' }] : [];
   const put = (next: FileRecord): Step[] => [...steps, { type: 'put', record: next }];
-  // A merge can bring the bytes of an inline file without its record.
-  if (record === null) return inlineSize === null ? steps : put(newRecord(inlineSize, 1));
+  // A merge can bring the bytes of an inline file, or a key, without the record.
+  const size = inlineSize ?? vaultRows[0]?.size;
+  if (record === null) return size === undefined ? steps : put(newRecord(size, 1));
   const { releasedAt, droppedAt } = record;
   const isPinned = file.hasPin || (pinnedUntil !== null && !hasEnded);
   if (isPinned) return releasedAt === null ? steps : put(revived(record));
@@ -60,6 +62,9 @@ function dueSteps(file: StoredFile, moment: Moment): Step[] {
   // The ring may have the only copy of an inline file, and another lineage may have pinned it.
   if (inlineSize !== null && moment.hasPassed(droppedAt, MERGE_MS)) {
     steps.push({ type: 'delete', row: 'bytes' });
+  }
+  for (const row of vaultRows) {
+    if (moment.hasPassed(droppedAt, MERGE_MS)) steps.push({ type: 'retire', row });
   }
   if (moment.hasPassed(droppedAt, DROPPED_MS)) steps.push({ type: 'delete', row: 'record' });
   return steps;
@@ -98,10 +103,11 @@ export async function collectFiles(
   await expirePins(context, scanned);
   const moment = momentOf(context);
   const due = [...scanned].filter(([, file]) => dueSteps(file, moment).length > 0);
-  await inBatches(context, due, async (rows, now) => {
-    for (const step of dueSteps(await rows.all(), now)) {
+  await inBatches(context, due, async (rows, now, { vaultRows = [] }) => {
+    for (const step of dueSteps({ ...(await rows.all()), vaultRows }, now)) {
       if (step.type === 'put') rows.putRecord(step.record);
       else if (step.type === 'pin') rows.putEndOfPin(step.untilMs);
+      else if (step.type === 'retire') rows.retire(step.row);
       else rows.delete(step.row);
     }
   });

@@ -85,6 +85,11 @@ export class Custodian {
       }, options);
     });
     this.spread(file.id, record);
+    const recruiting = new Promise(resolve => {
+      const onEntered = (keeper: string): unknown => keeper === disk.id || resolve(keeper);
+      void this.#recruiter.repair(file.id, record, { onEntered }).then(resolve); // It joins the round of `spread`.
+    });
+    this.#sole.send(file.id, recruiting);
   }
 
   /**

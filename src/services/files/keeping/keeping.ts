@@ -2,6 +2,7 @@ import type { CallOptions, Value } from '../../../index.ts';
 import { unlessAborted } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
 import type { FileId, FileStatus, KeptOptions, Pins } from '../types.ts';
+import type { VaultLink } from '../vault/vault-link.ts';
 import { copyOf, Custodian, type Addition } from './custodian.ts';
 import { DISKS, diskRowIn, ownRow } from './disk-row.ts';
 import { freeFiles } from './free.ts';
@@ -11,13 +12,15 @@ import { pinsIn } from './pins.ts';
 import type { Context, Location, RowTransaction } from './port.ts';
 import { Recruiter } from './recruiter.ts';
 import { Roster } from './roster.ts';
-import { readLiveRecord } from './rows.ts';
+import { readLiveRecord, readRecord } from './rows.ts';
 import { Service } from './service.ts';
 import { SoleCopies } from './sole-copies.ts';
 import { inspect, type Inspection } from './status.ts';
 
 /** One disk that keeps failing must not hold up a file for good. */
 const SPREAD_COUNT_MAX = 3;
+
+type Settings = Omit<Context, 'signal'> & { readonly isReader?: true; readonly vault?: VaultLink };
 
 /** The durability of files, as one tab takes part in it: records, pins, keepers, repair and garbage collection. */
 export class Keeping {
@@ -31,7 +34,7 @@ export class Keeping {
   #service: Service | null = null;
   #hasDiskRow: Promise<void> | null = null;
 
-  constructor(settings: Omit<Context, 'signal'> & { readonly isReader?: true }) {
+  constructor(settings: Settings) {
     const { signal } = this.#closing;
     const space = settings.disk.isDurable ? settings.space : 0;
     const context = { ...settings, space, signal };
@@ -41,10 +44,16 @@ export class Keeping {
     this.#recruiter = new Recruiter(context, roster);
     this.#sole = new SoleCopies(context);
     this.#custodian = new Custodian(context, roster, this.#recruiter, this.#sole);
+    settings.vault?.start(context, roster);
     if (settings.isReader) return;
     context.port.handle(payload => this.#answer(payload), signal);
     this.#stopServing = context.disk.serve(term => {
-      this.#service = new Service({ ...context, signal: term }, roster, this.#custodian);
+      this.#service = new Service(
+        { ...context, signal: term },
+        roster,
+        this.#custodian,
+        this.#sole,
+      );
     });
   }
 
@@ -64,6 +73,11 @@ export class Keeping {
     return { size: record.size, ...(await this.#roster.locate(id, record)) };
   }
 
+  /** Whether the file had a pin at its last collection. */
+  async isPinned(id: FileId): Promise<boolean> {
+    return (await readRecord(this.#context.port, id))?.releasedAt === null;
+  }
+
   /** Probes the disks that have a file. Rejects with `not-found` or `gone`. */
   async inspect(id: FileId, { isDoubted = false } = {}): Promise<Inspection> {
     const record = await readLiveRecord(this.#context.port, id);
@@ -77,7 +91,8 @@ export class Keeping {
   /** Rejects with the reason of the signal as soon as that fires. */
   async kept(id: FileId, options: KeptOptions = {}): Promise<void> {
     const { signal = this.#closing.signal, onProgress } = options;
-    const wait = { roster: this.#roster, recruiter: this.#recruiter, onProgress, signal };
+    const [roster, recruiter, sole] = [this.#roster, this.#recruiter, this.#sole];
+    const wait = { roster, recruiter, sole, onProgress, signal };
     await unlessAborted(untilKept(this.#context, id, wait), signal, reason => reason);
     this.#sole.delete(id);
   }
@@ -85,6 +100,7 @@ export class Keeping {
   /** Like `kept`, but it also resolves when no present disk is left to ask. Rejects if the file cannot be read. */
   async spread(id: FileId): Promise<void> {
     const { port, signal } = this.#context;
+    if (await this.#sole.upload(id)) return;
     for (let count = 0; count < SPREAD_COUNT_MAX; count++) {
       const record = await readLiveRecord(port, id);
       const { absence, sources } = await inspect(this.#context, this.#roster, { id, record });

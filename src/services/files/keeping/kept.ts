@@ -6,6 +6,7 @@ import type { Context } from './port.ts';
 import type { Outcome, Recruiter } from './recruiter.ts';
 import type { Roster } from './roster.ts';
 import { readLiveRecord } from './rows.ts';
+import type { SoleCopies } from './sole-copies.ts';
 import { inspect } from './status.ts';
 
 /** While nothing can be done, the record is read at intervals that double up to the maximum. */
@@ -18,12 +19,13 @@ const LOOK_MS = 2_000;
 export interface Wait {
   readonly roster: Roster;
   readonly recruiter: Recruiter;
+  readonly sole: SoleCopies;
   readonly onProgress: ((status: FileStatus) => void) | undefined;
   /** Ends the wait after its current step. */
   readonly signal: AbortSignal;
 }
 
-/** Recruits keepers until the file's state is `kept`. Rejects with `no-space`, `lost`, `gone` or `not-found`. */
+/** Uploads the file, or recruits keepers, until the file's state is `kept`. Rejects with `no-space`, `lost`, `gone` or `not-found`. */
 export async function untilKept(context: Context, id: FileId, wait: Wait): Promise<void> {
   let reported = '';
   const step = async (): Promise<Outcome | 'entered' | 'kept'> => {
@@ -34,6 +36,7 @@ export async function untilKept(context: Context, id: FileId, wait: Wait): Promi
     reported = progress;
     if (absence?.code === 'lost') throw absence;
     if (status.state === 'kept') return 'kept';
+    if (await wait.sole.upload(id)) return 'entered';
     return new Promise(resolve => {
       const onEntered = (): void => resolve('entered');
       void wait.recruiter.repair(id, record, { isUrgent: true, sources, onEntered }).then(resolve);

@@ -5,11 +5,16 @@ import type {
   PeerId,
   RangeOptions,
   RangePage,
+  TabringError,
   TransactionPartition,
   Value,
+  VaultFiles,
 } from '../../../index.ts';
 import type { SharedTime } from '../../../kit/time/index.ts';
 import type { Disk } from '../disk/index.ts';
+import type { Fetch } from '../swarm/fetch.ts';
+import type { LocalCopy } from '../swarm/local-copy.ts';
+import type { Fallback } from '../swarm/search.ts';
 import type { FileId } from '../types.ts';
 import type { KeepingTiming } from './timing.ts';
 
@@ -74,6 +79,48 @@ export interface Transfer {
   verify(id: FileId): Promise<boolean>;
 }
 
+/** The copies of files in the network's vault. */
+export interface Vault {
+  /** Whether this tab has seen the whole file there. */
+  isStored(id: FileId): boolean;
+  /** Asks whether the whole file is there. */
+  has(id: FileId, size: number): Promise<boolean>;
+  /** Uploads what is missing, through any outage. False if the file is guarded, does not fit, or is not on this disk. */
+  save(id: FileId): Promise<boolean>;
+  /** Resolves to the kept files of this disk that the vault lacks. */
+  survey(): Promise<FileId[]>;
+  /** Null if the file has no key. */
+  sourceFor(copy: LocalCopy, onFailure: () => void): Promise<Fallback | null>;
+  readClock(): Promise<void>;
+  /** Whether the server's clock, as it was last read, shows this time. */
+  agreesWith(timeMs: number): boolean;
+  /** Deletes the blobs that are garbage. */
+  collect(): Promise<void>;
+  /** Resolves when present disks keep all files of the vault. */
+  handOver(signal: AbortSignal): Promise<void>;
+}
+
+export interface VaultPort {
+  /** Null until `load` has resolved. */
+  readonly loaded: Vault | null;
+  /** Null if the network has no vault for files. */
+  load(): Promise<Vault> | null;
+  /** Calls back when the server answers again, or for the first time. Returns an unsubscribe function. */
+  onOpen(listener: () => void): () => void;
+}
+
+export type OwnCopy = Pick<Fetch, 'manifest' | 'piece'>;
+
+/** What a `Vault` needs of the tab. */
+export interface VaultAccess {
+  space(): VaultFiles | null;
+  /** Whether the tab has `authorize`. The server could not ask it. */
+  isGuarded(): boolean;
+  /** Reads checked pieces from this browser's disk. */
+  read(id: FileId, work: (copy: OwnCopy) => Promise<void>): Promise<void>;
+  onProblem(error: TabringError): void;
+}
+
 /** What all parts of keeping in one tab share. */
 export interface Context {
   readonly port: RingPort;
@@ -86,6 +133,9 @@ export interface Context {
   readonly timing: KeepingTiming;
   /** Makes the page ask before it closes, until the returned function is called. Undefined if it does not ask. */
   readonly holdPage?: (() => () => void) | undefined;
+  readonly vault?: VaultPort;
+  /** Hears how many files have not left this browser, and whether some are on their way. */
+  readonly unsent?: { isShown(): boolean; set(count: number, isSending: boolean): void };
   /** Fires when the tab closes its files. */
   readonly signal: AbortSignal;
 }

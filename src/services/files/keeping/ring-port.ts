@@ -9,10 +9,15 @@ const HANDLER = 'tabring/files/keeping/1';
 const GROUP = 'tabring/files/disks';
 
 /** The port of a real or simulated ring. Background errors go to this environment. */
-export function portOf(ring: Tabring, environment: Environment, pollMs: number): RingPort {
+export function portOf(
+  ring: Tabring,
+  environment: Environment,
+  pollMs: number,
+  time = sharedTime(ring),
+): RingPort {
   return {
     environment,
-    time: sharedTime(ring),
+    time,
     get peer() {
       return ring.id;
     },

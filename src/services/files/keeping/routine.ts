@@ -1,4 +1,4 @@
-import { hasLeft, isTransient } from '../../../kit/errors.ts';
+import { codeOf, hasLeft, isTransient } from '../../../kit/errors.ts';
 import type { Environment } from '../../../index.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import { FilesError } from '../errors.ts';
@@ -11,7 +11,10 @@ const RETRY_MS_MAX = 5 * MINUTE_MS;
 export function tolerate(environment: Environment): (error: unknown) => void {
   return error => {
     const isExpected = isTransient(error) || hasLeft(error) || error instanceof FilesError;
-    if (!isExpected) environment.reportError(error);
+    // The ring reports the state of the vault's server by itself.
+    const isOfServer =
+      codeOf(error) === 'signaling-unreachable' || codeOf(error) === 'vault-refused';
+    if (!isExpected && !isOfServer) environment.reportError(error);
   };
 }
 

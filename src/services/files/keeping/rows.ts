@@ -1,6 +1,9 @@
+import { sha256 } from '@noble/hashes/sha2.js';
 import * as v from 'valibot';
 import type { RangeOptions, Value } from '../../../index.ts';
+import { toHex } from '../../../kit/bytes.ts';
 import { FilesError } from '../errors.ts';
+import { FILE_BYTES_MAX } from '../manifest.ts';
 import type { FileId } from '../types.ts';
 import type { RingPort, RowTransaction } from './port.ts';
 import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts';
@@ -12,6 +15,7 @@ import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts
  *   p/ID/NAME  a pin: true, or the time until which it lasts
  *   t/ID       the time until which the file is pinned without a name
  *   b/ID       the bytes of an inline file
+ *   v/ID/KEY   the size of a file whose blobs in the vault have this key; `guarded` in its place keeps the file out
  *
  * When networks merge, one record wins and the other is lost. All that protects a file is therefore a row of its own.
  */
@@ -19,7 +23,21 @@ import { fileIdSchema, parseRecord, revived, type FileRecord } from './record.ts
 /** The first digits of file ids. */
 export const SHARDS: readonly string[] = '0123456789abcdef'.split('');
 
+/** By the prefix of their names, since when no key has named some blobs of the vault. */
+export const UNNAMED = 'tabring/files/unnamed';
+
+export const GUARDED = 'guarded';
+
 const PAGE_ROWS = 1_000;
+const KEY_PATTERN = /^([0-9a-f]{64}|guarded)$/;
+
+/** A key is not in the record: tabs of release 0.6.0 would drop it from there, and so would a merge. */
+export type VaultRow = { readonly key: string; readonly size: number };
+
+/** The first half of the names of a key's blobs. */
+export function prefixOf(key: string): string {
+  return toHex(sha256(new TextEncoder().encode(`name/${key}`)).subarray(0, 16));
+}
 
 /** What the store has about one file. */
 export interface StoredFile {
@@ -30,6 +48,8 @@ export interface StoredFile {
   temporaryPins?: [name: string, untilMs: number][];
   /** The length of the inline bytes, if there are any. */
   inlineSize: number | null;
+  /** Only a scan lists them. */
+  vaultRows?: VaultRow[];
 }
 
 const NO_ROWS: StoredFile = { record: null, hasPin: false, pinnedUntil: null, inlineSize: null };
@@ -42,10 +62,12 @@ export function isPinned(file: Pick<StoredFile, 'hasPin' | 'pinnedUntil'>): bool
 /** The rows of one file within a transaction. */
 export class FileRows {
   readonly #rows: ReturnType<RowTransaction['partition']>;
+  readonly #tx: RowTransaction;
   readonly #id: FileId;
 
   constructor(tx: RowTransaction, id: FileId) {
     this.#rows = tx.partition(partitionOf(id));
+    this.#tx = tx;
     this.#id = id;
   }
 
@@ -74,6 +96,21 @@ export class FileRows {
 
   putBytes(bytes: Uint8Array): void {
     this.#rows.put(`b/${this.#id}`, bytes);
+  }
+
+  async vaultRows(): Promise<VaultRow[]> {
+    const { entries } = await this.#rows.range({ prefix: `v/${this.#id}/`, limit: PAGE_ROWS });
+    return entries.flatMap(entry => parseVaultRow(...entry));
+  }
+
+  putVaultRow({ key, size }: VaultRow): void {
+    this.#rows.put(`v/${this.#id}/${key}`, size);
+  }
+
+  /** A later `add` gets another key, so the blobs of this one can be deleted without a race. */
+  retire({ key }: VaultRow): void {
+    this.#rows.delete(`v/${this.#id}/${key}`);
+    if (key !== GUARDED) this.#tx.partition(UNNAMED).put(prefixOf(key), 0);
   }
 
   putPin(name: string): void {
@@ -148,14 +185,19 @@ export async function readBytes(port: RingPort, id: FileId): Promise<Uint8Array 
   return parseBytes(await port.get(partitionOf(id), `b/${id}`));
 }
 
-/** Lists the files of a shard. With `'records'`, all other fields stay empty. The result is not a snapshot. */
+export async function readVaultRows(port: RingPort, id: FileId): Promise<VaultRow[]> {
+  const { entries } = await port.range(partitionOf(id), { prefix: `v/${id}/`, limit: PAGE_ROWS });
+  return entries.flatMap(entry => parseVaultRow(...entry));
+}
+
+/** Lists the files of a shard. With `'records'` or `'vault'`, all other fields stay empty. The result is not a snapshot. */
 export async function scanShard(
   port: RingPort,
   shard: string,
-  scope: 'records' | 'all',
+  scope: 'records' | 'vault' | 'all',
 ): Promise<Map<FileId, StoredFile>> {
   const files = new Map<FileId, StoredFile>();
-  const range = scope === 'records' ? { prefix: 'r/' } : {};
+  const range = scope === 'all' ? {} : { prefix: `${scope.charAt(0)}/` };
   await forEachRow(port, partitionOf(shard), range, (sortKey, value) => {
     const [kind, id] = sortKey.split('/', 2);
     if (!v.is(fileIdSchema, id)) return;
@@ -166,6 +208,7 @@ export async function scanShard(
     if (kind === 'p' && typeof value === 'number') {
       (file.temporaryPins ??= []).push([sortKey.slice(`p/${id}/`.length), value]);
     }
+    if (kind === 'v') (file.vaultRows ??= []).push(...parseVaultRow(sortKey, value));
     if (kind === 't') file.pinnedUntil = parseTime(value);
     if (kind === 'b') file.inlineSize = parseBytes(value)?.length ?? null;
   });
@@ -188,6 +231,12 @@ export async function forEachRow(
 
 function partitionOf(id: string): string {
   return `tabring/files/${id.charAt(0)}`;
+}
+
+function parseVaultRow(sortKey: string, size: Value): VaultRow[] {
+  const [, , key = ''] = sortKey.split('/');
+  const isSize = typeof size === 'number' && size >= 0 && size <= FILE_BYTES_MAX;
+  return isSize && KEY_PATTERN.test(key) ? [{ key, size }] : [];
 }
 
 function parseTime(value: unknown): number {

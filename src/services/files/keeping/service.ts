@@ -11,6 +11,7 @@ import { Recruiter } from './recruiter.ts';
 import type { Roster } from './roster.ts';
 import { Routine } from './routine.ts';
 import { scrub } from './scrub.ts';
+import type { SoleCopies } from './sole-copies.ts';
 import { Steward } from './steward.ts';
 import { HOUR_MS, MINUTE_MS, SKEW_MS } from './timing.ts';
 
@@ -34,11 +35,13 @@ export class Service {
   readonly #keeper: Keeper;
   readonly #steward: Steward;
   readonly #heartbeats: Routine;
+  readonly #sole: SoleCopies;
+  readonly #uploads: Routine;
   readonly #startMs: number;
   #announced: { atMs: number; monotonicMs: number; free: number } | null = null;
   #isAttending = false;
 
-  constructor(context: Context, roster: Roster, custodian: Custodian) {
+  constructor(context: Context, roster: Roster, custodian: Custodian, sole: SoleCopies) {
     const { port, signal } = context;
     this.#context = context;
     this.#note = new Note(context);
@@ -57,6 +60,11 @@ export class Service {
     this.#startMs = port.environment.now();
     this.#heartbeats = new Routine(port.environment, signal, () => this.#heartbeat());
     const audits = new Routine(port.environment, signal, () => this.#audit());
+    this.#sole = sole;
+    this.#uploads = new Routine(port.environment, signal, () =>
+      sole.uploadMissing().then(() => Infinity),
+    );
+    onAbort(signal, context.vault?.onOpen(() => this.#uploads.runWithin(0)) ?? (() => {}));
     const runAll = (): void => {
       this.#heartbeats.runWithin(0);
       audits.runWithin(0);
@@ -121,6 +129,8 @@ export class Service {
     else port.attend(members => this.#steward.onMembers(members), signal);
     this.#isAttending = true;
     if (isMerging) return MERGE_POLL_MS;
+    // First, because a file that is in the vault is no sole copy.
+    await this.#sole.uploadMissing().catch(() => this.#uploads.runWithin(0)); // That run reports a defect.
     const isDone = await this.#keeper.audit(inventory);
     await this.#announceIfChanged();
     await scrub(this.#context, this.#note);

@@ -2,15 +2,17 @@ import { onAbort } from '../../../kit/waiting.ts';
 import type { FileId } from '../types.ts';
 import type { Context } from './port.ts';
 import { keepersOf, wholeHoldersOf, type FileRecord } from './record.ts';
-import { Routine } from './routine.ts';
+import { Routine, tolerate } from './routine.ts';
 import { readRecord } from './rows.ts';
 
 const CHECK_MS = 2_000;
 
-/** Makes the page ask before it closes, while this browser has the only copy of a file that should have another. */
+/** The files that have not left this browser. They go to the vault, and meanwhile the page asks before it closes. */
 export class SoleCopies {
   readonly #context: Context;
   readonly #ids = new Set<FileId>();
+  /** The files that are on their way to the vault, or to their first other keeper. */
+  readonly #sending = new Map<FileId, Promise<void>>();
   #checks: Routine | null = null;
   #release: (() => void) | null = null;
 
@@ -21,27 +23,59 @@ export class SoleCopies {
 
   /** Takes note of a file's latest record. */
   note(id: FileId, record: FileRecord): void {
-    const { port, holdPage, signal } = this.#context;
-    if (!holdPage || signal.aborted || !this.#isSole(id, record)) return this.delete(id);
+    const { port, holdPage, unsent, signal } = this.#context;
+    const isWatched = holdPage !== undefined || unsent?.isShown();
+    if (!isWatched || signal.aborted || !this.#isSole(id, record)) return this.delete(id);
     this.#ids.add(id);
-    this.#release ??= holdPage();
+    this.#release ??= holdPage?.() ?? null;
     this.#checks ??= new Routine(port.environment, signal, () => this.#check());
     this.#checks.runWithin(CHECK_MS);
+    this.#tell();
   }
 
   /** The file has another copy, or needs none. */
   delete(id: FileId): void {
-    this.#ids.delete(id);
+    if (this.#ids.delete(id)) this.#tell();
     if (this.#ids.size > 0) return;
     this.#release?.();
     this.#release = null;
   }
 
+  /** Uploads a file in the background. If the vault does not take it, it is on its way until `recruiting` ends. */
+  send(id: FileId, recruiting?: Promise<unknown>): void {
+    const sending: Promise<void> = this.upload(id)
+      .then(isStored => isStored || recruiting, tolerate(this.#context.port.environment))
+      .then(() => {
+        if (this.#sending.get(id) === sending) this.#sending.delete(id);
+        this.#tell();
+      });
+    this.#sending.set(id, sending);
+    this.#tell();
+  }
+
+  /** Resolves to whether the vault has the file then. See `Vault.save`. */
+  async upload(id: FileId): Promise<boolean> {
+    const isStored = (await (await this.#context.vault?.load())?.save(id)) ?? false;
+    if (isStored) this.delete(id);
+    return isStored;
+  }
+
+  /** Starts the upload of each kept file that the vault lacks: an old one, a broken upload, or one of a lost disk. */
+  async uploadMissing(): Promise<void> {
+    const lacking = await (await this.#context.vault?.load())?.survey();
+    for (const id of lacking ?? []) if (!this.#sending.has(id)) this.send(id);
+  }
+
+  #tell(): void {
+    const count = new Set([...this.#ids, ...this.#sending.keys()]).size;
+    this.#context.unsent?.set(count, this.#sending.size > 0);
+  }
+
   #isSole(id: FileId, record: FileRecord | null): boolean {
-    const { disk } = this.#context;
+    const { disk, vault } = this.#context;
     if (record === null || record.releasedAt !== null || !disk.file(id)) return false;
     const hasOther = wholeHoldersOf(record).some(holder => holder !== disk.id);
-    return !hasOther && keepersOf(record).length < record.copies;
+    return !hasOther && !vault?.loaded?.isStored(id) && keepersOf(record).length < record.copies;
   }
 
   /** Another tab may recruit the keepers, so records are read. One file is reason enough, so the check stops there. */

@@ -42,9 +42,13 @@ export async function inspect(
     ...one,
     isPresent: await roster.probe(one, isDoubted),
   }));
-  const [probed, sources] = await Promise.all([
+  const [probed, sources, isInVault] = await Promise.all([
     Promise.all(probes),
     otherSources(context, roster, { id, record }, probes),
+    context.vault
+      ?.load()
+      ?.then(vault => vault.has(id, size))
+      .catch(tolerate(port.environment)),
   ]);
   const nowMs = port.time.now();
   // A disk in RAM ends with its tab.
@@ -62,7 +66,7 @@ export async function inspect(
     sources.length > 0 ||
     disk.file(id)?.missing === 0 ||
     (isInline(record) && (await readBytes(port, id)) !== null);
-  const state = stateOf(whole, isReadable, copies, disk.id);
+  const state = isInVault ? 'kept' : stateOf(whole, isReadable, copies, disk.id);
   return {
     status: { state, size, copies, keepers },
     absence: absenceOf(id, state, whole),

@@ -8,7 +8,7 @@ import type { Context } from './port.ts';
 import { isInline, wholeHoldersOf, type FileRecord } from './record.ts';
 import type { Recruiter } from './recruiter.ts';
 import type { DiskState, Roster } from './roster.ts';
-import { Routine } from './routine.ts';
+import { Routine, tolerate } from './routine.ts';
 import { scanShard, SHARDS, type StoredFile } from './rows.ts';
 import { findSources } from './sources.ts';
 import { HOUR_MS } from './timing.ts';
@@ -69,9 +69,17 @@ export class Steward {
     const stewards = this.#members.filter(member => !older.some(({ peer }) => peer === member));
     const shards = SHARDS.filter(shard => stewardOf(shard, stewards) === port.peer);
     if (shards.length === 0) return timing.collectMs;
+    const vault = await this.#context.vault?.load()?.catch(tolerate(environment));
+    await vault?.readClock().catch(() => {}); // Without the server's clock, deletions wait.
+    const collectedAt = this.#collectedAt.get('0');
     const [startMs, startedAt] = [environment.now(), port.time.now()];
     const scans = await Promise.allSettled(shards.map(shard => this.#scanShard(shard)));
     for (const scan of scans) if (scan.status === 'rejected') throw scan.reason;
+    // The lineage that this one has left, or one whose rows have not arrived, may have further keys.
+    const hasAllKeys = this.#parts.note.isMerged && !port.lineage.isContinuation;
+    if (hasAllKeys && this.#collectedAt.get('0') !== collectedAt) {
+      await vault?.collect().catch(tolerate(environment));
+    }
     const durationMs = environment.now() - startMs;
     this.#restedMs = environment.now() + Math.min(durationMs / DUTY_RATIO, timing.absentMs);
 

@@ -116,7 +116,7 @@ export class Fetch implements Demand {
       waiter.resolve();
     } else if (waiter.piece !== undefined) {
       const nowMs = this.#share.ports.context.ring.environment.now();
-      const error = this.#search.verdict(waiter.piece, nowMs);
+      const error = this.#search.verdict(waiter.piece, this.window.to, nowMs);
       if (error) this.end(error);
     }
   }

@@ -2,6 +2,7 @@ import type { PeerId } from '../../../index.ts';
 import { FilesError } from '../errors.ts';
 import { smallManifest } from '../manifest.ts';
 import type { DownloadPorts, Download } from './download.ts';
+import type { LocalCopy } from './local-copy.ts';
 
 /** After this long without a source, the keepers are probed, which is faster than a failing dial. */
 const PROBE_MS = 400;
@@ -23,6 +24,14 @@ export interface Origin {
   locate(): Promise<{ readonly peers: readonly PeerId[]; readonly bytes: Uint8Array | null }>;
   /** Asks whether these peers are there. */
   probe(): Promise<Probe>;
+  /** Opens the vault's copy, if there is one. Never rejects. */
+  fallback?(copy: LocalCopy, onFailure: () => void): Promise<Fallback | null> | null;
+}
+
+/** A source that is asked only when no peer delivers. */
+export interface Fallback {
+  /** Fetches the manifest for null, or else this piece and some of those before `to`. False if it has failed to. */
+  supply(piece: number | null, to: number): boolean;
 }
 
 export interface Probe {
@@ -50,6 +59,7 @@ export class HolderSearch {
   /** The result is the error of the lookup, if it has failed. */
   #lookup: Step<Error | null> = null;
   #probe: Step<FilesError | null> = null;
+  #fallback: Step<Fallback | null> = null;
   #named: readonly PeerId[] = [];
   #lookupCount = 0;
   #hadSource = false;
@@ -72,8 +82,8 @@ export class HolderSearch {
     this.#hadSource = true;
   }
 
-  /** The error with which a call fails that waits for this piece, or for the manifest; null while there is hope. */
-  verdict(piece: number | null, nowMs: number): Error | null {
+  /** The error with which a call fails that waits for this piece, or for the manifest; null while there is hope. The call wants the pieces before `to`. */
+  verdict(piece: number | null, to: number, nowMs: number): Error | null {
     const lookup = this.#lookup;
     if (lookup === null || lookup === 'running') return null;
     if (this.#download.canSupply(piece)) {
@@ -82,8 +92,10 @@ export class HolderSearch {
     }
     if (lookup.result instanceof FilesError) return lookup.result;
     const hasHope = this.#hasHope(nowMs);
+    const isLate = !hasHope || nowMs - lookup.atMs > PROBE_MS;
+    if (isLate && lookup.result === null && this.#fallsBack(piece, to)) return null;
     if (!hasHope && this.#hadSource && this.#lookupCount < LOOKUP_COUNT_MAX) return this.#lookUp();
-    if (this.#probe === null && (!hasHope || nowMs - lookup.atMs > PROBE_MS)) this.#startProbe();
+    if (this.#probe === null && isLate) this.#startProbe();
     if (this.#isPatient) return !hasHope && nowMs - lookup.atMs > REPEAT_MS ? this.#lookUp() : null;
     if (hasHope || this.#probe === 'running') return null;
     return lookup.result ?? this.#failure();
@@ -91,6 +103,20 @@ export class HolderSearch {
 
   get #absence(): FilesError | null {
     return this.#probe === 'running' ? null : (this.#probe?.result ?? null);
+  }
+
+  /** Whether the vault is asked for the piece. */
+  #fallsBack(piece: number | null, to: number): boolean {
+    const [step, ports] = [this.#fallback, this.#ports];
+    if (step !== null) return step === 'running' || (step.result?.supply(piece, to) ?? false);
+    const opening = this.#origin.fallback?.(ports.copy, () => ports.onLoss());
+    if (!opening) return false;
+    this.#fallback = 'running';
+    void opening.then(result => {
+      this.#fallback = { result, atMs: ports.context.ring.environment.now() };
+      ports.onLoss();
+    });
+    return true;
   }
 
   #hasHope(nowMs: number): boolean {
@@ -129,7 +155,7 @@ export class HolderSearch {
     this.#hadSource = false;
     const finish = (result: Error | null): void => {
       this.#lookup = { result, atMs: this.#ports.context.ring.environment.now() };
-      this.#probe = null;
+      this.#probe = this.#fallback = null;
       this.#download.update();
       this.#ports.onLoss();
     };

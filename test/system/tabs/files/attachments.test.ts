@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
-import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
@@ -8,6 +8,7 @@ import { isLong, long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE } from '../harness.ts';
 import { Operator } from '../operator.ts';
 import type { AttachmentsPage } from '../pages/attachments.ts';
+import { renderersOf, watchGrowth } from './memory.ts';
 
 /*
  * Goal: a client uploads a large file through a reload and two broken links, while its small writes go on, and another
@@ -51,7 +52,6 @@ describe('an attachment in real browsers', () => {
   async function open() {
     const browser = await lab.launch({ profile: true });
     const { page } = await browser.openTab('/test/system/tabs/pages/attachments.html');
-    const session = await browser.context.browser()!.newBrowserCDPSession();
     const call = async <Name extends keyof AttachmentsPage>(
       name: Name,
       ...args: Parameters<AttachmentsPage[Name]>
@@ -61,21 +61,7 @@ describe('an attachment in real browsers', () => {
         `attachments.${name}(...${JSON.stringify(args)})`,
       );
     };
-    /** Returns a function that tells by how many MB the renderers have grown at most. Only Linux has the figure. */
-    const watchMemory = async (): Promise<() => number> => {
-      const { processInfo } = await session.send('SystemInfo.getProcessInfo');
-      const pids = processInfo.flatMap(({ type, id }) => (type === 'renderer' ? id : []));
-      const growths = pids.map(pid => ({ pid, startBytes: memoryOf(pid), bytes: 0 }));
-      const timer = setInterval(() => {
-        for (const one of growths) {
-          one.bytes = Math.max(one.bytes, memoryOf(one.pid) - one.startBytes);
-        }
-      }, 100).unref();
-      return () => (
-        clearInterval(timer),
-        Math.round(Math.max(...growths.map(one => one.bytes)) / 1e6)
-      );
-    };
+    const watchMemory = async () => watchGrowth(await renderersOf(browser));
     return { browser, page, call, watchMemory };
   }
 
@@ -132,15 +118,3 @@ describe('an attachment in real browsers', () => {
     assert.doesNotMatch(member.output, /uncaught/);
   });
 });
-
-/** The resident memory of a process, without the files that it maps. 0 if it has ended. */
-function memoryOf(pid: number): number {
-  try {
-    const sizes = readFileSync(`/proc/${pid}/status`, 'utf8').matchAll(
-      /^Rss(?:Anon|Shmem):\s+(\d+)/gm,
-    );
-    return [...sizes].reduce((sum, [, kibibytes]) => sum + 1_024 * Number(kibibytes), 0);
-  } catch {
-    return 0;
-  }
-}

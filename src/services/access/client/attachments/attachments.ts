@@ -1,12 +1,17 @@
 import { withSignals, withTimeout, type WaitOptions } from '../../../../kit/waiting.ts';
 import type { Attachment, PartitionStore } from '../../../collections/index.ts';
 import { withEngine, type RowContext } from '../../../collections/remote/client-side.ts';
-import { readAttachment, type FileCall } from '../../../collections/remote/file-side.ts';
+import {
+  readAttachment,
+  SavedFiles,
+  WaitingRoom,
+  type FileCall,
+} from '../../../collections/remote/file-side.ts';
+import { FILE_BYTES_MAX } from '../../../files/attachments/manifest-side.ts';
 import { AccessError, checks } from '../../errors.ts';
+import { REPLACED_COUNT_MAX } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
-import { SavedFiles } from './saved-files.ts';
 import { Transfers, type ReplacedRows, type Upload } from './transfers.ts';
-import { WaitingRoom } from './waiting-room.ts';
 import { waitForLock } from '../../../../kit/locks.ts';
 
 /** The attachments of one client. */
@@ -39,12 +44,26 @@ export async function openAttachments(
           transfers.upload(id, rows, signal),
         )
       : transfers.upload(id, rows, signal);
-  const room = new WaitingRoom({ ...ports, connection, saved, upload });
+  const room = new WaitingRoom({
+    ...ports,
+    environment,
+    signal: connection.signal,
+    saved,
+    upload: (id, rows, signal) => upload(id, rows.slice(0, REPLACED_COUNT_MAX), signal),
+    abandon: async (keeps, signal) =>
+      (await connection.call({ type: 'abandonUploads', keeps }, { signal })).value,
+  });
   return {
     admit: (action, run) => room.admit(action, run),
     async add(blob, options) {
       if (!(blob instanceof Blob)) throw checks.refusal('the file', 'a Blob or a File', blob);
       connection.signal.throwIfAborted();
+      if (blob.size > FILE_BYTES_MAX) {
+        throw new AccessError(
+          'too-large',
+          `a file must have at most 8 GiB, got ${blob.size} bytes`,
+        );
+      }
       return withTimeout(environment, checks.wait(options), AccessError, signal =>
         saved.add(blob, signal),
       );

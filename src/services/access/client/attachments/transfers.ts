@@ -4,12 +4,12 @@ import {
   isTransient,
   type Attachment,
   type FileRange,
+  type SavedFiles,
 } from '../../../collections/remote/file-side.ts';
 import { PIECE_BYTES, pieceCountOf, type Bytes } from '../../../files/attachments/manifest-side.ts';
 import { AccessError } from '../../errors.ts';
 import { WINDOW_BYTES, type CallOf } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
-import type { Header, SavedFiles } from './saved-files.ts';
 
 /** Of all uploads together, and of all downloads. */
 const [PIECES_AT_ONCE, WINDOWS_AT_ONCE] = [8, 4];
@@ -78,7 +78,7 @@ export class Transfers {
         to: Math.min(to, (index + 1) * WINDOW_BYTES),
       };
       const call = { type: 'download', ...source, file: file.id, ...window } as const;
-      const local = header && (await this.#readSaved(header, window));
+      const local = header && (await this.#saved.read(header, window.from, window.to));
       parts[index - first] = new Blob(local ?? (await this.#fetch(call, signal)));
     });
     return new Blob(parts, { type });
@@ -123,20 +123,6 @@ export class Transfers {
     const byteCount = items.reduce((sum, { length }) => sum + length, 0);
     if (byteCount === call.to - call.from) return items;
     throw new AccessError('not-found', 'the file is shorter than its row says');
-  }
-
-  /** Undefined if the file is deleted meanwhile. */
-  async #readSaved(
-    header: Header,
-    { from, to }: Pick<FileRange, 'from' | 'to'>,
-  ): Promise<Bytes[] | undefined> {
-    const parts: Bytes[] = [];
-    for (let index = Math.floor(from / PIECE_BYTES); index < pieceCountOf(to); index++) {
-      const [piece, start] = [await this.#saved.piece(header, index), index * PIECE_BYTES];
-      if (!piece) return undefined;
-      parts.push(piece.subarray(Math.max(0, from - start), to - start));
-    }
-    return parts;
   }
 }
 

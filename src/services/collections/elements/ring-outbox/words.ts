@@ -12,13 +12,15 @@ const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
 /** The status in a few words. Online it names no count, so that a screen reader is not told of each keystroke. */
 export function headline(
-  { status, pending, isBlocked, rejected }: OutboxState,
+  { status, pending, isBlocked, rejected, localFileCount }: OutboxState,
   words: Words,
 ): string {
   if (status === 'online' && !isBlocked) {
     if (pending.length > 0) return words.text('outbox.saving');
     const count = rejected.length;
-    return count > 0 ? words.text('outbox.notSaved', { count }) : words.text('outbox.saved');
+    if (count > 0) return words.text('outbox.notSaved', { count });
+    if (localFileCount) return words.text('outbox.localFiles', { count: localFileCount });
+    return words.text('outbox.saved');
   }
   const text = words.text(`outbox.${status === 'other-network' ? 'offline' : status}`);
   const count = pending.length;

@@ -1,6 +1,7 @@
 import type { Environment, Tabring } from '../../../../index.ts';
 import { onLeave } from '../../../../kit/closing.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
+import { offlineFiles } from '../../../../kit/offline-files.ts';
 import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
 import { writesOf } from '../../../../kit/writes.ts';
 import type { RowOrder, RowPage, RowWindow } from '../../model/queries/row-order.ts';
@@ -8,10 +9,11 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf } from '../../support/environment.ts';
 import { inverse, storesWithUndo, type RowChange } from '../../support/row-changes.ts';
+import { onDemand } from '../../support/on-demand.ts';
 import { latestVersion } from '../../support/latest-version.ts';
 import { isRing, type PartitionStore } from '../../support/store.ts';
 import { PATIENCE_MS, unlessAborted, within } from '../../support/waiting.ts';
-import { remoteOf } from '../remote.ts';
+import { remoteOf, type Remote } from '../remote.ts';
 import { Catalog, storedChanges, undoIntent, type ActionGroup } from './outbox/catalog.ts';
 import type { OutboxState } from './disk/contract.ts';
 import { withDependents } from './outbox/dependencies.ts';
@@ -30,6 +32,8 @@ import { Synchronizer } from './synchronizer.ts';
 import { selectRows } from './copy/local-rows.ts';
 import { Table } from './copy/table.ts';
 import { UndoLog } from './outbox/undo-log.ts';
+import type { PeerRoom } from './peer-room.ts';
+import type { WaitingPorts } from './waiting-room.ts';
 import { isLinked, UnsentEdits } from './unsent-edits.ts';
 
 /** A `Tabring` or a client has these, too; another store may lack them. */
@@ -38,12 +42,7 @@ type Ring = PartitionStore &
     Pick<Tabring, 'enableOffline' | 'status' | 'storagePrefix'> & { readonly device: string }
   >;
 
-/** What the attachments of a client need of its outbox. */
-export interface WaitingPorts {
-  readonly device: Device;
-  readonly mirror: Mirror;
-  readonly listeners: Listeners;
-}
+const loadPeerRoom = /* @__PURE__ */ onDemand(() => import('./peer-room.ts'));
 
 /** What live functions need beside the tables. */
 export interface CopyPorts {
@@ -70,6 +69,7 @@ export class Engine {
   readonly #uses = new Map<Table, { readonly pages: SavedPages; count: number }>();
   /** Why the last action could not be saved. */
   #saveError: unknown = null;
+  #peerRoom: PeerRoom | undefined;
   #isStopped = false;
   #hadWork = false;
   #hadProblem = false;
@@ -112,7 +112,7 @@ export class Engine {
       device,
       mirror,
       environment,
-      waitingRoom: remote?.waitingRoom,
+      waitingRoom: isNeeded => this.#waitingRoom(isNeeded),
       refresh: () => this.refresh(),
       onSaved: error => {
         this.#saveError = error;
@@ -137,11 +137,13 @@ export class Engine {
   get state(): OutboxState {
     const { status, contactMs, hasWork, problem, sender } = this.#synchronizer;
     const blocking = hasWork ? undefined : this.#mirror.actions[0];
+    const localFileCount = writesOf(this.#ring)?.files?.count ?? 0;
     return this.#states.of(this.#mirror, {
       status,
       isBlocked: blocking !== undefined,
       lastContactMs: contactMs ?? this.#mirror.meta?.lastContactMs ?? null,
       isDurable: this.#device.isDurable,
+      ...(localFileCount > 0 && { localFileCount }),
       error: (this.#saveError ??
         problem ??
         (blocking
@@ -204,6 +206,14 @@ export class Engine {
       flush: () => this.flush(),
       detach: () => this.#detach(table),
     });
+  }
+
+  /** The saved files of a peer, and the edits that wait for them. */
+  async peerRoom(): Promise<PeerRoom> {
+    const ring = this.#ring as Tabring;
+    const { PeerRoom } = await loadPeerRoom(ring);
+    const isOnline = (): boolean => isLinked(ring) && this.#synchronizer.status !== 'offline';
+    return (this.#peerRoom ??= new PeerRoom(ring, { ...this.waitingPorts, isOnline }));
   }
 
   define(group: ActionGroup): void {
@@ -390,15 +400,25 @@ export class Engine {
     if (hasWork && !this.#hadWork) this.#synchronizer.wake();
     this.#hadWork = hasWork;
     // This page need not declare `files`. If the code fails to load, the next write says so.
-    const loading = this.#mirror.waiting[0] && remoteOf(this.#ring)?.waitingRoom(true);
+    const loading = this.#mirror.waiting[0] && this.#waitingRoom(true);
     loading?.catch(() => {});
     this.#intake.onChange();
     this.listeners.emit();
   }
 
+  /** See `Remote`. While no edit waits, writes go on without the code. */
+  #waitingRoom(isNeeded: boolean): ReturnType<Remote['waitingRoom']> {
+    const ring = this.#ring;
+    if (!isRing(ring)) return remoteOf(ring)?.waitingRoom(isNeeded);
+    if (!isNeeded && !offlineFiles.has(ring)) return undefined;
+    const loading = this.peerRoom().then(({ admit }) => admit);
+    return isNeeded ? loading : loading.catch(() => undefined);
+  }
+
   #offerUnsent(): void {
     const [ring, writes] = [this.#ring, writesOf(this.#ring)];
     if (!writes) return;
+    writes.onFiles = () => this.listeners.emit();
     // A gateway runs the actions, so any client of a device can send them.
     writes.unsent = new UnsentEdits((remoteOf(ring) && ring.storagePrefix) ?? null, {
       mirror: this.#mirror,

@@ -1,5 +1,6 @@
 import type { Environment } from '../../../../index.ts';
 import { noteFirstRows } from '../../../../kit/first-rows.ts';
+import { offlineFiles } from '../../../../kit/offline-files.ts';
 import { outboxFlushes } from '../../../../kit/outboxes.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
 import { isInTransaction } from '../../../../kit/transactions.ts';
@@ -7,7 +8,7 @@ import { CollectionError } from '../../model/errors.ts';
 import type { RowContext } from '../../support/backend.ts';
 import { environmentOf, reportLasting } from '../../support/environment.ts';
 import { onDemand } from '../../support/on-demand.ts';
-import type { PartitionStore } from '../../support/store.ts';
+import { isRing, type PartitionStore } from '../../support/store.ts';
 import { isInDraft, isReopened } from './copy/drafting.ts';
 import type { Engine } from './engine.ts';
 import type { OfflineCollection } from './offline-collection.ts';
@@ -65,6 +66,11 @@ export class OfflineLink {
     this.#context = context;
     const { store, name, key, validator, indexes, environment } = context;
     if (isReopened(store, ['offline', name, key, validator.version, indexes])) return;
+    if (context.files.length > 0 && isRing(store)) {
+      const load = () => withEngine(store, engine => engine.peerRoom());
+      offlineFiles.set(store, load);
+      load().catch(() => {}); // Now, while the page is online. A call tries again, and reports a failure.
+    }
     const attached = this.#attach(rows => rows);
     attached.catch((error: unknown) => reportLasting(environment, error));
     noteFirstRows(attached.then(rows => rows.firstRows()).catch(() => {})); // Reads report their own errors.

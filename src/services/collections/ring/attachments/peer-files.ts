@@ -1,4 +1,5 @@
 import { codeOf } from '../../../../kit/errors.ts';
+import { offlineFiles } from '../../../../kit/offline-files.ts';
 import { filesOf } from '../../../files/attachments/service-side.ts';
 import { invalid } from '../../model/errors.ts';
 import type { FileCall } from '../../support/attachments.ts';
@@ -18,7 +19,8 @@ export function keepFiles({ store, environment }: RowContext): void {
 export function readFile(context: RowContext, call: FileCall): Promise<Blob> {
   const { store } = context;
   if (!isRing(store)) throw invalid('attachments need a ring or a client');
-  return readAttachment(context, call, async ({ id }, range) =>
-    (await filesOf(store)).blob(id, range),
-  );
+  return readAttachment(context, call, async ({ id }, range) => {
+    const saved = await offlineFiles.get(store)?.();
+    return (await saved?.read(id, range)) ?? (await filesOf(store)).blob(id, range);
+  });
 }

@@ -76,6 +76,8 @@ export interface OutboxState {
   readonly lastContactMs: number | null;
   /** False if the outbox is in memory, and is lost when this tab closes. */
   readonly isDurable: boolean;
+  /** The number of this peer's files that neither the vault nor another browser has yet. Absent for none. */
+  readonly localFileCount?: number;
   /** Why the outbox cannot work, such as a full disk or an action that keeps timing out; null otherwise. A missing majority is no error. */
   readonly error: ViewError | null;
 }

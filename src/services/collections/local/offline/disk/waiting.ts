@@ -3,7 +3,7 @@ import type { DiskTransaction } from './device.ts';
 import { actionSchema, idOf, parseRecord, type Action, type SavedAction } from './records.ts';
 
 /*
- * A client's actions that wait for the upload of a file lie beside the outbox, in their order. The `position` of such an
+ * The actions that wait for the upload of a file lie beside the outbox, in their order. The `position` of such an
  * action is its place in this list. The list has a record of its own, which tabs of earlier releases do not rewrite.
  */
 

@@ -30,7 +30,7 @@ export class OutboxStates {
           : rejected.map(each => this.#describeRejected(each)),
     };
     this.#rejections = rejected;
-    const fields = Object.keys(next) as (keyof OutboxState)[];
+    const fields = Object.keys({ ...last, ...next }) as (keyof OutboxState)[];
     this.#last = last && fields.every(field => next[field] === last[field]) ? last : next;
     return this.#last;
   }

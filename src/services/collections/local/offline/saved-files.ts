@@ -2,10 +2,10 @@ import * as v from 'valibot';
 import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { slicesOf } from '../../../../kit/chunks.ts';
-import type { Attachment, Device, DiskTransaction } from '../../../collections/remote/file-side.ts';
 import * as format from '../../../files/attachments/manifest-side.ts';
 import type { Bytes } from '../../../files/attachments/manifest-side.ts';
-import { AccessError } from '../../errors.ts';
+import type { Attachment } from '../../model/attachment.ts';
+import type { Device, DiskTransaction } from './disk/device.ts';
 
 /*
  * The files of `add` lie in the database of the outbox, so they last as long as the edits that name them.
@@ -33,7 +33,7 @@ const headerSchema = v.object({
 
 export type Header = v.InferOutput<typeof headerSchema>;
 
-/** The files that this device has added, and that a gateway may still need. */
+/** The files that this device has added, and that the network may still need. */
 export class SavedFiles {
   readonly #device: Device;
   readonly #environment: Environment;
@@ -46,9 +46,6 @@ export class SavedFiles {
   /** If it rejects, nothing stays stored. */
   async add(blob: Blob, signal: AbortSignal): Promise<Attachment> {
     const [environment, { size }] = [this.#environment, blob];
-    if (size > format.FILE_BYTES_MAX) {
-      throw new AccessError('too-large', `a file must have at most 8 GiB, got ${size} bytes`);
-    }
     const key = randomHex(environment, 8);
     const draft: Header = { name: key, key, size, atMs: environment.wallMs(), isUploaded: false };
     await this.#write(async tx => tx.put(`file/${key}`, draft));
@@ -82,6 +79,21 @@ export class SavedFiles {
   /** Undefined if the file has been deleted. */
   piece({ key }: Header, index: number): Promise<Bytes | undefined> {
     return this.#bytes(`piece/${key}/${index}`);
+  }
+
+  /** The bytes from `from` to before `to`. Undefined if the file is deleted meanwhile. */
+  async read(header: Header, from: number, to: number): Promise<Bytes[] | undefined> {
+    const parts: Bytes[] = [];
+    for (
+      let index = Math.floor(from / format.PIECE_BYTES);
+      index < format.pieceCountOf(to);
+      index++
+    ) {
+      const [piece, start] = [await this.piece(header, index), index * format.PIECE_BYTES];
+      if (!piece) return undefined;
+      parts.push(piece.subarray(Math.max(0, from - start), to - start));
+    }
+    return parts;
   }
 
   markUploaded(id: string): Promise<void> {

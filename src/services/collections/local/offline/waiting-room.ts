@@ -1,31 +1,38 @@
+import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
 import { codeOf } from '../../../../kit/errors.ts';
+import type { Listeners } from '../../../../kit/listeners.ts';
 import { Semaphore } from '../../../../kit/semaphore.ts';
 import { Deferred, onAbort, sleep, unlessAborted, withSignals } from '../../../../kit/waiting.ts';
-import { idOf, type Failure, type SavedAction } from '../../../collections/remote/client-side.ts';
-import {
-  failureOf,
-  isFileId,
-  isTransient,
-  type Action,
-  type DraftRun,
-  type WaitingPorts,
-} from '../../../collections/remote/file-side.ts';
-import { REPLACED_COUNT_MAX } from '../../protocol/frames.ts';
-import type { Connection } from '../connection.ts';
-import { EarlierEdits, orderOf } from './edit-order.ts';
+import { isFileId } from '../../model/attachment.ts';
+import type { DraftRun } from './copy/draft.ts';
+import type { Device } from './disk/device.ts';
+import { failureOf, isTransient } from './disk/failures.ts';
+import { idOf, type Action, type Failure, type SavedAction } from './disk/records.ts';
+import { EarlierEdits, orderOf, type Order } from './edit-order.ts';
+import type { Mirror } from './outbox/mirror.ts';
 import type { SavedFiles } from './saved-files.ts';
-import type { ReplacedRows } from './transfers.ts';
 
 const UPLOADS_AT_ONCE = 3;
 /** Half of the writers that a receipt remembers, so that it forgets none whose action is still in the outbox. */
 const WRITER_COUNT_MAX = 16;
 const RETRY_MS = 1_000;
 
+/** What the waiting room needs of the outbox. */
+export interface WaitingPorts {
+  readonly device: Device;
+  readonly mirror: Mirror;
+  readonly listeners: Listeners;
+}
+
 interface RoomPorts extends WaitingPorts {
-  readonly connection: Connection;
+  readonly environment: Environment;
+  /** Fires when the client or the ring ends. */
+  readonly signal: AbortSignal;
   readonly saved: SavedFiles;
-  upload(id: string, rows: ReplacedRows, signal: AbortSignal): Promise<void>;
+  upload(id: string, rows: Order['rows'], signal: AbortSignal): Promise<void>;
+  /** Gives up some reservations of other files than these, and resolves to their number. Only a client has a quota. */
+  abandon?(keeps: string[], signal: AbortSignal): Promise<unknown>;
 }
 
 /** The work for one waiting edit. `outcome` is set when its files are uploaded, or one is refused. */
@@ -35,7 +42,7 @@ interface Job {
 }
 
 /**
- * Keeps the edits that name a saved file out of the outbox until a gateway has the file. They are saved and shown like
+ * Keeps the edits that name a saved file out of the outbox until the network has the file. They are saved and shown like
  * all others. Later edits pass them, unless their order may matter.
  *
  * 1. A waiting edit has a writer of its own, because a receipt counts each writer's actions in their order.
@@ -56,19 +63,19 @@ export class WaitingRoom {
 
   constructor(ports: RoomPorts) {
     this.#ports = ports;
-    const { mirror, listeners, connection } = ports;
+    const { mirror, listeners, signal } = ports;
     const onChange = (): void => {
       const lists = [mirror.waiting, mirror.actions, mirror.rejected];
       if (lists.some((list, at) => list !== this.#seen[at])) this.#wake();
       this.#seen = lists;
     };
-    onAbort(connection.signal, listeners.add(onChange));
+    onAbort(signal, listeners.add(onChange));
     onChange();
   }
 
   /** Returns the action as it is to be saved: with `files` if it has to wait. */
   async admit(given: Action, run: DraftRun): Promise<Action> {
-    const { mirror, saved, connection } = this.#ports;
+    const { mirror, saved, environment } = this.#ports;
     const ids = [...new Set(fileIdsIn(given.args))];
     const headers = await Promise.all(ids.map(id => saved.header(id)));
     const files = ids.filter((_, at) => headers[at]);
@@ -78,7 +85,7 @@ export class WaitingRoom {
     const earlier = new EarlierEdits();
     for (const one of files.length > 0 ? [] : waiting) earlier.add(one);
     if (files.length === 0 && !earlier.isBehind(action)) return given;
-    const writer = randomHex(connection.environment, 8);
+    const writer = randomHex(environment, 8);
     return { ...action, creation: action.creation ?? idOf(action), writer, number: 1, files };
   }
 
@@ -88,7 +95,7 @@ export class WaitingRoom {
   }
 
   async #run(): Promise<void> {
-    const { environment, signal } = this.#ports.connection;
+    const { environment, signal } = this.#ports;
     this.#isRunning = true;
     while (this.#isDue && !signal.aborted) {
       this.#isDue = false;
@@ -136,9 +143,9 @@ export class WaitingRoom {
   }
 
   async #upload(action: Action, job: Job): Promise<void> {
-    const { connection, upload } = this.#ports;
-    const rows = action.order?.rows.slice(0, REPLACED_COUNT_MAX) ?? [];
-    await withSignals([job.ending.signal, connection.signal], async signal => {
+    const { upload } = this.#ports;
+    const rows = action.order?.rows ?? [];
+    await withSignals([job.ending.signal, this.#ports.signal], async signal => {
       try {
         for (const id of action.files ?? []) {
           const send = (): Promise<void> =>
@@ -159,7 +166,7 @@ export class WaitingRoom {
 
   /** Earlier edits may delete files, and withdrawn or rejected ones may have left reservations. */
   async #makeRoom(action: Action, signal: AbortSignal): Promise<void> {
-    const { mirror, listeners, connection } = this.#ports;
+    const { mirror, listeners, environment } = this.#ports;
     const pending = (): Action[] => [...mirror.actions, ...mirror.waiting];
     const ids = pending().map(idOf);
     const earlier = new Set(ids.slice(0, Math.max(0, ids.indexOf(idOf(action)))));
@@ -171,10 +178,10 @@ export class WaitingRoom {
       await mirror.catchUp();
       const keeps = [...new Set(pending().flatMap(({ files = [] }) => files))];
       try {
-        count = (await connection.call({ type: 'abandonUploads', keeps }, { signal })).value;
+        count = (await this.#ports.abandon?.(keeps, signal)) ?? 0;
       } catch (error) {
         if (signal.aborted || !isTransient(error)) throw error;
-        await sleep(connection.environment, RETRY_MS, signal);
+        await sleep(environment, RETRY_MS, signal);
       }
     }
   }

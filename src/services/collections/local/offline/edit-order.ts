@@ -1,5 +1,8 @@
-import type { RowContext, StoredRow } from '../../../collections/remote/client-side.ts';
-import { sourceOf, type Action, type DraftRun } from '../../../collections/remote/file-side.ts';
+import { sourceOf } from '../../model/folded.ts';
+import type { StoredRow } from '../../model/values/stored-row.ts';
+import type { RowContext } from '../../support/backend.ts';
+import type { DraftRun } from './copy/draft.ts';
+import type { Action } from './disk/records.ts';
 
 /*
  * An edit may pass a waiting one only if their order cannot matter. Each edit leaves marks, and stays behind an earlier

@@ -1,0 +1,100 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import { Deferred } from '../wait.ts';
+import { BLOB_NAME_COUNT_MAX, FILE_PIECE_BYTES_MAX, VaultRefusal, type Done } from './frames.ts';
+import { Pace } from './pace.ts';
+import type { Ask } from './vault-connection.ts';
+import type { VaultFiles, VaultSite } from './vault-contract.ts';
+import { failureOf } from './vault-errors.ts';
+
+/** The server closes a socket that has too much unread. */
+const UNDER_WAY_COUNT_MAX = 8;
+
+interface Ports {
+  /** Null while there is no connection. */
+  ask(): Ask | null;
+  /** The vault's peer, while it runs. */
+  peer(): string | null;
+}
+
+/** One session's access to the pieces of files at the vault's server. */
+export class FileSpace implements VaultFiles {
+  beforeRemoval: VaultFiles['beforeRemoval'] = null;
+  readonly #site: VaultSite;
+  readonly #ports: Ports;
+  readonly #pace: Pace;
+  #count = 0;
+  #ended = new Deferred<void>();
+
+  constructor(site: VaultSite, ports: Ports) {
+    this.#site = site;
+    this.#ports = ports;
+    this.#pace = new Pace(site.environment, 0);
+  }
+
+  get isOpen(): boolean {
+    return this.#ports.ask() !== null && this.#ports.peer() !== null;
+  }
+
+  async put(name: string, bytes: Uint8Array): Promise<void> {
+    await this.#paced(bytes.length, { type: 'putPiece', name, bytes });
+  }
+
+  async get(name: string): Promise<Uint8Array | null> {
+    return (await this.#paced(FILE_PIECE_BYTES_MAX, { type: 'getPiece', name })).piece ?? null;
+  }
+
+  async list(prefix: string): ReturnType<VaultFiles['list']> {
+    const all: string[] = [];
+    for (;;) {
+      const page = await this.#ask({ type: 'listPieces', prefix, after: all.at(-1) ?? '' });
+      const { names = [], freeBytes = 0, wallMs = 0 } = page;
+      all.push(...names);
+      if (names.length < BLOB_NAME_COUNT_MAX) return { names: all, freeBytes, wallMs };
+    }
+  }
+
+  async delete(names: readonly string[]): Promise<void> {
+    // A ring that a restore has ended knows another peer than the server does, and must delete nothing.
+    const links = [...(this.#site.own()?.peer.links.openLinks.keys() ?? [])];
+    const peer = links.find(id => isVaultPeer(id) && id === this.#ports.peer());
+    if (!peer) throw new TabringError('unreachable', 'this tab has no link to the vault');
+    for (let at = 0; at < names.length; at += BLOB_NAME_COUNT_MAX) {
+      const some = names.slice(at, at + BLOB_NAME_COUNT_MAX);
+      await this.#ask({ type: 'deletePieces', names: some, peer });
+    }
+  }
+
+  /** Rejects unless the server has no files, or members have them too. */
+  async handOver(givenUp: Promise<never>): Promise<void> {
+    if ((await Promise.race([this.list(''), givenUp])).names.length === 0) return;
+    const text = 'the vault stays, because it has files: call openFiles in this tab first';
+    if (!this.beforeRemoval) throw new TabringError('unreachable', text);
+    const ending = new AbortController();
+    await Promise.race([this.beforeRemoval(ending.signal), givenUp]).finally(() => ending.abort());
+  }
+
+  #paced(bytes: number, request: Parameters<Ask>[0]): Promise<Done> {
+    return new Promise((resolve, reject) => {
+      // The caller gets the failure, so it does not end the transfers of other files.
+      void this.#pace.begin(bytes, () => this.#ask(request).then(resolve, reject));
+    });
+  }
+
+  async #ask(request: Parameters<Ask>[0]): Promise<Done> {
+    while (this.#count >= UNDER_WAY_COUNT_MAX) await this.#ended.reached;
+    const ask = this.#ports.ask();
+    if (!ask) throw new TabringError('signaling-unreachable', "the vault's server is away");
+    this.#count += 1;
+    try {
+      return await ask(request);
+    } catch (error) {
+      const isFull = error instanceof VaultRefusal && error.code === 'full';
+      throw isFull ? new TabringError('store-full', error.message) : failureOf(error);
+    } finally {
+      this.#count -= 1;
+      this.#ended.reach();
+      this.#ended = new Deferred();
+    }
+  }
+}

@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { appendFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import type { BrowserContext } from 'playwright-core';
+import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
+import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { Operator, PATIENCE_MS } from '../operator.ts';
+import { renderersOf, watchGrowth } from './memory.ts';
+
+/* Goal: a photo lives as long as its row, although no two people are ever online together. Each context is a device. */
+
+const SECRET = 'the secret of this trip';
+const [MIB, DAY_MS] = [2 ** 20, 86_400_000];
+
+const run = (tab: Tab, expression: string): Promise<unknown> => tab.page.evaluate(expression);
+const shows = (tab: Tab, text: string | RegExp): Promise<void> =>
+  tab.page.getByRole('status').getByText(text).waitFor({ timeout: PATIENCE_MS });
+const shiftOf = (days: number): string =>
+  `{ const { now } = Date; Date.now = () => now() + ${days * DAY_MS}; }`;
+
+async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
+  assert.ok(await untilTrue(isMet, Boolean, PATIENCE_MS), what);
+}
+
+function newPhoto(size: number): { path: string; hashes: string[] } {
+  const [path, hashes] = [join(temporaryFolder(), 'photo.jpg'), [] as string[]];
+  for (let at = 0; at < size; at += MIB) {
+    const bytes = randomBytes(Math.min(MIB, size - at));
+    appendFileSync(path, bytes);
+    hashes.push(createHash('sha256').update(bytes).digest('base64'));
+  }
+  return { path, hashes };
+}
+
+async function enter(tab: Tab, signaling: string): Promise<Tab> {
+  const options = { network: 'trip', secret: SECRET, signaling, vault: true };
+  await tab.page.waitForFunction(`'receipts' in window`);
+  await run(tab, `receipts.open(${JSON.stringify(options)})`);
+  return tab;
+}
+
+async function visit(browser: TabBrowser, lab: Lab, device?: BrowserContext): Promise<Tab> {
+  const tab = await browser.openTab('/test/system/tabs/pages/receipts.html', device);
+  return enter(tab, lab.signaling.url);
+}
+
+function serverBytes(lab: Lab): number {
+  const entries = readdirSync(lab.vaultsFolder, { recursive: true, withFileTypes: true });
+  const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  const files = entries.filter(entry => entry.isFile());
+  return files.reduce((sum, { parentPath, name }) => sum + sizeOf(join(parentPath, name)), 0);
+}
+
+/** The line stalls half way through the upload. Resolves to the bytes that are sent after the reload. */
+async function reloadHalfWay(tab: Tab, lab: Lab, size: number): Promise<number> {
+  await until('half of the upload', () => serverBytes(lab) >= size / 2);
+  await shows(tab, /Saving|waiting/);
+  await tab.page.reload();
+  await shows(await enter(tab, lab.signaling.url), 'All changes saved');
+  return Number(await run(tab, 'receipts.line.bytes'));
+}
+
+/** A lone visit on a new device so many days later, by its clock and by the server's. */
+async function visitLater(browser: TabBrowser, lab: Lab, days: number): Promise<Tab> {
+  await lab.stopSignaling('SIGTERM');
+  const former = process.env['NODE_OPTIONS'] ?? '';
+  process.env['NODE_OPTIONS'] =
+    `--import=data:text/javascript,${encodeURIComponent(shiftOf(days))}`;
+  await lab.startSignaling().finally(() => (process.env['NODE_OPTIONS'] = former));
+  const device = await browser.newContext();
+  await device.addInitScript(shiftOf(days));
+  return visit(browser, lab, device);
+}
+
+describe('a photo in a vault', () => {
+  it('is attached offline, resumes, outlives its author, and goes after its row', () =>
+    withBrowser(NO_GRACE, async (browser, lab) => {
+      const size = 3 * MIB;
+      const { path, hashes } = newPhoto(size);
+      const ann = await visit(browser, lab, await browser.newContext());
+      await shows(ann, 'All changes saved');
+      await lab.stopSignaling();
+      await ann.page.locator('input').setInputFiles(path);
+      await run(ann, `receipts.line.bytesMax = ${size / 2}; receipts.attach()`);
+      assert.deepEqual(await run(ann, 'receipts.read()'), hashes);
+      await lab.startSignaling();
+      assert.ok((await reloadHalfWay(ann, lab, size)) < 0.7 * size, 'the upload resumes');
+      await ann.close();
+
+      const operator = new Operator(lab.signaling.url, SECRET);
+      await operator
+        .run('backup --network trip --out trip.tabring')
+        .ends(0, / 1 file,/)
+        .finally(() => operator.stopAll());
+      const snapshot = readFileSync(operator.path('trip.tabring'));
+      assert.ok(snapshot.includes(readFileSync(path).subarray(-100)));
+
+      const bob = await visit(browser, lab, await browser.newContext());
+      assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
+      const id = String(await run(bob, 'receipts.id()'));
+      await run(bob, 'receipts.remove()');
+      await bob.close();
+
+      for (const [days, stage] of [
+        [1.1, 'released'],
+        [2.2, 'dropped'],
+      ] as const) {
+        const tab = await visitLater(browser, lab, days);
+        await until(stage, async () => (await run(tab, `receipts.stage('${id}')`)) === stage);
+        await tab.close();
+      }
+      assert.ok(serverBytes(lab) > size);
+      await visitLater(browser, lab, 32.3);
+      await until('the deletion', () => serverBytes(lab) < MIB / 4);
+    }));
+
+  long(it)('of 200 MB resumes after a reload, with flat memory', { timeout: 600_000 }, test =>
+    withLab(NO_GRACE, async lab => {
+      const size = 200_000_000;
+      const { path, hashes } = newPhoto(size);
+      const browser = await lab.launch({ profile: true });
+      const ann = await visit(browser, lab);
+      await ann.page.locator('input').setInputFiles(path);
+      const growths = [watchGrowth(await renderersOf(browser)), watchGrowth([lab.signaling.pid])];
+      await run(ann, `receipts.line.bytesMax = ${size / 2}; receipts.attach()`);
+      const sentBytes = await reloadHalfWay(ann, lab, size);
+      const writerMb = growths[0]!();
+      await browser.close();
+
+      const other = await lab.launch({ profile: true });
+      const bob = await visit(other, lab);
+      const readerGrowth = watchGrowth(await renderersOf(other));
+      assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
+      const [readerMb, serverMb] = [readerGrowth(), growths[1]!()];
+      test.diagnostic(`sent after the reload: ${sentBytes} bytes`);
+      test.diagnostic(`writer: +${writerMb} MB, reader: +${readerMb} MB, server: +${serverMb} MB`);
+      assert.ok(sentBytes < 0.52 * size, 'the upload resumes');
+      assert.ok(Math.max(writerMb, readerMb, serverMb) < size / 1e6, 'no process holds the file');
+    }),
+  );
+});
