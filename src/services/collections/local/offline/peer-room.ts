@@ -109,7 +109,7 @@ export class PeerRoom implements OfflineFiles {
     // Another tab has uploaded and deleted it. In any case, the commit checks the file.
     if (!header) return;
     if (!(await isEntered(ring, id))) {
-      await (await filesOf(ring)).add(this.#streamOf(header), { signal, pin: 'tabring/outbox' });
+      await (await filesOf(ring)).add(this.#streamOf(header), { signal });
     }
     await unlessAborted(spread(ring, id), signal, reason => reason);
     await this.#saved.markUploaded(id);
