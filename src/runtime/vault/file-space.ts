@@ -1,8 +1,10 @@
+import { concatBytes } from '@noble/hashes/utils.js';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
 import { Deferred } from '../wait.ts';
 import { BLOB_NAME_COUNT_MAX, FILE_PIECE_BYTES_MAX, VaultRefusal, type Done } from './frames.ts';
 import { Pace } from './pace.ts';
+import { PIECE_BYTES } from './record-cipher.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultFiles, VaultSite } from './vault-contract.ts';
 import { failureOf } from './vault-errors.ts';
@@ -24,6 +26,7 @@ export class FileSpace implements VaultFiles {
   readonly #ports: Ports;
   readonly #pace: Pace;
   #count = 0;
+  #lastPut = Promise.resolve();
   #ended = new Deferred<void>();
 
   constructor(site: VaultSite, ports: Ports) {
@@ -37,11 +40,33 @@ export class FileSpace implements VaultFiles {
   }
 
   async put(name: string, bytes: Uint8Array): Promise<void> {
-    await this.#paced(bytes.length, { type: 'putPiece', name, bytes });
+    const answers: Promise<Done>[] = [];
+    const begin = async (): Promise<void> => {
+      for (let at = 0; at < bytes.length;) {
+        const [some, part] = [
+          bytes.subarray(at, at + this.#partBytes),
+          { at, total: bytes.length },
+        ];
+        const request = { name, bytes: some, ...(some.length < bytes.length && { part }) };
+        answers.push((await this.#begin(some.length, { type: 'putPiece', ...request })).answer);
+        at += some.length;
+      }
+    };
+    // The server joins one piece at a time.
+    await (this.#lastPut = this.#lastPut.then(begin));
+    await Promise.all(answers);
   }
 
   async get(name: string): Promise<Uint8Array | null> {
-    return (await this.#paced(FILE_PIECE_BYTES_MAX, { type: 'getPiece', name })).piece ?? null;
+    const parts: Uint8Array[] = [];
+    for (let at = 0; ;) {
+      const bytesMax = Math.min(this.#partBytes, FILE_PIECE_BYTES_MAX + 1);
+      const { answer } = await this.#begin(bytesMax, { type: 'getPiece', name, at, bytesMax });
+      const { piece } = await answer;
+      if (piece) parts.push(piece);
+      if (!piece || piece.length < bytesMax) return parts[0] ? concatBytes(...parts) : null;
+      at += piece.length;
+    }
   }
 
   async list(prefix: string): ReturnType<VaultFiles['list']> {
@@ -74,10 +99,19 @@ export class FileSpace implements VaultFiles {
     await Promise.race([this.beforeRemoval(ending.signal), givenUp]).finally(() => ending.abort());
   }
 
-  #paced(bytes: number, request: Parameters<Ask>[0]): Promise<Done> {
-    return new Promise((resolve, reject) => {
-      // The caller gets the failure, so it does not end the transfers of other files.
-      void this.#pace.begin(bytes, () => this.#ask(request).then(resolve, reject));
+  /** A whole piece would hold up renewals and writes for seconds on a slow line. */
+  get #partBytes(): number {
+    return Math.max(PIECE_BYTES, Math.floor(this.#pace.windowBytes / 2));
+  }
+
+  /** Resolves when the request has had its turn. Never rejects. */
+  #begin(bytes: number, request: Parameters<Ask>[0]): Promise<{ answer: Promise<Done> }> {
+    return new Promise(resolve => {
+      void this.#pace.begin(bytes, () => {
+        const answer = this.#ask(request);
+        resolve({ answer });
+        return answer.catch(() => {}); // The caller gets it. It must not end the transfers of other files.
+      });
     });
   }
 

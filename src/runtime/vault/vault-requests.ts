@@ -9,6 +9,7 @@ import {
   type PieceRequest,
   type RunnerRequest,
 } from './frames.ts';
+import { partOf } from './piece-parts.ts';
 import type { Generation, StoredLog } from './stored-log.ts';
 
 export type Answer = Omit<Done, 'type' | 'id'>;
@@ -99,7 +100,10 @@ export class VaultRequests {
       case 'putPiece':
         return answerOf(log, await files.put(request.name, request.bytes));
       case 'getPiece':
-        return this.#get(async () => ({ ...answerOf(log), piece: await files.get(request.name) }));
+        return this.#get(async () => ({
+          ...answerOf(log),
+          piece: partOf(await files.get(request.name), request),
+        }));
       case 'listPieces':
         return this.#get(async () => ({
           ...answerOf(log),

@@ -4,7 +4,7 @@ import type { Tabring } from '../../../src/index.ts';
 import { collection, outbox, type Attachment } from '../../../src/services/collections/index.ts';
 import { openFiles, type Files } from '../../../src/services/files/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
-import { codeOf, DAY_MS, inHome, type Home } from '../../runtime/vault/home.ts';
+import { codeOf, DAY_MS, inHome, isRunner, type Home } from '../../runtime/vault/home.ts';
 import { until } from '../../support/world.ts';
 import { bytesOf, isSame, PIECE_BYTES, sample } from './world.ts';
 
@@ -80,6 +80,34 @@ describe('files in a vault', () => {
       ]);
       expect(home.sim.vault.sentBytes - before).to.be.below(2 * PIECE_BYTES);
       expect(isSame(await bytesOf(files.read(id)), PHOTO)).to.equal(true);
+    }),
+  );
+
+  it(
+    'lets writes pass an upload and a download at 64 kbit/s, and keeps its runner',
+    inHome(async home => {
+      const { sim } = home;
+      const writeDuring = async (ring: Tabring, transfer: Promise<unknown>): Promise<void> => {
+        const state = { isDone: false };
+        const done = transfer.finally(() => (state.isDone = true));
+        while (!state.isDone) {
+          await ring.put('note', sim.nowMs, { timeoutMs: 5_000 });
+          expect(isRunner(ring)).to.equal(true);
+        }
+        await done;
+      };
+      const [ann, other] = [await home.open(), await home.open()];
+      const files = await openFiles(ann);
+      const small = PHOTO.subarray(0, PIECE_BYTES + 1);
+      Object.assign(sim.vault.kbps, { up: 64, down: 64 });
+      const id = await pinned(files, small);
+      await writeDuring(ann, files.kept(id));
+      await home.night(ann, other);
+
+      const bob = await home.open();
+      const reading = bytesOf((await openFiles(bob)).read(id));
+      await writeDuring(bob, reading);
+      expect(isSame(await reading, small)).to.equal(true);
     }),
   );
 

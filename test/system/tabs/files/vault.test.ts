@@ -85,7 +85,7 @@ describe('a photo in a vault', () => {
       await shows(ann, 'All changes saved');
       await lab.stopSignaling();
       await ann.page.locator('input').setInputFiles(path);
-      await run(ann, `receipts.line.bytesMax = ${size / 2}; receipts.attach()`);
+      await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
       assert.deepEqual(await run(ann, 'receipts.read()'), hashes);
       await lab.startSignaling();
       assert.ok((await reloadHalfWay(ann, lab, size)) < 0.7 * size, 'the upload resumes');
@@ -126,7 +126,7 @@ describe('a photo in a vault', () => {
       const ann = await visit(browser, lab);
       await ann.page.locator('input').setInputFiles(path);
       const growths = [watchGrowth(await renderersOf(browser)), watchGrowth([lab.signaling.pid])];
-      await run(ann, `receipts.line.bytesMax = ${size / 2}; receipts.attach()`);
+      await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
       const sentBytes = await reloadHalfWay(ann, lab, size);
       const writerMb = growths[0]!();
       await browser.close();

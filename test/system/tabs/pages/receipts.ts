@@ -3,13 +3,16 @@ import { collection, outbox, type Attachment } from '../../../../src/services/co
 import '../../../../src/services/collections/elements/ring-outbox/ring-outbox.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 
-/* Expenses with photos. The page counts the bytes of its large frames, and its line stalls after `bytesMax` of them. */
+/* Expenses with photos. The page counts the bytes that it uploads, and the upload stalls after `bytesMax` of them. */
 
 const line = { bytes: 0, bytesMax: Infinity };
 // oxlint-disable-next-line typescript/unbound-method -- It is called with its socket.
 const { send } = WebSocket.prototype;
 WebSocket.prototype.send = function (data) {
-  if (data instanceof Uint8Array && data.length > 100_000) {
+  if (
+    data instanceof Uint8Array &&
+    new TextDecoder().decode(data.subarray(0, 32)).includes('putPiece')
+  ) {
     if (line.bytes >= line.bytesMax) return;
     line.bytes += data.length;
   }
