@@ -3,7 +3,7 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What a merge makes of rows. */
 export const reunionsArea: Area = {
   name: 'reunions',
-  tests: ['test/system/merges/rows.sim.test.ts'],
+  tests: ['test/system/merges/rows.sim.test.ts', 'test/system/merges/returning-root.sim.test.ts'],
   mutants: mutantsOf({
     'src/services/collections/ring/merges/apply-changes.ts': {
       'kept-parent-loses-children': {
@@ -17,6 +17,20 @@ export const reunionsArea: Area = {
         source: `if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;`,
         replacement: ``,
         why: 'A person chooses the deletion of an order, and all its lines become orphans.',
+      },
+    },
+    'src/core/replication/lineage/changes/due-changes.ts': {
+      'second-copy-inserts-again': {
+        source: `!other.startsWith(lineage + OF_COPY)`,
+        replacement: `!other.includes(OF_COPY)`,
+        why: 'A deleted row returns with the copy of another network.',
+      },
+    },
+    'src/core/replication/lineage/meeting/ruling.ts': {
+      'cut-off-merge-goes-to-a-stranger': {
+        source: `['awaitsKin', 'unknown'],`,
+        replacement: ``,
+        why: "A later founder takes a continuation's data in, and its deletions are lost.",
       },
     },
     'src/core/replication/lineage/put-back.ts': {

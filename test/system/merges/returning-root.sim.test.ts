@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { PeerId } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { World } from '../../support/world.ts';
+import { until, World } from '../../support/world.ts';
 import { idsIn, People } from './people.ts';
 
 describe('a network whose continuation has merged into a third network (simulated)', function () {
@@ -83,6 +83,67 @@ describe('a replaced network that meets a continuation of its replacement (simul
       await (await people.come('ann')).continueWithout({ forGood: true });
       for (const who of ['bob', 'dia']) await people.come(who);
       await people.crash('ann', 'bob', 'dia');
+    });
+  });
+});
+
+describe('a deletion that could come back by another way (simulated)', function () {
+  this.timeout(120_000);
+
+  it('stays if a row arrives as a copy of two networks', () => {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'dia']) await people.come(who);
+      await collection(first, 'list').insert({ id: 0 });
+      await people.crash('ann', 'cem', 'dia');
+      await people.continueAlone('dia', async () => {}, true);
+      await people.come('ann');
+      await collection(await people.come('cem'), 'list').insert({ id: 1 });
+      await people.crash('ann', 'cem');
+      // No page has the collection open, so the row waits in the replacement.
+      const replacement = await people.come('dia');
+      await people.come('ann');
+      await people.returnTo(replacement, 'cem');
+      await people.sim.sleep(30_000);
+      await people.crash('ann', 'cem', 'dia');
+      await people.continueAlone('ann', ring => collection(ring, 'list').delete(1), true);
+      await people.come('dia');
+      const cem = await people.come('cem');
+      expect(await idsIn(collection(cem, 'list'))).to.deep.equal([0, 1]);
+      const ann = await people.come('ann');
+      await people.until(() => cem.lineage.id === ann.lineage.id, 120_000);
+      expect(await idsIn(collection(ann, 'list'))).to.deep.equal([0]);
+    });
+  });
+
+  it('stays if a continuation meets a later founder after its merge was cut off', () => {
+    const people = new People({ hasManyFounders: true });
+    const { sim } = people;
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob']) await people.come(who);
+      await first.put('key', 'first');
+      await people.crash('ann', 'cem', 'bob');
+      await people.continueAlone('bob', ring => ring.put('other', 'Bob'));
+      for (const who of ['ann', 'cem']) await people.come(who);
+      const coming = people.come('bob');
+      const isClosing = (): boolean => sim.livePeers.some(({ peer }) => peer?.keeper?.isClosing);
+      await until(sim, isClosing, { withinMs: 60_000, everyMs: 5 });
+      await sim.sleep(20);
+      for (const peer of sim.livePeers) sim.crash(peer);
+      await coming;
+      const eve = await people.come('eve');
+      const bob = await people.come('bob');
+      if (bob.missing) await bob.continueWithout();
+      await people.until(() => eve.lineage.id === bob.lineage.id, 120_000);
+      await eve.delete('key');
+      await people.crash('eve', 'bob');
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.come('eve');
+      await people.returnTo(ann, 'bob');
+      expect([await ann.get('key'), await ann.get('other')]).to.deep.equal([undefined, 'Bob']);
     });
   });
 });

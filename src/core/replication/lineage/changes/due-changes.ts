@@ -112,13 +112,14 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
 
 /**
  * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
- * that it has taken in, and their authors can deliver those steps too.
+ * that it has taken in, and their authors can deliver those steps too. So can any other ordinary lineage that has them.
  */
 function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
   if (before !== null || after === null) return false;
+  const [lineage] = id.split(OF_COPY);
   return [...receipts].some(([other, { own }]) =>
     id.includes(OF_COPY)
-      ? !other.includes(OF_COPY)
+      ? !other.startsWith(lineage + OF_COPY)
       : other.includes(OF_COPY) && isSameState(own, after),
   );
 }

@@ -101,9 +101,14 @@ export class Answerer {
     const isMuchLarger = isLarger(ask.size, count) && this.#parts.isSettled(ask.of);
     // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
     const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
+    const hasBegunToMerge = keeper.isClosing && this.#isFree(out.now);
+    const isStranger = Boolean(
+      copy && ask.terms && ring.terms && !haveOneRoot(ask.terms, ring.terms),
+    );
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
-      hasBegunToMerge: keeper.isClosing && this.#isFree(out.now),
+      awaitsKin: hasBegunToMerge && isStranger && !isOfOlderRoot && !isMuchLarger,
+      hasBegunToMerge,
       isBlocked: this.#meeting.isBlocked,
       isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !isFixed),
     });
