@@ -9,7 +9,7 @@ import { newSecret, RANDOM_BYTES } from '../runtime/secrets/generated-secret.ts'
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
-import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
+import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
@@ -27,6 +27,7 @@ import {
   type TransactionEvent,
 } from './events.ts';
 import { changeSecret, type ChangeSecretOptions } from './lifecycle/change-secret.ts';
+import { endVault } from './lifecycle/end-vault.ts';
 import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
 import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
@@ -321,8 +322,9 @@ export class Tabring extends RingMessaging {
    * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
    *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
    */
-  continueWithout(options: ContinueOptions = {}): Promise<void> {
-    return this.#parts.supervisor.continuer.start(options);
+  async continueWithout(options: ContinueOptions = {}): Promise<void> {
+    this.#parts.supervisor.checkNotLeft();
+    await this.#parts.supervisor.continuer.start(options);
   }
 
   /**
@@ -333,18 +335,19 @@ export class Tabring extends RingMessaging {
    *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (60 s by default),
    *   `aborted`, `left`.
    */
-  async removeVault(options: CallOptions = {}): Promise<void> {
-    const { supervisor } = this.#parts;
-    const timeoutMs = checkCall(options, 60_000);
-    supervisor.checkNotLeft();
-    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment);
-    try {
-      const { vault } = await Promise.race([supervisor.ready, givenUp]);
-      if (!vault) throw invalid('the network has no vault');
-      await vault.remove(givenUp);
-    } finally {
-      dispose();
-    }
+  removeVault(options: CallOptions = {}): Promise<void> {
+    return endVault(this.#parts, 'remove', options);
+  }
+
+  /**
+   * Deletes all that the server has of the network, for good. Every ring of the network then ends with `vault-deleted`, also
+   * this one. Browsers keep their data until `Tabring.forget`.
+   *
+   * @throws TabringError `invalid-argument` without a vault; `vault-refused`, `busy`, `secret-changed`, `left`. After
+   *   `signaling-unreachable`, `timeout` (60 s by default) or `aborted` it may have taken effect, and can be repeated.
+   */
+  deleteVault(options: CallOptions = {}): Promise<void> {
+    return endVault(this.#parts, 'delete', options);
   }
 
   /**

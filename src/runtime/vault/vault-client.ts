@@ -5,6 +5,7 @@ import { repeatChange } from '../secrets/rekey.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { BrowserCopy } from './browser-copy.ts';
+import { deleteVault } from './delete-vault.ts';
 import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { contradicts } from './log-history.ts';
@@ -195,6 +196,12 @@ export class VaultClient {
       if (!runner && this.#note) this.#claim();
       await Promise.race([pause(environment, TICK_MS, ended), givenUp]);
     }
+  }
+
+  /** See `Tabring.deleteVault`. */
+  async delete(givenUp: Promise<never>): Promise<void> {
+    if (!this.snapshot) throw new TabringError('invalid-argument', 'the network has no vault');
+    await this.aside(site => deleteVault(site, givenUp));
   }
 
   /** Waits for a vault that has all its data. Rejects if there is none, or if it does not work. */

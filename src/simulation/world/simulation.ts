@@ -111,7 +111,7 @@ export class Simulation {
   #worldOfPages(): OpenPagesWorld {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
     return {
-      hasVault: () => this.#signaling.isUp && this.vault.log.isInUse,
+      hasVault: () => this.#signaling.isUp && (this.vault.log.isInUse || this.vault.log.isDeleted),
       browserData: page => browserData(this.#parts, page),
       vaultSite: (page, options) => {
         const { steps, contacts } = this.#runs;

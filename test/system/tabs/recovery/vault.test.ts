@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { serveFolder } from '../../../../scripts/lab/web-server.ts';
@@ -301,8 +301,37 @@ describe('a vault', () => {
         2,
         'the replaced log stays',
       );
+      await run(await family.open(), 'ring.deleteVault()');
+      assert.deepEqual(
+        family.files().filter(file => /\.(log|blobs)/.test(file)),
+        [],
+      );
     }),
   );
+
+  it('is deleted for new tabs and for those of release 68aefb55, which keep running', () =>
+    withBrowser(
+      { ...NO_GRACE, pages: { [OLD]: releasedPage('68aefb55') } },
+      async (browser, lab) => {
+        const family = new Family(browser, lab);
+        const [ann, bob] = [await family.open(), await family.open()];
+        const old = await family.join(await family.load(undefined, `${OLD}?wait`));
+        await run(bob, `void ring.on('problem', ({ error }) => (window.code = error.code))`);
+        await run(ann, `ring.put('k', 1).then(() => ring.deleteVault())`);
+        await bob.waitFor(() => window.ring?.status === 'left');
+        assert.equal(await run(bob, 'code'), 'vault-deleted');
+        await old.waitFor(() =>
+          /has been deleted/.test(window.ring?.snapshot().vault?.cause ?? ''),
+        );
+        await assert.rejects(family.open(), /has been deleted/);
+        const left = family.files().filter(file => /[\da-f]{64}/.test(file));
+        assert.deepEqual(left.map(file => basename(file).slice(0, 8)).sort(), [
+          'deleted',
+          'format-2',
+        ]);
+        await run(bob, `Tabring.forget({ network: 'home', secret: '${SECRET}' })`);
+      },
+    ));
 
   it(
     "gives each link of the guide's page a network of its own",
@@ -317,6 +346,7 @@ describe('a vault', () => {
       });
       const like = async (link: string, count: string): Promise<string> => {
         const tab = await browser.openTab(link, await browser.newContext());
+        if (!link.includes('#')) await tab.page.getByRole('button', { name: 'New group' }).click();
         await tab.page.getByRole('button', { name: 'Like' }).click();
         await tab.waitFor(text => document.querySelector('output')?.value === text, { arg: count });
         const address = tab.page.url();
@@ -324,9 +354,12 @@ describe('a vault', () => {
         return address;
       };
       try {
+        await browser.openTab(`${site.url}likes.html`, await browser.newContext()); // A crawler.
         const link = await like(`${site.url}likes.html`, '1');
         await like(`${site.url}likes.html`, '1');
         await like(link, '2');
+        const status = (await (await fetch(lab.signaling.url)).json()) as { vaults: number };
+        assert.equal(status.vaults, 2);
       } finally {
         await site.close();
       }

@@ -1,0 +1,25 @@
+import { TabringError } from '../../core/kernel/errors.ts';
+import { invalid } from '../arguments.ts';
+import { checkCall, giveUpAfter } from '../calls/give-up.ts';
+import type { CallOptions } from '../options.ts';
+import type { RingParts } from '../ring-parts.ts';
+
+/** See `Tabring.removeVault` and `Tabring.deleteVault`. */
+export async function endVault(
+  { supervisor, environment }: RingParts,
+  how: 'remove' | 'delete',
+  options: CallOptions,
+): Promise<void> {
+  const { givenUp, dispose } = giveUpAfter(checkCall(options, 60_000), options.signal, environment);
+  try {
+    supervisor.checkNotLeft();
+    const { vault } = await Promise.race([supervisor.ready, givenUp]);
+    if (!vault) throw invalid('the network has no vault');
+    await vault[how](givenUp);
+  } catch (error) {
+    const isDeleted = error instanceof TabringError && error.code === 'vault-deleted';
+    if (how === 'remove' || !isDeleted) throw error;
+  } finally {
+    dispose();
+  }
+}
