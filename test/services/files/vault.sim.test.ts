@@ -1,6 +1,7 @@
 // Goal: a file outlives its author's visit, and leaves the server with its row. Method: people who are never online together.
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
+import { afterWrites, writesOf } from '../../../src/kit/writes.ts';
 import { collection, outbox, type Attachment } from '../../../src/services/collections/index.ts';
 import { openFiles, type Files } from '../../../src/services/files/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
@@ -265,6 +266,55 @@ describe('files in a vault', () => {
       await visit(home);
       expect(blobsOf(home).size).to.equal(BLOB_COUNT);
       expect(await readAlone(home, id)).to.equal(true);
+    }),
+  );
+
+  it(
+    'keeps a file through a change of the secret, and uploads the next one',
+    inHome(async home => {
+      const { id } = await leavePhoto(home);
+      const bob = await home.open();
+      const files = await openFiles(bob);
+      const secret = await bob.changeSecret({ onSecret: () => {} });
+      await files.kept(await pinned(files, sample(PIECE_BYTES, 2)));
+      await home.night(bob);
+      const reading = (await openFiles(await home.open({ secret }))).read(id);
+      expect(isSame(await bytesOf(reading), PHOTO)).to.equal(true);
+      expect(blobsOf(home).size).to.equal(BLOB_COUNT + 2);
+    }),
+  );
+
+  it(
+    'uploads a file again after the server has lost its folder',
+    inHome(async home => {
+      const ann = await home.open();
+      const files = await openFiles(ann);
+      const id = await pinned(files);
+      await files.kept(id);
+      await home.sim.sleep(5_000);
+      home.putBack();
+      await until(home.sim, () => ann.snapshot().vault?.status === 'unusable');
+      await ann.continueWithout({ forGood: true });
+      await until(home.sim, () => blobsOf(home).size === BLOB_COUNT);
+      await home.night(ann);
+      expect(await readAlone(home, id)).to.equal(true);
+    }),
+  );
+
+  it(
+    'keeps the ring and the files of a removed component open until the upload has ended',
+    inHome(async home => {
+      const ann = await home.open();
+      const files = await openFiles(ann);
+      home.sim.vault.kbps.up = 1_000;
+      await pinned(files);
+      const counts: number[] = [];
+      for (const handle of [ann, files]) {
+        delete writesOf(handle)!.endedMs; // The pause after the last write takes real time.
+        afterWrites(handle, () => counts.push(blobsOf(home).size));
+      }
+      await until(home.sim, () => counts.length === 2);
+      expect(counts).to.eql([BLOB_COUNT, BLOB_COUNT]);
     }),
   );
 

@@ -48,6 +48,9 @@ export function namedHolders(peers: readonly PeerId[], bytes: Uint8Array | null 
   return { isKept: false, locate: async () => ({ peers, bytes }), probe: async () => UNKNOWN };
 }
 
+/** The open files for which no peer has answered in time. A film's next range does not wait for them again. */
+const fallenBack = new WeakSet<LocalCopy>();
+
 type Step<T> = null | 'running' | { readonly result: T; readonly atMs: number };
 
 /** Finds holders for one call, and decides when the call has failed. */
@@ -93,7 +96,8 @@ export class HolderSearch {
     if (lookup.result instanceof FilesError) return lookup.result;
     const hasHope = this.#hasHope(nowMs);
     const isLate = !hasHope || nowMs - lookup.atMs > PROBE_MS;
-    if (isLate && lookup.result === null && this.#fallsBack(piece, to)) return null;
+    const mayFallBack = lookup.result === null && (isLate || fallenBack.has(this.#ports.copy));
+    if (mayFallBack && this.#fallsBack(piece, to)) return null;
     if (!hasHope && this.#hadSource && this.#lookupCount < LOOKUP_COUNT_MAX) return this.#lookUp();
     if (this.#probe === null && isLate) this.#startProbe();
     if (this.#isPatient) return !hasHope && nowMs - lookup.atMs > REPEAT_MS ? this.#lookUp() : null;
@@ -111,6 +115,7 @@ export class HolderSearch {
     if (step !== null) return step === 'running' || (step.result?.supply(piece, to) ?? false);
     const opening = this.#origin.fallback?.(ports.copy, () => ports.onLoss());
     if (!opening) return false;
+    fallenBack.add(ports.copy);
     this.#fallback = 'running';
     void opening.then(result => {
       this.#fallback = { result, atMs: ports.context.ring.environment.now() };
