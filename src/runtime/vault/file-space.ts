@@ -12,6 +12,9 @@ import { failureOf } from './vault-errors.ts';
 /** The server closes a socket that has too much unread. */
 const UNDER_WAY_COUNT_MAX = 8;
 
+/** Half a second at 64 kbit/s. A commit may wait behind a part in each of several round trips. */
+const PUT_BYTES_MIN = 4_096;
+
 interface Ports {
   /** Null while there is no connection. */
   ask(): Ask | null;
@@ -44,7 +47,7 @@ export class FileSpace implements VaultFiles {
     const begin = async (): Promise<void> => {
       for (let at = 0; at < bytes.length;) {
         const [some, part] = [
-          bytes.subarray(at, at + this.#partBytes),
+          bytes.subarray(at, at + this.#partBytes(PUT_BYTES_MIN)),
           { at, total: bytes.length },
         ];
         const request = { name, bytes: some, ...(some.length < bytes.length && { part }) };
@@ -60,7 +63,7 @@ export class FileSpace implements VaultFiles {
   async get(name: string): Promise<Uint8Array | null> {
     const parts: Uint8Array[] = [];
     for (let at = 0; ;) {
-      const bytesMax = Math.min(this.#partBytes, FILE_PIECE_BYTES_MAX + 1);
+      const bytesMax = Math.min(this.#partBytes(PIECE_BYTES), FILE_PIECE_BYTES_MAX + 1);
       const { answer } = await this.#begin(bytesMax, { type: 'getPiece', name, at, bytesMax });
       const { piece } = await answer;
       if (piece) parts.push(piece);
@@ -100,8 +103,8 @@ export class FileSpace implements VaultFiles {
   }
 
   /** A whole piece would hold up renewals and writes for seconds on a slow line. */
-  get #partBytes(): number {
-    return Math.max(PIECE_BYTES, Math.floor(this.#pace.windowBytes / 2));
+  #partBytes(bytesMin: number): number {
+    return Math.max(bytesMin, Math.floor(this.#pace.windowBytes / 2));
   }
 
   /** Resolves when the request has had its turn. Never rejects. */

@@ -9,8 +9,9 @@ const partials = new WeakMap<object, { name: string; bytes: Uint8Array; filled: 
 export function joinParts(connection: object, request: Put): Put | null {
   const { name, bytes, part } = request;
   if (!part) return request;
-  if (part.at === 0)
+  if (part.at === 0) {
     partials.set(connection, { name, bytes: new Uint8Array(part.total), filled: 0 });
+  }
   const piece = partials.get(connection);
   const isNext = piece?.name === name && piece.filled === part.at;
   if (!isNext || part.at + bytes.length > piece.bytes.length) {

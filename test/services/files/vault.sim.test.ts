@@ -66,9 +66,9 @@ describe('files in a vault', () => {
         [...blobsOf(home)].flatMap(([name, blob]) => [Buffer.from(name), blob]),
       );
       expect(blobsOf(home).size).to.equal(BLOB_COUNT);
-      expect([id.slice(0, 16), PHOTO.subarray(0, 16)].filter(part => stored.includes(part))).to.eql(
-        [],
-      );
+      expect(
+        [id.slice(0, 16), PHOTO.subarray(0, 16)].filter(part => stored.lastIndexOf(part) >= 0),
+      ).to.eql([]);
 
       const files = await openFiles(await home.open());
       expect((await files.status(id)).state).to.equal('kept');

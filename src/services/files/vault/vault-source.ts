@@ -73,7 +73,7 @@ export class VaultSource implements Fallback {
       if (!part) return false;
       parts.push(part);
     }
-    return this.#copy.adopt(concatBytes(...parts) as Bytes);
+    return this.#copy.adopt(concatBytes(...parts));
   }
 
   /** Null also if the server stays away. The call then fails as it does without a vault. */

@@ -92,10 +92,11 @@ describe('a photo in a vault', () => {
       await ann.close();
 
       const operator = new Operator(lab.signaling.url, SECRET);
-      await operator
-        .run('backup --network trip --out trip.tabring')
-        .ends(0, / 1 file,/)
-        .finally(() => operator.stopAll());
+      try {
+        await operator.run('backup --network trip --out trip.tabring').ends(0, / 1 file,/);
+      } finally {
+        await operator.stopAll();
+      }
       const snapshot = readFileSync(operator.path('trip.tabring'));
       assert.ok(snapshot.includes(readFileSync(path).subarray(-100)));
 

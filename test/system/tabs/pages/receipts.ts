@@ -1,6 +1,6 @@
 import { Tabring, type JoinOptions } from '../../../../src/index.ts';
 import { collection, outbox, type Attachment } from '../../../../src/services/collections/index.ts';
-import '../../../../src/services/collections/elements/ring-outbox/ring-outbox.ts';
+import { RingOutbox } from '../../../../src/services/collections/elements/ring-outbox/ring-outbox.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 
 /* Expenses with photos. The page counts the bytes that it uploads, and the upload stalls after `bytesMax` of them. */
@@ -20,7 +20,7 @@ WebSocket.prototype.send = function (data) {
 };
 
 const input = Object.assign(document.createElement('input'), { type: 'file' });
-const status = document.createElement('ring-outbox');
+const status = new RingOutbox();
 document.body.append(input, status);
 
 let ring: Tabring;
