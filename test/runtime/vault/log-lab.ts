@@ -134,7 +134,7 @@ export class LogLab {
   async holds(value: Uint8Array): Promise<boolean> {
     const cipher = new RecordCipher(this.site());
     const opened = await cipher.open(this.disk.records, this.disk.first);
-    const plain = [concatBytes(...opened.map(content => content!.subarray(1)))];
+    const plain: Uint8Array[] = [concatBytes(...opened.map(content => content!.subarray(1)))];
     for (const blob of this.disk.blobs.values()) {
       const block = parseBlock((await cipher.openBlob(blob))!);
       if (block) plain.push(encode(itemsIn(block)));
