@@ -92,7 +92,7 @@ Only by name
   member [KEYS]       memory of the built tabring-member: empty, filled, and during a backup (default 100,000)
   soak [MINUTES]      its memory under light use, with a sample each minute (default 120)
   damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
-  vault               a change of a vault's runner, a lone person's put, and the download on returning
+  vault               a change of a vault's runner, and a lone person's put
   visits [ROWS]       short visits of phones to a vault, next to Yjs (default 2,000, 20,000 and 100,000 rows)
   tunnels             a join, a put beside an upload, and the server's load for a class without direct links
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic

@@ -1,4 +1,3 @@
-import { setTimeout as wait } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import type { Lab } from '../scripts/lab/lab.ts';
 import type { Person } from '../src/testing/index.ts';
@@ -9,17 +8,13 @@ import { table, type Row } from './table.ts';
 
 const PAGE = 'bench/pages/vault.html';
 const ROUND_COUNT = 3;
-const ROW_COUNT = 20_000;
 
 /** The delay in each direction between a lone person and the server. */
 const DELAY_MS = 50;
 
-/** Lets a compaction end, and the cache be written. */
-const REST_MS = 5_000;
-
 /** What a vault costs in real tabs, with the real server. */
 export async function measure(): Promise<string> {
-  const rows = await inLabs([PAGE], [takeovers, lonePuts, returning], {
+  const rows = await inLabs([PAGE], [takeovers, lonePuts], {
     signaling: ['--grace-ms', '0'],
   });
   return table(['With a vault', 'Measured', 'Target'], rows);
@@ -91,39 +86,5 @@ async function lonePuts(lab: Lab): Promise<Row[]> {
       `${nearMs.toFixed(0)} ms and ${tripCount.toFixed(1)} round trips`,
       '1 round trip',
     ],
-  ];
-}
-
-async function returning(lab: Lab): Promise<Row[]> {
-  const net = await lab.network();
-  const [ann, bob] = [await net.person(), await net.person()];
-  const visit = async (person: Person, work: (count: number) => Promise<unknown>) => {
-    const page = await person.open('about:blank');
-    let bytes = 0;
-    page.on('websocket', socket =>
-      socket.on('framereceived', ({ payload }) => (bytes += payload.length)),
-    );
-    await page.goto(`/${PAGE}?rows`);
-    await page.evaluate(work, ROW_COUNT);
-    await wait(REST_MS);
-    await page.close();
-    return `${Math.round(bytes / 1_000).toLocaleString('en-US')} kB`;
-  };
-  await visit(ann, async length => {
-    const rows = Array.from({ length }, (_, id) => ({ id, title: `Task ${id}`, isDone: false }));
-    await (await window.family).tasks().insertAll(rows);
-  });
-  const ofNewDevice = await visit(bob, async count => {
-    const tasks = (await window.family).tasks();
-    for (let id = 0; id < count; id += count / 10) await tasks.update(id, { isDone: true });
-  });
-  const ofReturn = await visit(ann, async () => {
-    if (!(await (await window.family).tasks().get(0))?.isDone) {
-      throw new Error('a change is missing');
-    }
-  });
-  return [
-    ['Download of 20,000 rows on a new device', ofNewDevice, ''],
-    ['Download on returning to ten changes', ofReturn, '200 kB'],
   ];
 }

@@ -1,7 +1,4 @@
 import { Tabring } from '../../src/index.ts';
-import { collection } from '../../src/services/collections/index.ts';
-
-type Task = { id: number; title: string; isDone: boolean };
 
 /** The test network replaces the address of the server. */
 async function open() {
@@ -11,7 +8,7 @@ async function open() {
     signaling: '/signaling',
     vault: true,
   });
-  return { ring, tasks: () => collection<Task>(ring, 'tasks') };
+  return { ring };
 }
 
 declare global {
