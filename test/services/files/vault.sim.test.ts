@@ -99,6 +99,7 @@ describe('files in a vault', () => {
       };
       const [ann, other] = [await home.open(), await home.open()];
       const files = await openFiles(ann);
+      await sim.sleep(20_000); // Until then cells move to the new vault, which slows commits by itself.
       const small = PHOTO.subarray(0, PIECE_BYTES + 1);
       Object.assign(sim.vault.kbps, { up: 64, down: 64 });
       const id = await pinned(files, small);
