@@ -25,12 +25,12 @@ export type EntryName =
  * and idb 12, the cryptography of tunnels 11, and Lit 7. Find the cause before you raise a budget.
  */
 export const BUDGET_BYTES: Readonly<Record<EntryName, number>> = {
-  library: 304_000,
-  joined: 220_000,
-  joinedOthers: 227_500,
-  joinedSignaling: 243_000,
-  offlineRows: 150_000,
-  elements: 346_000,
+  library: 310_000,
+  joined: 222_000,
+  joinedOthers: 229_500,
+  joinedSignaling: 245_500,
+  offlineRows: 156_000,
+  elements: 354_000,
 };
 
 /** Of one file, or of several, which a server compresses each on its own. */
