@@ -1,4 +1,4 @@
-import type { JoinOptions } from 'tabring';
+import { Tabring, type JoinOptions } from 'tabring';
 
 const PREFIX = '#board=';
 /** The secret of the board that this tab has been asked to create. */
@@ -16,7 +16,7 @@ export function boardOptions(page: JoinOptions): JoinOptions {
 }
 
 function createBoard(): void {
-  const created = crypto.randomUUID();
+  const created = Tabring.newSecret();
   sessionStorage.setItem(CREATED, created);
   location.hash = PREFIX + created;
 }
