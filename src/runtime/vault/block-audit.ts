@@ -1,14 +1,11 @@
 import { bytesToHex } from '@noble/hashes/utils.js';
 import { isSameBytes } from '../../core/kernel/bytes.ts';
-import { TabringError } from '../../core/kernel/errors.ts';
-import { BLOB_NAME_COUNT_MAX, TAG_BYTES, VaultRefusal } from './frames.ts';
+import { DAMAGE_NOTICE, isDamaged, unlessOfServer } from './damage.ts';
+import { BLOB_NAME_COUNT_MAX } from './frames.ts';
 import type { LogWriter } from './log-writer.ts';
 import { PIECE_BYTES, tagOf } from './record-cipher.ts';
 import { FETCH_BYTES, type Ask } from './vault-connection.ts';
 import type { LogSite } from './vault-contract.ts';
-
-/** The name of a blob that says that a runner has found another one damaged. The server cannot tell, without the key. */
-export const DAMAGE_NOTICE = '0'.repeat(2 * TAG_BYTES);
 
 /** The page's first reads and its pending edits go first. */
 const FIRST_MS = 2_000;
@@ -16,12 +13,6 @@ const INTERVAL_MS = 86_400_000;
 
 /** The blobs of one step. */
 const STEP_COUNT = FETCH_BYTES / PIECE_BYTES;
-
-/** Asks later runners to compare all blobs with their caches. */
-export async function noteDamage(ask: Ask): Promise<void> {
-  const put = ask({ type: 'putBlob', name: DAMAGE_NOTICE, bytes: new Uint8Array(1) });
-  await put.catch(unlessOfServer);
-}
 
 /** The names of the server's blobs, in pages. */
 export async function* listBlobs(ask: Ask, writer: LogWriter): AsyncGenerator<readonly string[]> {
@@ -114,13 +105,4 @@ export class BlockAudit {
     if (stored) await this.#ask({ type: 'deleteBlobs', names: [name] }); // A blob is never overwritten.
     await this.#ask({ type: 'putBlob', name, bytes });
   }
-}
-
-export function isDamaged(error: unknown): error is VaultRefusal {
-  return error instanceof VaultRefusal && error.code === 'damaged';
-}
-
-/** The client reports a server that is away or cannot write, and the next run tries again. */
-function unlessOfServer(error: unknown): void {
-  if (!(error instanceof VaultRefusal || error instanceof TabringError)) throw error;
 }

@@ -1,5 +1,6 @@
 import { Deferred } from '../wait.ts';
-import { BlockAudit, DAMAGE_NOTICE, listBlobs } from './block-audit.ts';
+import { BlockAudit, listBlobs } from './block-audit.ts';
+import { DAMAGE_NOTICE } from './damage.ts';
 import type { BlockRef, SlotBlocks } from './block-table.ts';
 import { fold, sealBlock, type SealedBlock } from './fold.ts';
 import { entryOf, sizeOf } from './log-content.ts';
