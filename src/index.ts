@@ -26,6 +26,7 @@ export type {
   PeerState,
   WatchPeerOptions,
 } from './api/monitoring/peer-watch.ts';
+export type { ChangeSecretOptions } from './api/lifecycle/change-secret.ts';
 export type { ForgetOptions, PendingOptions } from './api/lifecycle/forget.ts';
 export type { ContinueOptions, MissingTabs } from './api/lifecycle/continuer.ts';
 export type { ReachableCopy, StandbyState } from './core/replication/replica-contract.ts';
@@ -92,7 +93,7 @@ export type { TransactionId } from './core/replication/locks/plan.ts';
 export type { PeerConfig } from './core/peer/contract.ts';
 export type { PlacementMode, PlacementOption, Role } from './core/ring/traits.ts';
 export type { Tuning } from './core/peer/tuning.ts';
-export type { VaultSnapshot } from './runtime/vault/vault-contract.ts';
+export type { VaultFiles, VaultSnapshot } from './runtime/vault/vault-contract.ts';
 export type { AdoptionPhase } from './runtime/adoption/adoption.ts';
 export type {
   HostedSnapshot,

@@ -5,10 +5,12 @@ import type { SurveyMember } from '../core/messaging/messaging-message.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
 import type { Role } from '../core/ring/traits.ts';
 import { Part } from '../runtime/part.ts';
+import { newSecret, RANDOM_BYTES } from '../runtime/secrets/generated-secret.ts';
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
 import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
-import { checkDelay, checkFunction, checkTimeout, invalid, JOIN_TIMEOUT_MS } from './arguments.ts';
+import type { VaultFiles } from '../runtime/vault/vault-contract.ts';
+import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
 import type { CallOptions, JoinOptions } from './options.ts';
 import type { ContinueOptions, MissingTabs } from './lifecycle/continuer.ts';
 import type { Environment } from './platform/environment.ts';
@@ -25,8 +27,10 @@ import {
   type TraceEvent,
   type TransactionEvent,
 } from './events.ts';
+import { changeSecret, type ChangeSecretOptions } from './lifecycle/change-secret.ts';
+import { endVault } from './lifecycle/end-vault.ts';
 import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
-import { timeoutUnlessMoving } from './lifecycle/join-deadline.ts';
+import { timeoutUnlessMoving } from './lifecycle/progress.ts';
 import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
@@ -37,7 +41,7 @@ import { reportRollbacks } from './lifecycle/rollback-reports.ts';
 import { tellMemoryOnly } from './lifecycle/memory-only.ts';
 import type { BroadcastEvent, PeerMessageEvent } from './messages/messages.ts';
 import { withBudget } from './messages/limits.ts';
-import { closedNetworkOf, PAGE_PLATFORM } from './platform/page-platform.ts';
+import { PAGE_PLATFORM, storedNameOf } from './platform/page-platform.ts';
 import type { IceServersOption } from './platform/ice-servers.ts';
 import type { Platform } from './platform/platform.ts';
 import { testHook } from './platform/test-hook.ts';
@@ -120,7 +124,7 @@ export class Tabring extends RingMessaging {
    *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
    *   `timeout` (30 s by default) when there are other tabs, but none can be reached, or when a new device has waited
    *   for the always-on peer in vain; `other-release` when their release is incompatible; `nobody-there` when no other
-   *   tab is online and this one may not found the network; `aborted`.
+   *   tab is online and this one may not found the network; `secret-changed`, `secret-unknown`, `secret-damaged`; `aborted`.
    */
   static async join(options: JoinOptions): Promise<Tabring> {
     const host = memberHost<Tabring>();
@@ -194,25 +198,32 @@ export class Tabring extends RingMessaging {
    * Other networks, and the same name with another secret, are not affected.
    *
    * @throws TabringError `invalid-argument`, `unsupported`; `busy` when the outbox has pending actions, unless `force`
-   *   is set; `store-failed` when the browser does not delete a store.
+   *   is set; `store-failed` when the browser does not delete a store; `secret-changed`, `secret-unknown` or
+   *   `secret-damaged` unless the secret is the one with which this browser has joined last.
    */
   static async forget(options: ForgetOptions): Promise<void> {
     // Not a part that is loaded on demand: a logout must work offline, too.
-    const { network, secret } = checkStored('forget', options);
-    const closed = await closedNetworkOf(network, secret);
-    await forgetNetwork(closed?.network ?? network, options.force === true);
+    const network = await storedNameOf(checkStored('forget', options));
+    await forgetNetwork(network, options.force === true);
   }
 
   /**
    * Counts the offline edits that this browser has saved for a network, and that are neither committed nor rejected. It
    * does not join. To send them, join the network and open their collections and actions.
    *
-   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the outbox cannot be read.
+   * @throws TabringError `invalid-argument`, `unsupported`; `store-failed` when the outbox cannot be read; the errors
+   *   of `forget` about the secret.
    */
   static async pending(options: PendingOptions): Promise<number> {
-    const { network, secret } = checkStored('pending', options);
-    const closed = await closedNetworkOf(network, secret);
-    return countUnsent(closed?.network ?? network);
+    return countUnsent(await storedNameOf(checkStored('pending', options)));
+  }
+
+  /**
+   * A random `secret` for a new network, which is safe in a URL. `join` is faster with it than with a typed one, and
+   * rejects with `secret-damaged` if it was cut short.
+   */
+  static newSecret(): string {
+    return newSecret(crypto.getRandomValues(new Uint8Array(RANDOM_BYTES)));
   }
 
   private constructor(parts: RingParts) {
@@ -245,6 +256,11 @@ export class Tabring extends RingMessaging {
    */
   get storagePrefix(): string | null {
     return this.#parts.tab.storagePrefix ?? null;
+  }
+
+  /** For layers: the vault's room for files, or null if there is none. Read it anew for each use. */
+  get vaultFiles(): VaultFiles | null {
+    return this.#parts.supervisor.session?.vault?.files ?? null;
   }
 
   /** This peer's permanent id. Throws `TabringError` `left` before the peer has one. */
@@ -293,11 +309,17 @@ export class Tabring extends RingMessaging {
   /** The peers of `waitingFor` with their labels, and why they are needed; null when no peer is missing. */
   get missing(): MissingTabs | null {
     const { reason = null, missing = [], share = 0 } = this.#parts.supervisor.awaited ?? {};
-    const canContinue = share > 0 && this.role !== 'guest';
+    const canContinue =
+      share > 0 && this.role !== 'guest' && this.#parts.supervisor.mayContinue(true);
     const copy = share > 0 && this.#parts.supervisor.reachableCopy;
     const willContinue = canContinue && this.#parts.options.continueAfterMs !== null;
     const more = { ...(copy && { copy }), ...(willContinue && { willContinue }) };
     return reason && { reason, peers: missing, canContinue, ...more };
+  }
+
+  /** The option `mayContinue` of `join`. */
+  get mayContinue(): boolean {
+    return this.#parts.options.mayContinue;
   }
 
   /**
@@ -309,33 +331,48 @@ export class Tabring extends RingMessaging {
    * copy can be written or deleted, but until then reading it rejects with `no-majority`. Objects are read-only and
    * queues are not consumed, until the others return or a tab calls this with `forGood`.
    *
-   * @throws TabringError `invalid-argument` in a guest, which stores no data; `store-full` or `store-failed` (the tab
-   *   keeps waiting); `timeout` (60 s by default), `aborted`, `left`.
+   * @throws TabringError `invalid-argument` in a guest, which stores no data, and with `mayContinue: false` unless
+   *   `forGood` mends an unusable vault; `store-full` or `store-failed` (the tab keeps waiting); `timeout` (by default
+   *   after 60 s in which no data has moved), `aborted`, `left`.
    */
-  continueWithout(options: ContinueOptions = {}): Promise<void> {
-    return this.#parts.supervisor.continuer.start(options);
+  async continueWithout(options: ContinueOptions = {}): Promise<void> {
+    this.#parts.supervisor.checkNotLeft();
+    await this.#parts.supervisor.continuer.start(options);
   }
 
   /**
    * Moves the data of the network's vault to the members that are online, and deletes its log. The option `vault` then
    * creates no other one.
    *
-   * @throws TabringError `unreachable` unless members with a disk take all data: the vault then stays;
-   *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (60 s by default),
-   *   `aborted`, `left`.
+   * @throws TabringError `unreachable` unless members with a disk take all data and files: the vault then stays;
+   *   `invalid-argument` without a vault; `signaling-unreachable`, `vault-unusable`, `timeout` (by default after 60 s
+   *   in which no data has moved), `aborted`, `left`.
    */
-  async removeVault(options: CallOptions = {}): Promise<void> {
-    const { supervisor } = this.#parts;
-    const timeoutMs = checkCall(options, 60_000);
-    supervisor.checkNotLeft();
-    const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, this.environment);
-    try {
-      const { vault } = await Promise.race([supervisor.ready, givenUp]);
-      if (!vault) throw invalid('the network has no vault');
-      await vault.remove(givenUp);
-    } finally {
-      dispose();
-    }
+  removeVault(options: CallOptions = {}): Promise<void> {
+    return endVault(this.#parts, 'remove', options);
+  }
+
+  /**
+   * Deletes all that the server has of the network, for good. Every ring of the network then ends with `vault-deleted`, also
+   * this one. Browsers keep their data until `Tabring.forget`.
+   *
+   * @throws TabringError `invalid-argument` without a vault; `vault-refused`, `busy`, `secret-changed`, `left`. After
+   *   `signaling-unreachable`, `timeout` (60 s by default) or `aborted` it may have taken effect, and can be repeated.
+   */
+  deleteVault(options: CallOptions = {}): Promise<void> {
+    return endVault(this.#parts, 'delete', options);
+  }
+
+  /**
+   * Replaces the network's secret, and resolves to the new one. This ring continues with it. All other rings with the old
+   * secret end with `secret-changed`, and their browsers keep their data and pending edits for the new one. Needs a vault.
+   *
+   * @throws TabringError `outcome-unknown`: see `onSecret`. After any other error nothing has changed: `invalid-argument`
+   *   without a vault; `secret-changed` if another tab was first; `signaling-unreachable`, `vault-unusable`,
+   *   `vault-refused`, `busy`, `timeout` (by default after 60 s without progress), `aborted`, `left`, or what `onSecret` throws.
+   */
+  changeSecret(options: ChangeSecretOptions): Promise<string> {
+    return changeSecret(this.#parts, options);
   }
 
   /**
@@ -503,7 +540,7 @@ export class Tabring extends RingMessaging {
   /**
    * Gives up this peer's share of the data. Like `close`, but it always hands the data over to other peers. The store is
    * then removed if members with a disk have all its data; browsers on probation do not count. Otherwise, and at the
-   * timeout, the data stays in this browser for the next tab.
+   * timeout, the data stays in this browser for the next tab. The default timeout of 10 s starts again while data moves.
    */
   async leave(options: CallOptions = {}): Promise<void> {
     await this.#parts.supervisor.end('leave', options);

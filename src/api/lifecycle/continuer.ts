@@ -9,6 +9,7 @@ import { describe, invalid } from '../arguments.ts';
 import type { Environment } from '../platform/environment.ts';
 import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
+import type { Progress } from './progress.ts';
 import type { TabStore } from '../platform/platform.ts';
 
 /** Default timeout of `continueWithout`, which copies all reachable data. */
@@ -33,7 +34,7 @@ export type MissingTabs = {
    * with less is often a private window, which never returns.
    */
   readonly peers: readonly MissingPeer[];
-  /** Whether `continueWithout` would end the wait. */
+  /** Whether this tab may call `continueWithout`, and that would end the wait. */
   readonly canContinue: boolean;
   /** Set if this tab continues by itself after `continueAfterMs`. */
   readonly willContinue?: true;
@@ -57,6 +58,10 @@ export interface ContinuerPorts {
   /** Whether the session still runs. */
   isCurrent(session: Session): boolean;
   isGuest(): boolean;
+  /** See `Supervisor.copyProgress`. */
+  copyProgress(options: CallOptions): Progress;
+  /** Whether the option `mayContinue` allows the call now. */
+  isAllowed(isForGood: boolean): boolean;
   readonly store: TabStore;
   /** Ends the session, runs `prepare` unless the page is paused meanwhile, and begins another session. */
   restart(why: string, prepare: () => Promise<void>): void;
@@ -85,7 +90,11 @@ export class Continuer {
     if (this.#ports.isGuest()) {
       throw invalid("a guest stores no data and cannot continue: call setRole('member') first");
     }
-    const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, this.#ports.environment);
+    if (!this.#ports.isAllowed(forGood)) {
+      throw invalid('with mayContinue: false, only forGood is allowed, to mend an unusable vault');
+    }
+    const [{ environment }, progress] = [this.#ports, this.#ports.copyProgress(options)];
+    const { givenUp, dispose } = giveUpAfter(limitMs, options.signal, environment, progress);
     this.#forGoodCount += Number(forGood);
     try {
       await this.#join(givenUp);

@@ -1,7 +1,8 @@
 import { Deferred } from '../wait.ts';
+import { BlockAudit, listBlobs } from './block-audit.ts';
+import { DAMAGE_NOTICE } from './damage.ts';
 import type { BlockRef, SlotBlocks } from './block-table.ts';
 import { fold, sealBlock, type SealedBlock } from './fold.ts';
-import { BLOB_NAME_COUNT_MAX } from './frames.ts';
 import { entryOf, sizeOf } from './log-content.ts';
 import { failStore, type LogWriter } from './log-writer.ts';
 import { Pace } from './pace.ts';
@@ -18,6 +19,12 @@ const IMPORT_BYTES = 16 * 2 ** 20;
 /** After a write of this size, an import counts as running for `IMPORT_MS`. */
 const IMPORT_WRITE_BYTES = 32 * 1024;
 const IMPORT_MS = 1_500;
+
+/**
+ * Items count in full towards the vault's limit until they are compressed. So an import no longer postpones a compaction
+ * once they take the first share of the room that is left, and waits for it at the second.
+ */
+const TAIL_SHARES = { due: 1 / 2, behind: 3 / 4 };
 
 /** A step takes no further slot after this time. A runner that leaves loses only its last step. */
 const STEP_MS = 1_000;
@@ -43,6 +50,8 @@ export class Compaction {
   readonly #ask: Ask;
   readonly #writer: LogWriter;
   readonly #pace: Pace;
+  readonly #audit: BlockAudit;
+  readonly #tailShare: () => number;
   /** Stays rejected after a failure. */
   #running: Promise<void> | null = null;
   #stepped = new Deferred<void>();
@@ -53,15 +62,17 @@ export class Compaction {
   #mayHaveStrays: boolean;
   #isStopped = false;
 
-  constructor(site: LogSite, ask: Ask, writer: LogWriter) {
+  constructor(site: LogSite, ask: Ask, writer: LogWriter, tailShare: () => number) {
+    this.#tailShare = tailShare;
     this.#site = site;
     this.#ask = ask;
     this.#writer = writer;
     this.#pace = new Pace(site.environment, PIECE_BYTES / 2);
+    this.#audit = new BlockAudit(site, ask, this.#writer);
     this.#mayHaveStrays = this.#isUnfinished;
   }
 
-  /** Compacts the log while that is due. Rejects with `store-failed`. */
+  /** Compacts the log while that is due, and audits its blocks in between. Rejects with `store-failed`. */
   run(): Promise<void> {
     if (!this.#running && this.#hasWork) {
       this.#running = this.#steps().catch(failStore);
@@ -96,12 +107,13 @@ export class Compaction {
   }
 
   get #hasWork(): boolean {
-    return !this.#isStopped && (this.#isUnfinished || this.#isDue);
+    return !this.#isStopped && (this.#isUnfinished || this.#isDue || this.#audit.isDue);
   }
 
   get #isDue(): boolean {
     const [{ head, content }, { environment }] = [this.#writer, this.#site];
-    const isImporting = environment.now() < this.#importEndMs;
+    const isImporting =
+      environment.now() < this.#importEndMs && this.#tailShare() < TAIL_SHARES.due;
     if (content.bytesFrom(content.first) > this.#limitBytes(isImporting)) return true;
     // Another runner's clock may have been ahead.
     return head.deletedMs !== null && Math.abs(environment.wallMs() - head.deletedMs) >= DAY_MS;
@@ -110,7 +122,8 @@ export class Compaction {
   get #isBehind(): boolean {
     const { head, content } = this.#writer;
     const share = this.#isUnfinished ? 1 / 2 : 1;
-    return content.bytesFrom(head.compactsFrom) > share * this.#limitBytes(true);
+    const hasRoom = this.#tailShare() < TAIL_SHARES.behind;
+    return content.bytesFrom(head.compactsFrom) > share * this.#limitBytes(hasRoom);
   }
 
   /** The size of the log at which a compaction begins. Every visit reads the whole log, so it is kept short. */
@@ -139,6 +152,7 @@ export class Compaction {
     const { content, head } = writer;
     if (head.completeFrom > content.first) return writer.trim();
     if (!this.#isUnfinished) {
+      if (!this.#isDue) return this.#audit.step();
       return writer.writeAfterAll(() => ({
         head: { compactsFrom: content.last + 1, deletedMs: null },
         beginsSegment: true,
@@ -225,11 +239,9 @@ export class Compaction {
   async #sweep(): Promise<void> {
     this.#mayHaveStrays = false;
     const writer = this.#writer;
-    const named = new Set(writer.content.blocks.names());
-    for (let after = this.#ask.hasBlobs ? '' : undefined; after !== undefined;) {
-      const { names = [] } = await this.#ask({ type: 'listBlobs', after, ...writer.generation });
+    const named = new Set([...writer.content.blocks.names(), DAMAGE_NOTICE]);
+    for await (const names of listBlobs(this.#ask, writer)) {
       await this.#delete(names.filter(name => !named.has(name)));
-      after = names[BLOB_NAME_COUNT_MAX - 1];
     }
   }
 

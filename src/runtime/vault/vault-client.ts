@@ -1,12 +1,17 @@
-import { TabringError } from '../../core/kernel/errors.ts';
+import { isFinal, TabringError } from '../../core/kernel/errors.ts';
 import { isVaultPeer } from '../../core/kernel/vault-peer.ts';
+import { secretChanged } from '../secrets/key-memory.ts';
+import { repeatChange } from '../secrets/rekey.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
 import { BrowserCopy } from './browser-copy.ts';
+import { FileSpace } from './file-space.ts';
+import { deleteVault } from './delete-vault.ts';
 import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log-content.ts';
 import { contradicts } from './log-history.ts';
 import type { Order } from './log-verdict.ts';
+import { isRefusal } from './own-connection.ts';
 import { GONE } from './read-log.ts';
 import { TICK_MS, VaultConnection, type Renewal } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
@@ -41,6 +46,7 @@ const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault
 export class VaultClient {
   readonly copy: BrowserCopy;
   readonly #site: VaultSite;
+  readonly #files: FileSpace;
   #connection: VaultConnection | null = null;
   /** Null while there is no connection. */
   #server: ServerState | null = null;
@@ -53,6 +59,9 @@ export class VaultClient {
   /** Whether the server's first answer was that there is no log; null before that answer. */
   #isNew: boolean | null = null;
   #isRemoved = false;
+  /** While another connection of this tab changes the token, this client has none, and ignores refusals. */
+  #isAside = false;
+  #wasTokenUnknown = false;
   #hasTriedCopy = false;
   /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
   #job: { readonly order: Order; readonly done: Deferred<boolean>; isBegun: boolean } | null = null;
@@ -69,6 +78,10 @@ export class VaultClient {
       ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
       isRemoved: () => this.#isRemoved,
       claim: () => this.#runner ?? this.#claim(),
+    });
+    this.#files = new FileSpace(site, {
+      ask: () => (this.#server && this.#connection?.askerOf(null)) ?? null,
+      peer: () => this.snapshot?.peer ?? null,
     });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
     this.#connect();
@@ -94,6 +107,11 @@ export class VaultClient {
     };
   }
 
+  /** Null without a vault, and at a server of release 0.6.0. */
+  get files(): FileSpace | null {
+    return this.snapshot && (!this.#server || this.#server.format) ? this.#files : null;
+  }
+
   /** Whether this browser has seen a log, so that the network exists even while the server is down. */
   get isKnown(): boolean {
     return this.#site.memory.mark !== null;
@@ -102,6 +120,11 @@ export class VaultClient {
   /** The vault's peer, if this tab runs it and it is on a ring. */
   get run(): VaultPeer | null {
     return this.#runner?.run ?? null;
+  }
+
+  /** See `VaultRunner`. */
+  get peer(): VaultRunner['peer'] {
+    return this.#runner?.peer;
   }
 
   get #isLoading(): boolean {
@@ -181,6 +204,7 @@ export class VaultClient {
   /** See `Tabring.removeVault`. */
   async remove(givenUp: Promise<never>): Promise<void> {
     const { environment, ended } = this.#site;
+    if (this.#server) await this.files?.handOver(givenUp);
     while (this.snapshot) {
       const error = this.#unusable ?? this.#failure;
       if (error) throw error;
@@ -189,6 +213,42 @@ export class VaultClient {
       if (!runner && this.#note) this.#claim();
       await Promise.race([pause(environment, TICK_MS, ended), givenUp]);
     }
+  }
+
+  /** See `Tabring.deleteVault`. */
+  async delete(givenUp: Promise<never>): Promise<void> {
+    if (!this.snapshot) throw new TabringError('invalid-argument', 'the network has no vault');
+    await this.aside(site => deleteVault(site, givenUp));
+  }
+
+  /** Waits for a vault that has all its data. Rejects if there is none, or if it does not work. */
+  async untilRunning(givenUp: Promise<never>): Promise<void> {
+    const { environment, ended } = this.#site;
+    while (!/running|full/.test(this.snapshot?.status ?? '')) {
+      if (!this.snapshot) throw new TabringError('invalid-argument', 'the network has no vault');
+      const error = this.#unusable ?? this.#failure;
+      if (error) throw error;
+      await Promise.race([pause(environment, LOOK_MS, ended), givenUp]);
+    }
+  }
+
+  /** Disconnects for work that changes the token. If that fails, the client connects again. Otherwise the session must end. */
+  async aside<T>(work: (site: VaultSite) => Promise<T>): Promise<T> {
+    if (this.#isAside) throw new TabringError('busy', 'this tab is already changing the vault');
+    this.#isAside = true;
+    this.#disconnect();
+    try {
+      return await work(this.#site);
+    } catch (error) {
+      this.#isAside = false;
+      this.#reconnect();
+      throw error;
+    }
+  }
+
+  /** The server has refused this tab for good. */
+  onRefused(error: TabringError): void {
+    if (!this.#isAside && !this.#site.ended.aborted) this.#site.onFatal(error);
   }
 
   get #isOver(): boolean {
@@ -254,13 +314,24 @@ export class VaultClient {
   }
 
   #connect(): void {
-    if (this.#isOver) return;
+    if (this.#isOver || this.#isAside || this.#connection) return;
     const connection: VaultConnection = new VaultConnection(this.#site, {
       onState: state => this.#onState(state, connection),
-      onLost: error => this.#reconnect(error),
+      onLost: error => this.#onLost(error),
     });
     this.#connection = connection;
     this.#renew();
+  }
+
+  #onLost(error: Error): void {
+    const isRevived = isRefusal(error, 'wrong-token') && (this.#site.keys.roots?.length ?? 0) > 1;
+    if (!isRevived) return this.#reconnect(error);
+    this.#wasTokenUnknown = true;
+    this.#disconnect();
+    repeatChange(this.#site).then(
+      () => this.#reconnect(),
+      (failure: unknown) => this.#reconnect(failure),
+    );
   }
 
   #disconnect(): void {
@@ -275,6 +346,7 @@ export class VaultClient {
     let delayMs = 0;
     if (error !== undefined) {
       this.#failure = failureOf(error);
+      if (isFinal(this.#failure)) return this.onRefused(this.#failure);
       this.#job?.done.fail(this.#failure);
       this.#job = null;
       const isAway = this.#failure.code === 'signaling-unreachable';
@@ -309,6 +381,7 @@ export class VaultClient {
 
   #tickLater(): void {
     this.#site.environment.after(TICK_MS, () => {
+      if (this.#site.isSuperseded()) this.onRefused(secretChanged());
       if (this.#isOver) return;
       this.#tickLater();
       this.#connection?.tick(this.#renewal);
@@ -332,6 +405,8 @@ export class VaultClient {
   }
 
   #onState(state: ServerState, connection: VaultConnection): void {
+    // With a change of the token, the server forgets the network's members.
+    if (this.#wasTokenUnknown) return this.#site.onRestart('the change of the secret was repeated');
     const { term } = state;
     const isNewTerm = term !== (this.#server?.term ?? null);
     this.#server = state;

@@ -5,11 +5,21 @@ export function notCreated(cause: string): TabringError {
   return new TabringError('vault-refused', `no vault is created: ${cause}`);
 }
 
+/** A store wraps the error of its request. */
+export function causeOf(error: unknown): unknown {
+  return error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
+}
+
 /** Why a connection or a run has ended, as the page is told. */
 export function failureOf(error: unknown): TabringError {
-  const cause =
-    error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;
+  const cause = causeOf(error);
   if (cause instanceof TabringError) return cause;
+  if (
+    cause instanceof VaultRefusal &&
+    (cause.code === 'secret-changed' || cause.code === 'vault-deleted')
+  ) {
+    return new TabringError(cause.code, cause.message);
+  }
   return cause instanceof VaultRefusal
     ? new TabringError('vault-refused', `the vault's server has refused: ${cause.message}`)
     : new TabringError('store-failed', `the vault has stopped: ${messageOf(error)}`, { cause });

@@ -31,7 +31,7 @@ import type {
 import type { SimulatedVault } from './simulated-vault.ts';
 import { Tabs } from './tabs.ts';
 import { Timeline } from './timeline.ts';
-import { vaultSite } from './vault-site.ts';
+import { browserData, vaultSite } from './vault-site.ts';
 import type { WorldParts } from './world-parts.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
@@ -92,7 +92,7 @@ export class Simulation {
     this.hosts = this.#tabs.hosts;
     const browserOf = (peer: PeerId) => this.hosts.get(peer)?.profile.browser;
     this.#bandwidth = new Bandwidth({ now, at, isLocal: (a, b) => browserOf(a) === browserOf(b) });
-    this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? []);
+    this.#signaling = new SimulatedSignaling(now, options.alwaysOn ?? [], epochMs);
     this.#pages = new OpenPages(this.#worldOfPages());
     this.#parts = {
       sim: this,
@@ -111,7 +111,8 @@ export class Simulation {
   #worldOfPages(): OpenPagesWorld {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
     return {
-      hasVault: () => this.#signaling.isUp && this.vault.log.isInUse,
+      hasVault: () => this.#signaling.isUp && (this.vault.log.isInUse || this.vault.log.isDeleted),
+      browserData: page => browserData(this.#parts, page),
       vaultSite: (page, options) => {
         const { steps, contacts } = this.#runs;
         const probe = (run: PeerRun): void => contacts.onProbe(run, []);

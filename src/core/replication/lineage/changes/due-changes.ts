@@ -112,15 +112,15 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
 
 /**
  * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
- * that it has taken in, and their authors can deliver those steps too. Such an author may be another ordinary lineage.
+ * that it has taken in, and their authors can deliver those steps too. So can any other ordinary lineage that has them.
  */
 function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
   if (before !== null || after === null) return false;
-  const isCopy = id.includes(OF_COPY);
+  const [lineage] = id.split(OF_COPY);
   return [...receipts].some(([other, { own }]) =>
-    other.includes(OF_COPY)
-      ? isSameState(own, after) && !(isCopy && authorOf(other) === authorOf(id))
-      : isCopy,
+    id.includes(OF_COPY)
+      ? !other.startsWith(lineage + OF_COPY)
+      : other.includes(OF_COPY) && isSameState(own, after),
   );
 }
 

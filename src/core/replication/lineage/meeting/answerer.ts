@@ -102,12 +102,12 @@ export class Answerer {
     // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
     const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
     const hasBegunToMerge = keeper.isClosing && this.#isFree(out.now);
-    const isOfLaterRoot =
-      copy !== undefined && compareLineages(ask.copy?.of ?? ask.of, copy.of) > 0;
-    const isHeir = this.#meeting.heir && isSameLineage(this.#meeting.heir.lineage, ask.of);
+    const isStranger = Boolean(
+      copy && ask.terms && ring.terms && !haveOneRoot(ask.terms, ring.terms),
+    );
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
-      awaitsRoot: hasBegunToMerge && isOfLaterRoot && !isMuchLarger && !isHeir,
+      awaitsKin: hasBegunToMerge && isStranger && !isOfOlderRoot && !isMuchLarger,
       hasBegunToMerge,
       isBlocked: this.#meeting.isBlocked,
       isOutnumbered: isStaler ?? ((isOfOlderRoot || isMuchLarger) && !isFixed),
