@@ -9,7 +9,7 @@ export type Pass = { readonly network: string; readonly vaultToken?: string | un
 const MESSAGES = {
   'secret-changed': "The network's secret has been changed.",
   'vault-deleted': "The network's vault has been deleted.",
-  'wrong-token': "The token does not match the network's vault.",
+  'secret-unknown': "The token does not match the network's vault.",
 };
 
 export type PassRefusal = keyof typeof MESSAGES;
@@ -86,5 +86,7 @@ export class Admission {
 
 function refusalOfPass(access: Access | null, { vaultToken }: Pass): PassRefusal | null {
   const hash = vaultToken === undefined ? null : hashOf(Buffer.from(vaultToken, 'hex'));
-  return ((access && refusalOf(access, hash))?.code ?? null) as PassRefusal | null;
+  const code = (access && refusalOf(access, hash))?.code ?? null;
+  // At the rendezvous, `wrong-token` is about the token of the page's WebSocket.
+  return code === 'wrong-token' ? 'secret-unknown' : (code as PassRefusal | null);
 }

@@ -108,6 +108,7 @@ export type RefusalCode =
   | 'not-connected'
   | 'wrong-token'
   | 'secret-changed'
+  | 'secret-unknown'
   | 'vault-deleted'
   | 'full'
   | 'internal';

@@ -108,7 +108,7 @@ function parse<Schema extends v.GenericSchema>(
   const { code, message } = refusal.output.error;
   if (code === 'not-connected') throw new NotConnected(message);
   if (code === 'secret-changed' || code === 'vault-deleted') throw new TabringError(code, message);
-  if (code === 'wrong-token') throw new UnknownToken(message);
+  if (code === 'secret-unknown') throw new UnknownToken(message);
   if (code === 'full') {
     throw new TabringError('signaling-unreachable', `The signaling server is full: ${message}`);
   }

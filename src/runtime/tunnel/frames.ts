@@ -51,7 +51,7 @@ const serverFrame = v.variant('type', [
     type: v.literal('end'),
     id,
     isBroken: v.boolean(),
-    refusal: v.exactOptional(v.picklist(['secret-changed', 'vault-deleted', 'wrong-token'])),
+    refusal: v.exactOptional(v.picklist(['secret-changed', 'vault-deleted', 'secret-unknown'])),
   }),
   v.object({ type: v.literal('pong') }),
 ]);

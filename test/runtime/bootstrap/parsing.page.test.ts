@@ -67,6 +67,8 @@ describe('an answer of the signaling server', () => {
     expect(answer(refusal('not-connected'), 409)).to.equal('not-connected');
     expect(answer(refusal('full'), 503)).to.equal('signaling-unreachable');
     expect(answer(refusal('wrong-token'), 403)).to.equal('signaling-invalid');
+    expect(answer(refusal('secret-unknown'), 403)).to.equal('signaling-unreachable');
+    expect(answer(refusal('secret-changed'), 403)).to.equal('secret-changed');
     expect(answer({}, 404)).to.equal('signaling-invalid');
     expect(answer('Bad gateway', 502)).to.equal('signaling-unreachable');
     expect(read(() => parseAnswer(500, ' '))).to.equal('signaling-unreachable');

@@ -77,10 +77,11 @@ export function describeAccess(name: string, newPlace: NewPlace): void {
       assert.deepEqual(await called.next(), { type: 'end', id: 1000, isBroken: true });
       assert.deepEqual(await answersTo(server, OLD), thrice('secret-changed'));
       assert.deepEqual(await answersTo(server, NEW), thrice());
-      assert.deepEqual(
-        await answersTo(server, { ...OLD, token: helloOf('forged').token }),
-        thrice('wrong-token'),
-      );
+      assert.deepEqual(await answersTo(server, { ...OLD, token: helloOf('forged').token }), [
+        'wrong-token',
+        'secret-unknown',
+        'secret-unknown',
+      ]);
       // Release 0.6.0 sends no token to the other routes, and knows only this code at the vault.
       assert.deepEqual(await answersTo(server), [
         'wrong-token',
