@@ -20,7 +20,7 @@ async function begin(people: People, guests: readonly string[]): Promise<void> {
 
 async function continueAs(people: People, who: string): Promise<Tabring> {
   const ring = await people.come(who);
-  await ring.setRole('member');
+  ring.setRole('member');
   await people.until(() => ring.missing?.canContinue, 60_000);
   await ring.continueWithout();
   await people.until(() => ring.missing?.reason === 'no-copy');
@@ -78,7 +78,7 @@ describe('a collection in a continuation without any copy (simulated)', function
       const eve = await continueAs(people, 'eve');
       await listOf(eve).insertAll([{ id: 'jam' }, { id: 'tea' }]);
       const fay = await people.come('fay');
-      await fay.setRole('member');
+      fay.setRole('member');
       await people.until(() => fay.lineage.id === eve.lineage.id, 60_000);
       await people.sim.sleep(20_000);
       people.sim.crash(eve);

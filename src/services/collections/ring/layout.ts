@@ -206,7 +206,7 @@ export class Layout {
     });
     // A merge key by key can bring the schema of a stand-in into an ordinary network.
     if (schema.isStandIn && !this.isStandIn) {
-      await this.update(({ isStandIn: _, ...ordinary }) => ordinary);
+      await this.update(({ isStandIn: _outdated, ...ordinary }) => ordinary);
       return this.declare(wishes);
     }
     if (schema.number > 0 && schema.key === undefined) await this.#checkRowsHave(key);
@@ -222,8 +222,9 @@ export class Layout {
       }
       if (after === before) return before.key ? undefined : this.#write(tx, { ...before, key });
       for (const index of after.indexes) {
-        if (!before.indexes.some(({ id }) => id === index.id))
+        if (!before.indexes.some(({ id }) => id === index.id)) {
           this.entries(index).create(tx, 0, after.isStandIn);
+        }
       }
       this.#write(tx, after);
     };
