@@ -1,3 +1,4 @@
+import { isFinal } from '../core/kernel/errors.ts';
 import type { Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerId, type PeerRef } from '../core/kernel/machine.ts';
 import type { Budget } from '../core/messaging/budgets.ts';
@@ -485,7 +486,8 @@ export class Tabring extends RingMessaging {
 
   /** The peer's state at this moment, as plain data. */
   snapshot(): RingSnapshot {
-    return takeSnapshot({
+    const { failure } = this.#parts.supervisor;
+    const snapshot = takeSnapshot({
       network: this.network,
       status: this.#parts.supervisor.status,
       session: this.#parts.supervisor.session,
@@ -495,6 +497,7 @@ export class Tabring extends RingMessaging {
       hasWebLocks: this.#parts.tab.hasWebLocks,
       isStoreFull: this.#parts.calls.isStoreFull,
     });
+    return isFinal(failure) ? { ...snapshot, endedBy: failure.code } : snapshot;
   }
 
   /**

@@ -86,6 +86,15 @@ export const STATES: readonly (readonly [shown: string, ...steps: Story[]])[] = 
     vault('starting', { progress: 0.7 }),
   ],
   ['Disconnected | This link is no longer valid.', ...LOST, problem('secret-changed'), leave],
+  [
+    'Disconnected | This link is no longer valid.',
+    ring => ring.change({ ...ring.state, status: 'left', endedBy: 'secret-changed' }),
+  ],
+  [
+    'Connected | The server has no room for a file.',
+    problem('store-full', 'vault-files'),
+    vault('running'),
+  ],
   ['Disconnected | The data has been deleted.', ...LOST, problem('vault-deleted'), leave],
   ['Disconnected | Reload the page to see the latest data.', miss('Ann'), leave],
   [

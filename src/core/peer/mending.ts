@@ -142,7 +142,10 @@ export function mendedStore(mending: Mending): Change[] {
 }
 
 /** A peer of an ended lineage empties its store when it meets the new one, and a continuation delivers only its changes. */
-function endRecords({ nowMs, kept, ended, reason }: Mending, lineage: Lineage): Put[] {
+function endRecords(
+  { nowMs, kept, ended, reason, delivered, listed }: Mending,
+  lineage: Lineage,
+): Put[] {
   const end = (of: RingTerms, how: number): Put => ({
     key: overKey(lineageOf(of)),
     value: Uint8Array.of(how),
@@ -155,8 +158,11 @@ function endRecords({ nowMs, kept, ended, reason }: Mending, lineage: Lineage): 
     atMs: nowMs,
     former,
   });
+  // Only the key changes, so the new lineage has every confirmed write of the former one.
+  const isCopy = reason === 'rekey' && delivered.length + listed.length === 0;
   return [
     ...ends,
+    ...(isCopy ? [end(kept.terms, WHOLE)] : []),
     { key: AWAITED_KEY, value: null },
     { key: partitionKey(RECOVERIES) + toElement(nameOf(lineage)), value: record },
   ];

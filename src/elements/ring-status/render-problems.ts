@@ -4,19 +4,28 @@ import type { TabringError } from '../../core/kernel/errors.ts';
 import { renderDetails } from './render-notice.ts';
 import type { Words } from './words.ts';
 
+type Problem = Pick<TabringError, 'code' | 'message' | 'cause'>;
+
+/** Whether the vault had no room for a file. Rows are still saved then, and deleting makes no room soon. */
+export function isOfFiles({ code, cause }: Problem): boolean {
+  return code === 'store-full' && cause === 'vault-files';
+}
+
 /** Without `onDismiss`, the problem stays, because it has ended the ring. */
 export function renderProblem(
-  error: TabringError,
+  error: Problem,
   words: Words,
   onDismiss?: () => void,
 ): TemplateResult {
   const { code, message, cause } = error;
   // A restore need not have dropped anything, so the sentence gives the fact and no warning.
   const isRestore = code === 'store-retired' && cause === 'restored';
-  const key = isRestore
-    ? words.prefer('problem.restored', `error.${code}`)
-    : (`error.${code}` as const);
-  const details = html`<p>${words.text(`advice.${code}`)}</p>
+  const own = isRestore ? 'problem.restored' : isOfFiles(error) && 'problem.files';
+  const key = own ? words.prefer(own, `error.${code}`) : (`error.${code}` as const);
+  const advice = isOfFiles(error)
+    ? words.prefer('problem.filesAdvice', `advice.${code}`)
+    : (`advice.${code}` as const);
+  const details = html`<p>${words.text(advice)}</p>
     <small>${words.text('problem.details', { message, code })}</small>`;
   const button = html`<button type="button" aria-describedby="problem-${code}" @click=${onDismiss}>
     ${words.text('problem.dismiss')}

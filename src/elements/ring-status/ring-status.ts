@@ -19,7 +19,7 @@ import type { DescribeConflict } from './conflict-title.ts';
 import { Patience } from './patience.ts';
 import { renderConflicts, type Choice, type ConflictsView } from './render-conflicts.ts';
 import { renderContinuation, renderMissing, type ContinueView } from './render-missing.ts';
-import { renderCaveats, renderProblem } from './render-problems.ts';
+import { isOfFiles, renderCaveats, renderProblem } from './render-problems.ts';
 import { missesVault, renderVault } from './render-vault.ts';
 import { styles } from './ring-status.styles.ts';
 import type { Words } from './words.ts';
@@ -151,7 +151,9 @@ export class RingStatusElement extends BaseElement {
     const words = this.#words;
     const problems = [...this.#problems.values()];
     // Nothing else matters then, and continuing would only hide that the link has ended.
-    const end = problems.find(isEndOfLink);
+    // The ring may have ended before this element got it.
+    const code = status === 'left' && this.ring?.snapshot().endedBy;
+    const end = problems.find(isEndOfLink) ?? (code && { code, message: code });
     if (end) return renderProblem(end, words);
     const isInVault = this.#vault !== undefined && !this.#isContinuation;
     const reload = html`<p class="caveat" part="caveat">${words.text('status.leftAdvice')}</p>`;
@@ -301,7 +303,8 @@ export class RingStatusElement extends BaseElement {
     if (missing || this.#missing) this.requestUpdate();
     this.#missing = missing;
     this.#readVault(this.ring);
-    if (this.#problems.has('store-full') && !this.ring?.snapshot().store.isFull) {
+    const full = this.#problems.get('store-full');
+    if (full && !isOfFiles(full) && !this.ring?.snapshot().store.isFull) {
       this.#dismiss('store-full');
     }
   }

@@ -26,6 +26,9 @@ export const STATUS_TEXTS = {
   'problem.details': '{message}',
   'problem.continued': 'Continuing without the others',
   'problem.restored': 'The data was put back to a backup',
+  'problem.files': 'The server has no room for a file',
+  'problem.filesAdvice':
+    'Others get it only while this page is open. Ask the operator of this site for more space, and do not clear this browser’s data.',
   'problem.dismiss': 'OK',
 
   'missing.ask': 'Ask {names} to open this page.',

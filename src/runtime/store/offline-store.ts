@@ -29,7 +29,7 @@ export function writeOfflineMark(network: string, { id, isContinuation }: Offlin
   tryStorage(() => localStorage.setItem(offlineNameOf(network), text));
 }
 
-/** The number of actions in the outbox. */
+/** The number of actions in the outbox, with those that wait for a file. */
 export async function countPendingActions(network: string): Promise<number> {
   const name = offlineNameOf(network);
   // Opening a database creates it, which a full disk refuses. Some browsers cannot list theirs.
@@ -39,7 +39,12 @@ export async function countPendingActions(network: string): Promise<number> {
     upgrade: created => void created.createObjectStore('records'),
   });
   try {
-    return await database.count('records', IDBKeyRange.bound('action/', 'action0'));
+    // In one transaction, because an action moves from one list to the other.
+    const { store } = database.transaction('records');
+    const countOf = (list: string): Promise<number> =>
+      store.count(IDBKeyRange.bound(`${list}/`, `${list}0`));
+    const [queued, waiting] = await Promise.all([countOf('action'), countOf('waiting')]);
+    return queued + waiting;
   } finally {
     database.close();
   }

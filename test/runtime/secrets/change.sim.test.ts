@@ -61,7 +61,7 @@ describe('changeSecret', () => {
       const lineage = bob.lineage.id;
       const secret = await change(ann);
       await ann.put('later', 'after the change');
-      expect(eve.status).to.equal('left');
+      expect(eve.snapshot()).to.include({ status: 'left', endedBy: 'secret-changed' });
       expect(await codeOf(eve.get('later'))).to.equal('secret-changed');
       sim.vault.cutOff.clear();
       sim.heal();

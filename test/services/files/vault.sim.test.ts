@@ -208,7 +208,9 @@ describe('files in a vault', () => {
       await outbox(ann).flush();
       await home.sim.sleep(5_000);
       expect(outbox(ann).state).to.deep.include({ pending: [], rejected: [], localFileCount: 1 });
-      expect(home.problems.map(({ code }) => code)).to.eql(['store-full']);
+      expect(home.problems.map(({ code, cause }) => [code, cause])).to.eql([
+        ['store-full', 'vault-files'],
+      ]);
       expect(blobsOf(home).size).to.equal(0);
 
       expensesOf(await home.open({ role: 'member' }));

@@ -206,7 +206,7 @@ export class VaultCopies implements Vault {
     if (this.#refused.has(id)) return false;
     this.#refused.add(id);
     const text = `file ${id} does not fit into the vault, and stays with the browsers that have it: ${cause.message}`;
-    this.#access.onProblem(new TabringError('store-full', text, { cause }));
+    this.#access.onProblem(new TabringError('store-full', text, { cause: 'vault-files' }));
     return false;
   }
 }

@@ -17,6 +17,8 @@ const SECRET = 'the secret of this trip';
 const [MIB, DAY_MS] = [2 ** 20, 86_400_000];
 
 const run = (tab: Tab, expression: string): Promise<unknown> => tab.page.evaluate(expression);
+const NETWORK = { network: 'trip', secret: SECRET };
+
 const shows = (tab: Tab, text: string | RegExp): Promise<void> =>
   tab.page.getByRole('status').getByText(text).waitFor({ timeout: PATIENCE_MS });
 const shiftOf = (days: number): string =>
@@ -37,7 +39,7 @@ function newPhoto(size: number): { path: string; hashes: string[] } {
 }
 
 async function enter(tab: Tab, signaling: string): Promise<Tab> {
-  const options = { network: 'trip', secret: SECRET, signaling, vault: true };
+  const options = { ...NETWORK, signaling, vault: true };
   await tab.page.waitForFunction(`'receipts' in window`);
   await run(tab, `receipts.open(${JSON.stringify(options)})`);
   return tab;
@@ -87,6 +89,7 @@ describe('a photo in a vault', () => {
       await ann.page.locator('input').setInputFiles(path);
       await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
       assert.deepEqual(await run(ann, 'receipts.read()'), hashes);
+      assert.equal(await run(ann, `receipts.pending(${JSON.stringify(NETWORK)})`), 1);
       await lab.startSignaling();
       assert.ok((await reloadHalfWay(ann, lab, size)) < 0.7 * size, 'the upload resumes');
       await ann.close();

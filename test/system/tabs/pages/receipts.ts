@@ -1,4 +1,4 @@
-import { Tabring, type JoinOptions } from '../../../../src/index.ts';
+import { Tabring, type JoinOptions, type PendingOptions } from '../../../../src/index.ts';
 import { collection, outbox, type Attachment } from '../../../../src/services/collections/index.ts';
 import { RingOutbox } from '../../../../src/services/collections/elements/ring-outbox/ring-outbox.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
@@ -32,6 +32,7 @@ const expenses = () =>
 
 const receipts = {
   line,
+  pending: (options: PendingOptions): Promise<number> => Tabring.pending(options),
   async open(options: JoinOptions): Promise<void> {
     status.ring = ring = await Tabring.join(options);
     await expenses().where({}).all();

@@ -130,11 +130,13 @@ describe('a changed secret', () => {
           values: await Promise.all(['later', 'old'].map(key => board.ring.get(key))),
           bread: await board.notes.get('bread'),
           rejected: board.outbox.state.rejected.length,
+          isWarned: board.problems.includes('store-retired'),
         }));
         assert.deepEqual(found, {
           values: [true, undefined],
           bread: { id: 'bread', likes: 2 },
           rejected: 0,
+          isWarned: false,
         });
       },
     ));
