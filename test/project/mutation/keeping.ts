@@ -44,8 +44,8 @@ export const keepingArea: Area = {
     },
     'src/services/files/keeping/collector.ts': {
       'keeping-drop-trusts-scan': {
-        source: `async (rows, now) => {
-    for (const step of dueSteps(await rows.all(), now)) {`,
+        source: `async (rows, now, { vaultRows = [] }) => {
+    for (const step of dueSteps({ ...(await rows.all()), vaultRows }, now)) {`,
         replacement: `async (rows, now, file) => {
     for (const step of dueSteps(file, now)) {`,
         why: 'A file is dropped although it was pinned after the scan.',
