@@ -187,7 +187,9 @@ export class VaultClient {
     const { environment } = this.#site;
     const own = this.#site.own()?.peer;
     const isApart = Boolean(own?.keeper?.cellsIn('active').length && !namesVault(own));
-    const endMs = isApart ? environment.now() + REUNION_MS : 0;
+    // A ring that has data without the vault may have removed it, which only the log tells a new browser.
+    const mayBeRemoved = own !== undefined && !this.isKnown && !namesVault(own);
+    const endMs = environment.now() + REUNION_MS;
     for (; ; await pause(environment, LOOK_MS, signal)) {
       const error = this.#creationError;
       if (error && mayFail) throw error;
@@ -196,7 +198,8 @@ export class VaultClient {
       if (this.#isCreating) continue;
       const isServed = /starting|running|full/.test(this.snapshot?.status ?? '');
       const isNear = this.#runner ? !this.#runner.hasMajority : own?.ring.state.terms?.continues;
-      if (!isServed || !isNear || environment.now() >= endMs) break;
+      const isWorthWaiting = (isApart && isNear) || (mayBeRemoved && this.#runner?.isLoading);
+      if (!isServed || !isWorthWaiting || environment.now() >= endMs) break;
     }
     if (this.#isNew) await unlessAborted(Promise.resolve(this.run?.flush()), signal);
   }
