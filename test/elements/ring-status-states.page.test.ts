@@ -37,7 +37,7 @@ describe('the states of <ring-status>', () => {
 
   it('offer nothing after a changed secret or a deleted vault', async () => {
     const ends = STATES.filter(([shown]) => /no longer valid|deleted/.test(shown));
-    expect(ends).to.have.length(2);
+    expect(ends).to.have.length(3);
     for (const state of ends) expect(all(await show(state), 'button')).to.have.length(0);
   });
 
