@@ -35,7 +35,10 @@ function elementScreen(): Screen {
 function holdOutbox({ storagePrefix }: Tabring): Promise<() => void> {
   return new Promise(resolve => {
     const held = (): Promise<void> => new Promise(release => resolve(release));
-    void navigator.locks.request(`${storagePrefix}offline`, held);
+    // A holder that does not answer counts as suspended, and loses the lock.
+    const calls = new BroadcastChannel(`${storagePrefix}offline/holder`);
+    calls.onmessage = () => calls.postMessage('pong');
+    void navigator.locks.request(`${storagePrefix}offline`, held).finally(() => calls.close());
   });
 }
 
