@@ -101,9 +101,11 @@ async function main({ isLong, part, runners, filters }: Options): Promise<Result
       Object.assign(results, await runRunner(runner, files, timeoutMs));
     }
   };
-  // Pages and servers mostly wait, so they run beside the core tests. System tests need the cores for themselves.
-  if (part === 'short') await Promise.all([runInTurn(['core']), runInTurn(['page', 'node'])]);
-  else await runInTurn(RUNNERS);
+  // The core tests use every core, and real peers beside them miss their deadlines.
+  await runInTurn(['core']);
+  // The short tests of servers mostly wait. System tests need the cores for themselves.
+  if (part === 'short') await Promise.all([runInTurn(['page']), runInTurn(['node'])]);
+  else await runInTurn(['page', 'node']);
   return results;
 }
 

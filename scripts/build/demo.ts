@@ -3,6 +3,7 @@ import { join, posix } from 'node:path';
 import { build, type HtmlTagDescriptor, type Plugin } from 'vite';
 import { ROOT } from '../root.ts';
 import { inBuild } from './config.ts';
+import { PAGE_CHUNKS } from './page-chunks.ts';
 
 /** Parts that a page of the demo loads only for an action of its visitor. */
 const UNUSED_PARTS = ['portable', 'shared-text', 'pictures', 'sample-film', 'backup', 'ring-data'];
@@ -44,7 +45,7 @@ export async function buildDemo(outDir: string): Promise<void> {
   const config = {
     plugins: [PRELOADS],
     define: { 'import.meta.env.VITE_BUILT_AT': builtAt },
-    build: { license, rolldownOptions: { input } },
+    build: { license, rolldownOptions: { input, output: PAGE_CHUNKS } },
   };
   await build(inBuild(outDir, config));
 }

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve, sep } from 'node:path';
 import type { Middleware } from '@web/dev-server-core';
 import type { InlineConfig, Plugin } from 'vite';
+import { PAGE_CHUNKS } from '../../../scripts/build/page-chunks.ts';
 import { fromRoot, ROOT } from './files.ts';
 import { SHORT_CASES } from './slow-files.ts';
 
@@ -43,7 +44,8 @@ export function builtPages(): Promise<string> {
       join(ROOT, 'index.html'),
       ...new Set(pages.filter(name => name.endsWith('.html'))),
     ];
-    return buildForTests({ plugins: [BLANK_PAGES], build: { rolldownOptions: { input } } });
+    const rolldownOptions = { input, output: PAGE_CHUNKS };
+    return buildForTests({ plugins: [BLANK_PAGES], build: { rolldownOptions } });
   });
 }
 
@@ -101,7 +103,11 @@ export async function servedTests(files: readonly string[]): Promise<Middleware>
         // The runner adds a query to a test file's address. A chunk that imported shared code from that file would
         // load a second copy of it.
         preserveEntrySignatures: 'strict',
-        output: { entryFileNames: '[name]', chunkFileNames: 'built/[name]-[hash].js' },
+        output: {
+          ...PAGE_CHUNKS,
+          entryFileNames: '[name]',
+          chunkFileNames: 'built/[name]-[hash].js',
+        },
       },
     },
   });
