@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -12,15 +12,15 @@ import { ROOT } from './root.ts';
 
 const STEP_MS = 5 * 60_000;
 
-function run(cwd: string, [command = '', ...args]: readonly string[], env = process.env): boolean {
-  const { status, error } = spawnSync(command, args, {
-    cwd,
-    env,
-    stdio: 'inherit',
-    timeout: STEP_MS,
-  });
-  if (error) console.error(`${command}: ${error.message}`);
-  return status === 0;
+/** Resolves to whether the command succeeded. */
+function run(
+  cwd: string,
+  [command = '', ...args]: readonly string[],
+  env = process.env,
+): Promise<boolean> {
+  const child = spawn(command, args, { cwd, env, stdio: 'inherit', timeout: STEP_MS });
+  child.on('error', error => console.error(`${command}: ${error.message}`));
+  return new Promise(resolve => child.on('close', code => resolve(code === 0)));
 }
 
 /**
@@ -37,18 +37,25 @@ async function writeChromium(folder: string): Promise<string> {
 }
 
 async function testExamples(folder: string, names: readonly string[]): Promise<string[]> {
-  if (!run(ROOT, ['npm', 'pack', '--silent', '--ignore-scripts', '--pack-destination', folder])) {
-    return [...names];
-  }
+  const pack = ['npm', 'pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
+  if (!(await run(ROOT, pack))) return [...names];
   const env = { ...process.env, CHROME_PATH: await writeChromium(folder) };
-  return names.filter(name => {
+  const copyOf = (name: string): string => join(folder, 'examples', name);
+  // Installing mostly waits for the registry. The tests need the cores, and run in turn.
+  const areInstalled = await Promise.all(names.map(name => install(name, copyOf(name))));
+  const test = [join(ROOT, '.ci/netns'), 'npm', 'test'];
+  const failed: string[] = [];
+  for (const [i, name] of names.entries()) {
     console.log(`\nexamples/${name}`);
-    const copy = join(folder, 'examples', name);
-    const filter = (path: string) => !/^(node_modules|package-lock\.json)$/.test(basename(path));
-    cpSync(join(ROOT, 'examples', name), copy, { recursive: true, filter });
-    const isInstalled = run(copy, ['npm', 'install', '--no-audit', '--no-fund']);
-    return !(isInstalled && run(copy, [join(ROOT, '.ci/netns'), 'npm', 'test'], env));
-  });
+    if (!areInstalled[i] || !(await run(copyOf(name), test, env))) failed.push(name);
+  }
+  return failed;
+}
+
+function install(name: string, copy: string): Promise<boolean> {
+  const filter = (path: string) => !/^(node_modules|package-lock\.json)$/.test(basename(path));
+  cpSync(join(ROOT, 'examples', name), copy, { recursive: true, filter });
+  return run(copy, ['npm', 'install', '--no-audit', '--no-fund']);
 }
 
 const all = readdirSync(join(ROOT, 'examples')).filter(name => !name.includes('.'));

@@ -1,4 +1,5 @@
-import { execFileSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'vite';
@@ -111,10 +112,14 @@ function assertOurs(out: string): void {
   );
 }
 
-async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
-  assertOurs(out);
-  rmSync(out, { recursive: true, force: true });
-  mkdirSync(out, { recursive: true });
+async function buildManual(out: string): Promise<void> {
+  const script = join(ROOT, 'scripts/manual/build.js');
+  const child = spawn(process.execPath, [script, join(out, 'manual')], { stdio: 'inherit' });
+  const [code] = (await once(child, 'close')) as [number | null];
+  if (code !== 0) throw new Error('the documentation site could not be built');
+}
+
+async function buildPackage({ out, isAnySizeFine }: Options): Promise<void> {
   buildDeclarations(Object.values({ ...ENTRIES, ...NODE_ENTRIES }), join(out, 'types'));
   await buildForBundlers(out);
   writeFileSync(join(out, 'custom-elements.json'), JSON.stringify(createManifest()));
@@ -135,9 +140,16 @@ async function main({ out, isAnySizeFine, hasManual }: Options): Promise<void> {
   console.log(`\n${describeSizes(sizes)}\n\nbuilt into ${out}`);
   const excess = overBudget(sizes);
   if (excess.length > 0 && !isAnySizeFine) throw new Error(excess.join('\n'));
-  if (!hasManual) return;
-  const script = join(ROOT, 'scripts/manual/build.js');
-  execFileSync(process.execPath, [script, join(out, 'manual')], { stdio: 'inherit' });
+}
+
+async function main(options: Options): Promise<void> {
+  const { out, hasManual } = options;
+  assertOurs(out);
+  rmSync(out, { recursive: true, force: true });
+  mkdirSync(out, { recursive: true });
+  // The site is built from the sources by a process of its own, so it need not wait for the package.
+  const ends = await Promise.allSettled([hasManual && buildManual(out), buildPackage(options)]);
+  for (const end of ends) if (end.status === 'rejected') throw end.reason;
 }
 
 try {
