@@ -78,6 +78,28 @@ async function visitLater(browser: TabBrowser, lab: Lab, days: number): Promise<
   return visit(browser, lab, device);
 }
 
+/** Uploads a file across a reload, and reads it on a new device. Resolves to the most that each process grew, in MB. */
+function transfer(size: number): Promise<{ writer: number; reader: number; server: number }> {
+  return withLab(NO_GRACE, async lab => {
+    const { path, hashes } = newPhoto(size);
+    const browser = await lab.launch({ profile: true });
+    const ann = await visit(browser, lab);
+    await ann.page.locator('input').setInputFiles(path);
+    const writerGrowth = watchGrowth(await renderersOf(browser));
+    const serverGrowth = watchGrowth([lab.signaling.pid]);
+    await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
+    assert.ok((await reloadHalfWay(ann, lab, size)) < 0.52 * size, 'the upload resumes');
+    const writer = writerGrowth();
+    await browser.close();
+
+    const other = await lab.launch({ profile: true });
+    const bob = await visit(other, lab);
+    const readerGrowth = watchGrowth(await renderersOf(other));
+    assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
+    return { writer, reader: readerGrowth(), server: serverGrowth() };
+  });
+}
+
 describe('a photo in a vault', () => {
   it('is attached offline, resumes, outlives its author, and goes after its row', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
@@ -122,28 +144,20 @@ describe('a photo in a vault', () => {
       await until('the deletion', () => serverBytes(lab) < MIB / 4);
     }));
 
-  long(it)('of 200 MB resumes after a reload, with flat memory', { timeout: 600_000 }, test =>
-    withLab(NO_GRACE, async lab => {
-      const size = 200_000_000;
-      const { path, hashes } = newPhoto(size);
-      const browser = await lab.launch({ profile: true });
-      const ann = await visit(browser, lab);
-      await ann.page.locator('input').setInputFiles(path);
-      const growths = [watchGrowth(await renderersOf(browser)), watchGrowth([lab.signaling.pid])];
-      await run(ann, `receipts.line.bytesMax = ${size / 2 + MIB / 4}; receipts.attach()`);
-      const sentBytes = await reloadHalfWay(ann, lab, size);
-      const writerMb = growths[0]!();
-      await browser.close();
-
-      const other = await lab.launch({ profile: true });
-      const bob = await visit(other, lab);
-      const readerGrowth = watchGrowth(await renderersOf(other));
-      assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
-      const [readerMb, serverMb] = [readerGrowth(), growths[1]!()];
-      test.diagnostic(`sent after the reload: ${sentBytes} bytes`);
-      test.diagnostic(`writer: +${writerMb} MB, reader: +${readerMb} MB, server: +${serverMb} MB`);
-      assert.ok(sentBytes < 0.52 * size, 'the upload resumes');
-      assert.ok(Math.max(writerMb, readerMb, serverMb) < size / 1e6, 'no process holds the file');
-    }),
+  long(it)(
+    'of 200 MB resumes after a reload, with flat memory',
+    { timeout: 900_000 },
+    async test => {
+      const [small, large] = [await transfer(200_000_000), await transfer(400_000_000)];
+      for (const who of ['writer', 'reader', 'server'] as const) {
+        test.diagnostic(`${who}: +${small[who]} MB for 200 MB, +${large[who]} MB for 400 MB`);
+      }
+      for (const who of ['writer', 'reader', 'server'] as const) {
+        assert.ok(
+          large[who] - small[who] < 50,
+          `the ${who} holds no quarter of the further 200 MB`,
+        );
+      }
+    },
   );
 });
