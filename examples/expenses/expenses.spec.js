@@ -1,0 +1,100 @@
+import { expect, test } from 'tabring/testing/playwright';
+
+const follow = (page, name) => page.getByRole('link', { name, exact: true }).click();
+const press = (page, name) => page.getByRole('button', { name }).click();
+const sees = (page, text) => expect(page.getByText(text)).toBeVisible();
+
+async function open(person, url) {
+  const page = await person.open(url);
+  page.on('dialog', dialog => dialog.accept());
+  return page;
+}
+
+async function addExpense(page, { title, amount, tags, photo }) {
+  await press(page, 'Add an expense');
+  await page.getByLabel('What for').fill(title);
+  await page.getByLabel('Amount').fill(amount);
+  await page.getByLabel('Tags').fill(tags);
+  if (photo) await page.getByLabel('Photo').setInputFiles(photo);
+  await press(page, 'Save');
+  await expect(page.getByRole('link', { name: title })).toBeVisible();
+}
+
+test('the life of a group, from its first expense to its deletion', async ({ net }) => {
+  const ann = await open(await net.person({ name: 'Ann' }), '/');
+  const bobsPhone = await net.person({ name: 'Bob' });
+
+  const link = await test.step('Ann creates a group, and leaves', async () => {
+    await ann.getByLabel('Name').fill('Lisbon');
+    await ann.getByLabel('People').fill('Ann, Bob');
+    await press(ann, 'Create group');
+    await follow(ann, 'Note');
+    await ann.getByLabel('Note').fill('Bring towels.');
+    await follow(ann, 'Expenses');
+    const photo = { name: 'receipt.png', mimeType: 'image/png', buffer: await ann.screenshot() };
+    await addExpense(ann, { title: '<b>Dinner</b>', amount: '19,99', tags: 'food', photo });
+    await follow(ann, 'Share');
+    const link = await ann.getByLabel('Link').inputValue();
+    await net.settled();
+    await ann.goto('about:blank');
+    return link;
+  });
+
+  const bob = await open(bobsPhone, link);
+  await test.step('Bob comes alone, and sees the receipt and the note', async () => {
+    await follow(bob, '<b>Dinner</b>');
+    await expect(bob.getByAltText('Receipt')).toHaveJSProperty('naturalWidth', 390);
+    await follow(bob, 'Note');
+    await expect(bob.getByLabel('Note')).toHaveText('Bring towels.');
+  });
+
+  await test.step('Bob opens the page offline, records a payment, and adds an expense', async () => {
+    await bob.waitForFunction(() => navigator.serviceWorker.controller);
+    await bobsPhone.offline();
+    await bob.context().setOffline(true); // Cuts off the web server too.
+    await bob.reload();
+    await follow(bob, 'Settle');
+    await sees(bob, 'Bob owes Ann €10.00');
+    await press(bob, 'Paid');
+    await sees(bob, 'Nobody owes anything.');
+    await follow(bob, 'Expenses');
+    await addExpense(bob, { title: 'Tram', amount: '6', tags: 'travel' });
+    await follow(bob, '‹ Groups');
+    await sees(bob, '2 unsent');
+  });
+
+  await test.step('Ann records the same payment, and changes the link', async () => {
+    await ann.goto(link);
+    await follow(ann, 'Settle');
+    await press(ann, 'Paid');
+    await sees(ann, 'Nobody owes anything.');
+    await sees(ann, 'All changes saved');
+    await follow(ann, 'Share');
+    await press(ann, 'Change the link');
+    await expect(ann.getByLabel('Link')).not.toHaveValue(link);
+  });
+
+  await test.step('With the new link, the expense arrives, and the payment counts once', async () => {
+    await bob.context().setOffline(false);
+    await bobsPhone.online();
+    await bob.getByRole('link', { name: 'Lisbon' }).click();
+    await sees(bob, 'This link is no longer valid');
+    await bob.goto(await ann.getByLabel('Link').inputValue());
+    await sees(bob, 'This payment has already been recorded.');
+    await follow(ann, 'Expenses');
+    await expect(ann.getByRole('article')).toHaveText([/Bob paid Ann/, /Tram/, /Dinner/]);
+    await follow(ann, '#travel');
+    await expect(ann.getByRole('article')).toHaveText([/Tram/]);
+    await follow(ann, 'Settle');
+    await sees(ann, 'Bob owes Ann €3.00');
+  });
+
+  await test.step('Ann deletes the group, and Bob removes his copy', async () => {
+    await follow(ann, 'Share');
+    await press(ann, 'Delete the group');
+    await sees(bob, 'The data has been deleted');
+    await press(bob, 'Forget this group');
+    await expect(bob.getByRole('heading', { name: 'New group' })).toBeVisible();
+    await expect(bob.getByRole('link')).toHaveCount(0);
+  });
+});

@@ -1,0 +1,47 @@
+import { actions, collection } from 'tabring/collections';
+import { openDocuments } from 'tabring/yjs';
+import * as v from 'valibot';
+
+// Each secret is a network of its own. With money, nobody may continue on a separate copy.
+const NETWORK = { network: 'expenses', signaling: '/signaling', vault: true, mayContinue: false };
+export const optionsOf = secret => ({ ...NETWORK, secret, mayFound: false });
+
+const Name = v.pipe(v.string(), v.trim(), v.nonEmpty('Must not be empty.'));
+const Entry = v.object({
+  id: v.string(),
+  atMs: v.number(),
+  title: Name,
+  cents: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+  from: Name,
+  to: v.optional(v.string(), ''), // Who receives a payment. An expense is for everybody.
+  tags: v.optional(v.array(Name), []),
+  photo: v.nullish(v.object({ id: v.string(), size: v.number() })),
+});
+
+/** Declares everything at once, because the outbox may hold edits of the last visit. */
+export function openDb(ring) {
+  const info = collection(ring, 'info', { offline: true }); // One row: { id, name, people }.
+  const indexes = { byTime: ['atMs'], byPair: ['from', 'to'] };
+  const entries = collection(ring, 'entries', {
+    row: Entry,
+    indexes,
+    files: ['photo'],
+    offline: true,
+  });
+  const { settle } = actions(ring, 'money', {
+    // If two people record the same payment, the later commit finds one more than its author saw.
+    async settle(tx, { seenCount, ...payment }) {
+      const count = await entries.in(tx).where({ from: payment.from, to: payment.to }).count();
+      if (count > seenCount) throw new Error('This payment has already been recorded.');
+      await entries.in(tx).insert({ ...payment, id: tx.id('payment') });
+    },
+  });
+  return { ring, info, entries, settle, notes: openDocuments(ring, 'notes') };
+}
+
+// This browser's groups, by id: a changed link replaces the former one.
+export const savedGroups = () => JSON.parse(localStorage.groups ?? '[]');
+export function saveGroup(id, group) {
+  const others = savedGroups().filter(each => each.id !== id);
+  localStorage.groups = JSON.stringify(group ? [{ id, ...group }, ...others] : others);
+}

@@ -1,0 +1,97 @@
+import { useEffect, useState } from 'react';
+import { Link, useNavigate, useParams, useSearchParams } from 'react-router';
+import { openFiles } from 'tabring/files';
+import { Field, Form, listOf, Problem } from './form.jsx';
+import { debtsOf, format, toCents } from './money.js';
+
+export function Entries({ rows, home }) {
+  const navigate = useNavigate();
+  const tag = useSearchParams()[0].get('tag');
+  const shown = rows.filter(row => !tag || row.tags.includes(tag));
+  return (
+    <>
+      <button onClick={() => navigate(`${home}/entry`)}>Add an expense</button>
+      {tag && <Link to={home}>Only #{tag}. Show all</Link>}
+      {shown.length === 0 && <p>No expenses yet.</p>}
+      {shown.map(({ id, title, cents, from, to, tags, atMs }) => (
+        <article className="card" key={id}>
+          <Link to={`${home}/entry/${id}`}>{title}</Link> <b>{format(cents)}</b>
+          <small>
+            {new Date(atMs).toLocaleDateString()} · {to ? 'Payment' : `${from} paid`}
+            {tags.map(name => (
+              <Tag key={name} name={name} />
+            ))}
+          </small>
+        </article>
+      ))}
+    </>
+  );
+}
+
+const Tag = ({ name }) => <Link to={`?tag=${encodeURIComponent(name)}`}>#{name}</Link>;
+const pattern = '(?=.*[1-9])\\d{1,7}([.,]\\d\\d?)?'; // Above zero, with at most two decimals.
+const AMOUNT = { inputMode: 'decimal', pattern, title: 'Such as 12.50' };
+
+export function Expense({ db, group, rows, home }) {
+  const { id } = useParams();
+  const row = rows.find(each => each.id === id);
+  const navigate = useNavigate();
+  async function save({ title, amount, from, tags, file }) {
+    const fields = { title, cents: toCents(amount), from, tags: listOf(tags) };
+    if (file.size > 0) fields.photo = await (await openFiles(db.ring)).add(file);
+    if (id) await db.entries.update(id, fields);
+    else await db.entries.insert({ id: crypto.randomUUID(), atMs: Date.now(), ...fields });
+    await navigate(home);
+  }
+  const remove = () => db.entries.delete(id).then(() => navigate(home));
+  if (id && !row) return <p>This entry has been deleted.</p>;
+  const amount = row && (row.cents / 100).toFixed(2);
+  return (
+    <>
+      {row?.photo && <Photo key={row.photo.id} entries={db.entries} id={id} />}
+      {!row?.to && (
+        <Form button="Save" run={save}>
+          <Field label="What for" name="title" defaultValue={row?.title} required autoFocus={!id} />
+          <Field label="Amount in €" name="amount" defaultValue={amount} required {...AMOUNT} />
+          <Field label="Paid by" name="from" as="select" defaultValue={row?.from}>
+            {group.people.map(name => (
+              <option key={name} value={name} label={name} />
+            ))}
+          </Field>
+          <Field label="Tags, with commas" name="tags" defaultValue={row?.tags.join(', ')} />
+          <Field label="Photo of the receipt" name="file" type="file" accept="image/*" />
+        </Form>
+      )}
+      {row && <Form button={`Delete “${row.title}”`} question="Delete this entry?" run={remove} />}
+    </>
+  );
+}
+
+function Photo({ entries, id }) {
+  const [url, setUrl] = useState();
+  const [error, setError] = useState();
+  useEffect(() => {
+    // The type is fixed, so that a member's file can never run as a page of this site.
+    const loading = entries.file(id, 'photo', { type: 'image/jpeg' }).then(URL.createObjectURL);
+    loading.then(setUrl, setError);
+    return () => void loading.then(URL.revokeObjectURL, setError);
+  }, [entries, id]);
+  if (error) return <Problem error={error} />;
+  return url ? <img src={url} alt="Receipt" /> : <p aria-busy>Loading the photo…</p>;
+}
+
+export function Settle({ db, group, rows }) {
+  const debts = debtsOf(group.people, rows);
+  if (debts.length === 0) return <p>Nobody owes anything.</p>;
+  return debts.map(({ from, to, cents }) => {
+    const seenCount = rows.filter(row => row.from === from && row.to === to).length;
+    const payment = { title: `${from} paid ${to}`, from, to, cents, seenCount };
+    const settle = () => db.settle({ ...payment, atMs: Date.now() }).saved;
+    return (
+      <article className="card" key={JSON.stringify([from, to])}>
+        <span>{`${from} owes ${to} ${format(cents)}`}</span>
+        <Form button="Paid" question={`Has ${from} paid ${to}?`} run={settle} />
+      </article>
+    );
+  });
+}

@@ -1,0 +1,91 @@
+import { lazy, Suspense, useEffect, useMemo } from 'react';
+import { Link, Navigate, NavLink, Route, Routes, useNavigate, useParams } from 'react-router';
+import { Tabring } from 'tabring';
+import 'tabring/collections/elements';
+import { useLive, useRing } from 'tabring/react';
+import { openDb, optionsOf, savedGroups, saveGroup } from './db.js';
+import { Entries, Expense, Settle } from './entries.jsx';
+import { Field, Form, Problem } from './form.jsx';
+
+const Note = lazy(() => import('./note.jsx'));
+const describe = ({ name, args }) => args.title ?? (name.startsWith('notes') ? 'Note' : 'An edit');
+
+export function Group() {
+  const { secret } = useParams();
+  const { ring, error } = useRing(optionsOf(secret));
+  const db = useMemo(() => ring && openDb(ring), [ring]);
+  const { value, error: readError } = useLive(ring, async tx => ({
+    group: await db.info.in(tx).where({}).first(),
+    rows: await db.entries.in(tx).where({}).orderBy('atMs', 'desc').all(),
+  }));
+  const group = value?.group;
+  useEffect(() => void (group && saveGroup(group.id, { name: group.name, secret })), [group]);
+  return (
+    <>
+      <Link to="/">‹ Groups</Link>
+      {error ? <Closed error={error} secret={secret} /> : <h1>{group?.name ?? 'Opening…'}</h1>}
+      {ring && <ring-outbox ring={ring} describe={describe} />}
+      {readError && <Problem error={readError} />}
+      {group && <Pages {...value} db={db} secret={secret} home={`/${secret}`} />}
+      {ring && <ring-status ring={ring} />}
+    </>
+  );
+}
+
+const Pages = page => (
+  <Suspense>
+    <nav>
+      <NavLink to={page.home} end>
+        Expenses
+      </NavLink>
+      <NavLink to={`${page.home}/settle`}>Settle</NavLink>
+      <NavLink to={`${page.home}/note`}>Note</NavLink>
+      <NavLink to={`${page.home}/share`}>Share</NavLink>
+    </nav>
+    <Routes>
+      <Route index element={<Entries {...page} />} />
+      <Route path="entry/:id?" element={<Expense {...page} />} />
+      <Route path="settle" element={<Settle {...page} />} />
+      <Route path="note" element={<Note {...page} />} />
+      <Route path="share" element={<Share {...page} />} />
+    </Routes>
+  </Suspense>
+);
+
+function Share({ db: { ring }, secret, home }) {
+  const navigate = useNavigate();
+  async function change() {
+    // Saved first: if this tab closes during the change, `Closed` finds the new link.
+    const onSecret = next => localStorage.setItem(`after ${secret}`, next);
+    await navigate(`/${await ring.changeSecret({ onSecret })}/share`, { replace: true });
+  }
+  const remove = () => ring.deleteVault();
+  const link = new URL(`#${home}`, location).href;
+  return (
+    <>
+      <Field label="Link" value={link} readOnly onFocus={event => event.target.select()} />
+      <p>Whoever has this link can see and change everything.</p>
+      <Form button="Change the link" question="End this link for everybody?" run={change} />
+      <Form button="Delete the group" question="Delete it for everybody?" run={remove} />
+    </>
+  );
+}
+
+function Closed({ error, secret }) {
+  const navigate = useNavigate();
+  const next = error.code === 'secret-changed' && localStorage.getItem(`after ${secret}`);
+  if (next) return <Navigate to={`/${next}/share`} replace />;
+  const saved = savedGroups().find(group => group.secret === secret);
+  const question = 'Erase its data on this device, with any unsent changes?';
+  async function forget() {
+    await Tabring.forget({ ...optionsOf(secret), force: true });
+    saveGroup(saved.id, null);
+    await navigate('/');
+  }
+  return (
+    <>
+      <Problem error={error} />
+      {saved && <Form button="Forget this group" question={question} run={forget} />}
+    </>
+  );
+}

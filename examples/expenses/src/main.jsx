@@ -1,0 +1,55 @@
+import { useEffect, useState } from 'react';
+import { createRoot } from 'react-dom/client';
+import { HashRouter, Link, Route, Routes, useNavigate } from 'react-router';
+import { Tabring } from 'tabring';
+import { openDb, optionsOf, savedGroups } from './db.js';
+import { Field, Form, listOf } from './form.jsx';
+import { Group } from './group.jsx';
+
+function Home() {
+  const navigate = useNavigate();
+  async function create(fields) {
+    const row = { id: crypto.randomUUID(), name: fields.name, people: listOf(fields.people) };
+    if (row.people.length < 2) throw new Error('Enter two people or more.');
+    // Only this call may found a network, so a wrong link never shows an empty group.
+    const secret = Tabring.newSecret();
+    const ring = await Tabring.join({ ...optionsOf(secret), mayFound: true });
+    const { info } = openDb(ring);
+    await info.insert(row).finally(() => ring.close());
+    await navigate(`/${secret}`);
+  }
+  return (
+    <>
+      <h1>Expenses</h1>
+      <p>Split costs with friends, by a link. It works offline too.</p>
+      {savedGroups().map(group => (
+        <SavedGroup key={group.id} {...group} />
+      ))}
+      <h2>New group</h2>
+      <Form button="Create group" run={create}>
+        <Field label="Name" name="name" placeholder="Lisbon trip" required />
+        <Field label="People, with commas" name="people" placeholder="Ann, Bob" required />
+      </Form>
+    </>
+  );
+}
+
+function SavedGroup({ name, secret }) {
+  const [count, setCount] = useState(0);
+  useEffect(() => void Tabring.pending(optionsOf(secret)).then(setCount, reportError), [secret]);
+  return (
+    <Link className="card" to={`/${secret}`}>
+      <b>{name}</b> {count > 0 && <mark>{count} unsent</mark>}
+    </Link>
+  );
+}
+
+// The routes are in the fragment, so the browser never sends a secret to the server.
+createRoot(document.querySelector('main')).render(
+  <HashRouter>
+    <Routes>
+      <Route index element={<Home />} />
+      <Route path=":secret/*" element={<Group />} />
+    </Routes>
+  </HashRouter>,
+);

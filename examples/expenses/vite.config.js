@@ -1,0 +1,16 @@
+import { defineConfig } from 'vite';
+import { VitePWA } from 'vite-plugin-pwa';
+
+const icons = [{ src: 'icon.svg', sizes: 'any', type: 'image/svg+xml' }];
+
+export default defineConfig({
+  plugins: [
+    // The worker stores every file of the build, including those that tabring loads on demand.
+    // A new build takes over when all tabs of the old one are closed.
+    VitePWA({
+      manifest: { name: 'Expenses', short_name: 'Expenses', theme_color: '#007a50', icons },
+      workbox: { clientsClaim: true, navigateFallback: null },
+    }),
+  ],
+  server: { proxy: { '/signaling': { target: 'http://127.0.0.1:9000', ws: true } } },
+});
