@@ -151,6 +151,10 @@ describe('the outbox in a page', () => {
     expect(buttons.map(({ textContent }) => textContent).join()).to.equal(
       'Try again,Dismiss,Dismiss',
     );
+    for (let width = 280; width <= 480; width += 20) {
+      element.style.width = `${width}px`;
+      expect(buttons[0]!.offsetTop, `the buttons at ${width} px`).to.equal(buttons[1]!.offsetTop);
+    }
     isAllowed = true;
     buttons[0]!.click();
     await until(async () => (await tasks.get('a'))?.title === 'edited');

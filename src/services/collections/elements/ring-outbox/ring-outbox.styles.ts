@@ -78,6 +78,13 @@ export const styles = css`
     flex: 1 1 14em;
   }
 
+  .notice > .buttons {
+    display: flex;
+    flex: initial;
+    flex-wrap: wrap;
+    gap: inherit;
+  }
+
   small {
     display: block;
     color: var(--_muted);

@@ -154,7 +154,9 @@ export class RingOutbox extends BaseElement {
         ><strong>${this.#words.text('outbox.rejected')}</strong> ${this.describe(action)}
         <small>${describeRejection(action, this.#words)}</small></span
       >
-      ${retry} ${this.#renderButton('outbox.dismiss', () => own.dismiss(action.id))}
+      <span class="buttons">
+        ${retry} ${this.#renderButton('outbox.dismiss', () => own.dismiss(action.id))}
+      </span>
     </p>`;
   }
 
