@@ -10,7 +10,7 @@ export function Entries({ rows, home }) {
   const shown = rows.filter(row => !tag || row.tags.includes(tag));
   return (
     <>
-      <button onClick={() => navigate(`${home}/entry`)}>Add an expense</button>
+      <button onClick={() => void navigate(`${home}/entry`)}>Add an expense</button>
       {tag && <Link to={home}>Only #{tag}. Show all</Link>}
       {shown.length === 0 && <p>No expenses yet.</p>}
       {shown.map(({ id, title, cents, from, to, tags, atMs }) => (

@@ -24,7 +24,7 @@ export function Form({ button, question, run, children }) {
     setBusy(false);
   }
   return (
-    <form onSubmit={submit}>
+    <form onSubmit={event => void submit(event)}>
       {children}
       {error && <Problem error={error} />}
       <button aria-busy={isBusy} className={question && 'outline secondary'}>

@@ -1,7 +1,7 @@
 import { lazy, Suspense, useEffect, useMemo } from 'react';
 import { Link, Navigate, NavLink, Route, Routes, useNavigate, useParams } from 'react-router';
 import { Tabring } from 'tabring';
-import 'tabring/collections/elements';
+import 'tabring/collections/elements'; // oxlint-disable-line import/no-unassigned-import
 import { useLive, useRing } from 'tabring/react';
 import { openDb, optionsOf, savedGroups, saveGroup } from './db.js';
 import { Entries, Expense, Settle } from './entries.jsx';
