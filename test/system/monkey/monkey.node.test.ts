@@ -1,5 +1,5 @@
 import { it } from 'node:test';
-import { isLong } from '../../support/scale.ts';
+import { isLong, long } from '../../support/scale.ts';
 import { runMonkey } from './monkey.ts';
 
 const SECONDS = isLong ? 60 : 20;
@@ -8,6 +8,9 @@ it(`a React application with a router keeps its rows and its progress for ${SECO
   console.log(await runMonkey({ seed: 1, app: 'react', seconds: SECONDS }));
 });
 
-it(`a site of three pages keeps its rows and its progress for ${SECONDS} s (seed 2)`, async () => {
-  console.log(await runMonkey({ seed: 2, app: 'site', seconds: SECONDS }));
-});
+long(it)(
+  `a site of three pages keeps its rows and its progress for ${SECONDS} s (seed 2)`,
+  async () => {
+    console.log(await runMonkey({ seed: 2, app: 'site', seconds: SECONDS }));
+  },
+);

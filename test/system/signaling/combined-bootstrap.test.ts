@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { long } from '../../support/scale.ts';
 import { serveHttp, unusedUrl, whileServing } from './bad-servers.ts';
 import { isSettled, newNetwork, told, untilTold, withScene } from './bootstrap-tabs.ts';
 
@@ -39,7 +40,7 @@ describe('The bootstrap of a page', () => {
       assert.equal(await b!.tab.evaluate(() => pageLab.newcomerCount), 1);
     }));
 
-  it('waits with founding for a sibling that is asking the server', () =>
+  long(it)('waits with founding for a sibling that is asking the server', () =>
     withScene({}, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       const stranger = await scene.open(options);
@@ -49,9 +50,10 @@ describe('The bootstrap of a page', () => {
       await stranger.setMember(true);
       for (const { role } of await Promise.all(introductions)) assert.equal(role, 'joiner');
       assert.equal(await stranger.tab.evaluate(() => pageLab.newcomerCount), 1);
-    }));
+    }),
+  );
 
-  it('replaces a founder of either browser that is killed', () =>
+  long(it)('replaces a founder of either browser that is killed', () =>
     withScene({ rendezvous: { graceMs: 500 } }, async (scene, options) => {
       const [a, b] = await scene.openAll(2, options, await scene.newContext());
       const stranger = await scene.open(options);
@@ -64,7 +66,8 @@ describe('The bootstrap of a page', () => {
       ]);
       await first[0].tab.kill();
       assert.equal((await first[1]).role, 'founder');
-    }));
+    }),
+  );
 
   it('joins through a sibling while the server is away, and registers when it is back', () => {
     const iceServers = [{ urls: ['stun:127.0.0.1:9'] }];
@@ -81,7 +84,7 @@ describe('The bootstrap of a page', () => {
     });
   });
 
-  it('founds nothing without the server, and says why', () =>
+  long(it)('founds nothing without the server, and says why', () =>
     withScene({ hasServer: false }, async scene => {
       const network = newNetwork();
       const unreachable = { network, signaling: await unusedUrl() };
@@ -97,16 +100,18 @@ describe('The bootstrap of a page', () => {
         await a!.open({ network, signaling });
         await assert.rejects(a!.introduce(), /code signaling-invalid/);
       });
-    }));
+    }),
+  );
 
-  it('needs no server at all for tabs of one browser', () =>
+  long(it)('needs no server at all for tabs of one browser', () =>
     withScene({ hasServer: false }, async (scene, options) => {
       const tabs = await scene.openAll(4, options, await scene.newContext());
       const roles = await Promise.all(tabs.map(tab => tab.join()));
       assert.equal(roles.filter(({ role }) => role === 'founder').length, 1);
       const stranger = await scene.open(options);
       assert.equal((await stranger.join()).role, 'founder', 'another browser, another ring');
-    }));
+    }),
+  );
 
   it('replaces a tab that is killed while it founds, without a server', () =>
     withScene({ hasServer: false }, async (scene, options) => {
@@ -117,7 +122,7 @@ describe('The bootstrap of a page', () => {
       assert.equal((await second).role, 'founder');
     }));
 
-  it('goes to the server when the tabs of this browser are frozen', () =>
+  long(it)('goes to the server when the tabs of this browser are frozen', () =>
     withScene({ tunnels: false }, async (scene, usual) => {
       const context = await scene.launchForLifecycle();
       // A page that stands still may take a local link all the same, and be of no use.
@@ -136,7 +141,8 @@ describe('The bootstrap of a page', () => {
       await Promise.any(attempts.map(async attempt => assert.equal(await attempt, 'peerjs')));
       await frozen.tab.resume();
       await Promise.allSettled(attempts);
-    }));
+    }),
+  );
 
   it('sends a hidden tab’s answers at once', () =>
     withScene({ hasServer: false }, async (scene, options) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { RENDEZVOUS_CONFIG } from '../../../signaling/rendezvous.ts';
+import { long } from '../../support/scale.ts';
 import { isSettled, newNetwork, told, untilTold, withScene } from './bootstrap-tabs.ts';
 import { serveProxy } from './bad-servers.ts';
 import { Page } from './clients.ts';
@@ -8,7 +9,7 @@ import { Page } from './clients.ts';
 const { graceMs } = RENDEZVOUS_CONFIG;
 
 describe('ServerBootstrap', () => {
-  it('names one founder of pages opened at once, and opens links to it', () =>
+  long(it)('names one founder of pages opened at once, and opens links to it', () =>
     withScene({ isServerOnly: true, tunnels: false }, async (scene, options) => {
       const tabs = await scene.openAll(4, options);
       const roles = await Promise.all(tabs.map(tab => tab.join()));
@@ -21,7 +22,8 @@ describe('ServerBootstrap', () => {
       assert.equal(members.length, 3);
       const { pages, members: memberCount } = await told(scene);
       assert.deepEqual([pages, memberCount], [4, 4]);
-    }));
+    }),
+  );
 
   it('lets a page with a store go first, and replaces a founder that gives up or is closed', () =>
     withScene({ isServerOnly: true }, async (scene, options) => {

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { builtPages } from '../../../support/runner/built.ts';
 import { ROOT } from '../../../support/runner/files.ts';
+import { long } from '../../../support/scale.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from '../firefox-browser.ts';
 import { Lab, WEBRTC_ONLY, type Tab, type TabBrowser } from '../harness.ts';
 import { roomsPage, type RoomsPage } from './rooms-page.ts';
@@ -152,34 +153,37 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     await choose(host, 'The club');
   });
 
-  it('commits each write once when the gateway is killed before it has answered', async () => {
-    // Both guests use the first tab, which was the only gateway so far.
-    const doomed = host;
-    host = await openHost();
-    await call(chromiumGuest, 'stall', 'answer', 'Kill: unanswered');
-    await post(chromiumGuest, 'Kill: unanswered');
-    // A second commit would bring the deleted comment back.
-    await press(host, 'Delete “Kill: unanswered”');
-    await shows(host, COMMENTS, [], 'Kill');
-    await shows(host, OUTBOX, ['All changes saved']);
-    await post(chromiumGuest, 'Kill: queued');
-    await call(firefoxGuest, 'stall', 'answer', 'Kill: racing');
-    await post(firefoxGuest, 'Kill: racing');
-    await until(() => call(firefoxGuest, 'linkCount', 'Kill: racing'), 1);
+  long(it)(
+    'commits each write once when the gateway is killed before it has answered',
+    async () => {
+      // Both guests use the first tab, which was the only gateway so far.
+      const doomed = host;
+      host = await openHost();
+      await call(chromiumGuest, 'stall', 'answer', 'Kill: unanswered');
+      await post(chromiumGuest, 'Kill: unanswered');
+      // A second commit would bring the deleted comment back.
+      await press(host, 'Delete “Kill: unanswered”');
+      await shows(host, COMMENTS, [], 'Kill');
+      await shows(host, OUTBOX, ['All changes saved']);
+      await post(chromiumGuest, 'Kill: queued');
+      await call(firefoxGuest, 'stall', 'answer', 'Kill: racing');
+      await post(firefoxGuest, 'Kill: racing');
+      await until(() => call(firefoxGuest, 'linkCount', 'Kill: racing'), 1);
 
-    await doomed.kill();
-    await shows(chromiumGuest, '.pending bdi', ['Kill: unanswered', 'Kill: queued']);
-    await shows(firefoxGuest, '.pending bdi', ['Kill: racing']);
-    for (const guest of [chromiumGuest, firefoxGuest]) await call(guest, 'resume', 'lose');
-    for (const page of [chromiumGuest, firefoxGuest, host]) {
-      await shows(page, OUTBOX, ['All changes saved']);
-      await shows(page, COMMENTS, ['Kill: queued', 'Kill: racing'], 'Kill');
-    }
-    assert.ok(
-      (await call(chromiumGuest, 'linkCount', 'Kill: unanswered')) > 1,
-      'it was not sent again',
-    );
-  });
+      await doomed.kill();
+      await shows(chromiumGuest, '.pending bdi', ['Kill: unanswered', 'Kill: queued']);
+      await shows(firefoxGuest, '.pending bdi', ['Kill: racing']);
+      for (const guest of [chromiumGuest, firefoxGuest]) await call(guest, 'resume', 'lose');
+      for (const page of [chromiumGuest, firefoxGuest, host]) {
+        await shows(page, OUTBOX, ['All changes saved']);
+        await shows(page, COMMENTS, ['Kill: queued', 'Kill: racing'], 'Kill');
+      }
+      assert.ok(
+        (await call(chromiumGuest, 'linkCount', 'Kill: unanswered')) > 1,
+        'it was not sent again',
+      );
+    },
+  );
 
   it('commits nothing of a guest after the removal, and tells the guest what was lost', async () => {
     await post(firefoxGuest, 'Removal: before');
@@ -208,14 +212,17 @@ describe('Rooms in three browsers, 100 ms apart', WITH_FIREFOX, () => {
     await firefoxGuest.close();
   });
 
-  it('keeps an edit across a reload while the host is away, and sends it when the host is back', async () => {
-    await host.close();
-    await post(chromiumGuest, 'Offline');
-    await shows(chromiumGuest, OUTBOX, ['Offline · 1 change waiting']);
-    await shows(chromiumGuest, 'body.saving', []);
-    await chromiumGuest.page.reload();
-    await shows(chromiumGuest, '.pending bdi', ['Offline']);
-    await shows(chromiumGuest, NOTES, ['Mine']);
-    await shows(await openHost(), COMMENTS, ['Offline'], 'Offline');
-  });
+  long(it)(
+    'keeps an edit across a reload while the host is away, and sends it when the host is back',
+    async () => {
+      await host.close();
+      await post(chromiumGuest, 'Offline');
+      await shows(chromiumGuest, OUTBOX, ['Offline · 1 change waiting']);
+      await shows(chromiumGuest, 'body.saving', []);
+      await chromiumGuest.page.reload();
+      await shows(chromiumGuest, '.pending bdi', ['Offline']);
+      await shows(chromiumGuest, NOTES, ['Mine']);
+      await shows(await openHost(), COMMENTS, ['Offline'], 'Offline');
+    },
+  );
 });

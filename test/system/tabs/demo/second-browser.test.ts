@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import type {} from '../../../../src/elements/index.ts';
+import { long } from '../../../support/scale.ts';
 import { assertAccessible } from '../accessible.ts';
 import { NO_GRACE, withLab, type Lab } from '../harness.ts';
 import { withServer } from '../rings.ts';
@@ -33,7 +34,7 @@ async function returnAlone(
 }
 
 describe('a visitor whose second browser has closed last', () => {
-  it('sees the last known value on the first page, and why', () =>
+  long(it)('sees the last known value on the first page, and why', () =>
     withLab(NO_GRACE, async lab => {
       const page = await returnAlone(lab, '/', async first => {
         await first.getByText('Nobody else is here').waitFor();
@@ -44,7 +45,8 @@ describe('a visitor whose second browser has closed last', () => {
       await page.locator('ring-store [part=key]', { hasText: 'kept overnight' }).waitFor();
       await page.getByText('These are the last known values.').waitFor();
       assert.equal(await page.getByText('Start afresh').count(), 0);
-    }));
+    }),
+  );
 
   it('cannot continue in the bank, and can start afresh', () =>
     withLab(NO_GRACE, async lab => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { long } from '../../../support/scale.ts';
 import { withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/ring.ts';
 import { get, put, ringPath, untilPerfect } from '../rings.ts';
@@ -61,7 +62,7 @@ describe('a closed network', () => {
       }
     }));
 
-  it('is there again for who comes back with its secret, and not by its name alone', () =>
+  long(it)('is there again for who comes back with its secret, and not by its name alone', () =>
     withBrowser({ signaling: true, profile: true }, async (browser, lab) => {
       const first = await browser.openTab(ringPath({ wait: '' }));
       await join(first, lab, { secret: SECRET });
@@ -71,5 +72,6 @@ describe('a closed network', () => {
       assert.equal(await join(again, lab, { mayFound: false }), 'nobody-there');
       assert.equal(await join(again, lab, { mayFound: false, secret: SECRET }), NETWORK);
       assert.equal(await get(again, 'greeting'), 'hello');
-    }));
+    }),
+  );
 });

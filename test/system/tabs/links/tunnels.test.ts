@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import type { Person } from '../../../../src/testing/index.ts';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withLab, type Lab } from '../harness.ts';
 import type { AccessPage } from '../pages/access.ts';
 import type {} from '../pages/ring.ts';
@@ -135,7 +136,7 @@ describe('peers without a route', () => {
       await share(pages[0], pages[1], 'direct again');
     }));
 
-  it('share a file with a page that has no WebRTC at all', () =>
+  long(it)('share a file with a page that has no WebRTC at all', () =>
     withPair(async (ann, bob) => {
       await bob.context.addInitScript('delete window.RTCPeerConnection');
       const pages: Page[] = [];
@@ -149,9 +150,10 @@ describe('peers without a route', () => {
       const id = await pages[0]!.evaluate<string>(add);
       assert.equal(await pages[1]!.evaluate(`isSample(files.read(${id}), 3_000_000)`), true);
       for (const page of pages) assert.deepEqual(await page.evaluate('problems'), []);
-    }));
+    }),
+  );
 
-  it('lose the link, and no data, if the server changes, drops or repeats a frame', () =>
+  long(it)('lose the link, and no data, if the server changes, drops or repeats a frame', () =>
     withPair(async (ann, bob, lab) => {
       const spy = await TunnelSpy.on(bob.context);
       const pages = [await join(ann), await join(bob)] as const;
@@ -173,7 +175,8 @@ describe('peers without a route', () => {
         await untilLinked(pages, 'tunnel');
         await share(pages[1], pages[0], name);
       }
-    }));
+    }),
+  );
 
   it('get no link in a closed network if the server swaps their keys', () =>
     withPair(async (ann, bob) => {

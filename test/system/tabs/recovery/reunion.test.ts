@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { JoinOptions } from '../../../../src/index.ts';
 import type { Collection } from '../../../../src/services/collections/index.ts';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withLab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { untilCells, withServer } from '../rings.ts';
@@ -30,7 +31,7 @@ async function openVenue(options: string): Promise<void> {
 }
 
 describe('two real browsers that have worked apart', () => {
-  it('keep the children of a kept row, and list a double booking', () =>
+  long(it)('keep the children of a kept row, and list a double booking', () =>
     withLab(NO_GRACE, async lab => {
       const options = JSON.stringify({ network: 'venue', role: 'member', ...withServer(lab) });
       const browsers = new Map<string, TabBrowser>();
@@ -83,5 +84,6 @@ describe('two real browsers that have worked apart', () => {
       assert.deepEqual(seen.listed.toSorted(), ['fair', 'overlap']);
       assert.equal(seen.hasSetup, seen.hasFair);
       assert.deepEqual(seen.deletedWith, seen.hasFair ? undefined : ['slots']);
-    }));
+    }),
+  );
 });

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
 import { readSnapshot } from '../../../../src/snapshots/index.ts';
 import { snapshotOfStore } from '../../../../src/snapshots/store-snapshot.ts';
+import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, type Lab, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/ring.ts';
 
@@ -32,7 +33,7 @@ const untilCopied = (tab: Tab) =>
   });
 
 describe("a browser's copy of a vault", () => {
-  it('is read and continued from while the server is away', () =>
+  long(it)('is read and continued from while the server is away', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {
       const ann = await open(browser, lab);
       const bob = await open(browser, lab);
@@ -43,7 +44,8 @@ describe("a browser's copy of a vault", () => {
       assert.equal(await run(bob, `ring.get('k', { consistency: 'local' })`), 1);
       await bob.waitFor(() => window.ring?.missing?.canContinue);
       assert.equal(await run(bob, `ring.continueWithout().then(() => ring.get('k'))`), 1);
-    }));
+    }),
+  );
 
   it('is in the retired store after a restore', () =>
     withBrowser(NO_GRACE, async (browser, lab) => {

@@ -85,7 +85,7 @@ describe('a ring of real tabs', () => {
     }),
   );
 
-  it('has everything again when all tabs were closed and two are opened', () =>
+  long(it)('has everything again when all tabs were closed and two are opened', () =>
     withBrowser({}, async browser => {
       // A page that is on no ring keeps the context, and with it the disk, alive.
       await browser.openTab('/test/system/tabs/pages/plain.html');
@@ -96,7 +96,8 @@ describe('a ring of real tabs', () => {
       const again = await openRing(browser, 2);
       await untilPerfect(again);
       for (let i = 0; i < 12; i++) assert.equal(await get(again[i % 2]!, `key ${i}`), `value ${i}`);
-    }));
+    }),
+  );
 
   it('goes on without its signaling server, and takes in new tabs once it is back', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {
