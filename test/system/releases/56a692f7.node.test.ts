@@ -157,7 +157,7 @@ function withTwoBrowsers(
   });
 }
 
-describe('what release 56a692f7 has stored', () => {
+describe('what release 56a692f7 has stored', { concurrency: 2 }, () => {
   it('a continuation opens whole, and reunites', () =>
     withTwoBrowsers(async (start, [home, away]) => {
       await diverge(start, [home, away]);

@@ -58,29 +58,8 @@ async function assertWorks(deployment: Deployment, site: string, between = async
   await cy.close();
 }
 
-describe('the recipe', () => {
-  it('for one machine with Caddy works', needs('caddy'), () =>
-    Deployment.run(async deployment => {
-      const { port } = await deployment.signaling('--vaults ./vaults');
-      await assertWorks(deployment, await deployment.caddy(port));
-    }),
-  );
-
-  it(
-    'for a host with one port and a database works, across a deploy',
-    { skip: postgresSkipReason },
-    () =>
-      Deployment.run(async deployment => {
-        const options = { port: await freePort(), database: (await deployment.postgres()).url };
-        const server = await deployment.signaling('$PORT', options);
-        await assertWorks(deployment, `http://127.0.0.1:${options.port}`, async () => {
-          await server.stop();
-          await deployment.signaling('$PORT', options);
-        });
-        assert.match(deployment.lines.join('\n'), /0 found in the database.*created[^]*1 found/);
-      }),
-  );
-
+describe('the recipe', { concurrency: 2 }, () => {
+  // It mostly waits for the members' checks of their route, so the other two run beside it.
   it('for several processes works, and leads tabs back to a process', WITH_NGINX_AND_DATABASE, () =>
     Deployment.run(async deployment => {
       const { site, processes } = await deployment.several();
@@ -124,6 +103,28 @@ describe('the recipe', () => {
       assert.ok(shards.has(shardOf(`tabring/gateways/${served.address}`)));
       assert.match(urls.join(), /\/tunnel\?/);
     }),
+  );
+
+  it('for one machine with Caddy works', needs('caddy'), () =>
+    Deployment.run(async deployment => {
+      const { port } = await deployment.signaling('--vaults ./vaults');
+      await assertWorks(deployment, await deployment.caddy(port));
+    }),
+  );
+
+  it(
+    'for a host with one port and a database works, across a deploy',
+    { skip: postgresSkipReason },
+    () =>
+      Deployment.run(async deployment => {
+        const options = { port: await freePort(), database: (await deployment.postgres()).url };
+        const server = await deployment.signaling('$PORT', options);
+        await assertWorks(deployment, `http://127.0.0.1:${options.port}`, async () => {
+          await server.stop();
+          await deployment.signaling('$PORT', options);
+        });
+        assert.match(deployment.lines.join('\n'), /0 found in the database.*created[^]*1 found/);
+      }),
   );
 });
 

@@ -17,7 +17,7 @@ import { needs, withLoopback, type Loopback } from './loopback.ts';
 const PAGES_MAX = 5_000;
 const SECRET = 'north-wind';
 
-describe('the coturn files of docs/operate/deployment.md', () => {
+describe('the coturn files of docs/operate/deployment.md', { concurrency: 2 }, () => {
   const WITH_COTURN = needs('turnserver', 'turnutils_uclient');
   const config = blockOf('docs/operate/deployment.md', 'use-auth-secret');
   const urls = /TURN_URLS='(.+)'/

@@ -67,10 +67,13 @@ function toExample({ place, language, code }: Block, index: number) {
 
 const project = createProject();
 
-describe('the example at', () => {
+/** An example mostly waits for its rings to be founded. So several run at once, each in a browser context of its own. */
+const TAB_COUNT = 3;
+
+describe('the example at', { concurrency: TAB_COUNT }, () => {
   const examples = BLOCKS.filter(isModule).map(toExample);
   let lab: Lab;
-  let tab: Tab;
+  const idleTabs: Tab[] = [];
 
   before(async () => {
     const root = join(project, 'modules');
@@ -84,14 +87,23 @@ describe('the example at', () => {
       pages: { '/api/ice-servers': '[]' },
       ...NO_GRACE,
     });
-    tab = await (await lab.launch()).openTab('/');
-    await tab.waitFor(() => 'runExample' in window);
-    await tab.evaluate(url => void Object.assign(window, { signalingUrl: url }), lab.signaling.url);
+    const browser = await lab.launch();
+    while (idleTabs.length < TAB_COUNT) {
+      const tab = await browser.openTab('/', await browser.newContext());
+      await tab.waitFor(() => 'runExample' in window);
+      await tab.evaluate(
+        url => void Object.assign(window, { signalingUrl: url }),
+        lab.signaling.url,
+      );
+      idleTabs.push(tab);
+    }
   });
   after(() => lab.close());
 
   for (const { place, name, expected, shows } of examples) {
-    it(`${place} runs, and prints what its comments say`, { timeout: 60_000 }, async () => {
+    it(`${place} runs, and prints what its comments say`, { timeout: 60_000 }, async t => {
+      const tab = idleTabs.pop()!;
+      t.after(() => idleTabs.push(tab));
       await tab.evaluate(file => runExample(file), name);
       await tab.waitFor(
         lines => lines.every(([at, text]) => printed.some(([i, is]) => i === at && is === text)),

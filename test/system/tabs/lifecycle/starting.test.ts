@@ -53,7 +53,7 @@ describe('the Back button', () => {
     }));
 });
 
-describe('a new device', () => {
+describe('a new device', { concurrency: 2 }, () => {
   it('waits for a page that is between two pages, or isolated', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {
       const path = ringPath(withServer(lab));

@@ -105,7 +105,7 @@ describe('a tab in a long task', () => {
   );
 });
 
-describe('a suspended tab that keeps its locks', () => {
+describe('a suspended tab that keeps its locks', { concurrency: 2 }, () => {
   it('loses the lock of the outbox when the next tab finds it suspended', () =>
     withBrowser({ profile: true }, async browser => {
       const back = await browser.openTab(OFFLINE);

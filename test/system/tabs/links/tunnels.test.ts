@@ -91,7 +91,7 @@ function holdData(): void {
   });
 }
 
-describe('peers without a route', () => {
+describe('peers without a route', { concurrency: 2 }, () => {
   it('share data by a sealed tunnel, also after a restart, and link directly when they can', () =>
     withPair(async (ann, bob, lab) => {
       const spy = await TunnelSpy.on(bob.context);
@@ -196,7 +196,7 @@ describe('peers without a route', () => {
     }));
 });
 
-describe('a client without a route to its gateway', () => {
+describe('a client without a route to its gateway', { concurrency: 2 }, () => {
   async function open(person: Person): Promise<Page> {
     const page = await person.open(ACCESS);
     await page.waitForFunction(() => 'access' in window);

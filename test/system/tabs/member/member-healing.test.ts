@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { DataFolder } from '../../../../member/data-folder.ts';
 import { Member } from '../../../../member/member.ts';
 import { clearStaleLock, showAlive } from '../../../../member/profile-lock.ts';
@@ -48,18 +48,22 @@ async function untilProblems(peer: Run, codes: readonly string[]): Promise<numbe
   return last.http;
 }
 
-describe('tabring-member heals itself', () => {
+describe('tabring-member heals itself', { concurrency: 2 }, () => {
   let signaling: SignalingServer;
-  let operator: Operator;
 
   before(async () => {
     signaling = await startSignaling({ port: 0, rendezvous: { graceMs: 0 } });
-    operator = new Operator(signaling.url, 'a secret that is long enough for a gateway');
   });
-  afterEach(() => operator.stopAll());
   after(() => signaling.close());
 
-  it('retries a module and a backup that fail, and is unhealthy until they work', async () => {
+  function operatorOf(t: TestContext): Operator {
+    const operator = new Operator(signaling.url, 'a secret that is long enough for a gateway');
+    t.after(() => operator.stopAll());
+    return operator;
+  }
+
+  it('retries a module and a backup that fail, and is unhealthy until they work', async t => {
+    const operator = operatorOf(t);
     writeFileSync(operator.path('failing.js'), FAILING);
     writeFileSync(operator.path('backups'), '');
     const peer = operator.run(
@@ -72,7 +76,8 @@ describe('tabring-member heals itself', () => {
     await peer.said(/^\S+Z tab 1: console.log: serves \{ rules: \[\] \}$/m);
   });
 
-  it('takes over the lock of a dead host, but not that of a live one', async () => {
+  it('takes over the lock of a dead host, but not that of a live one', async t => {
+    const operator = operatorOf(t);
     const [dead, live] = ['dead', 'live'].map(name => {
       mkdirSync(operator.path(name));
       symlinkSync('another-host-1', operator.path(`${name}/SingletonLock`));
@@ -85,7 +90,8 @@ describe('tabring-member heals itself', () => {
     await operator.run(`--network b --data ${dead}`).ends(1, /is in use by another member/);
   });
 
-  it('replaces a tab that hangs', async () => {
+  it('replaces a tab that hangs', async t => {
+    const operator = operatorOf(t);
     let log = '';
     const said = async (pattern: RegExp): Promise<void> =>
       assert.match(
@@ -117,6 +123,7 @@ describe('tabring-member heals itself', () => {
   });
 
   it('goes on reading on a full disk, and writes again when there is room', async t => {
+    const operator = operatorOf(t);
     const disk = operator.path('disk');
     mkdirSync(disk);
     if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=100m', 'tmpfs', disk]).status !== 0) {
