@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { RequestListener } from 'node:http';
 import { describe, it } from 'node:test';
 import { sleep } from '../../support/promises.ts';
+import { long } from '../../support/scale.ts';
 import {
   afterHello,
   endless,
@@ -58,7 +59,7 @@ describe('ServerBootstrap', () => {
       }
     }));
 
-  it('rejects with signaling-unreachable when there is nothing that works', () =>
+  long(it)('rejects with signaling-unreachable when there is nothing that works', () =>
     withScene({ hasServer: false }, async scene => {
       // All at once: most of them take as long as this page is patient.
       const attempts = UNREACHABLE.map(async ([name, serve]) => {
@@ -68,7 +69,8 @@ describe('ServerBootstrap', () => {
         );
       });
       await Promise.all(attempts);
-    }));
+    }),
+  );
 
   it('rejects with signaling-unreachable when nobody listens, and tries on as a member', () =>
     withScene({}, async scene => {

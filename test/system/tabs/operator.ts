@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import type { Writable } from 'node:stream';
 import { ONLY_THIS_MACHINE } from '../../../scripts/chromium.ts';
 import { untilTrue, within } from '../../../scripts/lab/processes.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -14,18 +15,25 @@ export class Run {
   output = '';
   stdout = '';
   readonly #ended: Promise<[number | null]>;
+  readonly #stdin: Writable;
   readonly #kill: (signal: NodeJS.Signals) => void;
 
-  constructor(args: readonly string[], how: { cwd: string; secret: string; input: string }) {
+  constructor(args: readonly string[], how: { cwd: string; secret: string; input: string | null }) {
     const env = { ...process.env, TABRING_SECRET: how.secret, npm_command: 'test' };
     const child = spawn(process.execPath, args, { cwd: how.cwd, env });
-    child.stdin.on('error', () => {}).end(how.input); // It may end without reading.
+    this.#stdin = child.stdin.on('error', () => {}); // It may end without reading.
+    if (how.input !== null) this.type(how.input);
     child.stdout.on('data', text => (this.stdout += String(text)));
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', text => (this.output += String(text)));
     }
     this.#ended = once(child, 'close') as Promise<[number | null]>;
     this.#kill = signal => void child.kill(signal);
+  }
+
+  /** Gives the command all of its input. */
+  type(input: string): void {
+    this.#stdin.end(input);
   }
 
   async said(pattern: RegExp): Promise<RegExpExecArray> {
@@ -70,8 +78,8 @@ export class Operator {
     return join(this.folder, name);
   }
 
-  /** `input`: what the operator types. */
-  run(line: string, input = ''): Run {
+  /** `input`: what the operator types; null if the test calls `type` later. */
+  run(line: string, input: string | null = ''): Run {
     const reach = ['--signaling', this.#signaling, `--browser-flag=${ONLY_THIS_MACHINE}`];
     const args = [this.bin, ...line.split(' '), ...(line.includes('--network') ? reach : [])];
     const run = new Run(args, { cwd: this.folder, secret: this.secret, input });

@@ -105,7 +105,9 @@ describe('the demo, without a server', () => {
       await writing.button('Store').click();
       await untilSaid(first, 'Stored “a colour”.');
       await untilPinned(first);
-      await second.page.locator('ring-store [part=key]', { hasText: 'a colour' }).waitFor();
+      await second.page
+        .locator('ring-store [part=key]', { hasText: /a colour.*vermilion/s })
+        .waitFor();
 
       const reading = form(second);
       await reading.key.fill('a colour');
@@ -168,29 +170,13 @@ describe('the demo, without a server', () => {
       }),
   );
 
-  it('shows the transport of its links, and keeps the list of keys fresh in every tab', () =>
+  it('shows the transport of its links, and is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses', () =>
     withBrowser({}, async browser => {
       // On a busy machine the default, `fallback`, may choose a local link.
-      const first = await openDemo(browser, 1, '&links=never');
-      const second = await openDemo(browser, 2, '&links=never');
-      await second.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
-      await storeGreeting(first);
-      await second.waitFor(
-        () =>
-          document
-            .querySelector('ring-store')
-            ?.shadowRoot?.querySelector('[part=keys]')
-            ?.textContent?.includes('good morning'),
-        { timeoutMs: 15_000, what: 'the other tab lists the value' },
-      );
-    }));
-
-  it('is used with the keyboard: Tab leads to the ring, arrows go round it, Enter chooses', () =>
-    withBrowser({}, async browser => {
-      const tab = await openDemo(browser, 1);
-      await openDemo(browser, 2);
-      await openDemo(browser, 3);
+      const tab = await openDemo(browser, 1, '&links=never');
+      for (const count of [2, 3]) await openDemo(browser, count, '&links=never');
       await untilShown(tab, 3);
+      await tab.page.locator('ring-view .legend', { hasText: 'WebRTC link' }).waitFor();
       await tab.page.bringToFront();
 
       const self = await tabToRing(tab);

@@ -148,9 +148,9 @@ describe('the page of the simulation', () => {
       });
     }));
 
-  for (const colorScheme of ['light', 'dark'] as const) {
-    it(`fits into a phone's width in the ${colorScheme} scheme`, () =>
-      withPage(async tab => {
+  it("fits into a phone's width in both colour schemes", () =>
+    withPage(async tab => {
+      for (const colorScheme of ['light', 'dark'] as const) {
         await tab.page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
         await tab.page.setViewportSize({ width: 360, height: 740 });
         await untilFigure(tab, 'rings', '^1$');
@@ -158,7 +158,7 @@ describe('the page of the simulation', () => {
           const { scrollWidth, clientWidth } = document.documentElement;
           return { scrollWidth, clientWidth };
         });
-        assert.equal(widths.scrollWidth, widths.clientWidth);
-      }));
-  }
+        assert.equal(widths.scrollWidth, widths.clientWidth, colorScheme);
+      }
+    }));
 });

@@ -86,9 +86,17 @@ async function freePort(first: number): Promise<number> {
   }
 }
 
+async function assertLeavesNothing(demo: Running, signal: NodeJS.Signals): Promise<void> {
+  expect(isAlive(demo.signalingPid)).to.equal(true);
+  process.kill(demo.pid, signal);
+  await within('its end', END_MS, demo.exitCode);
+  expect(await untilEnded([demo.signalingPid], END_MS)).to.deep.equal([]);
+}
+
 describe('npm start', () => {
-  it('serves the built demo, which joins by the signaling server under the same origin', () =>
-    withDemo([], async ({ url }) => {
+  it('serves the built demo, which joins by the signaling server under the same origin, and leaves nothing behind after SIGINT', () =>
+    withDemo([], async demo => {
+      const { url } = demo;
       expect(await statusOf(`${url}signaling/`)).to.equal(200);
       for (const path of ['demo/bank/', 'demo/simulation/']) {
         expect(await statusOf(url + path), path).to.equal(200);
@@ -107,10 +115,12 @@ describe('npm start', () => {
       } finally {
         await browser.close();
       }
+      await assertLeavesNothing(demo, 'SIGINT');
     }));
 
-  it('keeps a shared board, so that a new device opens it while nobody is online', () =>
-    withDemo([], async ({ url }) => {
+  it('keeps a shared board, so that a new device opens it while nobody is online, and leaves nothing behind after SIGTERM', () =>
+    withDemo([], async demo => {
+      const { url } = demo;
       const browser = await TabBrowser.launch(url);
       try {
         const author = await browser.openTab('/demo/tasks/');
@@ -130,6 +140,7 @@ describe('npm start', () => {
       } finally {
         await browser.close();
       }
+      await assertLeavesNothing(demo, 'SIGTERM');
     }));
 
   it('builds its pages again only when they would be others', async () => {
@@ -166,16 +177,6 @@ describe('npm start', () => {
       expect(await statusOf(url)).to.equal(200);
     }));
 
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGKILL'] as const) {
-    it(`leaves nothing behind when it is ended by ${signal}`, () =>
-      withDemo([], async ({ pid, signalingPid, exitCode }) => {
-        expect(isAlive(signalingPid)).to.equal(true);
-        process.kill(pid, signal);
-        await within('its end', END_MS, exitCode);
-        expect(await untilEnded([signalingPid], END_MS)).to.deep.equal([]);
-      }));
-  }
-
   it('does without a signaling server if it is told to', () =>
     withDemo(['--no-signaling'], async ({ url, signalingPid }) => {
       expect(Number.isNaN(signalingPid), 'a process is named').to.equal(true);
@@ -195,11 +196,11 @@ describe('npm start', () => {
     }
   });
 
-  it('leaves the port that was asked for to the demo', async () => {
+  it('leaves the port that was asked for to the demo, and nothing behind after SIGKILL', async () => {
     const port = await freePort(9000);
-    await withDemo(['--port', `${port}`], async ({ url, signalingPid }) => {
-      expect(new URL(url).port).to.equal(`${port}`);
-      expect(isAlive(signalingPid)).to.equal(true);
+    await withDemo(['--port', `${port}`], async demo => {
+      expect(new URL(demo.url).port).to.equal(`${port}`);
+      await assertLeavesNothing(demo, 'SIGKILL');
     });
   });
 

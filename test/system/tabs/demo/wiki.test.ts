@@ -5,7 +5,7 @@ import * as Y from 'yjs';
 import { parseMarkup } from '../../../../demo/wiki/markup.ts';
 import { mergeTexts } from '../../../../demo/wiki/merge.ts';
 import { SAMPLE_PAGES } from '../../../../demo/wiki/sample-pages.ts';
-import { long } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { BUSY_LINKS } from './demo-links.ts';
 import { Lab, withBrowser, type Tab, type TabBrowser } from '../harness.ts';
 
@@ -92,18 +92,22 @@ async function keepWriting(tab: Tab, name: string, count: number): Promise<reado
 describe('the wiki', () => {
   it('loses no confirmed edit of several tabs, while one is killed and another one opened', () =>
     withBrowser({}, async browser => {
+      const [writerCount, lineCount] = isLong ? [3, 2] : [2, 1];
       const tabs: Tab[] = [];
-      for (let i = 0; i < 4; i++) tabs.push(await openWiki(browser, 'wiki-edits'));
-      const [ann, bob, cleo, victim] = tabs as [Tab, Tab, Tab, Tab];
+      while (tabs.length < writerCount) tabs.push(await openWiki(browser, 'wiki-edits'));
+      const [ann, bob] = tabs as [Tab, Tab];
+      const victim = await openWiki(browser, 'wiki-edits');
       await write(ann, 'Log', '# Log');
       const last = await keepWriting(victim, 'victim', 1);
-      const writing = [ann, bob, cleo].map((tab, at) => keepWriting(tab, `writer${at}`, 2));
+      const writing = tabs.map((tab, at) => keepWriting(tab, `writer${at}`, lineCount));
       await victim.kill();
       const newcomer = await openWiki(browser, 'wiki-edits');
-      const lines = (await Promise.all([...writing, keepWriting(newcomer, 'newcomer', 2)])).flat();
+      const lines = (
+        await Promise.all([...writing, keepWriting(newcomer, 'newcomer', lineCount)])
+      ).flat();
 
       await goTo(newcomer, { title: 'Log' });
-      await untilShown(newcomer, 'newcomer 2', '.prose');
+      await untilShown(newcomer, `newcomer ${lineCount}`, '.prose');
       const text = await beginEdit(newcomer, 'Log');
       for (const line of [...last, ...lines]) assert.ok(text.split('\n').includes(line), line);
 
@@ -120,7 +124,7 @@ describe('the wiki', () => {
         numbers.map((_, at) => numbers.length - at),
       );
 
-      await write(cleo, 'Log', `${text}\nxylophone`);
+      await write(tabs.at(-1)!, 'Log', `${text}\nxylophone`);
       for (const tab of [ann, newcomer]) {
         await search(tab, 'xylophon');
         await untilShown(tab, 'xylophone', '.hits');

@@ -65,12 +65,12 @@ describe('parts of the library that the first tab loads after it has joined', ()
 });
 
 describe('parts of the library that are loaded while a page joins', () => {
-  for (const part of PARTS) {
-    it(`are missed with a clear error: ${part}`, () =>
-      withBrowser({ signaling: true }, async (browser, lab) => {
-        const loaded = untilLoaded(browser.context, part);
-        await openPeer(browser, withServer(lab)); // The first tab needs no link to join.
-        await loaded;
+  it('are missed with a clear error', () =>
+    withBrowser({ signaling: true }, async (browser, lab) => {
+      const loaded = Promise.all(PARTS.map(part => untilLoaded(browser.context, part)));
+      await openPeer(browser, withServer(lab)); // The first tab needs no link to join.
+      await loaded;
+      for (const part of PARTS) {
         const asked = await onPart(browser.context, part, route => route.fulfill({ status: 404 }));
         const tab = await browser.openTab(ringPath({ ...withServer(lab), wait: '' }));
         assert.equal(asked(), 0, 'nothing is loaded before the page joins');
@@ -79,11 +79,13 @@ describe('parts of the library that are loaded while a page joins', () => {
           const error = await join.catch((thrown: unknown) => thrown);
           return error instanceof window.TabringError ? [error.code, error.message] : [];
         }, lab.signaling.url);
-        assert.ok(asked() > 0);
-        assert.equal(code, 'unreachable');
+        assert.ok(asked() > 0, part);
+        assert.equal(code, 'unreachable', part);
         assert.match(String(message), /a file of tabring cannot be loaded: load the page again/);
-      }));
-  }
+        await tab.close();
+        await browser.context.unrouteAll();
+      }
+    }));
 
   long(it)('may come late, one after the other', () =>
     withBrowser({ signaling: true }, async (browser, lab) => {

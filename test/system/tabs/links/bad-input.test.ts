@@ -65,6 +65,16 @@ const NO_SERVERS: readonly NoServer[] = [
   ['an endless answer', 'signaling-invalid', http(endless)],
   ['500', 'signaling-invalid', http((_, response) => void response.writeHead(500).end('Oops'))],
   ['404', 'signaling-invalid', http((_, response) => void response.writeHead(404).end('None'))],
+  [
+    'a proxy’s 502',
+    'signaling-unreachable',
+    http((_, response) => void response.writeHead(502).end('Bad gateway')),
+  ],
+  [
+    'a proxy’s empty 500',
+    'signaling-unreachable',
+    http((_, response) => void response.writeHead(500).end()),
+  ],
   ['hello and silence', 'signaling-unreachable', http(afterHello(() => {}))],
   [
     'hello and 404',
@@ -78,20 +88,14 @@ function http(listener: RequestListener): Serve {
 }
 
 describe('joining through a signaling address', () => {
-  it('at which nobody listens ends with signaling-unreachable', () =>
-    withLab({}, async lab => {
-      const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
-      const code = await joinThrough(tab, await unusedUrl());
-      assert.equal(code, 'signaling-unreachable');
-    }));
-
-  it('that is something else ends with an error that says so', () =>
+  it('at which nobody listens, or something else, ends with an error that says so', () =>
     withLab({}, async lab => {
       const tab = await (await lab.launch()).openTab(ringPath({ wait: '' }));
       const tryToJoin = async ([name, expected, serve]: NoServer): Promise<void> => {
         const code = await whileServing(serve(), url => joinThrough(tab, url));
         assert.equal(code, expected, name);
       };
+      assert.equal(await joinThrough(tab, await unusedUrl()), 'signaling-unreachable');
       await Promise.all(NO_SERVERS.map(tryToJoin));
     }));
 

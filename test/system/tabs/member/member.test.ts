@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { before, describe, it } from 'node:test';
@@ -10,11 +10,10 @@ import { DataFolder } from '../../../../member/data-folder.ts';
 import { Member } from '../../../../member/member.ts';
 import { Site } from '../../../../member/site.ts';
 import { findChromium, ONLY_THIS_MACHINE } from '../../../../scripts/chromium.ts';
-import { npmCommand } from '../../../../scripts/npm.ts';
 import { startSignaling } from '../../../../signaling/server.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import { ROOT } from '../../../support/runner/files.ts';
-import { buildPackage, DIST } from '../../../support/runner/package.ts';
+import { DIST, packedPackage } from '../../../support/runner/package.ts';
 import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withLab, type Lab, type Tab } from '../harness.ts';
 import { untilTrue, within } from '../../../../scripts/lab/processes.ts';
@@ -169,10 +168,7 @@ describe('tabring-member', () => {
 
   // The packed package alone, with no dependency and no clone within reach.
   before(() => {
-    buildPackage();
-    const pack = ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder];
-    const packed = spawnSync(...npmCommand(pack), { cwd: ROOT, encoding: 'utf8' }).stdout.trim();
-    assert.equal(spawnSync('tar', ['-xf', packed], { cwd: folder }).status, 0, packed);
+    cpSync(packedPackage(), join(folder, 'package'), { recursive: true });
     const manifest = readFileSync(join(folder, 'package/package.json'), 'utf8');
     const bins = (JSON.parse(manifest) as { bin: Record<string, string> }).bin;
     bin = join(folder, 'package', bins['tabring-member']!);

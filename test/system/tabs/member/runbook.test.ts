@@ -15,7 +15,7 @@ import type { Status } from '../../../../member/status/status.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { crc32c } from '../../../../src/runtime/store/crc32c.ts';
 import { FORMAT, MAGIC } from '../../../../src/snapshots/format.ts';
-import { long } from '../../../support/scale.ts';
+import { isLong, long } from '../../../support/scale.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
 import { Lab, NO_GRACE, type Tab } from '../harness.ts';
 import { Operator, PATIENCE_MS, type Run } from '../operator.ts';
@@ -43,18 +43,21 @@ const isMissing = (program: string): string | false =>
 
 /** Writes the tab's own key again and again, whatever becomes of its network. */
 function keepWriting(tab: Tab, key: string): Promise<void> {
-  return tab.evaluate(name => {
-    window.confirmed = 0;
-    void (async () => {
-      for (let count = 1; window.ring!.status !== 'left'; count++) {
-        await window.ring!.put(name, count, { timeoutMs: 2_000 }).then(
-          () => (window.confirmed = count),
-          () => {},
-        );
-        await new Promise(resolve => setTimeout(resolve, 100));
-      }
-    })();
-  }, key);
+  return tab.evaluate(
+    ([name, pauseMs]) => {
+      window.confirmed = 0;
+      void (async () => {
+        for (let count = 1; window.ring!.status !== 'left'; count++) {
+          await window.ring!.put(name, count, { timeoutMs: 2_000 }).then(
+            () => (window.confirmed = count),
+            () => {},
+          );
+          await new Promise(resolve => setTimeout(resolve, pauseMs));
+        }
+      })();
+    },
+    [key, isLong ? 100 : 500] as const,
+  );
 }
 
 describe('the runbook', () => {
@@ -248,17 +251,20 @@ describe('the runbook', () => {
       await (await route('/metrics')).text(),
       /^tabring_keys_available\{network="shop"\} 0$/m,
     );
+    const continuing = operator.run('continue --network shop', null);
     const [status] = await Promise.all([
       operator.run('status --network shop --json').ends(4),
       operator
         .run('continue --network shop', 'no\n')
         .ends(8, /What may be lost[^]*Nothing was changed/),
+      continuing.said(/Type the network's name/),
     ]);
     const { missing, disks } = JSON.parse(status) as Status;
     assert.deepEqual([missing.map(({ label }) => label), disks], [['always-on peer'], 1]);
     assert.ok(Date.parse(missing[0]!.since) <= noticedMs, 'since before the command has joined');
 
-    const done = await operator.run('continue --network shop', 'shop\n').ends(0);
+    continuing.type('shop\n');
+    const done = await continuing.ends(0);
     continued = /continues in the lineage (\S+)\./.exec(done)![1]!;
     // A tab of this release does not follow by itself: its user presses the button.
     await bob.evaluate(() => window.ring!.continueWithout());
