@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { long } from '../../../support/scale.ts';
 import { withLab, type Tab } from '../harness.ts';
 import { get, openPeer, untilPerfect, withServer } from '../rings.ts';
 
@@ -24,7 +23,7 @@ function incrementUntilStopped(tab: Tab): Promise<number[]> {
 }
 
 describe('transactions on a busy key', () => {
-  long(it)('all commit, a long one too, and no number is given twice', () =>
+  it('all commit, a long one too, and no number is given twice', () =>
     withLab({ signaling: true }, async lab => {
       const options = { ...withServer(lab), role: 'member' };
       const browser = await lab.launch();
@@ -53,6 +52,5 @@ describe('transactions on a busy key', () => {
         numbers.map((_, i) => i + 1),
       );
       assert.equal(await get(slow, 'count'), numbers.length);
-    }),
-  );
+    }));
 });
