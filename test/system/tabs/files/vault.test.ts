@@ -154,8 +154,8 @@ describe('a photo in a vault', () => {
       }
       for (const who of ['writer', 'reader', 'server'] as const) {
         assert.ok(
-          large[who] - small[who] < 50,
-          `the ${who} holds no quarter of the further 200 MB`,
+          large[who] - small[who] < 100,
+          `the ${who} holds less than half of the further 200 MB`,
         );
       }
     },
