@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isLong } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { allowWarning } from '../../support/warnings.ts';
 import { runStorm } from './storm.ts';
 
@@ -7,7 +7,7 @@ describe('people who work on different days, and continue (simulated)', function
   this.timeout(600_000);
   allowWarning(/rows of cards have lost unique values/);
 
-  for (let seed = 1; seed <= (isLong ? 60 : 2); seed++) {
+  for (const seed of seedsTo(60)) {
     it(`lose no confirmed change (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       expect(violations).to.deep.equal([]);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
+import { long } from '../../support/scale.ts';
 import { SPREAD, World } from '../../support/world.ts';
 import { runStorm } from './storm.ts';
 
@@ -74,7 +75,7 @@ describe('people who continue with tabs of release 0.5.0 (simulated)', function 
     ]);
   });
 
-  it('lose changes if all tabs are of that release', async () => {
+  long(it)('lose changes if all tabs are of that release', async () => {
     const { violations } = await runStorm(10, { coreOf: olderCores('56a692f7', () => true) });
     expect(violations.join()).to.include('is lost');
   });

@@ -1,13 +1,11 @@
 import { expect } from 'chai';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf, restoredTab } from '../../snapshots/world.ts';
-import { isLong } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { JOIN, World } from '../../support/world.ts';
 import { RetiredStores } from './retired-stores.ts';
 import { runStorm } from './storm.ts';
-
-const SEEDS = isLong ? Array.from({ length: 30 }, (_, at) => at + 1) : [1, 2];
 
 describe('people who continue, while backups replace their network (simulated)', function () {
   this.timeout(600_000);
@@ -40,7 +38,7 @@ describe('people who continue, while backups replace their network (simulated)',
     return sim.drive(story, { withinMs: 900_000 });
   });
 
-  for (const seed of SEEDS) {
+  for (const seed of seedsTo(30)) {
     it(`keep the latest restore and the later writes (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed, { hasRestores: true });
       expect(violations).to.deep.equal([]);

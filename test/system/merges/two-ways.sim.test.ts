@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { olderCores } from '../../support/older-core.ts';
+import { long } from '../../support/scale.ts';
 import { SPREAD, World } from '../../support/world.ts';
 
 const Note = v.object({ id: v.number(), by: v.string() });
@@ -19,7 +20,7 @@ type Story = Record<'before' | 'ann' | 'bob', readonly number[]>;
 
 const [BEFORE, ANN, BOB] = [idsFrom(0, 150), idsFrom(1, 150), idsFrom(2, 150)];
 
-/** In each listed seed, a run or the schema arrives without the directory, or the reverse. */
+/** In each listed seed, a run or the schema arrives without the directory, or the reverse. All but the first are long. */
 const STORIES: readonly (readonly [name: string, story: Story, seeds: number[]])[] = [
   ['the continuation has made the collection', { before: [], ann: [], bob: [2] }, [15, 19, 24, 35]],
   ['both sides have made it', { before: [], ann: [1], bob: [2] }, [15, 19, 24, 35]],
@@ -67,7 +68,7 @@ describe('a merge that goes partly key by key keeps all rows (simulated)', funct
 
   for (const [name, story, seeds] of STORIES) {
     for (const seed of seeds) {
-      it(`if ${name} (seed ${seed})`, async () => {
+      (seed === seeds[0] ? it : long(it))(`if ${name} (seed ${seed})`, async () => {
         const count = Object.values(story).flat().length;
         expect(await reunite(seed, story)).to.deep.equal({ ...story, count, conflicts: [] });
       });
