@@ -86,7 +86,7 @@ export class Fork {
     const items = [...this.#other.items.values()].filter(({ key }) => !isOriginsKey(key));
     const puts = forwardedRecords(new SlotData(0, items, 0), { sender, root: sender, delivery });
     const keptRows = this.#rowsOf(this.#kept);
-    const baseRows = this.#rowsOf(this.#base ?? NO_DATA);
+    let baseRows: Set<string> | undefined;
     for (const [key, difference] of this.#differences) {
       const kind = kindOf(key, this.#labels);
       if (kind.type !== 'row') {
@@ -96,7 +96,10 @@ export class Fork {
       const [{ collection, row }, { before, after, isBlind }] = [kind, difference];
       const part = { row, from: sender, hops: [delivery], isApplied: false, author, stamp: 1 };
       const name = JSON.stringify(kind);
-      const isTwin = this.#isInsertion(difference) && keptRows.has(name) && !baseRows.has(name);
+      const isTwin =
+        this.#isInsertion(difference) &&
+        keptRows.has(name) &&
+        !(baseRows ??= this.#rowsOf(this.#base ?? NO_DATA)).has(name);
       const change = { kind: isTwin ? 'own' : 'inherited', before, after } as const;
       const entries = rowEntries(collection, key, { ...part, ...change });
       if (isBlind && !keptRows.has(name)) {
