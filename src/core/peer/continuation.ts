@@ -87,6 +87,7 @@ export function continuationOf(
   const parent = nameOf(lineageOf(former));
   const root = nameOf(lineageOf(former.continues?.at(-1) ?? former));
   const heritage = {
+    self: nameOf(lineageOf(terms)),
     parent,
     root,
     isForGood,

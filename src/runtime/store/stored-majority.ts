@@ -25,5 +25,5 @@ export function hasMajority(content: Content, { isHost = false } = {}): boolean 
 /** Whether a restore has founded the lineage of this place, with this peer. */
 export function isRestoredBy(peer: PeerId, place: PeerPlace | null | undefined): boolean {
   if (place?.terms.founder !== peer) return false;
-  return !place.terms.replaces && isRecovery({ foundedAtMs: place.terms.foundedAtMs, id: peer });
+  return !place.terms.replaces && isRecovery({ foundedAtMs: place.terms.foundedAtMs });
 }

@@ -34,7 +34,7 @@ const mutants = mutantsOf({
       why: 'A hook adds up two counters, and counts what both have inherited twice.',
     },
     'leaves-no-receipt': {
-      source: `noteApplied(trail, one, { before, after: value, isContinuation });`,
+      source: `noteApplied(trail, one, { before, after: value }, receiver);`,
       replacement: ``,
       why: 'A merge that is repeated applies its changes again.',
     },

@@ -3,7 +3,11 @@ import { mutantsOf, type Area } from './mutant.ts';
 /** What a merge makes of rows. */
 export const reunionsArea: Area = {
   name: 'reunions',
-  tests: ['test/system/merges/rows.sim.test.ts', 'test/system/merges/returning-root.sim.test.ts'],
+  tests: [
+    'test/system/merges/rows.sim.test.ts',
+    'test/system/merges/returning-root.sim.test.ts',
+    'test/system/merges/without-base.sim.test.ts',
+  ],
   mutants: mutantsOf({
     'src/services/collections/ring/merges/apply-changes.ts': {
       'kept-parent-loses-children': {
@@ -24,6 +28,18 @@ export const reunionsArea: Area = {
         source: `!other.startsWith(lineage + OF_COPY)`,
         replacement: `!other.includes(OF_COPY)`,
         why: 'A deleted row returns with the copy of another network.',
+      },
+    },
+    'src/core/replication/lineage/changes/past.ts': {
+      'common-step-is-no-base': {
+        source: `return sent.some(result => result[2] > stamp || result[3] === digest);`,
+        replacement: `return false;`,
+        why: 'An edit of a value that both sides have from one continuation is listed.',
+      },
+      'upgrade-counts-as-a-change': {
+        source: `if (after === form) forms.add(before);`,
+        replacement: `if (after === form) void before;`,
+        why: 'An edit of a row that the staying side has only upgraded is listed.',
       },
     },
     'src/core/replication/lineage/meeting/ruling.ts': {

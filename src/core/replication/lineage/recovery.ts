@@ -42,7 +42,7 @@ export function dateBefore(former: readonly Lineage[], nowMs: number): number {
  * Whether a recovery has founded the lineage: its date ends in half a millisecond. Unlike a key, the date is known
  * without a majority, and peers of all releases pass it on.
  */
-export function isRecovery({ foundedAtMs }: Lineage): boolean {
+export function isRecovery({ foundedAtMs }: Pick<Lineage, 'foundedAtMs'>): boolean {
   return foundedAtMs > DAY_MS && foundedAtMs % 1 === 0.5;
 }
 

@@ -6,6 +6,7 @@ import { mergeKey } from '../../../../src/core/replication/lineage/changes/key-c
 import {
   copyStep,
   cutOffStep,
+  digestOfState,
   FINAL,
   newStep,
   readTrail,
@@ -122,5 +123,58 @@ describe('an insertion that also arrives through a former network', () => {
   it('does not hold back the insertion of another value', () => {
     const other = newStep('author.0', FINAL, null, encode('second'));
     expect(outcomeOf([copied], [deletion], [other])).to.deep.equal(['second', 0]);
+  });
+});
+
+describe('the change of an ordinary lineage whose receiver has left their common value', () => {
+  type Side = { readonly value: Bytes; readonly trail: Bytes };
+  const start: Side = { value: encode(1), trail: null };
+  const count = (id: string, from: number, stamp = FINAL, to = from + 1): Step =>
+    newStep(id, stamp, encode(from), encode(to));
+
+  function take(tag: string, { value, trail }: Side, ...steps: Step[]) {
+    const receiver = { tag, isContinuation: false, onConflict: null };
+    return mergeKey({ key: 'k', steps }, [found(value), found(trail)], receiver)!;
+  }
+
+  /** The sender has 9 now, and its mark is `base`. Returns the receiver's value, and whether 9 is listed. */
+  function meet(sender: Side, receiver: Side, base = 1): [unknown, boolean] {
+    const step = copyStep({ author: 'sender', name: '7' }, digestOfState(encode(base)), encode(9));
+    const { past } = readTrail(sender.trail, []);
+    const { value, listed } = take('receiver', receiver, { ...step, past });
+    return [decode(value!)?.value, listed.length > 0];
+  }
+
+  it('is applied if both have taken in the same step', () => {
+    const step = count('author.0', 1);
+    expect(meet(take('sender', start, step), take('receiver', start, step))).to.eql([9, false]);
+  });
+
+  it('is applied if the sender has more of that step, and listed if it has less', () => {
+    const [less, more] = [count('author.0', 1, 5), count('author.0', 1, FINAL, 3)];
+    expect(meet(take('sender', start, more), take('receiver', start, less))).to.eql([9, false]);
+    expect(meet(take('sender', start, less), take('receiver', start, more))).to.eql([3, true]);
+  });
+
+  it('is listed if different steps have given both the same number', () => {
+    const [one, other] = [count('one.0', 1), count('other.0', 1)];
+    expect(meet(take('sender', start, one), take('receiver', start, other))).to.eql([2, true]);
+  });
+
+  it('is listed if the receiver has changed the result of the step', () => {
+    const step = count('author.0', 1);
+    const receiver = { ...take('receiver', start, step), value: encode(3) };
+    expect(meet(take('sender', start, step), receiver)).to.eql([3, true]);
+  });
+
+  it('is listed if the receiver has gone back to a result from before they parted', () => {
+    const before = take('sender', start, count('author.0', 1));
+    expect(meet(before, before, 5)).to.eql([2, true]);
+  });
+
+  it('is listed if the receiver has gone back to the result of an earlier step', () => {
+    const steps = [count('author.0', 1), count('author.1', 2)];
+    const receiver = { ...take('receiver', start, ...steps), value: encode(2) };
+    expect(meet(take('sender', start, ...steps), receiver)).to.eql([2, true]);
   });
 });

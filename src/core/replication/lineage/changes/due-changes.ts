@@ -1,5 +1,6 @@
 import { digestOf } from '../../content/partition-key.ts';
 import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
+import { noteResult } from './past.ts';
 import {
   changesNumber,
   FINAL,
@@ -128,9 +129,12 @@ function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): b
 export function noteApplied(
   trail: Trail,
   due: Due,
-  values: { readonly before: State; readonly after: State; readonly isContinuation: boolean },
+  values: { readonly before: State; readonly after: State },
+  { tag, isContinuation }: { readonly tag: string; readonly isContinuation: boolean },
 ): void {
-  const { after, isContinuation } = values;
+  const { after } = values;
+  const last = due.steps.at(-1);
+  if (last && !isContinuation) noteResult(trail, tag, { ...last, ...values });
   const before = wasThereAlready(due, values.before, after) ? due.before : values.before;
   for (const [at, one] of isContinuation ? due.steps.entries() : []) {
     const from = trail.receipts.get(one.id)?.stamp ?? 0;

@@ -9,6 +9,7 @@ import { baseKey, copyItems, isBaseKey, keyTrailKey, markedKey, marksKey } from 
 import { cutOffId } from './cut-off.ts';
 import { addLabels, fieldsOf, kindOf, labelOfRun, type Labels } from './key-kinds.ts';
 import { rowTrailOf, shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
+import { noteResult } from './past.ts';
 import {
   deliveryKey,
   parseRowRecord,
@@ -29,6 +30,8 @@ import {
 import type { Step, Trail } from './steps.ts';
 
 export type Heritage = {
+  /** The id of the new lineage. */
+  readonly self: string;
   /** The id of the lineage that is continued. */
   readonly parent: string;
   /** The id of the ordinary lineage that the parent is, or continues. */
@@ -133,7 +136,7 @@ type Slot = {
 function stepRecords(heritage: Heritage, slot: Slot): Put[] {
   const { parent, root, isForGood, placement, floors } = heritage;
   const { now, before } = slot;
-  const author = tagOfLineage(parent);
+  const [self, author] = [tagOfLineage(heritage.self), tagOfLineage(parent)];
   const puts: Put[] = [];
   const addRow = (
     { collection, row }: { readonly collection: string; readonly row: string },
@@ -174,6 +177,7 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
   for (const [key, all] of steps) {
     const trail = trails.get(key) ?? readTrail(null, [key]);
     inherit(trail, all);
+    for (const step of isForGood ? all : []) noteResult(trail, self, step);
     const value = encodeTrail({ ...trail, steps: isForGood ? [] : all });
     puts.push({ key: keyTrailKey(now.slot, key), value });
   }

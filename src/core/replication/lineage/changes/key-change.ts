@@ -3,6 +3,7 @@ import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { FoundItem } from '../lineage-message.ts';
 import { headOfState, isServiceKey } from './key-kinds.ts';
 import { conflictEntries } from './conflicts.ts';
+import { rebased } from './past.ts';
 import { toPut, type Put } from './records.ts';
 import {
   closeOwnStep,
@@ -76,8 +77,9 @@ export function mergeKey(
   const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
   const losers: { readonly value: Bytes; readonly source: string; readonly base: Bytes }[] = [];
   let conflict: Conflict | null = null;
-  for (const one of due) {
+  for (const delivered of due) {
     const before: State = value;
+    const one = rebased(delivered, trail, tag, before);
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
     // The list leaves out the keys of services, so a doubt would drop their changes.
     const mayRepeat = one.mayRepeat && !isServiceKey(key);
@@ -98,7 +100,7 @@ export function mergeKey(
     if (outcome.loser) losers.push({ ...outcome.loser, source, base });
     conflict = outcome.conflict ?? conflict;
     value = outcome.kept;
-    noteApplied(trail, one, { before, after: value, isContinuation });
+    noteApplied(trail, one, { before, after: value }, receiver);
   }
   const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source, loser.base));
   return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };

@@ -8,7 +8,7 @@ import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import { parseRowRecord, rowEntries, toPut, type Put, type RowRecord } from './records.ts';
 import type { SlotData } from './slot-data.ts';
-import { copyStep, FINAL, newStep, readTrail, withOwnStep, type Step } from './steps.ts';
+import { copyStep, FINAL, newStep, NO_PAST, readTrail, withOwnStep, type Step } from './steps.ts';
 import { withheldIn } from './withheld.ts';
 
 const NOTHING: Copy = { floor: 0, entries: new Map() };
@@ -57,6 +57,7 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
   const ofRoot = sender === root ? data.current() : data.copies.marksOf(root);
   const ofCommon = kinship.common === root ? ofRoot : data.copies.marksOf(kinship.common);
   const inherited = data.inherited(ofRoot, ofCommon, there.marks);
+  const trails = data.trails();
   for (const [key, { before, after, counter }] of inherited) {
     const kind = data.kindOf(key);
     const part = { author: tagOfLineage(root), stamp: counter, before, after };
@@ -67,11 +68,20 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     const step = copyStep({ author: part.author, name: String(counter) }, before, after);
     const head = headOfState(key);
     const heads = head && [inherited.get(head)?.before ?? null, markIn(ofRoot, head).state];
-    add(key, [step], heads ? { heads } : {});
+    add(key, [{ ...step, past: trails.get(key)?.past ?? NO_PAST }], heads ? { heads } : {});
+  }
+  // A row is in another slot than its trail, so this slot cannot tell which rows differ from their marks.
+  const hasRoot = kinship.hasCommon && kinship.common === root;
+  for (const { key, value } of data.items) {
+    const trail = data.kindOf(key).type === 'trail' ? readTrail(value, []) : null;
+    const [collection = '', row = ''] = trail?.subject ?? [];
+    const part = { kind: 'trail', author, stamp: 0, before: null, after: value } as const;
+    const hasSteps = sender !== root && trail?.steps[0] !== undefined;
+    if (hasSteps || (!hasRoot && trail?.past.results[0])) addRow({ collection, row }, '', part);
   }
   if (sender === root) return { records, changes: [...changes.values()] };
 
-  const [trails, written] = [data.trails(), data.written()];
+  const written = data.written();
   for (const [key, trail] of trails) {
     // The trail may have only the digest of a large value.
     const value = data.values.get(key) ?? null;
@@ -83,12 +93,6 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     const trail = trails.get(key) ?? readTrail(null, [key]);
     if (kind.type !== 'row') add(key, withOwnStep(trail, author, { start, current, stamp: FINAL }));
     else addRow(kind, key, { kind: 'own', author, stamp: FINAL, before: start, after: current });
-  }
-  for (const { key, value } of data.items) {
-    const trail = data.kindOf(key).type === 'trail' ? readTrail(value, []) : null;
-    const [collection = '', row = ''] = trail?.subject ?? [];
-    const part = { kind: 'trail', author, stamp: 0, before: null, after: value } as const;
-    if (trail?.steps[0]) addRow({ collection, row }, '', part);
   }
   for (const [key, { after }] of there.lacksCopy ? data.inherited(ofRoot, ofRoot, NOTHING) : []) {
     if (data.kindOf(key).type !== 'plain') continue;

@@ -54,7 +54,25 @@ const step = v.object({
   isRewrite: v.optional(v.boolean(), false),
 });
 
-export type Step = v.InferOutput<typeof step>;
+const past = v.object({
+  /**
+   * The values that merges have given the key or row in ordinary lineages, oldest first: the tag of that lineage, the
+   * id and the stamp of the step, and the value's digest. The id is empty if the step's author has not had that value.
+   */
+  results: v.array(v.tuple([v.string(), v.string(), v.number(), v.nullable(v.string())])),
+  /** The digests of a row before and after a collection has rewritten it in a newer form. */
+  rewrites: v.array(v.tuple([v.string(), v.string()])),
+});
+
+/** What stands in for the base that an ordinary lineage lacks. See `past.ts`. */
+export type Past = v.InferOutput<typeof past>;
+
+export const NO_PAST: Past = { results: [], rewrites: [] };
+
+export const isEmptyPast = ({ results, rewrites }: Past): boolean => !results[0] && !rewrites[0];
+
+/** Only a `copyStep` has a `past`: that of its sender. No trail stores it with the step. */
+export type Step = v.InferOutput<typeof step> & { readonly past?: Past };
 
 /** How much of a change a lineage has. */
 type Receipt = { readonly stamp: number; readonly own: State };
@@ -69,6 +87,7 @@ export type Trail = {
   count: number;
   /** The key; or the collection and the sort key of the row. */
   readonly subject: readonly string[];
+  past: Past;
 };
 
 const [index, flag] = [v.number(), v.boolean()];
@@ -82,6 +101,7 @@ const storedTrail = v.object({
   finals: v.array(v.string()),
   receipts: v.array(v.tuple([v.string(), v.number(), index])),
   steps: v.array(v.tuple([v.string(), v.number(), v.number(), index, index, index, flag, flag])),
+  past: v.optional(past, NO_PAST),
 });
 
 export function digestOfState(known: State): string | null {
@@ -108,7 +128,9 @@ export function hasNewNumber(base: unknown, value: unknown): boolean {
 /** The trail in these bytes; an empty one if there is none. */
 export function readTrail(bytes: Uint8Array | null | undefined, subject: readonly string[]): Trail {
   const parsed = v.safeParse(storedTrail, bytes && decode(bytes)?.value);
-  if (!parsed.success) return { receipts: new Map(), steps: [], author: '', count: 0, subject };
+  if (!parsed.success) {
+    return { receipts: new Map(), steps: [], author: '', count: 0, subject, past: NO_PAST };
+  }
   const { states, finals, receipts, steps, ...rest } = parsed.output;
   const at = (place: number): State => (place < states.length ? (states[place] ?? null) : UNKNOWN);
   return {
@@ -151,7 +173,8 @@ export function encodeTrail({ subject, author, count, ...trail }: Trail): Uint8A
     leftBytes -= known.length;
     return known;
   });
-  return encode({ subject, author, count, states: fitted.toReversed(), finals, receipts, steps });
+  const stored = { subject, author, count, states: fitted.toReversed(), finals, receipts, steps };
+  return encode(isEmptyPast(trail.past) ? stored : { ...stored, past: trail.past });
 }
 
 /** A change that has just been found by comparing two values. */

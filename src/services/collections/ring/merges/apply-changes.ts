@@ -6,6 +6,8 @@ import {
   inherit,
   isSameState,
   noteApplied,
+  noteResult,
+  rebased,
   rowTrailOf,
   tagOfLineage,
   type Due,
@@ -27,6 +29,7 @@ import { inParts, shuffled } from '../writes/in-parts.ts';
 import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
 import { cascadeTargets, markKept, mergeParents, parentsVerdict, trailIn } from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
+import { noteUpgrade } from './rewrites.ts';
 import { readPending, stepsOf, type PendingRow, type RecordGroup } from './row-steps.ts';
 import type { RowConflicts } from './row-conflicts.ts';
 import { isWithoutCopy } from './without-copy.ts';
@@ -167,7 +170,7 @@ export class ChangeApplier {
     mayCombine: boolean,
     earlier?: Plan,
   ): Promise<Plan> {
-    const { store, name, layout } = this.#context;
+    const { name, layout } = this.#context;
     const inbox = tx.partition(pending.partition);
     const [trail, place, ...firsts] = await Promise.all([
       trailIn(tx, name, pending.key),
@@ -176,14 +179,15 @@ export class ChangeApplier {
     ]);
     // Another tab may have been faster.
     const groups = pending.groups.filter((_, at) => firsts[at] !== undefined);
-    const [tag, isContinuation] = [
-      tagOfLineage(store.lineage?.id ?? ''),
-      store.lineage?.isContinuation === true,
-    ];
+    const { tag, isContinuation } = this.#receiver;
     const isInherited = ({ records }: RecordGroup): boolean => records[0]?.isApplied === true;
     const inherited = stepsOf(groups.filter(isInherited));
     inherit(trail, inherited);
     if (isContinuation) trail.steps.push(...inherited);
+    for (const step of isContinuation ? [] : inherited) {
+      noteResult(trail, tag, step);
+      await noteUpgrade(this.#context, trail, step);
+    }
     const stored = place.value as StoredRow | undefined;
     const due: Due[] = dueChanges(stepsOf(groups.filter(group => !isInherited(group))), trail, tag);
     if (isContinuation && due.length > 0) closeOwnStep(trail, tag, toState(stored));
@@ -199,11 +203,12 @@ export class ChangeApplier {
     mayCombine: boolean,
   ): Promise<Pick<Plan, 'row' | 'isCombined' | 'losses' | 'isWaiting'>> {
     const context = this.#context;
-    const isContinuation = context.store.lineage?.isContinuation === true;
+    const receiver = this.#receiver;
     const deliveries = groups.flatMap(({ records }) => records[0]?.hops.at(-1) ?? []);
     let merged: MergedRow = { row: stored };
     let losses: Lost[] = [];
-    for (const one of changes) {
+    for (const delivered of changes) {
+      const one = rebased(delivered, trail, receiver.tag, toState(merged.row));
       let next = await mergeRow(context, one, merged.row, mayCombine);
       // A deletion that has lost in a continuation arrives as a step without an effect.
       if (merged.row && (!next.row || one.steps.at(-1)?.own === null)) {
@@ -213,11 +218,9 @@ export class ChangeApplier {
         if (verdict === 'kept' && one.after === null) next = { row: merged.row };
         if (next.row) markKept(trail, one, verdict === 'kept' ? next.row : undefined);
       }
-      noteApplied(trail, one, {
-        before: toState(next.before ?? merged.row),
-        after: toState(next.row),
-        isContinuation,
-      });
+      const values = { before: toState(next.before ?? merged.row), after: toState(next.row) };
+      noteApplied(trail, one, values, receiver);
+      await noteUpgrade(context, trail, values);
       losses = lossesAfter(losses, one, next);
       merged = {
         row: next.row,
@@ -225,6 +228,11 @@ export class ChangeApplier {
       };
     }
     return { ...merged, losses, isWaiting: false };
+  }
+
+  get #receiver(): { readonly tag: string; readonly isContinuation: boolean } {
+    const { id = '', isContinuation = false } = this.#context.store.lineage ?? {};
+    return { tag: tagOfLineage(id), isContinuation };
   }
 
   /** Within one collection, a row that stays in any case does not wait, so that the others of its cycle can follow it. */
@@ -240,12 +248,13 @@ export class ChangeApplier {
     free: FreedRow | undefined,
     wasRemoved: boolean,
   ): Promise<void> {
-    const { name: collection, store } = this.#context;
+    const { name: collection } = this.#context;
     const { pending, id, groups, trail, row, stored, losses } = plan;
     if (groups.length === 0) return;
     const kept = free?.row ?? row;
     // A trail may keep only the digest of a large row, so a continuation has to deliver the row itself.
-    if (row !== stored || wasRemoved || store.lineage?.isContinuation) {
+    const isPassedOn = this.#receiver.isContinuation && trail.steps.length > 0;
+    if (row !== stored || wasRemoved || isPassedOn) {
       await this.#write(tx, plan, kept);
     }
     if (row && free) await this.#conflicts.record(tx, { id, row, fields: free.fields, kept });

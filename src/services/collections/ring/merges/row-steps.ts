@@ -18,6 +18,7 @@ import {
   type RowRecord,
   type State,
   type Step,
+  type Trail,
 } from '../../../../kit/changes.ts';
 import { inboxesOf } from '../../../../kit/conflicts.ts';
 import { behindAll } from '../../model/sort-key.ts';
@@ -150,19 +151,20 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     const parts = ofKind(records, 'inherited');
     const author = parts[0]?.author ?? '';
     const changes = netChanges(parts).filter(([before, after]) => !isSameState(before, after));
-    return changes.map(([before, after], at) =>
-      copyStep({ author, name: `${sumOf(parts)}+${at}` }, before, after),
-    );
+    const { past } = trailOf(records);
+    return changes.map(([before, after], at) => ({
+      ...copyStep({ author, name: `${sumOf(parts)}+${at}` }, before, after),
+      past,
+    }));
   });
   const written = all.flatMap(records => {
     const [[trail], own] = [ofKind(records, 'trail'), ofKind(records, 'own')];
     const [first, ...others] = netChanges(own);
     const [author = '', stamp] = [(own[0] ?? trail)?.author, sumOf(own)];
-    const stored = readTrail(trail?.after instanceof Uint8Array ? trail.after : null, []);
     const cutOff = ofKind(records, 'unconfirmed');
     const change = first && { start: first[0], current: first[1], stamp, hasMoved: own.length > 1 };
     return [
-      ...withOwnStep(stored, author, change ?? null),
+      ...withOwnStep(trailOf(records), author, change ?? null),
       ...others.map(([before, after], at) => newStep(`${author}.+${at}`, stamp, before, after)),
       ...netChanges(cutOff).map(([before, after]) =>
         cutOffStep(cutOff[0]?.author ?? '', before, after),
@@ -174,6 +176,11 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     ];
   });
   return [...inherited, ...written];
+}
+
+function trailOf(records: readonly RowRecord[]): Trail {
+  const after = records.find(({ kind }) => kind === 'trail')?.after;
+  return readTrail(after instanceof Uint8Array ? after : null, []);
 }
 
 /** If the row's new run has gone key by key, a move has only the part that deletes. That part must not count. */

@@ -11,6 +11,7 @@ import type { OnRun } from '../runs/sorted-map.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import { referencesOf } from '../../model/constraints/constraint.ts';
 import { checkParent } from '../constraints/references.ts';
+import { recordRewrite } from '../merges/rewrites.ts';
 import { recordBreach, recordDuplicate } from '../merges/row-conflicts.ts';
 
 /*
@@ -25,10 +26,11 @@ const ROWS_AT_ONCE = 16;
 
 /** Rewrites a row in its current form, if that is another one. */
 export async function migrateRow(
-  { layout, validator, onWrite }: OperationContext,
+  context: OperationContext,
   tx: StoreTransaction,
   key: string,
 ): Promise<void> {
+  const { layout, validator, onWrite } = context;
   const { value, bounds } = await layout.rows.locate(tx, key);
   if (value === undefined) return;
   const { indexes } = await layout.schema(bounds.schema);
@@ -37,7 +39,10 @@ export async function migrateRow(
   onWrite(key, true);
   // A write of the same transaction may have changed the row meanwhile.
   const change: RowChange = found => (isSameValue(found, value) ? row : found);
-  await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
+  const after = await writeRow(layout, tx, decodeKey(key)[0] as RowId, change);
+  if (after && isSameValue(after, row)) {
+    await recordRewrite(context, tx, key, { before: value as StoredRow, after });
+  }
 }
 
 /** Whether an index has a listed row in another place than its current form belongs. Queries must not trust it then. */

@@ -1,0 +1,85 @@
+import { digestOf } from '../../content/partition-key.ts';
+import type { Due } from './due-changes.ts';
+import {
+  digestOfState,
+  isSameState,
+  NO_PAST,
+  OF_COPY,
+  type Past,
+  type State,
+  type Step,
+  type Trail,
+} from './steps.ts';
+
+/*
+ * An ordinary lineage delivers a change as the difference from its marks. The receiver's value can differ from that mark
+ * although nobody has changed it there: both sides have taken in the same step since, or a collection has upgraded the
+ * row. The past of a trail has the digests that show this, so that the change is applied and not listed.
+ */
+
+/** A past keeps this many results, and this many rewrites. Without an older one, a change is listed. */
+const ENTRY_COUNT_MAX = 8;
+
+type Result = Past['results'][number];
+
+/** Notes that the ordinary lineage `self` has taken in a step. Its `before` and `after` are those of `self`. */
+export function noteResult(trail: Trail, self: string, step: Step): void {
+  const { id, stamp, before, after, own } = step;
+  const isOwn = isSameState(own, after);
+  if (!isOwn && isSameState(before, after)) return;
+  // The sender's value has replaced all that the sender has had.
+  const { results, rewrites } = (isOwn && step.past) || NO_PAST;
+  const result: Result = [self, isOwn ? id : '', stamp, digestOfState(after)];
+  trail.past = {
+    results: latest([...results, ...trail.past.results, result]),
+    rewrites: latest([...rewrites, ...trail.past.rewrites]),
+  };
+}
+
+/** Notes that these are two forms of one row. */
+export function noteRewrite(trail: Trail, before: Uint8Array, after: Uint8Array): void {
+  const rewrite: [string, string] = [digestOf(before), digestOf(after)];
+  trail.past = { ...trail.past, rewrites: latest([...trail.past.rewrites, rewrite]) };
+}
+
+/** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */
+export function rebased(due: Due, trail: Trail, self: string, theirs: State): Due {
+  const [first] = due.steps;
+  if (!first?.id.includes(OF_COPY) || typeof theirs === 'string') return due;
+  const forms = formsOf(theirs, trail.past);
+  if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
+  // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.
+  const isCurrent = trail.steps.every(({ id }) => id.startsWith(`${self}.`));
+  return isCurrent && hasHad(first.past ?? NO_PAST, trail.past, forms)
+    ? { ...due, before: theirs, mayRepeat: false }
+    : due;
+}
+
+/** Whether the receiver still has the result of a step that the sender has taken in too. */
+function hasHad(sender: Past, { results }: Past, forms: ReadonlySet<string | null>): boolean {
+  const last = results.at(-1);
+  if (!last || !forms.has(last[3])) return false;
+  return results.some(([, id, stamp, digest]) => {
+    if (id === '' || !forms.has(digest)) return false;
+    const [own = [], sent = []] = [results, sender.results].map(all =>
+      all.filter(result => result[1] === id),
+    );
+    // A result that both know is older than the marks. The receiver may have gone back to that value since.
+    if (sent.some(([holder]) => own.some(([other]) => other === holder))) return false;
+    return sent.some(result => result[2] > stamp || result[3] === digest);
+  });
+}
+
+/** The digests of a value and of its earlier forms. */
+function formsOf(value: State, { rewrites }: Past): Set<string | null> {
+  const forms = new Set([digestOfState(value)]);
+  for (const form of forms) {
+    for (const [before, after] of rewrites) if (after === form) forms.add(before);
+  }
+  return forms;
+}
+
+function latest<Entry extends Result | Past['rewrites'][number]>(entries: Entry[]): Entry[] {
+  const distinct = new Map(entries.toReversed().map(entry => [entry.join(' '), entry]));
+  return [...distinct.values()].slice(0, ENTRY_COUNT_MAX).toReversed();
+}

@@ -1,0 +1,105 @@
+import { expect } from 'chai';
+import type { Tabring } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
+import { EPOCH_MS } from '../../support/storm.ts';
+import { People } from './people.ts';
+
+const cardsOf = (ring: Tabring) => collection(ring, 'cards', { indexes: { byShelf: ['shelf'] } });
+
+/** The later version of the page has renamed a field. */
+const newCardsOf = (ring: Tabring) =>
+  collection(ring, 'cards', {
+    indexes: { byShelf: ['shelf'] },
+    version: 1,
+    upgrade: ({ title, ...rest }: { id: number; title: string }) => ({ ...rest, name: title }),
+  });
+
+describe('an edit that reaches a network which has continued for good (simulated)', function () {
+  this.timeout(120_000);
+
+  /** Bob's continuation inserts a key and a row. Eve continues it for good, and Ann edits both in the root. */
+  function editInserted(hasThird: boolean): Promise<unknown> {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob', 'dia']) await people.come(who);
+      await cardsOf(first).insert({ id: 0, shelf: 0 });
+      await people.crash('ann', 'cem', 'bob', 'dia');
+      if (hasThird) await people.continueAlone('dia', async () => {}, true);
+      const continuation = await people.come('bob');
+      await continuation.continueWithout();
+      await people.come('eve');
+      await continuation.put('key', 'Bob');
+      await cardsOf(continuation).insert({ id: 1, shelf: 1 });
+      await people.crash('bob', 'eve');
+      await people.continueAlone('eve', ring => cardsOf(ring).ready(), true);
+      if (hasThird) {
+        const third = await people.come('dia');
+        await people.returnTo(third, 'eve');
+        await cardsOf(third).ready();
+        await people.crash('dia', 'eve');
+      }
+      await people.come('cem');
+      const root = await people.come('ann');
+      await people.returnTo(root, 'bob');
+      await root.put('key', 'Ann');
+      await cardsOf(root).update(1, { shelf: 2 });
+      const { id } = (await people.come('eve')).lineage;
+      if (hasThird) await people.come('dia');
+      await people.until(() => root.lineage.id === id, 120_000);
+      await cardsOf(root).ready();
+      expect(await root.get('key')).to.equal('Ann');
+      expect(await cardsOf(root).get(1)).to.deep.equal({ id: 1, shelf: 2 });
+      // The rest of Bob's continuation repeats the insertions, for which a third network has no receipts.
+      if (!hasThird) expect(await root.conflicts()).to.deep.equal([]);
+    });
+  }
+
+  it('is applied if that network has inherited the insertion', () => editInserted(false));
+
+  it('is applied if it has the insertion from another such network', () => editInserted(true));
+
+  /** Bob continues for good, and `upgrade` opens the later page there. Ann edits one row, and both edit another. */
+  function editUpgraded(upgrade: (ring: Tabring, people: People) => Promise<unknown>) {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob']) await people.come(who);
+      await cardsOf(first).insertAll([1, 2].map(id => ({ id, shelf: 0, title: 'first' })));
+      await people.crash('ann', 'cem', 'bob');
+      const ring = await people.come('bob');
+      await ring.continueWithout({ forGood: true });
+      await upgrade(ring, people);
+      await people.come('ann');
+      const root = await people.come('cem');
+      for (const id of [1, 2]) await cardsOf(root).update(id, { shelf: 1 });
+      await people.crash('ann', 'cem');
+      const last = await people.come('bob');
+      await newCardsOf(last).update(2, { name: 'Bob' });
+      await people.come('ann');
+      await people.returnTo(last, 'cem');
+      expect(await newCardsOf(last).where({}).all()).to.deep.equal([
+        { id: 1, shelf: 1, name: 'first' },
+        { id: 2, shelf: 0, name: 'Bob' },
+      ]);
+      expect((await last.conflicts()).map(({ key }) => key)).to.deep.equal([2]);
+    });
+  }
+
+  const readShelf = (ring: Tabring) => newCardsOf(ring).where({ shelf: 0 }).all();
+
+  it('is applied if that network has only upgraded the row', () =>
+    editUpgraded(async (ring, people) => {
+      await readShelf(ring);
+      await people.go('bob');
+    }));
+
+  it('is applied if a continuation of that network has only upgraded the row', () =>
+    editUpgraded(async (_, people) => {
+      await people.come('eve');
+      await people.crash('bob', 'eve');
+      await people.continueAlone('eve', readShelf);
+      await people.returnTo(await people.come('bob'), 'eve');
+      await people.go('eve', 'bob');
+    }));
+});
