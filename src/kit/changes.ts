@@ -12,6 +12,6 @@ export { authorOf } from '../core/replication/lineage/changes/cut-off.ts';
 export { rowRecord, type RowRecord } from '../core/replication/lineage/changes/records.ts';
 export * from '../core/replication/lineage/changes/steps.ts';
 export * from '../core/replication/lineage/changes/due-changes.ts';
-export * from '../core/replication/lineage/changes/past.ts';
+export { noteResult, noteRewrite } from '../core/replication/lineage/changes/past.ts';
 export { isRecovery } from '../core/replication/lineage/recovery.ts';
 export { BEGUN_HERE } from '../core/replication/lineage/unknown-slots.ts';

@@ -1,12 +1,13 @@
 import { digestOf } from '../../content/partition-key.ts';
 import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
-import { noteResult } from './past.ts';
+import { formsOf, hasHad, noteResult } from './past.ts';
 import {
   changesNumber,
   FINAL,
   hasNewNumber,
   inherit,
   isSameState,
+  NO_PAST,
   OF_COPY,
   undecidedBefore,
   UNKNOWN,
@@ -123,6 +124,19 @@ function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): b
       ? !other.startsWith(lineage + OF_COPY)
       : other.includes(OF_COPY) && isSameState(own, after),
   );
+}
+
+/** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */
+export function rebased(due: Due, trail: Trail, self: string, theirs: State): Due {
+  const [first] = due.steps;
+  if (!first?.id.includes(OF_COPY) || typeof theirs === 'string') return due;
+  const forms = formsOf(theirs, trail.past);
+  if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
+  // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.
+  const isCurrent = trail.steps.every(({ id }) => id.startsWith(`${self}.`));
+  return isCurrent && hasHad(first.past ?? NO_PAST, trail.past, forms)
+    ? { ...due, before: theirs, mayRepeat: false }
+    : due;
 }
 
 /** Notes that a change has taken the value from `before` to `after`. A continuation keeps the steps, to pass them on. */

@@ -3,7 +3,6 @@ import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { FoundItem } from '../lineage-message.ts';
 import { headOfState, isServiceKey } from './key-kinds.ts';
 import { conflictEntries } from './conflicts.ts';
-import { rebased } from './past.ts';
 import { toPut, type Put } from './records.ts';
 import {
   closeOwnStep,
@@ -19,7 +18,14 @@ import {
   type Step,
   type Trail,
 } from './steps.ts';
-import { dueChanges, isDoubtful, noteApplied, rewritesDeleted, type Due } from './due-changes.ts';
+import {
+  dueChanges,
+  isDoubtful,
+  noteApplied,
+  rebased,
+  rewritesDeleted,
+  type Due,
+} from './due-changes.ts';
 
 type Bytes = Uint8Array | null;
 

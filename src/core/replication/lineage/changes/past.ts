@@ -1,10 +1,8 @@
 import { digestOf } from '../../content/partition-key.ts';
-import type { Due } from './due-changes.ts';
 import {
   digestOfState,
   isSameState,
   NO_PAST,
-  OF_COPY,
   type Past,
   type State,
   type Step,
@@ -42,21 +40,12 @@ export function noteRewrite(trail: Trail, before: Uint8Array, after: Uint8Array)
   trail.past = { ...trail.past, rewrites: latest([...trail.past.rewrites, rewrite]) };
 }
 
-/** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */
-export function rebased(due: Due, trail: Trail, self: string, theirs: State): Due {
-  const [first] = due.steps;
-  if (!first?.id.includes(OF_COPY) || typeof theirs === 'string') return due;
-  const forms = formsOf(theirs, trail.past);
-  if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
-  // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.
-  const isCurrent = trail.steps.every(({ id }) => id.startsWith(`${self}.`));
-  return isCurrent && hasHad(first.past ?? NO_PAST, trail.past, forms)
-    ? { ...due, before: theirs, mayRepeat: false }
-    : due;
-}
-
 /** Whether the receiver still has the result of a step that the sender has taken in too. */
-function hasHad(sender: Past, { results }: Past, forms: ReadonlySet<string | null>): boolean {
+export function hasHad(
+  sender: Past,
+  { results }: Past,
+  forms: ReadonlySet<string | null>,
+): boolean {
   const last = results.at(-1);
   if (!last || !forms.has(last[3])) return false;
   return results.some(([, id, stamp, digest]) => {
@@ -71,7 +60,7 @@ function hasHad(sender: Past, { results }: Past, forms: ReadonlySet<string | nul
 }
 
 /** The digests of a value and of its earlier forms. */
-function formsOf(value: State, { rewrites }: Past): Set<string | null> {
+export function formsOf(value: State, { rewrites }: Past): Set<string | null> {
   const forms = new Set([digestOfState(value)]);
   for (const form of forms) {
     for (const [before, after] of rewrites) if (after === form) forms.add(before);
