@@ -1,11 +1,13 @@
 import { digestOf } from '../../content/partition-key.ts';
 import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
+import { formsOf, hasHad, noteResult } from './past.ts';
 import {
   changesNumber,
   FINAL,
   hasNewNumber,
   inherit,
   isSameState,
+  NO_PAST,
   OF_COPY,
   undecidedBefore,
   UNKNOWN,
@@ -124,13 +126,29 @@ function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): b
   );
 }
 
+/** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */
+export function rebased(due: Due, trail: Trail, self: string, theirs: State): Due {
+  const [first] = due.steps;
+  if (!first?.id.includes(OF_COPY) || typeof theirs === 'string') return due;
+  const forms = formsOf(theirs, trail.past);
+  if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
+  // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.
+  const isCurrent = trail.steps.every(({ id }) => id.startsWith(`${self}.`));
+  return isCurrent && hasHad(first.past ?? NO_PAST, trail.past, forms)
+    ? { ...due, before: theirs, mayRepeat: false }
+    : due;
+}
+
 /** Notes that a change has taken the value from `before` to `after`. A continuation keeps the steps, to pass them on. */
 export function noteApplied(
   trail: Trail,
   due: Due,
-  values: { readonly before: State; readonly after: State; readonly isContinuation: boolean },
+  values: { readonly before: State; readonly after: State },
+  { tag, isContinuation }: { readonly tag: string; readonly isContinuation: boolean },
 ): void {
-  const { after, isContinuation } = values;
+  const { after } = values;
+  const last = due.steps.at(-1);
+  if (last && !isContinuation) noteResult(trail, tag, { ...last, ...values });
   const before = wasThereAlready(due, values.before, after) ? due.before : values.before;
   for (const [at, one] of isContinuation ? due.steps.entries() : []) {
     const from = trail.receipts.get(one.id)?.stamp ?? 0;

@@ -18,7 +18,14 @@ import {
   type Step,
   type Trail,
 } from './steps.ts';
-import { dueChanges, isDoubtful, noteApplied, rewritesDeleted, type Due } from './due-changes.ts';
+import {
+  dueChanges,
+  isDoubtful,
+  noteApplied,
+  rebased,
+  rewritesDeleted,
+  type Due,
+} from './due-changes.ts';
 
 type Bytes = Uint8Array | null;
 
@@ -76,8 +83,9 @@ export function mergeKey(
   const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
   const losers: { readonly value: Bytes; readonly source: string; readonly base: Bytes }[] = [];
   let conflict: Conflict | null = null;
-  for (const one of due) {
+  for (const delivered of due) {
     const before: State = value;
+    const one = rebased(delivered, trail, tag, before);
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
     // The list leaves out the keys of services, so a doubt would drop their changes.
     const mayRepeat = one.mayRepeat && !isServiceKey(key);
@@ -98,7 +106,7 @@ export function mergeKey(
     if (outcome.loser) losers.push({ ...outcome.loser, source, base });
     conflict = outcome.conflict ?? conflict;
     value = outcome.kept;
-    noteApplied(trail, one, { before, after: value, isContinuation });
+    noteApplied(trail, one, { before, after: value }, receiver);
   }
   const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source, loser.base));
   return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };
