@@ -4,6 +4,7 @@ import {
   replayCommitOrder,
   type CommitOrdersOptions,
 } from '../../src/simulation/index.ts';
+import { isLong } from '../support/scale.ts';
 
 const ONE: CommitOrdersOptions = {
   scenario: 'one',
@@ -42,11 +43,14 @@ const TRIED: readonly [name: string, options: Partial<CommitOrdersOptions>][] = 
 describe('the messages of a commit', function () {
   this.timeout(120_000);
 
-  for (const [name, options] of TRIED) {
+  for (const [at, [name, options]] of TRIED.entries()) {
     it(`may arrive in any order while ${name}`, () => {
-      const report = exploreCommitOrders({ ...ONE, ...options });
+      const all = options.scheduleCountMax ?? ONE.scheduleCountMax;
+      // The first two catch mutants, so they always try all of their schedules.
+      const scheduleCountMax = isLong || at < 2 ? all : all / 2;
+      const report = exploreCommitOrders({ ...ONE, ...options, scheduleCountMax });
       expect(report.found).to.deep.equal([]);
-      expect(report.schedules).to.equal(options.scheduleCountMax ?? ONE.scheduleCountMax);
+      expect(report.schedules).to.equal(scheduleCountMax);
       expect(report.states, 'states').to.be.above(1_000);
     });
   }

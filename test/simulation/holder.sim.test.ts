@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../src/index.ts';
-import { isLong } from '../support/scale.ts';
+import { seedsTo } from '../support/scale.ts';
 import { JOIN, NETWORK, untilWhole, World } from '../support/world.ts';
 
 const BROWSERS = ['ann', 'bob', 'cy'];
@@ -9,7 +9,7 @@ const ROLES = ['member', 'host', 'guest'] as const;
 const STEP_COUNT = 25;
 
 describe('browsers whose tabs come, go, stand still and change their roles (simulated)', () => {
-  for (let seed = 1; seed <= (isLong ? 40 : 3); seed++) {
+  for (const seed of seedsTo(40)) {
     it(`keep every confirmed write, and end with one holder each, seed ${seed}`, () => {
       const { sim } = new World({ seed, network: NETWORK });
       const random = sim.random.fork();

@@ -6,6 +6,7 @@ import { PlacementCheck } from '../../src/simulation/checkers/placement-checks.t
 import { cellFaults, RestWatch, Simulation } from '../../src/simulation/index.ts';
 import { runStorm } from '../core/transaction/storm.ts';
 import { ref } from '../elements/fixtures.ts';
+import { isLong } from '../support/scale.ts';
 
 /** The browsers a to f have joined in this order. */
 function cards(changes: Readonly<Record<string, Partial<Traits>>> = {}): Card[] {
@@ -76,7 +77,7 @@ describe('the watch of a ring at rest', () => {
 describe('transactions under all faults with automatic placement', function () {
   this.timeout(120_000);
   // Degree 4 in compact placement, a change of placement in each direction, and tabs of an earlier release.
-  for (const seed of [1, 13, 19, 4, 10]) {
+  for (const seed of isLong ? [1, 13, 19, 4, 10] : [1, 19, 10]) {
     it(`stay strictly serializable, and the cells come to rest (seed ${seed})`, () => {
       const { violations, counts } = runStorm(seed, { placement: 'auto' });
       expect(violations).to.deep.equal([]);

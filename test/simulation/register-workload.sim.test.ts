@@ -9,7 +9,7 @@ import {
   type PeerMessage,
   type PeerResult,
 } from '../../src/simulation/index.ts';
-import { isLong, sample } from '../support/scale.ts';
+import { isLong, long, seedsTo } from '../support/scale.ts';
 import { anyone, AUTO, bytes, get, grow, put, settle } from '../core/scenario/helpers.ts';
 
 const RUN: OverlayRunOptions = {
@@ -55,13 +55,14 @@ describe('the register workload', function () {
   it('repeats itself from a seed, and from the plan it made', () => {
     const options = { ...BRIEF, faults: ALL };
     const report = runOverlay(options);
-    expect(runOverlay(options)).to.deep.equal(report);
+    if (isLong) expect(runOverlay(options)).to.deep.equal(report);
     expect(runOverlay({ ...options, faults: [], plan: report.plan })).to.deep.equal(report);
   });
 
   for (const degree of [3, 4, 5]) {
-    for (const seed of sample([1, 2])) {
-      it(`is a register in a storm of all faults (degree ${degree}, seed ${seed})`, () => {
+    const declare = degree === 4 ? it : long(it);
+    for (const seed of seedsTo(2)) {
+      declare(`is a register in a storm of all faults (degree ${degree}, seed ${seed})`, () => {
         const report = runOverlay({
           ...RUN,
           ...AUTO,
@@ -80,7 +81,7 @@ describe('the register workload', function () {
   const larger = { ...BRIEF, nodes: 12, durationMs: 20_000 };
   let calmHash: string | undefined;
   for (const kind of STORE_FAULT_KINDS) {
-    it(`lets ${kind} happen, and what happens bites`, () => {
+    long(it)(`lets ${kind} happen, and what happens bites`, () => {
       const faults = [kind] as const;
       const report = runOverlay({ ...larger, faults });
       expect(report.faults[kind]).to.be.above(0);

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { runOverlay, type FaultKind } from '../../src/simulation/index.ts';
+import { sample } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: small rings in storms of each kind of fault, with
@@ -22,7 +23,7 @@ const FIFTH_MISSING = {
 
 describe('storms', () => {
   for (const { faults, seeds } of STORMS) {
-    for (const seed of seeds) {
+    for (const seed of sample(seeds)) {
       it(`of ${faults.join(' and ')} end in one perfect ring (seed ${seed})`, () => {
         const { found } = runOverlay({
           nodes: 12,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { runOverlay, type OverlayRunOptions } from '../../src/simulation/index.ts';
-import { sample } from '../support/scale.ts';
+import { isLong, sample } from '../support/scale.ts';
 
 /**
  * Goal: what no scenario thought of. Method: lists under transactions in storms of all faults, with
@@ -29,7 +29,7 @@ function expectSound(options: Omit<OverlayRunOptions, 'durationMs'>): void {
 describe('storms over transactions', function () {
   this.timeout(120_000);
   for (const { degree, nodes, all } of STORMS) {
-    for (const seed of all) {
+    for (const seed of isLong ? all : all.slice(0, 1)) {
       it(`leave ${degree} replicas strictly serializable (seed ${seed})`, () => {
         // Only spread placement gives the keys of one transaction different owners.
         expectSound({

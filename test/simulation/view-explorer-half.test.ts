@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { exploreViews, type ViewExploreOptions } from '../../src/simulation/index.ts';
 import { CONFIRMATION_SURVIVES, CONFIRMS_AFTER_PROMISE, VIEWS } from './view-defects.ts';
+import { long } from '../support/scale.ts';
 
 const HALF = {
   ...VIEWS,
@@ -26,7 +27,8 @@ describe("the explorer of view changes, with the senior's half", function () {
     ['a host with a second tab, and a crash', { scenario: 'witness', crashCount: 1 }],
   ];
   for (const [name, options] of worlds) {
-    it(`finds nothing wrong with ${name}`, () => {
+    const declare = options.crashCount ? long(it) : it;
+    declare(`finds nothing wrong with ${name}`, () => {
       const report = exploreViews({ ...HALF, ...options });
       expect(report.found).to.deep.equal([]);
       expect(report.isExhaustive, `all of ${report.states} states`).to.equal(true);

@@ -5,7 +5,7 @@ import {
   type ViewExploreOptions,
 } from '../../src/simulation/index.ts';
 import * as defects from './view-defects.ts';
-import { sample } from '../support/scale.ts';
+import { long, sample } from '../support/scale.ts';
 
 const { VIEWS } = defects;
 
@@ -154,8 +154,15 @@ describe('the explorer of view changes', function () {
       /^view: epoch 2 is /,
     ],
   ];
+  // One defect for each kind of check: of promises, of views and of data.
+  const usual = [
+    defects.PROMISE_NOT_WRITTEN,
+    defects.ACCEPTED_IGNORED,
+    defects.PULLED_WHILE_ACTIVE,
+  ];
   for (const [name, defect, options, text] of planted) {
-    it(`finds ${name}`, () => {
+    const declare = usual.includes(defect) ? it : long(it);
+    declare(`finds ${name}`, () => {
       const { found } = exploreViews({ ...VIEWS, ...options, defect });
       expect(found[0]?.text).to.match(text);
       expect(found[0]?.steps.length, 'steps that lead there').to.be.within(1, 30);

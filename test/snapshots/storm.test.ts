@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { seedsTo } from '../support/scale.ts';
+import { long, seedsTo } from '../support/scale.ts';
 import { CONTROLS, without } from './controls.ts';
 import { runStorm } from './storm.ts';
 
@@ -15,7 +15,7 @@ describe('snapshots of a bank', () => {
   }
 
   for (const [name, control] of Object.entries(CONTROLS)) {
-    it(`are wrong in some run without the step ${name}`, async () => {
+    long(it)(`are wrong in some run without the step ${name}`, async () => {
       let violation: string | undefined;
       for (let seed = 1; seed <= 30 && violation === undefined; seed++) {
         [violation] = (await without(control, () => runStorm(seed))).violations;

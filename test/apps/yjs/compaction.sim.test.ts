@@ -4,7 +4,7 @@ import type { DocumentRow } from '../../../src/apps/yjs/index.ts';
 import { rowsOf, sum } from '../../../src/apps/yjs/rows.ts';
 import { sizeOf } from '../../../src/kit/value-size.ts';
 import { outbox } from '../../../src/services/collections/index.ts';
-import { isLong, long } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 import { append, JOIN, SETTLE_MS, textOf, withWriters } from './writers.ts';
 
 const bytesOf = (rows: readonly DocumentRow[]): number => sum(rows, row => sizeOf({ ...row }));
@@ -96,7 +96,7 @@ describe('the compaction of Yjs documents', () => {
    * Three people type and delete words, and all of their tabs compact. Two of them are cut off, reloaded and crashed at
    * random. Each edit also goes straight to a reference document, which all must equal in the end.
    */
-  for (let seed = 1; seed <= (isLong ? 100 : 3); seed++) {
+  for (const seed of seedsTo(100)) {
     it(
       `loses nothing beside offline typing (seed ${seed})`,
       withWriters(async (writers, home) => {

@@ -9,7 +9,7 @@ import type {
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { anyone, bytes, text } from '../scenario/helpers.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, growBranched } from './helpers.ts';
 
 const OP = { type: 'ask', handler: 'who/1', payload: bytes('who is there?') } as const;
@@ -78,7 +78,7 @@ describe('questions to all (simulated)', function () {
     });
   }
 
-  for (const seed of [6, 8, 11, 24]) {
+  for (const seed of sample([6, 8, 11, 24])) {
     it(`counts nobody in a branch twice (seed ${seed})`, () => {
       const sim = growBranched({ seed, config: MERGING }, 0.3);
       answer(sim);
@@ -93,7 +93,9 @@ describe('questions to all (simulated)', function () {
   let repeatedCount = 0;
   for (const seed of isLong ? seedsTo(12) : [1, 2, 3, 4, 5]) {
     it(`has the answers of all that stay, each once, while peers crash under it (seed ${seed})`, () => {
-      const sim = grow(32, { seed, config: MERGING });
+      // Replicas are most of the cost. They add links, and so change who gets which part.
+      const hasReplicas = isLong || seed === 2;
+      const sim = grow(32, { seed, config: { hasReplicas, ...MERGING } });
       sim.run(10_000);
       const asked = answer(sim, () => sim.random.between(0, 40));
       const origin = anyone(sim);

@@ -9,7 +9,7 @@ import {
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
 import { addPeers, anyone, bytes } from '../scenario/helpers.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { sample, seedsTo } from '../../support/scale.ts';
 import { begin, countSent, grow, growBranched, Received } from './helpers.ts';
 
 const OP = { type: 'broadcast', payload: bytes('to all') } as const;
@@ -53,7 +53,7 @@ describe('broadcast (simulated)', function () {
   const branched = [
     ...seedsTo(4).map(seed => ({ seed, share: 0.1 })),
     // Fingers stand in branches whose roots are far on.
-    ...[6, 8, 11, 24].map(seed => ({ seed, share: 0.3 })),
+    ...sample([6, 8, 11, 24]).map(seed => ({ seed, share: 0.3 })),
   ];
   for (const { seed, share } of branched) {
     it(`reaches branches where ${share} of the links cannot open (seed ${seed})`, () => {

@@ -37,7 +37,7 @@ function crashes(hub: number, random: Random): Fault[] {
  * must end in one perfect ring with all replicas and fingers.
  */
 describe('relays that crash, where half of all pairs cannot link', () => {
-  for (let seed = 1; seed <= (isLong ? 200 : 4); seed++) {
+  for (let seed = 1; seed <= (isLong ? 200 : 2); seed++) {
     it(`lose nothing, and end in one perfect ring (seed ${seed})`, () => {
       const random = new Random(seed);
       const hub = 1 + random.below(2);

@@ -54,7 +54,7 @@ describe('tunnels, with changing routes and restarts of the server', () => {
     expect(counts.direct, 'tunnels that direct links have replaced').to.be.above(0);
   });
 
-  for (let seed = 1; seed <= (isLong ? 100 : 4); seed++) {
+  for (let seed = 1; seed <= (isLong ? 100 : 2); seed++) {
     it(`lose nothing, and make progress (seed ${seed})`, () => {
       counts.tunnels = 0;
       let storm!: { sim: Simulation; blocked: string };

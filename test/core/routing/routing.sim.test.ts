@@ -13,6 +13,7 @@ import {
   type SimulatedPeer,
   type SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { sample } from '../../support/scale.ts';
 
 /** Fingers are as they should be this long after the ring is, whatever happened. */
 const FINGERS_MS = 45_000;
@@ -184,7 +185,7 @@ describe('routing (simulated)', function () {
   });
 
   // Goal: lookups find owners in branches. Method: a share of all pairs can never have a link.
-  for (const seed of SEEDS_WITH_BRANCHES) {
+  for (const seed of sample(SEEDS_WITH_BRANCHES)) {
     it(`finds every owner though some pairs cannot be linked (seed ${seed})`, () => {
       const network = { unlinkableShare: 0.25 };
       const config = { merge: { isAutomatic: false }, hasRelays: false };

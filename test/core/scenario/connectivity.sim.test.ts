@@ -9,6 +9,7 @@ import type {
   SimulatedPeer,
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 const PEERS = 25;
 const LOOKUPS = 60;
@@ -32,7 +33,7 @@ function allBut(...pairs: string[]): (a: PeerId, b: PeerId) => boolean {
 describe('a ring that peers only join', () => {
   for (const unlinkableShare of [0, 0.1, 0.3]) {
     const percent = Math.round(100 - 100 * unlinkableShare);
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of seedsTo(6)) {
       it(`has one owner for each identifier, with ${percent} % of pairs (seed ${seed})`, () => {
         const network = { unlinkableShare };
         const sim = withoutRelays({ seed, network });

@@ -6,7 +6,7 @@ import { Simulation, type PeerOptions, type SimulatedPeer } from '../../../src/s
 import { conflictsOf, founderOf, founders, goOn, ONE_MS, untilOne } from './networks.ts';
 import { AUTO, bytes, expectAll, fill, get, put, settle, text } from './helpers.ts';
 import { nextId } from '../../snapshots/world.ts';
-import { sample } from '../../support/scale.ts';
+import { isLong, sample, seedsTo } from '../../support/scale.ts';
 
 /**
  * Goal: who is left without a majority goes on in a network of its own, and when the others are back
@@ -117,7 +117,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(founderOf(arrived)).to.not.equal(founder);
   });
 
-  for (const seed of sample([5, 6, 7, 19])) {
+  for (const seed of isLong ? [5, 6, 7, 19] : [5]) {
     it(`may be what each of those who are left does (seed ${seed})`, () => {
       const { sim, conflicts, founder } = world(seed, 4);
       const expected = new Map<string, string | null>(fill(sim, 30));
@@ -175,7 +175,7 @@ describe('a network that goes on without its majority (simulated)', () => {
     expect(conflicts).to.deep.equal([]);
   });
 
-  for (const seed of [1, 2]) {
+  for (const seed of seedsTo(2)) {
     it(`refuses reads of keys without a copy, and lets their changes win (seed ${seed})`, () => {
       const { sim, conflicts, founder } = spreadWorld(seed, 8, {
         replicas: { deletedMs: 4_000, repairMs: 2_000 },
@@ -281,8 +281,11 @@ describe('a network that goes on without its majority (simulated)', () => {
 
   for (const degree of sample([4, 3, 5])) {
     it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
-      const seeds = Array.from({ length: 8 }, (_, i) => i + 1);
-      expect(seeds.filter(seed => storm(seed, degree)).length, 'storms').to.be.above(3);
+      let stormCount = 0;
+      for (let seed = 1; seed <= 8 && (isLong || stormCount < 4); seed++) {
+        if (storm(seed, degree)) stormCount += 1;
+      }
+      expect(stormCount, 'storms').to.be.above(3);
     });
   }
 });

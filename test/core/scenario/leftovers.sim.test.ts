@@ -7,6 +7,7 @@ import {
   type Simulation,
 } from '../../../src/simulation/index.ts';
 import { anyone, expectAll, fill, get, growSpread, put, settle } from './helpers.ts';
+import { sample } from '../../support/scale.ts';
 
 /** Background comparison and sweeping come round within so long, and deletions grow old enough. */
 const REST_MS = 60_000 + 4 * 20_000;
@@ -66,11 +67,11 @@ function leftovers({ id, peer, store }: SimulatedPeer): string[] {
 describe('after peers have come and gone (simulated)', function () {
   this.timeout(120_000);
 
-  for (const [degree, seed] of [
-    [3, 1],
+  for (const [degree, seed] of sample([
     [4, 2],
+    [3, 1],
     [5, 3],
-  ] as const) {
+  ] as const)) {
     it(`nothing is left that nobody needs (degree ${degree}, seed ${seed})`, () => {
       const sim = growSpread(7, { seed, degree });
       const expected = fill(sim, 40);

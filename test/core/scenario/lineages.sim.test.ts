@@ -10,7 +10,7 @@ import {
 } from '../../../src/simulation/index.ts';
 import { conflictsOf, founders, goOn, untilOne, type Conflict } from './networks.ts';
 import { AUTO, bytes, expectAll, get, put, text } from './helpers.ts';
-import { sample } from '../../support/scale.ts';
+import { long, sample } from '../../support/scale.ts';
 
 /**
  * Goal: networks of one name that were founded apart become one, and no value that was acknowledged
@@ -149,7 +149,8 @@ describe('networks of one name that were founded apart (simulated)', () => {
     [4, 15],
     [4, 38],
   ] as const) {
-    it(`become one while peers crash and come back (degree ${degree}, seed ${seed})`, () => {
+    const declare = seed === 12 ? it : long(it);
+    declare(`become one while peers crash and come back (degree ${degree}, seed ${seed})`, () => {
       const world = foundApart({ seed, degree, sizes: [5, 5] });
       const { sim } = world;
       const random = sim.random.fork();

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { runLoad } from '../../../src/simulation/verify/workloads/load-run.ts';
+import { sample } from '../../support/scale.ts';
 
 /**
  * Goal: more work than a ring can carry does it no harm. Method: tabs with processors, of other speeds in
@@ -8,7 +9,7 @@ import { runLoad } from '../../../src/simulation/verify/workloads/load-run.ts';
  */
 describe('more load than a ring can carry (simulated)', () => {
   // With a slow page among them: 2, 6, 10, 23. Everybody observes what is written: 3, 6, 22, 23, 28.
-  for (const seed of [10, 6, 28, 2, 3, 5, 7, 11, 21, 22, 23, 26]) {
+  for (const seed of sample([10, 6, 28, 2, 3, 5, 7, 11, 21, 22, 23, 26])) {
     it(`ends with all of it done, and leaves nothing behind (seed ${seed})`, () => {
       const { found, calls } = runLoad({ seed });
       expect(found).to.deep.equal([]);

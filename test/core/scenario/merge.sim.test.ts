@@ -8,7 +8,7 @@ import {
   type SimulatedPeer,
   type Simulation,
 } from '../../../src/simulation/index.ts';
-import { isLong, seedsTo } from '../../support/scale.ts';
+import { isLong, long, seedsTo } from '../../support/scale.ts';
 import { addPeers, overlay, settle, untilRight } from './helpers.ts';
 
 /** After this every link across a cut has failed, and been given up. */
@@ -74,8 +74,9 @@ describe('rings that a cut has made of one', () => {
     [24, 2],
     [40, 4],
   ] as const) {
+    const declare = count < 40 ? it : long(it);
     for (const seed of seedsTo(4)) {
-      it(`merge: ${count} peers in ${parts} parts (seed ${seed})`, () => {
+      declare(`merge: ${count} peers in ${parts} parts (seed ${seed})`, () => {
         const sim = ring(count, seed);
         const groups = cut(sim, parts);
         sim.run(LONG_CUT_MS);

@@ -12,7 +12,7 @@ import {
   type SimulatedPeer,
   type Simulation,
 } from '../../../src/simulation/index.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { sample, seedsTo } from '../../support/scale.ts';
 import { anyone, grow, settle } from './helpers.ts';
 
 const SET = setKey('tags');
@@ -75,7 +75,7 @@ function contend(sim: Simulation, clientCount: number, operationCount: number): 
 describe('one set, many who add and remove (simulated)', function () {
   this.timeout(120_000);
 
-  for (const degree of [3, 5]) {
+  for (const degree of sample([3, 5])) {
     for (const seed of seedsTo(2)) {
       it(`refuses nobody while peers crash (degree ${degree}, seed ${seed})`, () => {
         const sim = grow(16, { seed, degree });

@@ -7,6 +7,7 @@ import { compareVersions, type Version } from '../../../src/core/replication/con
 import type { SimulatedPeer, Simulation } from '../../../src/simulation/index.ts';
 import { anyone, bytes, get, grow, put, settle } from '../scenario/helpers.ts';
 import { commit, finish, readAll } from './helpers.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 const KEYS = ['x', 'y'] as const;
 
@@ -36,7 +37,7 @@ function ownersOf(sim: Simulation, key: string): SimulatedPeer[] {
 describe('transactions among whole peers (simulated)', function () {
   this.timeout(120_000);
 
-  for (let seed = 1; seed <= 5; seed++) {
+  for (const seed of seedsTo(5)) {
     it(`has of two that write the same keys at once at most one get through (seed ${seed})`, () => {
       const sim = world(seed);
       const [one, two] = sim.random.sample(sim.members, 2) as [SimulatedPeer, SimulatedPeer];

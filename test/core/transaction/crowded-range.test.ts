@@ -15,7 +15,7 @@ function bookIfFree(ring: Tabring): Promise<boolean> {
 }
 
 describe('32 tabs that insert a row if a range is empty', () => {
-  for (const seed of [2, 4, ...(isLong ? [1, 3, 5] : [])]) {
+  for (const seed of isLong ? [1, 2, 3, 4, 5] : [2]) {
     it(`all finish, and one of them inserts (seed ${seed})`, () =>
       withRings({ seed, count: 32, network }, async rings => {
         const results = await Promise.all(rings.map(bookIfFree));

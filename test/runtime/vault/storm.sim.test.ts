@@ -1,10 +1,14 @@
 import { expect } from 'chai';
 import { runStorm } from './storm.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 describe('transactions with a vault under faults', () => {
-  for (let seed = 1; seed <= 5; seed++) {
+  let first: ReturnType<typeof runStorm> | undefined;
+  const runFirst = () => (first ??= runStorm(1));
+
+  for (const seed of seedsTo(5)) {
     it(`are strictly serializable, and go on afterwards (seed ${seed})`, async () => {
-      const { violations, counts } = await runStorm(seed);
+      const { violations, counts } = await (seed === 1 ? runFirst() : runStorm(seed));
       expect(violations).to.eql([]);
       expect(counts['committed']).to.be.above(10);
       expect(counts['finishedCompactions']).to.be.above(0);
@@ -12,6 +16,6 @@ describe('transactions with a vault under faults', () => {
   }
 
   it('repeat themselves, event for event', async () => {
-    expect((await runStorm(1)).traceHash).to.equal((await runStorm(1)).traceHash);
+    expect((await runFirst()).traceHash).to.equal((await runStorm(1)).traceHash);
   });
 });

@@ -7,7 +7,7 @@ import {
   type PartitionStore,
 } from '../../../src/services/collections/index.ts';
 import { Random } from '../../../src/simulation/index.ts';
-import { isLong } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { NETWORK, withRings, World } from '../../support/world.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
@@ -25,7 +25,7 @@ const cardsUpTo = (count: number): Card[] =>
 const NO_REPAIR = { replicas: { repairMs: 3_600_000 } };
 
 describe('a live query', () => {
-  for (let seed = 1; seed <= (isLong ? 40 : 2); seed++) {
+  for (const seed of seedsTo(40)) {
     it(`shows what a fresh query returns after random writes, seed ${seed}`, () =>
       inVirtualTime(async () => {
         const [random, store] = [new Random(seed), new MemoryStore()];

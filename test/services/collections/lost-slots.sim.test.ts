@@ -7,7 +7,7 @@ import { collection, type RowGap } from '../../../src/services/collections/index
 import { Layout } from '../../../src/services/collections/ring/layout.ts';
 import { WHOLE, type SortedMap } from '../../../src/services/collections/ring/runs/sorted-map.ts';
 import { KEY_END } from '../../../src/services/collections/model/sort-key.ts';
-import { isLong } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { JOIN, untilWhole, World } from '../../support/world.ts';
 
 /*
@@ -101,7 +101,7 @@ describe('a collection whose network continues for good without some slots', () 
     return sim.drive(test);
   });
 
-  for (let seed = 1; seed <= (isLong ? 5 : 2); seed++) {
+  for (const seed of seedsTo(5)) {
     it(`serves the rows that are left, reports the gaps, and takes in rows that return (seed ${seed})`, () => {
       const world = new World({ seed, slotCount: 16, join: { ...JOIN, placement: 'spread' } });
       const { sim } = world;

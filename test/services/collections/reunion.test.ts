@@ -7,6 +7,7 @@ import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
 import { codeOf, task, TASK_OPTIONS, tasksOf, until, untilEqual, type Task } from './tasks.ts';
 import { MovingTab, putBack } from './two-networks.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 /** Two networks, the first of which will stay, with two tabs each. */
 function twoNetworks(seed: number) {
@@ -24,7 +25,7 @@ function twoNetworks(seed: number) {
 const byId = (rows: readonly Task[]): Task[] => rows.toSorted((a, b) => (a.id < b.id ? -1 : 1));
 
 describe('a collection of two networks that were founded apart', () => {
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seedsTo(3)) {
     it(`has the rows of both when they have met (seed ${seed})`, () =>
       inVirtualTime(async () => {
         const { random, staying, tabs, meet } = twoNetworks(seed);

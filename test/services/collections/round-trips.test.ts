@@ -7,7 +7,7 @@ import { Simulation } from '../../../src/simulation/index.ts';
 import { inPlace, PLACES } from '../../api/places.ts';
 import { bytesOf, entriesOf } from '../../snapshots/world.ts';
 import { codeOf } from '../../support/errors.ts';
-import { isLong } from '../../support/scale.ts';
+import { seedsTo } from '../../support/scale.ts';
 import { JOIN, NETWORK, until, untilWhole, withRings } from '../../support/world.ts';
 
 const ROW = v.object({ id: v.string(), room: v.string() });
@@ -78,7 +78,7 @@ describe('tabs that write rows without a pause', () => {
     };
   }
 
-  for (const seed of isLong ? [1, 2, 3, 4, 5, 6] : [1, 2]) {
+  for (const seed of seedsTo(6)) {
     it(`do not starve a merge, and respect its rows at once, seed ${seed}`, () => {
       const sim = new Simulation({
         seed,

@@ -9,6 +9,7 @@ import { TabringError } from '../../../src/core/kernel/errors.ts';
 import { Random } from '../../../src/simulation/world/random.ts';
 import { inVirtualTime } from './labs.ts';
 import { MemoryStore } from './memory-store.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 const NAME = 'map';
 
@@ -71,7 +72,7 @@ describe('a sorted map', () => {
     expect(await map.get(encodeKey([2]), {})).to.equal(undefined);
   });
 
-  for (let seed = 1; seed <= 5; seed++) {
+  for (const seed of seedsTo(5)) {
     it(`shows all that stays while several tabs write, and runs split (seed ${seed})`, async () => {
       const { store, map, random } = await newMap(seed);
       const staying = Array.from({ length: 300 }, (_, index) => encodeKey([index]));

@@ -38,11 +38,8 @@ const PHASE_MS = 600_000;
  * another person, or nobody. All must be able to work when they are back. In compact placement, a founder who is the
  * senior must also be able to work after the others have said goodbye in turn.
  */
-export function runMeetings(
-  seed: number,
-  { lastDay = LAST_DAY, ...options }: WorkplaceOptions & { readonly lastDay?: number } = {},
-): Promise<StormReport> {
-  return new Meetings(seed, options).run(lastDay);
+export function runMeetings(seed: number, options: WorkplaceOptions = {}): Promise<StormReport> {
+  return new Meetings(seed, options).run();
 }
 
 class Meetings {
@@ -65,12 +62,11 @@ class Meetings {
     this.#team = [this.#founder, office.newDevice(['member']), office.newDevice(['auto'])];
   }
 
-  async run(lastDay: number): Promise<StormReport> {
+  async run(): Promise<StormReport> {
     const office = this.#office;
     await office.phase(() => this.#begin(), PHASE_MS);
-    const days = WORKING_DAYS.filter(day => day < lastDay);
-    for (const day of days) await office.phase(() => this.#day(day), PHASE_MS);
-    await office.phase(() => this.#checkEnd(lastDay), PHASE_MS);
+    for (const day of WORKING_DAYS) await office.phase(() => this.#day(day), PHASE_MS);
+    await office.phase(() => this.#checkEnd(), PHASE_MS);
     return office.result();
   }
 
@@ -167,9 +163,9 @@ class Meetings {
     this.#team = this.#team.filter(other => other !== device);
   }
 
-  async #checkEnd(day: number): Promise<void> {
+  async #checkEnd(): Promise<void> {
     const office = this.#office;
-    office.dawn(day);
+    office.dawn(LAST_DAY);
     await this.#gather();
     await office.checkRest(this.#team);
     await Promise.all(this.#team.map(device => device.page!.files()));

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isLong, sample, seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { SECOND_NETWORK } from './attendance.ts';
 import { runMeetings } from './meetings.ts';
 import { runMonth } from './storm.ts';
@@ -29,7 +29,7 @@ describe("a team's month", () => {
     });
   }
 
-  it('has a second writable network if the signaling server lacks the mark', async () => {
+  long(it)('has a second writable network if the signaling server lacks the mark', async () => {
     const { violations } = await runMonth(2, { hasMark: false });
     expect(violations.join('\n')).to.contain(SECOND_NETWORK);
   });
@@ -37,28 +37,31 @@ describe("a team's month", () => {
 
 /* More seeds: `npm run sim -- month --no-peer --count 200`. */
 describe('a month of meetings without an always-on peer', () => {
-  // Seed 15 has tabs of an earlier release, and changes the placement. Its days are costly, so only `--long` runs all of them.
-  for (const [seed, placement] of sample([
+  // Seed 15 has tabs of an earlier release, and changes the placement.
+  for (const [seed, placement] of [
     [1, 'auto'],
     [15, 'auto'],
     [2, 'spread'],
     [3, 'auto'],
-  ] as const)) {
-    it(`loses no confirmed write, and goes on when the team is back (${placement}, seed ${seed})`, async () => {
-      const length = seed === 15 && !isLong && { lastDay: 9 };
-      const { violations, counts } = await runMeetings(seed, { placement, ...length });
-      expect(violations).to.deep.equal([]);
-      const changes = seed === 15 ? ['olderRuns', 'placementChanges'] : [];
-      for (const name of [
-        'meetings',
-        'bookings',
-        'objectCalls',
-        'messages',
-        'fileReads',
-        ...changes,
-      ]) {
-        expect(counts[name], name).to.be.above(0);
-      }
-    });
+  ] as const) {
+    const declare = seed === 1 ? it : long(it);
+    declare(
+      `loses no confirmed write, and goes on when the team is back (${placement}, seed ${seed})`,
+      async () => {
+        const { violations, counts } = await runMeetings(seed, { placement });
+        expect(violations).to.deep.equal([]);
+        const changes = seed === 15 ? ['olderRuns', 'placementChanges'] : [];
+        for (const name of [
+          'meetings',
+          'bookings',
+          'objectCalls',
+          'messages',
+          'fileReads',
+          ...changes,
+        ]) {
+          expect(counts[name], name).to.be.above(0);
+        }
+      },
+    );
   }
 });

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/simulation/index.ts';
 import { OBSERVE_CONFIG } from '../../../../src/core/replication/observation/observe-contract.ts';
 import { AUTO, get, grow, put, settle } from '../../scenario/helpers.ts';
-import { seedsTo } from '../../../support/scale.ts';
+import { long, seedsTo } from '../../../support/scale.ts';
 import { ObserveTrial } from './observe-trial.ts';
 
 const KEYS = ['a', 'b', 'c'];
@@ -125,21 +125,25 @@ describe('observation (simulated)', function () {
   let gapCount = 0;
 
   for (const degree of [3, 4, 5]) {
+    const declare = degree === 4 ? it : long(it);
     for (const seed of seedsTo(3)) {
-      it(`tells committed versions in order, and of gaps, at degree ${degree} (seed ${seed})`, () => {
-        const { sim, trial, isHealed } = storm(seed, degree);
-        expect(isHealed, 'ring and cells are whole again').to.equal(true);
-        expect(trial.check()).to.deep.equal([]);
-        expect(trial.checkEnd()).to.deep.equal([]);
-        expect(trial.toldCount).to.be.above(100);
-        // Most gaps that are told of are gaps.
-        gapCount += trial.gapCount;
-        expect(trial.emptyGapCount / trial.toldCount).to.be.below(0.05);
-        expect(held(sim)).to.be.above(0);
-        for (const log of trial.logs) if (!log.isOver) trial.stop(log);
-        sim.run(LEASE_MS);
-        expect(held(sim), 'what is left of it').to.equal(0);
-      });
+      declare(
+        `tells committed versions in order, and of gaps, at degree ${degree} (seed ${seed})`,
+        () => {
+          const { sim, trial, isHealed } = storm(seed, degree);
+          expect(isHealed, 'ring and cells are whole again').to.equal(true);
+          expect(trial.check()).to.deep.equal([]);
+          expect(trial.checkEnd()).to.deep.equal([]);
+          expect(trial.toldCount).to.be.above(100);
+          // Most gaps that are told of are gaps.
+          gapCount += trial.gapCount;
+          expect(trial.emptyGapCount / trial.toldCount).to.be.below(0.05);
+          expect(held(sim)).to.be.above(0);
+          for (const log of trial.logs) if (!log.isOver) trial.stop(log);
+          sim.run(LEASE_MS);
+          expect(held(sim), 'what is left of it').to.equal(0);
+        },
+      );
     }
   }
 

@@ -11,6 +11,7 @@ import { inVirtualTime } from '../labs.ts';
 import { MemoryStore } from '../memory-store.ts';
 import { codeOf } from '../tasks.ts';
 import { type BOOKING, breachesOf, BY_ROOM, keysOf, LARGE, OK, slot, SLOT } from './bookings.ts';
+import { seedsTo } from '../../../support/scale.ts';
 
 const script = gunzipSync(
   readFileSync(new URL('../../../system/releases/10975ca3.js.gz', import.meta.url)),
@@ -110,7 +111,7 @@ describe('constraints beside a page of 10975ca3', () => {
       await unaware.insert(slot('d', 5, 7, 'attic'));
     }));
 
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seedsTo(3)) {
     it(`refuse exactly the overlaps, whichever page has written the rows (seed ${seed})`, () =>
       inVirtualTime(async () => {
         const [store, random] = [new MemoryStore(), new Random(seed)];

@@ -8,7 +8,7 @@ const CONTROL_SEEDS_MAX = 30;
 
 /** `npm run sim -- queries` runs hundreds of seeds. */
 describe('queries in transactions, under all faults', () => {
-  for (const seed of [2, 4, 25, ...(isLong ? [1, 3, 5, 6, 7, 8, 9] : [])]) {
+  for (const seed of [2, ...(isLong ? [4, 25, 1, 3, 5, 6, 7, 8, 9] : [])]) {
     it(`return what a replay of the commits returns (seed ${seed})`, async () => {
       const { violations, counts } = await runStorm(seed);
       assert.deepEqual(violations, []);

@@ -19,7 +19,7 @@ import {
  * A valid query must be answered. A sloppy one may be refused, but must not get another answer.
  */
 
-const SEED_COUNT = isLong ? 60 : 6;
+const SEED_COUNT = isLong ? 60 : 2;
 const QUERIES_PER_SEED = 150;
 
 const sqlite = await initSqlite();
