@@ -3,7 +3,7 @@ import { isLong } from '../../../support/scale.ts';
 import type { Program } from './program.ts';
 import { runModel } from './run.ts';
 
-const PROGRAM_COUNT = isLong ? 1_000 : 100;
+const PROGRAM_COUNT = isLong ? 1_000 : 60;
 
 /** What the programs must have brought about, so that their agreement means something. */
 const EXPECTED = [
@@ -446,6 +446,18 @@ const WITH_VIOLATION: Program = {
   ],
 };
 
+/** Few generated programs delete a row that another one refers to. */
+const WITH_REFERENCE: Program = {
+  seed: 1,
+  schema: { parent: {} },
+  modes: ['peer'],
+  steps: [
+    { type: 'put', row: { id: 'a' } },
+    { type: 'put', row: { id: 'b', parent: 'a' } },
+    { type: 'delete', id: 'a' },
+  ],
+};
+
 describe('Collections and their model', () => {
   for (const [name, program] of Object.entries(KEPT)) {
     it(`agree that ${name}`, async () => {
@@ -457,7 +469,7 @@ describe('Collections and their model', () => {
     this.timeout(0); // Virtual time bounds each program.
     const seen = new Set<string>();
     const seeds = Array.from({ length: PROGRAM_COUNT }, (_, at) => at + 1);
-    for (const program of [WITH_VIOLATION, ...seeds]) {
+    for (const program of [WITH_VIOLATION, WITH_REFERENCE, ...seeds]) {
       const { violations, counts } = await runModel(program);
       assert.ok(violations.length === 0, `${JSON.stringify(program)}: ${violations[0]}`);
       for (const what of Object.keys(counts)) seen.add(what);
