@@ -5,6 +5,7 @@ import {
   replaySchedule,
   type ExploreOptions,
 } from '../../src/simulation/index.ts';
+import { seedsTo } from '../support/scale.ts';
 
 const JOIN: ExploreOptions = {
   scenario: 'join',
@@ -29,7 +30,7 @@ describe('the explorer of schedules', function () {
   }
 
   it('takes three in at one acceptor at once, from several places', () => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of seedsTo(6)) {
       const report = explore({ ...JOIN, nodes: 4, seed, scheduleCountMax: 100 });
       expect(report.found, `seed ${seed}`).to.deep.equal([]);
     }

@@ -4,7 +4,7 @@ import { REPLICA_CONFIG } from '../../../src/core/replication/replica-contract.t
 import { seniorOf, type View } from '../../../src/core/replication/views/view.ts';
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { olderCores } from '../../support/older-core.ts';
-import { seedsTo } from '../../support/scale.ts';
+import { long, seedsTo } from '../../support/scale.ts';
 import { JOIN, World, type WorldOptions } from '../../support/world.ts';
 
 const { keepHalfMs, keepHalfMsMax } = REPLICA_CONFIG;
@@ -241,7 +241,8 @@ describe('compact placement', () => {
 
   for (const seed of seedsTo(10)) {
     for (const names of ['ABC', 'ABCD', 'ABCDEF']) {
-      it(`survives the crash of any one of ${names.length} members at rest (seed ${seed})`, async () => {
+      const declare = names === 'ABCD' ? long(it) : it;
+      declare(`survives the crash of any one of ${names.length} members at rest (seed ${seed})`, async () => {
         for (const victim of names.slice(0, 4)) {
           const test = async (m: Meeting): Promise<void> => {
             await m.begin(names);

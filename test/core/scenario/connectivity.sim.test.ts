@@ -77,7 +77,7 @@ describe('a ring that peers only join', () => {
   }
 
   it('has one owner for each when a peer is gone between two that cannot connect', () => {
-    for (let seed = 1; seed <= 3; seed++) {
+    for (const seed of seedsTo(3)) {
       const network = { canLink: allBut('24') };
       const sim = withoutRelays({ seed, network });
       for (const place of [0.1, 0.3, 0.4, 0.5, 0.7]) {
@@ -96,7 +96,7 @@ describe('a ring that peers only join', () => {
     }
   });
 
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seedsTo(3)) {
     it(`has one owner for each where a peer reaches no neighbour, and is far away (seed ${seed})`, () => {
       const { sim, claims } = cornered(seed, 350);
       sim.run(60_000);
@@ -136,7 +136,7 @@ describe('a ring that peers only join', () => {
     return { sim, hosts };
   }
 
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seedsTo(3)) {
     it(`ends the claim of a peer that was alone, and has no link to the one before it (seed ${seed})`, () => {
       const { sim, hosts } = part([1, 2], { seed });
       const [, before, alone] = hosts;

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { Simulation, type SimulatedPeer } from '../../../src/simulation/index.ts';
 import { AUTO, get, put, settle } from './helpers.ts';
+import { isLong } from '../../support/scale.ts';
 
 /** How soon those who stay must be able to read again. */
 const BLOCKED_MS_MAX = 10_000;
@@ -63,7 +64,7 @@ describe("the senior's half (simulated)", function () {
       const moments: string[] = [];
       for (let count = 1; count <= 24; count++) {
         // Seeds differ in their messages, so only the runs of one seed meet every message.
-        for (const seed of new Set([1, count])) {
+        for (const seed of isLong ? new Set([1, count]) : [1]) {
           const { sim, founder } = founded(seed);
           const last = visit(sim, count, visitor => sim[how](visitor));
           moments.push(last);

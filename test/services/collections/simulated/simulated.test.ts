@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { isLong, sample } from '../../../support/scale.ts';
+import { isLong } from '../../../support/scale.ts';
 import { runManyRows } from './many-rows.ts';
 import { runStorm } from './storm.ts';
 
 /** A few runs of each kind; `npm run sim -- collections` makes hundreds, and larger ones. */
 describe('collections on simulated peers', () => {
-  for (const seed of sample([9, 10, 8])) {
+  for (const seed of isLong ? [9, 10, 8] : [9]) {
     it(`keep their indexes right in a storm (seed ${seed})`, async () => {
       const report = await runStorm(seed);
       assert.deepEqual(report.violations, []);
