@@ -242,17 +242,20 @@ describe('compact placement', () => {
   for (const seed of seedsTo(10)) {
     for (const names of ['ABC', 'ABCD', 'ABCDEF']) {
       const declare = names === 'ABCD' ? long(it) : it;
-      declare(`survives the crash of any one of ${names.length} members at rest (seed ${seed})`, async () => {
-        for (const victim of names.slice(0, 4)) {
-          const test = async (m: Meeting): Promise<void> => {
-            await m.begin(names);
-            m.sim.crash(m.of(victim));
-            await m.sim.sleep(10_000);
-            await m.expectData(names.replace(victim, '').at(-1)!);
-          };
-          await meet(test, { seed });
-        }
-      });
+      declare(
+        `survives the crash of any one of ${names.length} members at rest (seed ${seed})`,
+        async () => {
+          for (const victim of names.slice(0, 4)) {
+            const test = async (m: Meeting): Promise<void> => {
+              await m.begin(names);
+              m.sim.crash(m.of(victim));
+              await m.sim.sleep(10_000);
+              await m.expectData(names.replace(victim, '').at(-1)!);
+            };
+            await meet(test, { seed });
+          }
+        },
+      );
     }
 
     it(`lets the founder outlast a meeting after everybody has reloaded (seed ${seed})`, () =>
