@@ -155,13 +155,13 @@ describe('the explorer of view changes', function () {
     ],
   ];
   // One defect for each kind of check: of promises, of views and of data.
-  const usual = [
+  const usual = new Set([
     defects.PROMISE_NOT_WRITTEN,
     defects.ACCEPTED_IGNORED,
     defects.PULLED_WHILE_ACTIVE,
-  ];
+  ]);
   for (const [name, defect, options, text] of planted) {
-    const declare = usual.includes(defect) ? it : long(it);
+    const declare = usual.has(defect) ? it : long(it);
     declare(`finds ${name}`, () => {
       const { found } = exploreViews({ ...VIEWS, ...options, defect });
       expect(found[0]?.text).to.match(text);

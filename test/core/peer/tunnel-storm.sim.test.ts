@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Random, runOverlay, type Simulation } from '../../../src/simulation/index.ts';
-import { isLong } from '../../support/scale.ts';
+import { isLong, seedsTo } from '../../support/scale.ts';
 
 const STORM_MS = 12_000;
 const WORKLOADS = ['append', 'bank', 'set', 'range'] as const;
@@ -54,7 +54,8 @@ describe('tunnels, with changing routes and restarts of the server', () => {
     expect(counts.direct, 'tunnels that direct links have replaced').to.be.above(0);
   });
 
-  for (let seed = 1; seed <= (isLong ? 100 : 2); seed++) {
+  // Seed 1 has spread placement, and seed 4 the default one.
+  for (const seed of isLong ? seedsTo(100) : [1, 4]) {
     it(`lose nothing, and make progress (seed ${seed})`, () => {
       counts.tunnels = 0;
       let storm!: { sim: Simulation; blocked: string };

@@ -281,8 +281,9 @@ describe('a network that goes on without its majority (simulated)', () => {
 
   for (const degree of sample([4, 3, 5])) {
     it(`loses nothing that either side has confirmed, whoever goes on, and when (degree ${degree})`, () => {
+      const stormCountMax = isLong ? 8 : 4;
       let stormCount = 0;
-      for (let seed = 1; seed <= 8 && (isLong || stormCount < 4); seed++) {
+      for (let seed = 1; seed <= 8 && stormCount < stormCountMax; seed++) {
         if (storm(seed, degree)) stormCount += 1;
       }
       expect(stormCount, 'storms').to.be.above(3);
