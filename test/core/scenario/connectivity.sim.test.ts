@@ -9,6 +9,7 @@ import type {
   SimulatedPeer,
   SimulationOptions,
 } from '../../../src/simulation/index.ts';
+import { seedsTo } from '../../support/scale.ts';
 
 const PEERS = 25;
 const LOOKUPS = 60;
@@ -32,7 +33,7 @@ function allBut(...pairs: string[]): (a: PeerId, b: PeerId) => boolean {
 describe('a ring that peers only join', () => {
   for (const unlinkableShare of [0, 0.1, 0.3]) {
     const percent = Math.round(100 - 100 * unlinkableShare);
-    for (let seed = 1; seed <= 6; seed++) {
+    for (const seed of seedsTo(6)) {
       it(`has one owner for each identifier, with ${percent} % of pairs (seed ${seed})`, () => {
         const network = { unlinkableShare };
         const sim = withoutRelays({ seed, network });
@@ -76,7 +77,7 @@ describe('a ring that peers only join', () => {
   }
 
   it('has one owner for each when a peer is gone between two that cannot connect', () => {
-    for (let seed = 1; seed <= 3; seed++) {
+    for (const seed of seedsTo(3)) {
       const network = { canLink: allBut('24') };
       const sim = withoutRelays({ seed, network });
       for (const place of [0.1, 0.3, 0.4, 0.5, 0.7]) {
@@ -95,7 +96,7 @@ describe('a ring that peers only join', () => {
     }
   });
 
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seedsTo(3)) {
     it(`has one owner for each where a peer reaches no neighbour, and is far away (seed ${seed})`, () => {
       const { sim, claims } = cornered(seed, 350);
       sim.run(60_000);
@@ -135,7 +136,7 @@ describe('a ring that peers only join', () => {
     return { sim, hosts };
   }
 
-  for (let seed = 1; seed <= 3; seed++) {
+  for (const seed of seedsTo(3)) {
     it(`ends the claim of a peer that was alone, and has no link to the one before it (seed ${seed})`, () => {
       const { sim, hosts } = part([1, 2], { seed });
       const [, before, alone] = hosts;
