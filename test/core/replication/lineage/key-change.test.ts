@@ -177,4 +177,10 @@ describe('the change of an ordinary lineage whose receiver has left their common
     const receiver = { ...take('receiver', start, ...steps), value: encode(2) };
     expect(meet(take('sender', start, ...steps), receiver)).to.eql([2, true]);
   });
+
+  it('is listed if a step that the sender lacks has taken the receiver back to that result', () => {
+    const steps = [count('author.0', 1), count('author.1', 2)];
+    const receiver = take('receiver', start, ...steps, count('other.0', 3, FINAL, 2));
+    expect(meet(take('sender', start, ...steps), receiver)).to.eql([2, true]);
+  });
 });

@@ -29,7 +29,7 @@ export function noteResult(trail: Trail, self: string, step: Step): void {
   const { results, rewrites } = (isOwn && step.past) || NO_PAST;
   const result: Result = [self, isOwn ? id : '', stamp, digestOfState(after)];
   trail.past = {
-    results: latest([...results, ...trail.past.results, result]),
+    results: latest([...trail.past.results, ...results, result]),
     rewrites: latest([...rewrites, ...trail.past.rewrites]),
   };
 }
@@ -46,10 +46,10 @@ export function hasHad(
   { results }: Past,
   forms: ReadonlySet<string | null>,
 ): boolean {
-  const last = results.at(-1);
-  if (!last || !forms.has(last[3])) return false;
-  return results.some(([, id, stamp, digest]) => {
-    if (id === '' || !forms.has(digest)) return false;
+  // An earlier result may have the same value. Going back to it was a change, which the sender may lack.
+  const kept = results.slice(results.findLastIndex(result => !forms.has(result[3])) + 1);
+  return kept.some(([, id, stamp, digest]) => {
+    if (id === '') return false;
     const [own = [], sent = []] = [results, sender.results].map(all =>
       all.filter(result => result[1] === id),
     );
