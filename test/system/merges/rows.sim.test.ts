@@ -103,6 +103,35 @@ describe('rows after a merge (simulated)', function () {
       });
     }
 
+    it('stay if their insertion and their deletion wait together', () => {
+      const people = new People();
+      const ids = [1, 2, 3, 4, 5, 6, 7, 8];
+      return people.play(async () => {
+        const first = await people.come('ann');
+        for (const who of ['cem', 'bob']) await people.come(who);
+        await shopOf(first).lines.ready();
+        await people.crash('ann', 'cem', 'bob');
+        const bobs = await people.come('bob');
+        await bobs.continueWithout();
+        for (const who of ['dia', 'eve']) await people.come(who);
+        const { orders, lines } = shopOf(bobs);
+        await orders.insert({ id: 1 });
+        await lines.insertAll(ids.map(id => ({ id, order: 1 })));
+        await people.crash('eve');
+        await orders.delete(1);
+        await people.crash('bob', 'dia');
+        await people.come('cem');
+        const ring = await people.come('ann');
+        await people.returnTo(ring, 'eve');
+        await collection(ring, 'orders').update(1, { isPaid: true });
+        await people.crash('ann', 'cem', 'eve');
+        for (const who of ['bob', 'dia', 'cem']) await people.come(who);
+        const last = await people.come('ann');
+        await people.until(async () => (await collection(last, 'orders').conflicts())[0], 60_000);
+        expect(await idsIn(shopOf(last).lines)).to.deep.equal(ids);
+      });
+    });
+
     it('follow their parents within one collection, also in a cycle', () =>
       reunite(
         ring =>

@@ -175,7 +175,16 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
       })),
     ];
   });
-  return [...inherited, ...written];
+  return [...inherited, ...written.flatMap(step => [...insertionsBefore(step, written), step])];
+}
+
+/**
+ * If its author has inserted and deleted a row, the step shows no change, and its receipt would hide an earlier part of it
+ * that has come by another route. That part goes first, because the row may have to stay for its parent.
+ */
+function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step[]): Step[] {
+  if (before !== null || own !== null) return [];
+  return steps.filter(part => part.id === id && part.stamp < stamp && part.before === null);
 }
 
 function trailOf(records: readonly RowRecord[]): Trail {
