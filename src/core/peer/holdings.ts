@@ -75,20 +75,24 @@ export class Holdings {
 
   /** Whether the store holds, or may hold, data of a network. */
   get isAny(): boolean {
-    const { items, unread, slots, damagedKeys, damagedSlots, isAllDamaged } =
-      this.#records.replicas;
-    const lists = [items, unread, slots, damagedKeys, damagedSlots];
+    return this.#mayHaveItems || this.#records.replicas.slots.length > 0;
+  }
+
+  get #mayHaveItems(): boolean {
+    const { items, unread, damagedKeys, damagedSlots, isAllDamaged } = this.#records.replicas;
+    const lists = [items, unread, damagedKeys, damagedSlots];
     return lists.some(({ length }) => length > 0) || isAllDamaged;
   }
 
   get #hasData(): boolean {
-    return this.#records.replicas.standby.isInLog || this.#hasOwnData;
+    const { isInLog } = this.#records.replicas.standby;
+    return isInLog || this.#hasOwnData || (!this.keeper && this.isAny);
   }
 
-  /** Without the browser's copy of a vault's log. */
+  /** Without the browser's copy of a vault's log, and without the views that a former owner keeps. */
   get #hasOwnData(): boolean {
     const { copy } = this.#records.replicas.standby;
-    return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.isAny);
+    return copy.size > 0 || (this.keeper ? this.keeper.items.size > 0 : this.#mayHaveItems);
   }
 
   /** The views that this peer knows; null if it has neither replicas nor a standby copy. */

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { Simulation } from '../../../src/simulation/index.ts';
+import { codeOf, Home } from '../../runtime/vault/home.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { RetiredStores } from './retired-stores.ts';
 
@@ -57,5 +58,34 @@ describe('the reunion of a continuation that has taken in another one (simulated
 
   it('retires nothing otherwise', async () => {
     expect(await reunite(null)).to.equal(0);
+  });
+});
+
+describe('a continuation for good beside an intact vault (simulated)', function () {
+  this.timeout(60_000);
+
+  it('retires no store that has handed all its replicas to the vault', () => {
+    const stores = new RetiredStores(null);
+    const home = new Home({ coreOf: stores.coreOf });
+    const { sim } = home;
+    stores.watch(sim);
+    const story = async (): Promise<void> => {
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('key', 1);
+      await sim.sleep(20_000);
+      sim.crash(ann);
+      await home.night(bob);
+      const again = await home.open({}, bob);
+      sim.stopSignaling();
+      expect(await codeOf(again.get('key'))).to.equal('no-majority');
+      await again.continueWithout({ forGood: true });
+      sim.startSignaling();
+      await sim.sleep(60_000);
+      await home.night(again);
+      expect(await (await home.open({}, ann)).get('key')).to.equal(1);
+      await sim.sleep(20_000);
+      expect(stores.retired.map(({ id }) => id)).not.to.include(ann.id);
+    };
+    return sim.drive(story, { withinMs: 1e9 });
   });
 });
