@@ -9,7 +9,12 @@ export {
   VALUE_SUFFIX,
 } from '../core/replication/lineage/changes/names.ts';
 export { authorOf } from '../core/replication/lineage/changes/cut-off.ts';
-export { rowRecord, type RowRecord } from '../core/replication/lineage/changes/records.ts';
+export { notices } from '../core/replication/lineage/changes/former.ts';
+export {
+  OF_FORMER,
+  rowRecord,
+  type RowRecord,
+} from '../core/replication/lineage/changes/records.ts';
 export * from '../core/replication/lineage/changes/steps.ts';
 export * from '../core/replication/lineage/changes/due-changes.ts';
 export { noteResult, noteRewrite } from '../core/replication/lineage/changes/past.ts';

@@ -1,5 +1,6 @@
 import { digestOf } from '../../content/partition-key.ts';
 import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
+import { hasNotice, isNotice } from './former.ts';
 import { formsOf, hasHad, noteResult } from './past.ts';
 import {
   changesNumber,
@@ -77,12 +78,14 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     const mayRepeat = isCutOff(one.id)
       ? isOvertaken(one, known, self)
       : undecided.length > 0 && !isRepeat && !wasCutOff(open.before);
+    const wasInserted =
+      !receipt && one.before === null && after !== null && hasNotice(known, one.id);
     due.push({
       ...open,
       ...(isRepeat && { before: after }),
       after,
       mayBeKnown: one.mayBeKnown,
-      mayRepeat: mayRepeat || (!isRepeat && mayRepeatInsertion(one, trail)),
+      mayRepeat: mayRepeat || (!isRepeat && (wasInserted || mayRepeatInsertion(one, trail))),
     });
     open = null;
   }
@@ -121,7 +124,7 @@ function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): b
   const [lineage] = id.split(OF_COPY);
   return [...receipts].some(([other, { own }]) =>
     id.includes(OF_COPY)
-      ? !other.startsWith(lineage + OF_COPY)
+      ? !other.startsWith(lineage + OF_COPY) && !isNotice(other)
       : other.includes(OF_COPY) && isSameState(own, after),
   );
 }

@@ -3,6 +3,7 @@ import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { FoundItem } from '../lineage-message.ts';
 import { headOfState, isServiceKey } from './key-kinds.ts';
 import { conflictEntries } from './conflicts.ts';
+import { notices } from './former.ts';
 import { toPut, type Put } from './records.ts';
 import {
   closeOwnStep,
@@ -37,6 +38,8 @@ export type KeyChange = {
   readonly fill?: { readonly value: State; readonly receipts: Trail['receipts'] };
   /** For an object's state, the values of its head with which no host of the receiver has used it. */
   readonly heads?: readonly State[];
+  /** The sender's trail, if an ordinary lineage that the receiver knows only by marks has taken in steps. */
+  readonly former?: { readonly trail: Trail };
 };
 
 /** The key, its trail and the object's head in the receiver. */
@@ -71,7 +74,7 @@ export function mergeKey(
   for (const receipt of found.isUnknown && fill ? fill.receipts : []) {
     trail.receipts.set(...receipt);
   }
-  const due = dueChanges(change.steps, trail, tag);
+  const due = dueOf(change, trail, tag, found.isUnknown);
   let value: State = found.value;
   if (found.isUnknown && (due[0] || fill?.value instanceof Uint8Array)) {
     // The receiver takes the sender's word for what it has inherited.
@@ -110,6 +113,18 @@ export function mergeKey(
   }
   const listed = losers.flatMap(loser => listingOf(key, loser.value, loser.source, loser.base));
   return { value: value as Bytes, trail: encodeTrail(trail), listed, conflict };
+}
+
+/** A receiver without a copy takes its value from the first change, so that must not be a notice. */
+function dueOf(
+  { steps, former }: KeyChange,
+  trail: Trail,
+  self: string,
+  lacksCopy: boolean,
+): Due[] {
+  const due = dueChanges(steps, trail, self);
+  if (!former || (lacksCopy && !due[0])) return due;
+  return [...due, ...dueChanges(notices(former.trail, trail, steps), trail, self)];
 }
 
 type Outcome = { kept: Bytes; loser?: { readonly value: Bytes }; conflict?: Conflict };

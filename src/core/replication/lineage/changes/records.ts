@@ -10,6 +10,9 @@ import { digestOfState, state, type State } from './steps.ts';
 /** With more bytes, a record has only the digest of its former value, and its new value is an item of its own. */
 const INLINE_BYTES_MAX = 768 * 1024;
 
+/** The stamp of a trail whose ordinary lineage has taken in steps, and is known to the receiver only by marks. */
+export const OF_FORMER = 1;
+
 /**
  * One part of a row's change. A row that has moved to another run has two, so a collection applies the parts of one
  * `from` and `hops` together, and only when all those deliveries are complete.

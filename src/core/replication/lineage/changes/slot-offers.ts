@@ -6,9 +6,25 @@ import type { KeyChange } from './key-change.ts';
 import { headOfState } from './key-kinds.ts';
 import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
-import { parseRowRecord, rowEntries, toPut, type Put, type RowRecord } from './records.ts';
+import {
+  OF_FORMER,
+  parseRowRecord,
+  rowEntries,
+  toPut,
+  type Put,
+  type RowRecord,
+} from './records.ts';
 import type { SlotData } from './slot-data.ts';
-import { copyStep, FINAL, newStep, NO_PAST, readTrail, withOwnStep, type Step } from './steps.ts';
+import {
+  copyStep,
+  FINAL,
+  newStep,
+  NO_PAST,
+  readTrail,
+  withOwnStep,
+  type Step,
+  type Trail,
+} from './steps.ts';
 import { withheldIn } from './withheld.ts';
 
 const NOTHING: Copy = { floor: 0, entries: new Map() };
@@ -70,14 +86,18 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     const heads = head && [inherited.get(head)?.before ?? null, markIn(ofRoot, head).state];
     add(key, [{ ...step, past: trails.get(key)?.past ?? NO_PAST }], heads ? { heads } : {});
   }
-  // A row is in another slot than its trail, so this slot cannot tell which rows differ from their marks.
   const hasRoot = kinship.hasCommon && kinship.common === root;
+  const isFormer = (trail: Trail | null): boolean =>
+    !hasRoot && trail?.past.results[0] !== undefined;
+  for (const [key, trail] of trails) if (isFormer(trail)) add(key, [], { former: { trail } });
+  // A row is in another slot than its trail, so this slot cannot tell which rows differ from their marks.
   for (const { key, value } of data.items) {
     const trail = data.kindOf(key).type === 'trail' ? readTrail(value, []) : null;
     const [collection = '', row = ''] = trail?.subject ?? [];
-    const part = { kind: 'trail', author, stamp: 0, before: null, after: value } as const;
+    const stamp = isFormer(trail) ? OF_FORMER : 0;
+    const part = { kind: 'trail', author, stamp, before: null, after: value } as const;
     const hasSteps = sender !== root && trail?.steps[0] !== undefined;
-    if (hasSteps || (!hasRoot && trail?.past.results[0])) addRow({ collection, row }, '', part);
+    if (hasSteps || isFormer(trail)) addRow({ collection, row }, '', part);
   }
   if (sender === root) return { records, changes: [...changes.values()] };
 
@@ -100,7 +120,8 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     for (const { id } of steps) receipts.delete(id);
     add(key, [], { fill: { value: after, receipts } });
   }
-  return { records, changes: [...changes.values()].filter(({ steps, fill }) => steps[0] ?? fill) };
+  const all = [...changes.values()];
+  return { records, changes: all.filter(({ steps, fill, former }) => steps[0] ?? fill ?? former) };
 }
 
 /** The changes of rows that no collection has applied here, and those that a continuation has inherited. */

@@ -30,7 +30,13 @@ import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
 import { cascadeTargets, markKept, mergeParents, parentsVerdict, trailIn } from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
 import { noteUpgrade } from './rewrites.ts';
-import { readPending, stepsOf, type PendingRow, type RecordGroup } from './row-steps.ts';
+import {
+  formerSteps,
+  readPending,
+  stepsOf,
+  type PendingRow,
+  type RecordGroup,
+} from './row-steps.ts';
 import type { RowConflicts } from './row-conflicts.ts';
 import { isWithoutCopy } from './without-copy.ts';
 
@@ -189,7 +195,8 @@ export class ChangeApplier {
       await noteUpgrade(this.#context, trail, step);
     }
     const stored = place.value as StoredRow | undefined;
-    const due: Due[] = dueChanges(stepsOf(groups.filter(group => !isInherited(group))), trail, tag);
+    const delivered = groups.filter(group => !isInherited(group));
+    const due = dueChanges([...formerSteps(delivered, trail), ...stepsOf(delivered)], trail, tag);
     if (isContinuation && due.length > 0) closeOwnStep(trail, tag, toState(stored));
     const plan = { pending, id: idOf(pending), stored, groups, trail };
     return { ...plan, ...(await this.#merge(tx, plan, due, mayCombine)) };

@@ -9,6 +9,8 @@ import {
   isSameState,
   LOSSY_DELIVERY,
   newStep,
+  notices,
+  OF_FORMER,
   readTrail,
   rowRecord,
   senderOf,
@@ -185,6 +187,18 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
 function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step[]): Step[] {
   if (before !== null || own !== null) return [];
   return steps.filter(part => part.id === id && part.stamp < stamp && part.before === null);
+}
+
+/** The steps that the trails of ordinary lineages among these groups add for a receiver with this trail. */
+export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): Step[] {
+  const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
+  return groups.flatMap(group => {
+    const { records, isObsolete } = group;
+    const isFormer = records.some(({ kind, stamp }) => kind === 'trail' && stamp === OF_FORMER);
+    if (isObsolete || !isFormer) return [];
+    const delivered = stepsOf(groups.filter(other => deliveryOf(other) === deliveryOf(group)));
+    return notices(trailOf(records), receiver, delivered);
+  });
 }
 
 function trailOf(records: readonly RowRecord[]): Trail {
