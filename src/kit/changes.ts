@@ -9,9 +9,10 @@ export {
   VALUE_SUFFIX,
 } from '../core/replication/lineage/changes/names.ts';
 export { authorOf } from '../core/replication/lineage/changes/cut-off.ts';
-export { notices } from '../core/replication/lineage/changes/former.ts';
+export * from '../core/replication/lineage/changes/former.ts';
 export {
   OF_FORMER,
+  OF_MARKED,
   rowRecord,
   type RowRecord,
 } from '../core/replication/lineage/changes/records.ts';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
-import { People } from './people.ts';
+import { People, type Work } from './people.ts';
 
 const cardsOf = (ring: Tabring) => collection(ring, 'cards', { indexes: { byShelf: ['shelf'] } });
 
@@ -17,8 +17,8 @@ const newCardsOf = (ring: Tabring) =>
 describe('an edit that reaches a network which has continued for good (simulated)', function () {
   this.timeout(120_000);
 
-  /** Bob's continuation inserts a key and a row. Eve continues it for good, and Ann edits both in the root. */
-  function editInserted(hasThird: boolean): Promise<unknown> {
+  /** Bob's continuation inserts a key and a row. Eve continues it for good, and Ann changes both in the root. */
+  function changeInserted(hasThird: boolean, change: Work<Tabring>, check: Work<Tabring>) {
     const people = new People({ epochMs: EPOCH_MS });
     return people.play(async () => {
       const first = await people.come('ann');
@@ -42,22 +42,41 @@ describe('an edit that reaches a network which has continued for good (simulated
       await people.come('cem');
       const root = await people.come('ann');
       await people.returnTo(root, 'bob');
-      await root.put('key', 'Ann');
-      await cardsOf(root).update(1, { shelf: 2 });
+      await change(root);
       const { id } = (await people.come('eve')).lineage;
       if (hasThird) await people.come('dia');
       await people.until(() => root.lineage.id === id, 120_000);
       await cardsOf(root).ready();
-      expect(await root.get('key')).to.equal('Ann');
-      expect(await cardsOf(root).get(1)).to.deep.equal({ id: 1, shelf: 2 });
-      // The rest of Bob's continuation repeats the insertions, for which a third network has no receipts.
-      if (!hasThird) expect(await root.conflicts()).to.deep.equal([]);
+      await check(root);
     });
   }
+
+  const editInserted = (hasThird: boolean) =>
+    changeInserted(
+      hasThird,
+      root => Promise.all([root.put('key', 'Ann'), cardsOf(root).update(1, { shelf: 2 })]),
+      async root => {
+        expect(await root.get('key')).to.equal('Ann');
+        expect(await cardsOf(root).get(1)).to.deep.equal({ id: 1, shelf: 2 });
+        // The rest of Bob's continuation repeats the insertions, for which a third network has no receipts.
+        if (!hasThird) expect(await root.conflicts()).to.deep.equal([]);
+      },
+    );
 
   it('is applied if that network has inherited the insertion', () => editInserted(false));
 
   it('is applied if it has the insertion from another such network', () => editInserted(true));
+
+  it('deletes the key, and is listed for the row, if it takes the insertion back', () =>
+    changeInserted(
+      false,
+      root => Promise.all([root.delete('key'), cardsOf(root).delete(1)]),
+      async root => {
+        expect(await root.get('key')).to.equal(undefined);
+        const listed = (await root.conflicts()).map(({ key, other }) => [key, other]);
+        expect(listed).to.deep.equal([[1, undefined]]);
+      },
+    ));
 
   /** Bob continues for good, and `upgrade` opens the later page there. Ann edits one row, and both edit another. */
   function editUpgraded(upgrade: (ring: Tabring, people: People) => Promise<unknown>) {

@@ -6,9 +6,9 @@ import { listingOf, mergeKey } from './key-change.ts';
 import { addLabels, headOfState, isServiceKey, kindOf, type Labels } from './key-kinds.ts';
 import { deliveryName, tagOfLineage } from './names.ts';
 import { deliveryNote, rowEntries, toPut, wholeRow, type Put } from './records.ts';
-import { SlotData, UNCERTAIN } from './slot-data.ts';
+import { SlotData } from './slot-data.ts';
 import { forwardedRecords } from './slot-offers.ts';
-import { copyStep, FINAL, isSameState, newStep, type State } from './steps.ts';
+import { copyStep, FINAL, isSameState, newStep, UNCERTAIN, type State } from './steps.ts';
 
 /** One state of a network's data. */
 export type Branch = {

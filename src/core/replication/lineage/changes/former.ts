@@ -1,4 +1,16 @@
-import { FINAL, newStep, OF_COPY, UNKNOWN, type Step, type Trail } from './steps.ts';
+import {
+  copyStep,
+  digestOfState,
+  FINAL,
+  newStep,
+  OF_COPY,
+  UNCERTAIN,
+  UNKNOWN,
+  type Past,
+  type State,
+  type Step,
+  type Trail,
+} from './steps.ts';
 
 /*
  * An ordinary lineage delivers only the difference from its marks, which hides the steps that it has taken in since. The
@@ -25,5 +37,30 @@ export function notices(sender: Trail, receiver: Trail, delivered: readonly Step
     const isWritten = /^\w/.test(id) && !id.includes(OF_COPY);
     if (known.has(id) || !(isWritten || isNotice(id))) return [];
     return { ...newStep(isWritten ? noticeOf(id) : id, FINAL, null, null), own: UNKNOWN };
+  });
+}
+
+/**
+ * The change of a sender that is back at its mark, `value`, after a step that both sides have taken in since they parted.
+ * It has no base, so it conflicts unless it is given the sender's past.
+ */
+export function stepBack(sender: Past, receiver: Trail, value: State): Step[] {
+  const [author, id, , digest] = commonResults(sender, receiver).at(-1) ?? [];
+  if (author === undefined || digest === digestOfState(value)) return [];
+  return [{ ...copyStep({ author, name: noticeOf(`${id}`) }, UNCERTAIN, value), mayBeKnown: true }];
+}
+
+/** The sender's results of the steps that the receiver has taken in by itself. */
+export function commonResults(
+  { results }: Past,
+  { past, steps, receipts }: Trail,
+): Past['results'] {
+  const ids = [...receipts.keys()];
+  return results.filter(([holder, id]) => {
+    const own = past.results.filter(result => result[1] === id);
+    // The receiver has had this result since they parted, or with a later copy, which has moved the marks.
+    const isKnown =
+      own.some(([other]) => other === holder) || ids.some(one => one.startsWith(holder + OF_COPY));
+    return id !== '' && !isKnown && (own.length > 0 || steps.some(step => step.id === id));
   });
 }

@@ -3,7 +3,7 @@ import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { FoundItem } from '../lineage-message.ts';
 import { headOfState, isServiceKey } from './key-kinds.ts';
 import { conflictEntries } from './conflicts.ts';
-import { notices } from './former.ts';
+import { notices, stepBack } from './former.ts';
 import { toPut, type Put } from './records.ts';
 import {
   closeOwnStep,
@@ -39,7 +39,11 @@ export type KeyChange = {
   /** For an object's state, the values of its head with which no host of the receiver has used it. */
   readonly heads?: readonly State[];
   /** The sender's trail, if an ordinary lineage that the receiver knows only by marks has taken in steps. */
-  readonly former?: { readonly trail: Trail };
+  readonly former?: {
+    readonly trail: Trail;
+    /** That lineage's value, if it does not differ from its mark. */
+    readonly unchanged?: State;
+  };
 };
 
 /** The key, its trail and the object's head in the receiver. */
@@ -122,8 +126,11 @@ function dueOf(
   self: string,
   lacksCopy: boolean,
 ): Due[] {
-  const due = dueChanges(steps, trail, self);
-  if (!former || (lacksCopy && !due[0])) return due;
+  if (!former) return dueChanges(steps, trail, self);
+  const { past } = former.trail;
+  const back = former.unchanged === undefined ? [] : stepBack(past, trail, former.unchanged);
+  const due = dueChanges([...back.map(step => ({ ...step, past })), ...steps], trail, self);
+  if (lacksCopy && !due[0]) return due;
   return [...due, ...dueChanges(notices(former.trail, trail, steps), trail, self)];
 }
 

@@ -27,7 +27,7 @@ export function noteResult(trail: Trail, self: string, step: Step): void {
   if (!isOwn && isSameState(before, after)) return;
   // The sender's value has replaced all that the sender has had.
   const { results, rewrites } = (isOwn && step.past) || NO_PAST;
-  const result: Result = [self, isOwn ? id : '', stamp, digestOfState(after)];
+  const result: Result = [self, isOwn ? id : '', stamp, digestOfState(after), before === null];
   trail.past = {
     results: latest([...trail.past.results, ...results, result]),
     rewrites: latest([...rewrites, ...trail.past.rewrites]),

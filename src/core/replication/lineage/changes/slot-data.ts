@@ -3,10 +3,15 @@ import { isLossyEnd } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
 import { Copies, isKeyTrail, markIn, type Copy, type Mark } from './bases.ts';
 import { addLabels, kindOf, type KeyKind, type Labels } from './key-kinds.ts';
-import { isSameState, readTrail, UNKNOWN, type State, type Trail, type Written } from './steps.ts';
-
-/** A digest that no value has, so the change conflicts with whatever else the receiver has. */
-export const UNCERTAIN = '?';
+import {
+  isSameState,
+  readTrail,
+  UNCERTAIN,
+  UNKNOWN,
+  type State,
+  type Trail,
+  type Written,
+} from './steps.ts';
 
 /** A key's step from one copy of an ordinary lineage to a later one. */
 export type Inherited = { readonly before: State; readonly after: State; readonly counter: number };
@@ -101,10 +106,18 @@ export class SlotData {
         if (isSameState(other.state, after)) continue;
         before = UNCERTAIN;
       }
-      const start = this.copies.base?.entries.get(key)?.state ?? null;
-      found.set(key, { before, after: isSameState(start, after) ? start : after, counter });
+      found.set(key, { before, after: this.valueIn(root, key), counter });
     }
     return found;
+  }
+
+  /** Marks have only digests, but the base may have that value. */
+  valueIn(root: Copy, key: string): State {
+    const [{ state }, start] = [
+      markIn(root, key),
+      this.copies.base?.entries.get(key)?.state ?? null,
+    ];
+    return isSameState(start, state) ? start : state;
   }
 
   #isData(key: string): boolean {

@@ -8,6 +8,7 @@ import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import {
   OF_FORMER,
+  OF_MARKED,
   parseRowRecord,
   rowEntries,
   toPut,
@@ -89,12 +90,18 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
   const hasRoot = kinship.hasCommon && kinship.common === root;
   const isFormer = (trail: Trail | null): boolean =>
     !hasRoot && trail?.past.results[0] !== undefined;
-  for (const [key, trail] of trails) if (isFormer(trail)) add(key, [], { former: { trail } });
+  for (const [key, trail] of trails) {
+    if (!isFormer(trail)) continue;
+    add(key, [], {
+      former: inherited.has(key) ? { trail } : { trail, unchanged: data.valueIn(ofRoot, key) },
+    });
+  }
   // A row is in another slot than its trail, so this slot cannot tell which rows differ from their marks.
+  const ofFormer = kinship.common === root ? OF_MARKED : OF_FORMER;
   for (const { key, value } of data.items) {
     const trail = data.kindOf(key).type === 'trail' ? readTrail(value, []) : null;
     const [collection = '', row = ''] = trail?.subject ?? [];
-    const stamp = isFormer(trail) ? OF_FORMER : 0;
+    const stamp = isFormer(trail) ? ofFormer : 0;
     const part = { kind: 'trail', author, stamp, before: null, after: value } as const;
     const hasSteps = sender !== root && trail?.steps[0] !== undefined;
     if (hasSteps || isFormer(trail)) addRow({ collection, row }, '', part);

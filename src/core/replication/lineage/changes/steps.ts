@@ -15,6 +15,9 @@ export type State = Uint8Array | null | string;
 /** The value was in a slot of which the continuation had no copy. It equals no other state. */
 export const UNKNOWN = '';
 
+/** A digest that no value has, so the change conflicts with whatever else the receiver has. */
+export const UNCERTAIN = '?';
+
 /** The value with which the lineage began. Only its base has that value, so `withOwnStep` fills it in. */
 const START = '.';
 
@@ -57,9 +60,12 @@ const step = v.object({
 const past = v.object({
   /**
    * The values that merges have given the key or row in ordinary lineages, oldest first: the tag of that lineage, the
-   * id and the stamp of the step, and the value's digest. The id is empty if the step's author has not had that value.
+   * id and the stamp of the step, the value's digest, and whether there was none before. The id is empty if the step's
+   * author has not had that value.
    */
-  results: v.array(v.tuple([v.string(), v.string(), v.number(), v.nullable(v.string())])),
+  results: v.array(
+    v.tuple([v.string(), v.string(), v.number(), v.nullable(v.string()), v.boolean()]),
+  ),
   /** The digests of a row before and after a collection has rewritten it in a newer form. */
   rewrites: v.array(v.tuple([v.string(), v.string()])),
 });

@@ -4,8 +4,7 @@ import { listingOf } from './key-change.ts';
 import { addLabels, kindOf, type Labels } from './key-kinds.ts';
 import { shortDigest } from './names.ts';
 import { rowEntries, toPut, type Put } from './records.ts';
-import { UNCERTAIN } from './slot-data.ts';
-import { digestOfState, isSameState } from './steps.ts';
+import { digestOfState, isSameState, UNCERTAIN } from './steps.ts';
 
 type Sides = Record<'kept' | 'other', Branch> & { readonly base: Branch | null };
 

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Value } from '../../../../index.ts';
 import {
+  commonResults,
   copyStep,
   cutOffStep,
   DELIVERIES,
@@ -11,9 +12,11 @@ import {
   newStep,
   notices,
   OF_FORMER,
+  OF_MARKED,
   readTrail,
   rowRecord,
   senderOf,
+  stepBack,
   UNKNOWN,
   VALUE_SUFFIX,
   withOwnStep,
@@ -193,11 +196,21 @@ function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step
 export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): Step[] {
   const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
   return groups.flatMap(group => {
-    const { records, isObsolete } = group;
-    const isFormer = records.some(({ kind, stamp }) => kind === 'trail' && stamp === OF_FORMER);
-    if (isObsolete || !isFormer) return [];
+    const { records, isObsolete, isLossy } = group;
+    const stamp = records.find(({ kind }) => kind === 'trail')?.stamp ?? 0;
+    if (isObsolete || stamp < OF_FORMER) return [];
     const delivered = stepsOf(groups.filter(other => deliveryOf(other) === deliveryOf(group)));
-    return notices(trailOf(records), receiver, delivered);
+    const trail = trailOf(records);
+    // Without a record, a row that was inserted since the marks has most likely been deleted. That is no proof, so it is listed.
+    const isGone =
+      stamp === OF_MARKED &&
+      !isLossy &&
+      !records.some(({ kind }) => kind === 'inherited') &&
+      commonResults(trail.past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
+    return [
+      ...notices(trail, receiver, delivered),
+      ...(isGone ? stepBack(trail.past, receiver, null) : []),
+    ];
   });
 }
 
