@@ -195,6 +195,8 @@ function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step
 /** The steps that the trails of ordinary lineages among these groups add for a receiver with this trail. */
 export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): Step[] {
   const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
+  // A copy in an earlier delivery has moved the marks, so the later one has no record of the row.
+  const hasCopy = groups.some(({ records }) => records.some(({ kind }) => kind === 'inherited'));
   return groups.flatMap(group => {
     const { records, isObsolete, isLossy } = group;
     const stamp = records.find(({ kind }) => kind === 'trail')?.stamp ?? 0;
@@ -205,7 +207,7 @@ export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): St
     const isGone =
       stamp === OF_MARKED &&
       !isLossy &&
-      !records.some(({ kind }) => kind === 'inherited') &&
+      !hasCopy &&
       commonResults(trail.past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
     return [
       ...notices(trail, receiver, delivered),
