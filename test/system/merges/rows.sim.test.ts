@@ -132,6 +132,26 @@ describe('rows after a merge (simulated)', function () {
       });
     });
 
+    it("stay if only the parent's deletion arrives within a former network's copy", () => {
+      const people = new People({ epochMs: EPOCH_MS });
+      return people.play(async () => {
+        const first = await people.come('ann');
+        for (const who of ['cem', 'bob', 'dia']) await people.come(who);
+        await fillShop(shopOf(first));
+        await people.crash('ann', 'cem', 'bob', 'dia');
+        const pay = (ring: Tabring) => shopOf(ring).orders.update(1, { isPaid: true });
+        await people.continueAlone('dia', pay, true);
+        await people.continueAlone('bob', ring => shopOf(ring).orders.delete(1));
+        await people.come('cem');
+        const root = await people.come('ann');
+        await people.returnTo(root, 'bob');
+        await collection(root, 'orders').ready();
+        const ring = await people.come('dia');
+        await people.until(() => root.lineage.id === ring.lineage.id, 120_000);
+        expect(await idsIn(shopOf(ring).notes)).to.deep.equal([100, 200]);
+      });
+    });
+
     it('follow their parents within one collection, also in a cycle', () =>
       reunite(
         ring =>

@@ -18,7 +18,7 @@ import {
  */
 
 /** Encloses the id of a step in that of its notice. */
-const NOTICE = '~';
+export const NOTICE = '~';
 
 const noticeOf = (id: string): string => NOTICE + id + NOTICE;
 

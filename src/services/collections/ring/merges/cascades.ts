@@ -5,6 +5,8 @@ import {
   encodeValue,
   FINAL,
   isSameState,
+  NOTICE,
+  OF_COPY,
   readTrail,
   rowRecord,
   rowTrailOf,
@@ -74,14 +76,13 @@ export async function parentsVerdict(
   { id, row, due, deliveries }: Deletion,
   mayWait: (collection: string, key: string) => boolean,
 ): Promise<'kept' | 'open' | 'none'> {
-  const authors = new Set(due.steps.map(step => KEPT + authorOf(step.id)));
   let verdict: 'kept' | 'none' = 'none';
   for (const rule of referencesOf((await context.layout.schema(1)).indexes)) {
     const key = rule.onDelete ? keyOf(row[rule.field]) : null;
     if (key === null || (rule.collection === context.name && key === rowKey(id))) continue;
     const { layout } = otherCollection(context, rule.collection);
     const [inbox, from] = inboxOf(rule.collection, key);
-    const [records, { receipts }] = await Promise.all([
+    const [records, trail] = await Promise.all([
       entriesOf(tx.partition(inbox), { from, to: behindAll(from) }),
       trailIn(tx, rule.collection, key),
     ]);
@@ -89,11 +90,19 @@ export async function parentsVerdict(
       ([, one]) => v.is(rowRecord, one) && deliveries.includes(one.hops.at(-1) ?? ''),
     );
     if (isPending && mayWait(rule.collection, key)) return 'open';
-    if (![...receipts.keys()].some(name => authors.has(authorOf(name)))) continue;
+    if (!due.steps.some(step => wasKeptAgainst(trail, authorOf(step.id)))) continue;
     const { value } = await layout.rowsOf(await layout.schemaIn(tx)).locate(tx, key);
     if (value !== undefined) verdict = 'kept';
   }
   return verdict;
+}
+
+/** Whether a deletion by this lineage was not applied. It may have come within the copy of an ordinary lineage. */
+function wasKeptAgainst({ receipts }: Trail, author: string): boolean {
+  const names = [...receipts.keys()];
+  const has = (prefix: string): boolean => names.some(name => authorOf(name) === prefix + author);
+  const wasKeptAgainstCopy = names.some(name => name.startsWith(KEPT) && name.includes(OF_COPY));
+  return has(KEPT) || (wasKeptAgainstCopy && has(NOTICE));
 }
 
 /** The collections to which a deletion in this one cascades. */
