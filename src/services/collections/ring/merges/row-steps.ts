@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { Value } from '../../../../index.ts';
 import {
+  commonResults,
   copyStep,
   cutOffStep,
   DELIVERIES,
@@ -9,9 +10,13 @@ import {
   isSameState,
   LOSSY_DELIVERY,
   newStep,
+  notices,
+  OF_FORMER,
+  OF_MARKED,
   readTrail,
   rowRecord,
   senderOf,
+  stepBack,
   UNKNOWN,
   VALUE_SUFFIX,
   withOwnStep,
@@ -175,7 +180,40 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
       })),
     ];
   });
-  return [...inherited, ...written];
+  return [...inherited, ...written.flatMap(step => [...insertionsBefore(step, written), step])];
+}
+
+/**
+ * If its author has inserted and deleted a row, the step shows no change, and its receipt would hide an earlier part of it
+ * that has come by another route. That part goes first, because the row may have to stay for its parent.
+ */
+function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step[]): Step[] {
+  if (before !== null || own !== null) return [];
+  return steps.filter(part => part.id === id && part.stamp < stamp && part.before === null);
+}
+
+/** The steps that the trails of ordinary lineages among these groups add for a receiver with this trail. */
+export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): Step[] {
+  const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
+  // A copy in an earlier delivery has moved the marks, so the later one has no record of the row.
+  const hasCopy = groups.some(({ records }) => records.some(({ kind }) => kind === 'inherited'));
+  return groups.flatMap(group => {
+    const { records, isObsolete, isLossy } = group;
+    const stamp = records.find(({ kind }) => kind === 'trail')?.stamp ?? 0;
+    if (isObsolete || stamp < OF_FORMER) return [];
+    const delivered = stepsOf(groups.filter(other => deliveryOf(other) === deliveryOf(group)));
+    const trail = trailOf(records);
+    // Without a record, a row that was inserted since the marks has most likely been deleted. That is no proof, so it is listed.
+    const isGone =
+      stamp === OF_MARKED &&
+      !isLossy &&
+      !hasCopy &&
+      commonResults(trail.past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
+    return [
+      ...notices(trail, receiver, delivered),
+      ...(isGone ? stepBack(trail.past, receiver, null) : []),
+    ];
+  });
 }
 
 function trailOf(records: readonly RowRecord[]): Trail {

@@ -1,0 +1,66 @@
+import {
+  copyStep,
+  digestOfState,
+  FINAL,
+  newStep,
+  OF_COPY,
+  UNCERTAIN,
+  UNKNOWN,
+  type Past,
+  type State,
+  type Step,
+  type Trail,
+} from './steps.ts';
+
+/*
+ * An ordinary lineage delivers only the difference from its marks, which hides the steps that it has taken in since. The
+ * receiver gets that lineage's trail too, and makes up for them with the steps of this file.
+ */
+
+/** Encloses the id of a step in that of its notice. */
+export const NOTICE = '~';
+
+const noticeOf = (id: string): string => NOTICE + id + NOTICE;
+
+export const isNotice = (id: string): boolean => id.startsWith(NOTICE);
+
+/** Whether the effect of this step has arrived within the value of an ordinary lineage. */
+export const hasNotice = ({ receipts }: Trail, id: string): boolean => receipts.has(noticeOf(id));
+
+/**
+ * A step without an effect for each receipt that only the sender has, unless its step is among `delivered`. The authors
+ * can still deliver those steps. A notice is a step, so that a continuation passes it on.
+ */
+export function notices(sender: Trail, receiver: Trail, delivered: readonly Step[]): Step[] {
+  const known = new Set([...receiver.receipts.keys(), ...delivered.map(({ id }) => id)]);
+  return [...sender.receipts.keys()].flatMap(id => {
+    const isWritten = /^\w/.test(id) && !id.includes(OF_COPY);
+    if (known.has(id) || !(isWritten || isNotice(id))) return [];
+    return { ...newStep(isWritten ? noticeOf(id) : id, FINAL, null, null), own: UNKNOWN };
+  });
+}
+
+/**
+ * The change of a sender that is back at its mark, `value`, after a step that both sides have taken in since they parted.
+ * It has no base, so it conflicts unless it is given the sender's past.
+ */
+export function stepBack(sender: Past, receiver: Trail, value: State): Step[] {
+  const [author, id, , digest] = commonResults(sender, receiver).at(-1) ?? [];
+  if (author === undefined || digest === digestOfState(value)) return [];
+  return [{ ...copyStep({ author, name: noticeOf(`${id}`) }, UNCERTAIN, value), mayBeKnown: true }];
+}
+
+/** The sender's results of the steps that the receiver has taken in by itself. */
+export function commonResults(
+  { results }: Past,
+  { past, steps, receipts }: Trail,
+): Past['results'] {
+  const ids = [...receipts.keys()];
+  return results.filter(([holder, id]) => {
+    const own = past.results.filter(result => result[1] === id);
+    // The receiver has had this result since they parted, or with a later copy, which has moved the marks.
+    const isKnown =
+      own.some(([other]) => other === holder) || ids.some(one => one.startsWith(holder + OF_COPY));
+    return id !== '' && !isKnown && (own.length > 0 || steps.some(step => step.id === id));
+  });
+}
