@@ -81,6 +81,26 @@ describe('people who take turns', () => {
     });
   });
 
+  it('continue from their own replica after meeting one later owner, who leaves', () => {
+    const group = new Group();
+    const { rings, sim } = group;
+    return group.run({}, async () => {
+      await group.open('ann', 'bob', 'cem');
+      await group.close('bob');
+      await sim.sleep(200_000);
+      const dia = await sim.join({ network: 'turns', role: 'member' });
+      await sim.sleep(200_000);
+      for (const ring of [rings.ann, rings.cem, dia]) sim.crash(ring);
+      await group.open('cem', 'bob');
+      assert.equal(rings.bob.missing?.reason, 'majority');
+      sim.crash(rings.cem);
+      await sim.sleep(30_000);
+      await rings.bob.continueWithout();
+      assert.equal(await rings.bob.get('never written'), undefined);
+      assert.equal(await rings.bob.get('key'), 0);
+    });
+  });
+
   it('rejoin the network from a continuation that has lost its own majority', () => {
     const group = new Group();
     const { rings, sim } = group;

@@ -11,7 +11,8 @@ export type KeptSlots = 'all' | 'atRisk';
 /**
  * A leaving peer gives its cells to whoever is present, so that they can go on. A visitor may never return, though, so
  * the peer keeps the items as a last copy. That copy belongs to no cell, and never answers or votes. A continuation
- * starts from it. A former owner also keeps one if it hears of the later owners while none of them is online.
+ * starts from it. A former owner also keeps one if it hears of the later owners while their majority is away: it could
+ * make no standby copy, and the owner that told it may leave.
  */
 export class LastCopies {
   readonly #slots: SlotTable;
@@ -21,8 +22,10 @@ export class LastCopies {
   constructor(slots: SlotTable, roster: Roster) {
     this.#slots = slots;
     this.#roster = roster;
-    slots.isOutOfReach = ({ owners }) =>
-      roster.placement === 'compact' && !roster.linked.some(({ ref }) => owners.includes(ref.peer));
+    slots.isOutOfReach = ({ owners }) => {
+      const linked = owners.filter(owner => roster.linked.some(({ ref }) => ref.peer === owner));
+      return roster.placement === 'compact' && 2 * linked.length <= owners.length;
+    };
   }
 
   /** Whether the store has data that must stay, from this run or an earlier one. */
@@ -46,7 +49,8 @@ export class LastCopies {
     linked.delete(this.#roster.own.ref.peer);
     for (const known of copies) {
       const hasHeir = known.view.owners.some(owner => linked.has(owner) && this.#isTrusted(owner));
-      if (hasHeir || holdingReplicas(known).length > 0) this.#slots.release(known.slot);
+      const isReplaced = hasHeir && !this.#slots.isOutOfReach(known.view);
+      if (isReplaced || holdingReplicas(known).length > 0) this.#slots.release(known.slot);
     }
     this.#slots.flush(out);
   }

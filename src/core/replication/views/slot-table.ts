@@ -92,7 +92,7 @@ export type SlotDamage = {
 export class SlotTable {
   /** Whether the items of a slot with this view stay as a last copy, once no new owner needs them. */
   keepsCopy: (view: View) => boolean = () => false;
-  /** Whether this peer can reach no owner of this view, so that it could not get the slot's items again. */
+  /** Whether this peer can reach no majority of this view, so that it could not get the slot's items again. */
   isOutOfReach: (view: View) => boolean = () => false;
   readonly #self: PeerId;
   readonly #lineage: Lineage | null;
