@@ -73,33 +73,34 @@ describe('a sorted map', () => {
   });
 
   for (const seed of seedsTo(5)) {
-    it(`shows all that stays while several tabs write, and runs split (seed ${seed})`, async () => {
-      const { store, map, random } = await newMap(seed);
-      const staying = Array.from({ length: 300 }, (_, index) => encodeKey([index]));
-      for (const key of staying) await put(store, map, key);
-      const tabs = [1, 2, 3, 4].map(() => new SortedMap(store, NAME));
-      const writing = new Set(tabs);
-      const writers = tabs.map(async (tab, index) => {
-        for (let count = 0; count < 150; count++) {
-          const key = encodeKey([random.below(300) + (index + 1) / 8]);
-          if (random.next() < 0.7) await put(store, tab, key);
-          else await remove(store, tab, key);
-        }
-        writing.delete(tab);
-      });
-      const readers = [false, true].map(async reverse => {
-        const tab = new SortedMap(store, NAME);
-        for (let count = 0; writing.size > 0 || count < 3; count++) {
-          const keys = await walk(tab, 1 + random.below(100), reverse);
-          expect(keys.filter(key => staying.includes(key))).to.deep.equal(staying);
-          expect(new Set(keys).size).to.equal(keys.length);
-        }
-      });
-      await Promise.all(writers);
-      await Promise.all(readers);
-      conflictCount += store.conflictCount;
-      expect(runCount(store)).to.be.above(2);
-    });
+    it(`shows all that stays while several tabs write, and runs split (seed ${seed})`, () =>
+      inVirtualTime(async () => {
+        const { store, map, random } = await newMap(seed);
+        const staying = Array.from({ length: 300 }, (_, index) => encodeKey([index]));
+        for (const key of staying) await put(store, map, key);
+        const tabs = [1, 2, 3, 4].map(() => new SortedMap(store, NAME));
+        const writing = new Set(tabs);
+        const writers = tabs.map(async (tab, index) => {
+          for (let count = 0; count < 150; count++) {
+            const key = encodeKey([random.below(300) + (index + 1) / 8]);
+            if (random.next() < 0.7) await put(store, tab, key);
+            else await remove(store, tab, key);
+          }
+          writing.delete(tab);
+        });
+        const readers = [false, true].map(async reverse => {
+          const tab = new SortedMap(store, NAME);
+          for (let count = 0; writing.size > 0 || count < 3; count++) {
+            const keys = await walk(tab, 1 + random.below(100), reverse);
+            expect(keys.filter(key => staying.includes(key))).to.deep.equal(staying);
+            expect(new Set(keys).size).to.equal(keys.length);
+          }
+        });
+        await Promise.all(writers);
+        await Promise.all(readers);
+        expect(runCount(store)).to.be.above(2);
+        conflictCount += store.conflictCount;
+      }));
   }
 
   it('had splits in the way of writes in these tests', () => {
