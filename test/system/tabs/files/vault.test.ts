@@ -128,6 +128,10 @@ describe('a photo in a vault', () => {
       const bob = await visit(browser, lab, await browser.newContext());
       assert.deepEqual(await run(bob, 'receipts.read()'), hashes);
       const id = String(await run(bob, 'receipts.id()'));
+      const untilStage = (tab: Tab, stage: string): Promise<void> =>
+        until(stage, async () => (await run(tab, `receipts.stage('${id}')`)) === stage);
+      // Ann's clock was alone when she attached it. So its first day begins when a visit has the server's clock.
+      await untilStage(bob, 'pinned');
       await run(bob, 'receipts.remove()');
       await bob.close();
 
@@ -136,7 +140,7 @@ describe('a photo in a vault', () => {
         [2.2, 'dropped'],
       ] as const) {
         const tab = await visitLater(browser, lab, days);
-        await until(stage, async () => (await run(tab, `receipts.stage('${id}')`)) === stage);
+        await untilStage(tab, stage);
         await tab.close();
       }
       assert.ok(serverBytes(lab) > size);

@@ -59,7 +59,8 @@ const receipts = {
   /** How far the collection of the only file has come. */
   async stage(id: string): Promise<string> {
     const record = await ring.partition(`tabring/files/${id.charAt(0)}`).get(`r/${id}`);
-    const { releasedAt, droppedAt } = record as Record<string, number | null>;
+    const { unconfirmedBy, releasedAt, droppedAt } = record as Record<string, unknown>;
+    if (unconfirmedBy) return 'unconfirmed';
     return droppedAt ? 'dropped' : releasedAt ? 'released' : 'pinned';
   },
   id: async (): Promise<string> => (await expenses().get('fuel'))!.photo.id,
