@@ -5,7 +5,7 @@ import { untilTrue } from '../../../scripts/lab/processes.ts';
 import { shardOf } from '../../../src/runtime/bootstrap/shard.ts';
 import type * as clients from '../../../src/services/access/client/index.ts';
 import type * as gateways from '../../../src/services/access/gateway/index.ts';
-import type { Tab } from '../tabs/harness.ts';
+import { DELETE_WEBRTC, type Tab } from '../tabs/harness.ts';
 import { addOne, joinCounter, readCount } from './counter.ts';
 import { Deployment, freePort, SCRIPT, statusOf, WITH_NGINX_AND_DATABASE } from './deployment.ts';
 import { needs } from './loopback.ts';
@@ -15,9 +15,7 @@ import { needs } from './loopback.ts';
 /** All links of this tab are tunnels, so they pass the proxy too. */
 async function withoutWebRtc(deployment: Deployment, url: string): Promise<Tab> {
   const tab = await deployment.device(url);
-  await tab.page.addInitScript(
-    'delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection',
-  );
+  await tab.page.addInitScript(DELETE_WEBRTC);
   await tab.page.reload();
   return tab;
 }

@@ -41,3 +41,7 @@ export const NO_GRACE = { signaling: ['--grace-ms', '0'] };
 
 /** The same without tunnels, for a test that watches or disturbs WebRTC itself. */
 export const WEBRTC_ONLY = { signaling: [...NO_GRACE.signaling, '--no-tunnels'] };
+
+/** A script that takes WebRTC from a page. simple-peer falls back on the prefixed name, so that must go too. */
+export const DELETE_WEBRTC =
+  'delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection';

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import type { Person } from '../../../../src/testing/index.ts';
 import { long } from '../../../support/scale.ts';
-import { NO_GRACE, withLab, type Lab } from '../harness.ts';
+import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab } from '../harness.ts';
 import type { AccessPage } from '../pages/access.ts';
 import type {} from '../pages/ring.ts';
 import { ringPath } from '../rings.ts';
@@ -126,7 +126,7 @@ describe('peers without a route', { concurrency: 2 }, () => {
       await untilLinked(pages, 'direct');
       await untilTunnels(lab, 0);
       // Only the old link can return: no new one opens.
-      for (const page of pages) await page.evaluate('delete window.RTCPeerConnection');
+      for (const page of pages) await page.evaluate(DELETE_WEBRTC);
       await pages[1].evaluate('window.isSilent = true');
       await untilLinked(pages, 'tunnel');
       await share(pages[1], pages[0], 'through the server');
@@ -138,7 +138,7 @@ describe('peers without a route', { concurrency: 2 }, () => {
 
   long(it)('share a file with a page that has no WebRTC at all', () =>
     withPair(async (ann, bob) => {
-      await bob.context.addInitScript('delete window.RTCPeerConnection');
+      await bob.context.addInitScript(DELETE_WEBRTC);
       const pages: Page[] = [];
       for (const person of [bob, ann]) {
         const page = await person.open(SERVICES);
@@ -245,7 +245,7 @@ describe('a page without WebRTC', () => {
   it('is refused with `unsupported` by a server without tunnels', () =>
     withLab({ signaling: ['--no-tunnels'] }, async lab => {
       const person = await (await lab.network()).person();
-      await person.context.addInitScript('delete window.RTCPeerConnection');
+      await person.context.addInitScript(DELETE_WEBRTC);
       assert.equal(await tryToJoin(await person.open(ringPath({ wait: '1' })), {}), 'unsupported');
     }));
 });

@@ -15,7 +15,7 @@ import { temporaryFolder } from '../../../support/runner/built.ts';
 import { ROOT } from '../../../support/runner/files.ts';
 import { DIST, packedPackage } from '../../../support/runner/package.ts';
 import { long } from '../../../support/scale.ts';
-import { NO_GRACE, withLab, type Lab, type Tab } from '../harness.ts';
+import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab, type Tab } from '../harness.ts';
 import { untilTrue, within } from '../../../../scripts/lab/processes.ts';
 import type {} from '../pages/keeping.ts';
 import { get, put, ringPath, withServer } from '../rings.ts';
@@ -138,7 +138,7 @@ function seenBy(tab: Tab, count: number): Promise<string[]> {
 /** A person in another browser who has opened the files, and offers no space. */
 async function visitFiles(lab: Lab, signaling: string, { hasWebRtc = true } = {}): Promise<Tab> {
   const tab = await openApart(lab, '/test/system/tabs/pages/keeping.html');
-  if (!hasWebRtc) await tab.page.evaluate('delete window.RTCPeerConnection');
+  if (!hasWebRtc) await tab.page.evaluate(DELETE_WEBRTC);
   const options = { network: 'test', signaling, secret: SECRET, role: 'guest' } as const;
   await tab.evaluate(given => keeping.join(given).then(() => keeping.open({ space: 0 })), options);
   return tab;

@@ -4,7 +4,7 @@ import type { BrowserContext } from 'playwright-core';
 import { closedNetwork } from '../../../../src/runtime/closed-network.ts';
 import { changedSecret } from '../../../../src/runtime/secrets/generated-secret.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
-import { NO_GRACE, withBrowser, type Tab } from '../harness.ts';
+import { DELETE_WEBRTC, NO_GRACE, withBrowser, type Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 
 /* Goal: a typed secret is changed at the real server. Each context is a device. */
@@ -119,7 +119,7 @@ describe('a changed secret', () => {
         assert.deepEqual(await outcomesOf(secret.slice(0, -1)), Array(4).fill('secret-damaged'));
 
         // The tunnels require the new token too.
-        await bob.evaluate(() => Reflect.deleteProperty(window, 'RTCPeerConnection'));
+        await bob.page.evaluate(DELETE_WEBRTC);
         await bob.evaluate(openBoard, placeOf(secret));
         await bob.evaluate(() => board.outbox.flush());
         assert.deepEqual(await outcomesOf(FIRST), Array(4).fill('secret-changed'));
