@@ -8,6 +8,11 @@ export function isDisconnected(error: unknown): boolean {
   return isLost || error.name === 'InvalidStateError';
 }
 
+/** Chromium aborts a transaction that has blocked another tab for a minute, as behind an open `prompt`. */
+function isTimedOut(error: unknown): boolean {
+  return error instanceof DOMException && error.name === 'TimeoutError';
+}
+
 /** Replaces a connection that has failed with this error. Rejects with the error if it cannot, or need not. */
 export type Reopen<Database> = (closed: Database, error: unknown) => Promise<Database>;
 
@@ -35,7 +40,10 @@ export class Connection<Database extends { close(): void }> {
     this.#open = open;
   }
 
-  /** See `reopening`. Calls begin in their order. `mayRepeat` tells whether the failed work has had no effect. */
+  /**
+   * See `reopening`. Calls begin in their order. `mayRepeat` tells whether work that has lost its connection has had no
+   * effect. Work is one transaction, so it also runs once more after the browser has timed it out.
+   */
   async use<T>(work: (database: Database) => Promise<T>, mayRepeat = () => true): Promise<T> {
     const opening = this.#connect();
     const reopen: Reopen<Database> = async (_, error) => {
@@ -43,7 +51,12 @@ export class Connection<Database extends { close(): void }> {
       if (!mayRepeat()) throw error;
       return this.#connect();
     };
-    return reopening(await opening, reopen, work);
+    const run = (database: Database): Promise<T> =>
+      work(database).catch((error: unknown) => {
+        if (!isTimedOut(error)) throw error;
+        return work(database);
+      });
+    return reopening(await opening, reopen, run);
   }
 
   close(): void {

@@ -130,7 +130,10 @@ export class Catalog {
         );
         return { former, entry };
       };
-      return Promise.all([write(), tx.done]);
+      // The requests of an aborted transaction do not name the cause.
+      return Promise.all([write(), tx.done]).catch((error: unknown) => {
+        throw tx.error ?? error;
+      });
     };
     return this.#inTurn(async apply => {
       const [change] = await this.#connection.use(transact, () => !mayHaveCommitted);

@@ -54,3 +54,34 @@ describe('a page whose IndexedDB connections were closed without an event', () =
     ended.abort();
   });
 });
+
+describe('a page whose dialog has held a transaction open until the browser has aborted it', () => {
+  const [network, stubs] = [`dialog-${crypto.randomUUID()}`, new Stubs()];
+  afterEach(() => stubs.restore());
+  after(() => Tabring.forget({ network }));
+
+  it('saves the edit of that transaction, once', async function () {
+    this.timeout(60_000);
+    const ring = await Tabring.join({ network });
+    const notes = collection(ring, 'notes', { offline: true });
+    await notes.localRows();
+    let abortCount = 0;
+    const { put } = IDBObjectStore.prototype;
+    stubs.replace(IDBObjectStore.prototype, 'put', function (this: IDBObjectStore, value, key) {
+      const request = put.call(this, value, key);
+      if (abortCount > 0 || typeof key !== 'string' || !key.startsWith('action/')) return request;
+      abortCount += 1;
+      const error = new DOMException('Transaction timed out due to inactivity.', 'TimeoutError');
+      Object.defineProperty(this.transaction, 'error', { value: error });
+      request.addEventListener('success', () => this.transaction.abort());
+      return request;
+    });
+
+    await notes.insert({ id: 'a' });
+    await outbox(ring).flush();
+    expect(abortCount).to.equal(1);
+    expect(outbox(ring).state.rejected).to.deep.equal([]);
+    expect(await notes.get('a', { consistency: 'linearizable' })).to.deep.equal({ id: 'a' });
+    await ring.close();
+  });
+});
