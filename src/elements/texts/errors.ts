@@ -19,8 +19,8 @@ export const ERROR_TEXTS = {
   'error.outcome-unknown': 'Not confirmed',
   'advice.outcome-unknown':
     'The change was sent, but may or may not take effect. Read the key to find out.',
-  'error.unreachable': 'Other tabs cannot be reached',
-  'advice.unreachable': 'None of the known tabs answers. Check the network connection.',
+  'error.unreachable': 'No connection',
+  'advice.unreachable': 'The other tabs or the server do not answer. Check your network.',
   'error.other-release': 'Other tabs run another version',
   'advice.other-release': 'Close or reload them. This tab then continues automatically.',
   'error.nobody-there': 'Network not found',
