@@ -11,6 +11,7 @@ import {
 import '../../../src/services/collections/elements/index.ts';
 import { Tabring } from '../../../src/index.ts';
 import { isLong } from '../../support/scale.ts';
+import { Stubs } from '../../support/stubs.ts';
 import { codeOf, task, TASK, tasksOf, until } from './tasks.ts';
 
 /** Each feature once on real peers. documentation.page.test.ts adds undo and SQL. */
@@ -108,6 +109,33 @@ describe('the outbox in a page', () => {
     const element = Object.assign(document.createElement('ring-outbox'), { ring });
     document.body.append(element);
     await until(() => element.shadowRoot!.textContent.includes('Such an entry exists already.'));
+    element.remove();
+    await ring.leave();
+  });
+
+  it('does not say that all is saved while the disk refuses edits', async () => {
+    const ring = await Tabring.join({ network: `outbox-${crypto.randomUUID()}` });
+    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+    await tasks.insert(task('a'));
+    await outbox(ring).flush();
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
+    const stubs = new Stubs();
+    const { put } = IDBObjectStore.prototype;
+    stubs.replace(IDBObjectStore.prototype, 'put', function (this: IDBObjectStore, value, key) {
+      if (this.transaction.db.name !== `${ring.storagePrefix}offline`)
+        return put.call(this, value, key);
+      throw new DOMException('no room', 'QuotaExceededError');
+    });
+    try {
+      expect(await codeOf(tasks.insert(task('b')))).to.equal('store-full');
+      await until(() => element.shadowRoot!.textContent.includes('The disk is full.'));
+      expect(element.shadowRoot!.textContent).not.to.include('All changes saved');
+    } finally {
+      stubs.restore();
+    }
+    await tasks.insert(task('b'));
+    await until(() => element.shadowRoot!.textContent.includes('All changes saved'));
     element.remove();
     await ring.leave();
   });

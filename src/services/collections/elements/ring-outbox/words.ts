@@ -12,7 +12,7 @@ const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
 /** The status in a few words. Online it names no count, so that a screen reader is not told of each keystroke. */
 export function headline(
-  { status, pending, isBlocked, rejected, localFileCount }: OutboxState,
+  { status, pending, isBlocked, rejected, localFileCount, error }: OutboxState,
   words: Words,
 ): string {
   if (status === 'online' && !isBlocked) {
@@ -20,7 +20,8 @@ export function headline(
     const count = rejected.length;
     if (count > 0) return words.text('outbox.notSaved', { count });
     if (localFileCount) return words.text('outbox.localFiles', { count: localFileCount });
-    return words.text('outbox.saved');
+    // An edit that the disk has refused is in no list.
+    return words.text(error === null ? 'outbox.saved' : 'outbox.online');
   }
   const text = words.text(`outbox.${status === 'other-network' ? 'offline' : status}`);
   const count = pending.length;
