@@ -12,7 +12,6 @@ export { authorOf } from '../core/replication/lineage/changes/cut-off.ts';
 export * from '../core/replication/lineage/changes/former.ts';
 export {
   OF_FORMER,
-  OF_MARKED,
   rowRecord,
   type RowRecord,
 } from '../core/replication/lineage/changes/records.ts';

@@ -17,7 +17,7 @@ const newCardsOf = (ring: Tabring) =>
 describe('an edit that reaches a network which has continued for good (simulated)', function () {
   this.timeout(120_000);
 
-  /** Bob's continuation inserts a key and a row. Eve continues it for good, and Ann changes both in the root. */
+  /** Bob's continuation inserts a key and a row, and edits a row. Eve continues it for good, and Ann works in the root. */
   function changeInserted(hasThird: boolean, change: Work<Tabring>, check: Work<Tabring>) {
     const people = new People({ epochMs: EPOCH_MS });
     return people.play(async () => {
@@ -31,6 +31,7 @@ describe('an edit that reaches a network which has continued for good (simulated
       await people.come('eve');
       await continuation.put('key', 'Bob');
       await cardsOf(continuation).insert({ id: 1, shelf: 1 });
+      await cardsOf(continuation).update(0, { shelf: 1 });
       await people.crash('bob', 'eve');
       await people.continueAlone('eve', ring => cardsOf(ring).ready(), true);
       if (hasThird) {
@@ -67,16 +68,43 @@ describe('an edit that reaches a network which has continued for good (simulated
 
   it('is applied if it has the insertion from another such network', () => editInserted(true));
 
-  it('deletes the key, and is listed for the row, if it takes the insertion back', () =>
+  it("is applied if it takes a common change back, but is listed for a row's insertion", () =>
     changeInserted(
       false,
-      root => Promise.all([root.delete('key'), cardsOf(root).delete(1)]),
       async root => {
+        await root.delete('key');
+        await cardsOf(root).delete(1);
+        await cardsOf(root).update(0, { shelf: 0 });
+      },
+      async root => {
+        expect(await cardsOf(root).get(0)).to.deep.equal({ id: 0, shelf: 0 });
         expect(await root.get('key')).to.equal(undefined);
         const listed = (await root.conflicts()).map(({ key, other }) => [key, other]);
         expect(listed).to.deep.equal([[1, undefined]]);
       },
     ));
+
+  it('is listed if it deletes a row that two such networks have from one continuation', () => {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob']) await people.come(who);
+      await cardsOf(first).insert({ id: 0, shelf: 0 });
+      await people.crash('ann', 'cem', 'bob');
+      const continuation = await people.come('bob');
+      await continuation.continueWithout();
+      for (const who of ['eve', 'dia']) await people.come(who);
+      await cardsOf(continuation).insert({ id: 1, shelf: 1 });
+      await people.crash('bob', 'eve', 'dia');
+      await people.continueAlone('eve', ring => cardsOf(ring).update(1, { shelf: 2 }), true);
+      await people.continueAlone('dia', ring => cardsOf(ring).delete(1), true);
+      const ring = await people.come('eve');
+      await people.returnTo(ring, 'dia');
+      await cardsOf(ring).ready();
+      const listed = (await ring.conflicts()).map(({ key, kept, other }) => [key, kept, other]);
+      expect(listed).to.deep.equal([[1, { id: 1, shelf: 2 }, undefined]]);
+    });
+  });
 
   /** Bob continues for good, and `upgrade` opens the later page there. Ann edits one row, and both edit another. */
   function editUpgraded(upgrade: (ring: Tabring, people: People) => Promise<unknown>) {

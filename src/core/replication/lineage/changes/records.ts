@@ -13,9 +13,6 @@ const INLINE_BYTES_MAX = 768 * 1024;
 /** The stamp of a trail whose ordinary lineage has taken in steps, and is known to the receiver only by marks. */
 export const OF_FORMER = 1;
 
-/** That stamp if the marks are of the lineage itself. A row without an `inherited` record is then at its mark. */
-export const OF_MARKED = 2;
-
 /**
  * One part of a row's change. A row that has moved to another run has two, so a collection applies the parts of one
  * `from` and `hops` together, and only when all those deliveries are complete.

@@ -91,21 +91,23 @@ export class SlotData {
 
   /**
    * The keys and rows in which `root`, a copy of this lineage or of the one that it continues, differs from what the
-   * receiver has. `own` and `theirs` are the two sides' marks of a lineage that both know; the older mark counts.
+   * receiver has. `own` and `theirs` are the two sides' marks of a lineage that both know; the older mark counts. A row that
+   * has been written since is included even if it is back at its mark, because its trail cannot tell its value.
    */
   inherited(root: Copy, own: Copy, theirs: Copy | null): Map<string, Inherited> {
     const found = new Map<string, Inherited>();
     const keys = new Set([root, own, theirs].flatMap(copy => [...(copy?.entries.keys() ?? [])]));
     for (const key of keys) {
       const [mine, other] = [markIn(own, key), theirs && markIn(theirs, key)];
-      let { state: before } = other && other.counter < mine.counter ? other : mine;
+      const mark = other && other.counter < mine.counter ? other : mine;
       const { state: after, counter } = markIn(root, key);
-      if (isSameState(before, after) || !this.#isData(key)) continue;
+      let before = mark.state;
       // Both sides may have got a new key from that lineage. As an insertion, it would undo the receiver's deletion.
-      if (before === null && other && other.state !== null) {
-        if (isSameState(other.state, after)) continue;
-        before = UNCERTAIN;
+      if (before === null && after !== null && other && other.state !== null) {
+        before = isSameState(other.state, after) ? after : UNCERTAIN;
       }
+      const isBack = after !== null && counter !== mark.counter && this.kindOf(key).type === 'row';
+      if ((isSameState(before, after) && !isBack) || !this.#isData(key)) continue;
       found.set(key, { before, after: this.valueIn(root, key), counter });
     }
     return found;

@@ -8,7 +8,6 @@ import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import {
   OF_FORMER,
-  OF_MARKED,
   parseRowRecord,
   rowEntries,
   toPut,
@@ -97,11 +96,10 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     });
   }
   // A row is in another slot than its trail, so this slot cannot tell which rows differ from their marks.
-  const ofFormer = kinship.common === root ? OF_MARKED : OF_FORMER;
   for (const { key, value } of data.items) {
     const trail = data.kindOf(key).type === 'trail' ? readTrail(value, []) : null;
     const [collection = '', row = ''] = trail?.subject ?? [];
-    const stamp = isFormer(trail) ? ofFormer : 0;
+    const stamp = isFormer(trail) ? OF_FORMER : 0;
     const part = { kind: 'trail', author, stamp, before: null, after: value } as const;
     const hasSteps = sender !== root && trail?.steps[0] !== undefined;
     if (hasSteps || isFormer(trail)) addRow({ collection, row }, '', part);

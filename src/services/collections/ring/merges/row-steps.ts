@@ -12,7 +12,6 @@ import {
   newStep,
   notices,
   OF_FORMER,
-  OF_MARKED,
   readTrail,
   rowRecord,
   senderOf,
@@ -195,24 +194,26 @@ function insertionsBefore({ id, stamp, before, own }: Step, steps: readonly Step
 /** The steps that the trails of ordinary lineages among these groups add for a receiver with this trail. */
 export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): Step[] {
   const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
-  // A copy in an earlier delivery has moved the marks, so the later one has no record of the row.
-  const hasCopy = groups.some(({ records }) => records.some(({ kind }) => kind === 'inherited'));
+  const copiesIn = ({ records }: RecordGroup) =>
+    netChanges(records.filter(({ kind }) => kind === 'inherited'));
+  // A copy in an earlier delivery has moved the marks, so the later one says nothing of the row.
+  const copies = groups.flatMap(copiesIn);
+  const isAtMark = copies.every(([before, after]) => isSameState(before, after));
   return groups.flatMap(group => {
     const { records, isObsolete, isLossy } = group;
-    const stamp = records.find(({ kind }) => kind === 'trail')?.stamp ?? 0;
-    if (isObsolete || stamp < OF_FORMER) return [];
+    const stamp = records.find(({ kind }) => kind === 'trail')?.stamp;
+    if (isObsolete || stamp !== OF_FORMER) return [];
     const delivered = stepsOf(groups.filter(other => deliveryOf(other) === deliveryOf(group)));
     const trail = trailOf(records);
+    const noticed = notices(trail, receiver, delivered);
+    if (isLossy || !isAtMark) return noticed;
+    const [{ past }, value] = [trail, copiesIn(group)[0]?.[1]];
+    if (value instanceof Uint8Array) {
+      return [...noticed, ...stepBack(past, receiver, value).map(step => ({ ...step, past }))];
+    }
     // Without a record, a row that was inserted since the marks has most likely been deleted. That is no proof, so it is listed.
-    const isGone =
-      stamp === OF_MARKED &&
-      !isLossy &&
-      !hasCopy &&
-      commonResults(trail.past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
-    return [
-      ...notices(trail, receiver, delivered),
-      ...(isGone ? stepBack(trail.past, receiver, null) : []),
-    ];
+    const wasInserted = commonResults(past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
+    return wasInserted && !copies[0] ? [...noticed, ...stepBack(past, receiver, null)] : noticed;
   });
 }
 
