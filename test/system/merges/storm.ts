@@ -1,3 +1,4 @@
+import { isVaultPeer } from '../../../src/core/kernel/vault-peer.ts';
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { codeOf } from '../../../src/kit/errors.ts';
 import {
@@ -274,7 +275,10 @@ export function runStorm(
     if (traits.hasOlder) counts['lostWithOlderTabs'] = losses.length;
     const { writes = 0, failedWrites = 0 } = counts;
     const areManyFailed = failedWrites > FAILED_SHARE_MAX * (writes + failedWrites);
-    const mayRetire = traits.hasOlder || (counts['continuationsForGood'] ?? 0) > 1;
+    // After a continuation for good, a vault replaces its log's lineage in the same way, and the two new ones meet.
+    const hasNewLog = [...founded].some(id => isVaultPeer(id.split('/')[1] ?? ''));
+    const forGoodCount = (counts['continuationsForGood'] ?? 0) + Number(hasNewLog);
+    const mayRetire = traits.hasOlder || forGoodCount > 1;
     return [
       ...(stores.retired.length > 0 && !mayRetire ? ['a store was retired without need'] : []),
       ...(traits.hasOlder ? [] : losses),
