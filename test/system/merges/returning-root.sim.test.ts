@@ -117,6 +117,35 @@ describe('a deletion that could come back by another way (simulated)', function 
     });
   });
 
+  it("stays if a later founder's copy has reached the root through a continuation", () => {
+    const people = new People({ hasManyFounders: true });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob']) await people.come(who);
+      await collection(first, 'list').insert({ id: 0 });
+      await people.crash('ann', 'cem', 'bob');
+      const founded = await people.come('eve');
+      for (const who of ['dia', 'fay']) await people.come(who);
+      await founded.put('key', 'Eve');
+      await collection(founded, 'list').insertAll([{ id: 1 }, { id: 2 }]);
+      await people.crash('eve', 'dia', 'fay');
+      await people.continueAlone('eve', async () => {});
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      await people.returnTo(bob, 'eve');
+      await bob.delete('key');
+      await collection(bob, 'list').delete(1);
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.until(() => bob.lineage.id === ann.lineage.id, 120_000);
+      await people.come('dia');
+      await people.returnTo(ann, 'fay');
+      await collection(ann, 'list').ready();
+      expect(await ann.get('key')).to.equal(undefined);
+      expect(await idsIn(collection(ann, 'list'))).to.deep.equal([0, 2]);
+    });
+  });
+
   it('stays if a continuation meets a later founder after its merge was cut off', () => {
     const people = new People({ hasManyFounders: true });
     const { sim } = people;

@@ -16,10 +16,13 @@ import { digestOfState, state, type State } from './steps.ts';
 /** A record ends at this size, which is enough for it to stay on disk. A larger value is an item of its own. */
 const RECORD_BYTES = 256 * 1024;
 
+/** Separates the deliveries of a route. */
+export const HOP = '\n';
+
 const record = v.object({
   /** For marks, the id of the lineage. Empty for the base. */
   of: v.string(),
-  /** The delivery that has brought these marks. They count when it is complete. */
+  /** The route of these marks: the deliveries that have carried them. They count when all of those are complete. */
   delivery: v.string(),
   /** A key without an entry was absent, and had at most this counter. */
   floor: v.number(),
@@ -89,7 +92,7 @@ export function copyItems(
 /** The copies of one slot, gathered from their records. */
 export class Copies {
   readonly labels: Labels = new Map();
-  /** By lineage and delivery. */
+  /** By lineage and route. */
   readonly #copies = new Map<string, Map<string, Copy>>();
 
   static of(slot: number, values: ReadonlyMap<string, Uint8Array | null>): Copies {
@@ -104,7 +107,16 @@ export class Copies {
 
   /** The deliveries that have brought marks. */
   get deliveries(): string[] {
-    return [...this.#copies.values()].flatMap(all => [...all.keys()]);
+    const routes = [...this.#copies.values()].flatMap(all => [...all.keys()]);
+    return routes.flatMap(route => route.split(HOP));
+  }
+
+  get lineages(): string[] {
+    return [...this.#copies.keys()];
+  }
+
+  routesOf(of: string): [string, Copy][] {
+    return [...(this.#copies.get(of) ?? [])];
   }
 
   get base(): Copy | undefined {
@@ -127,8 +139,9 @@ export class Copies {
 
   /** The latest of all that is known of this lineage. `counts` says whether a delivery is complete. */
   marksOf(of: string, counts: (delivery: string) => boolean = () => true): Copy {
-    const all = [...(this.#copies.get(of) ?? [])];
-    const copies = all.flatMap(([delivery, copy]) => (counts(delivery) ? copy : []));
+    const copies = this.routesOf(of).flatMap(([route, copy]) =>
+      route.split(HOP).every(counts) ? copy : [],
+    );
     const entries = new Map<string, Mark>();
     for (const key of new Set(copies.flatMap(copy => [...copy.entries.keys()]))) {
       const marks = copies.map(copy => markIn(copy, key));

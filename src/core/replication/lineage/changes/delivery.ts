@@ -11,7 +11,16 @@ import type { LineageNotes } from '../lineage-notes.ts';
 import { hasBases, lineageOf, nameOf, overKey, replacedKey } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
 import type { Gate } from '../put-back.ts';
-import { Copies, copyItems, keyTrailKey, markedKey, marksKey, parseCopyRecord } from './bases.ts';
+import {
+  Copies,
+  copyItems,
+  HOP,
+  keyTrailKey,
+  markedKey,
+  marksKey,
+  parseCopyRecord,
+  type Copy,
+} from './bases.ts';
 import { commitAll, putAll, readAll, runJob, type Job } from './exchange.ts';
 import { mergeKey, type KeyChange, type Receiver } from './key-change.ts';
 import { headOfState } from './key-kinds.ts';
@@ -117,7 +126,13 @@ export class Delivery {
     ];
     const found = yield* readAll(ancestors.flatMap(keys));
     const sender = nameOf(this.#notes.of);
-    const kinship = { sender, root: nameOf(root), delivery: deliveryName(sender, nameOf(to)) };
+    const line = [this.#notes.of, ...(terms?.continues?.map(lineageOf) ?? [])];
+    const kinship = {
+      sender,
+      root: nameOf(root),
+      delivery: deliveryName(sender, nameOf(to)),
+      continuations: line.slice(0, -1).map(one => tagOfLineage(nameOf(one))),
+    };
     for (const one of ancestors) {
       const [isOver, isMarked, isReplaced] = keys(one).map(key => found(key).value !== null);
       const isContinued = [to, ...continues].some(other => isSameLineage(one, other));
@@ -169,15 +184,38 @@ function* deliver(
   if (sender !== root && !hasRoot) {
     // With these marks, the root and its other continuations deliver only what is newer.
     const free = common === root && marks ? marks : yield* readMarks(slots, root);
-    const commits = slots.flatMap(({ slot, copies, labels }) => {
-      const [copy, there] = [copies.marksOf(root), free.get(slot)];
-      if (copy.floor + copy.entries.size === 0 || !there) return [];
-      const keyOf = (at: number): string => marksKey(slot, root, there.next + at);
-      return copyItems(slot, copy, { of: root, delivery, labels }, keyOf);
-    });
-    yield* putAll([...commits, { key: markedKey(root), value: encode(true) }]);
+    yield* putMarks(slots, root, free, ({ copies }) => [[delivery, copies.marksOf(root)]]);
+  }
+  // A continuation passes on what it has taken in from the copy of another lineage, so the marks go with it.
+  for (const of of new Set(slots.flatMap(({ copies }) => copies.lineages))) {
+    const taken = ({ copies }: SlotData): [string, Copy][] =>
+      copies
+        .routesOf(of)
+        .filter(([route]) => kinship.continuations.some(tag => route.endsWith(tag)))
+        .map(([route, copy]) => [route + HOP + delivery, copy]);
+    if (of === root || !slots.some(data => taken(data)[0])) continue;
+    yield* putMarks(slots, of, yield* readMarks(slots, of), taken);
   }
   onSettled();
+}
+
+/** Adds marks of the lineage `of` to those that the receiver has. `copiesIn` gives them by their routes. */
+function* putMarks(
+  slots: readonly SlotData[],
+  of: string,
+  free: ReadonlyMap<number, Marks>,
+  copiesIn: (data: SlotData) => [string, Copy][],
+): Job<void> {
+  const commits = slots.flatMap(data => {
+    const { slot, labels } = data;
+    let next = free.get(slot)?.next ?? 0;
+    return copiesIn(data).flatMap(([delivery, copy]) =>
+      copy.floor + copy.entries.size === 0
+        ? []
+        : copyItems(slot, copy, { of, delivery, labels }, () => marksKey(slot, of, next++)),
+    );
+  });
+  yield* putAll([...commits, { key: markedKey(of), value: encode(true) }]);
 }
 
 function* readMarks(slots: readonly SlotData[], of: string): Job<Map<number, Marks>> {

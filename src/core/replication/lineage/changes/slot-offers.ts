@@ -35,6 +35,8 @@ export type Kinship = {
   /** The ordinary lineage that the sender continues, or is. */
   readonly root: string;
   readonly delivery: string;
+  /** The tags of the sender and of its parents, without the root. */
+  readonly continuations: readonly string[];
   /** The root, or a lineage that it has replaced: the latest of these that the receiver knows. */
   readonly common: string;
   /** The receiver has all that the sender has inherited from `common`. Otherwise it has marks of that lineage, or nothing. */
