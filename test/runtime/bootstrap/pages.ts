@@ -46,12 +46,16 @@ export class MortalClock implements Clock {
   }
 }
 
+/**
+ * WebRTC only. If it is slow, the fallback opens a local link beside it, and the member's first link may be the one that
+ * the newcomer has closed. The tests of local links cover that.
+ */
 export function openTab(
   cleanup: Cleanup,
   network: string,
   options: Partial<BroadcastBootstrapOptions> = {},
 ): BroadcastBootstrap {
-  return cleanup.add(new BroadcastBootstrap({ network, ...options }));
+  return cleanup.add(new BroadcastBootstrap({ network, localLinks: 'never', ...options }));
 }
 
 export function introduce(
