@@ -123,8 +123,8 @@ describe('the outbox in a page', () => {
     const stubs = new Stubs();
     const { put } = IDBObjectStore.prototype;
     stubs.replace(IDBObjectStore.prototype, 'put', function (this: IDBObjectStore, value, key) {
-      if (this.transaction.db.name !== `${ring.storagePrefix}offline`)
-        return put.call(this, value, key);
+      const isOutbox = this.transaction.db.name === `${ring.storagePrefix}offline`;
+      if (!isOutbox) return put.call(this, value, key);
       throw new DOMException('no room', 'QuotaExceededError');
     });
     try {
