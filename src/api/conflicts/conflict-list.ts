@@ -42,6 +42,8 @@ export class ConflictList {
   readonly #ring: Ring;
   /** Each makes one observer read the list again. */
   readonly #refreshers = new Set<() => Promise<void>>();
+  /** Ends when the resolutions that have met a rival have ended. */
+  #repeating: Promise<unknown> = Promise.resolve();
 
   constructor(calls: Calls, ring: Ring) {
     this.#calls = calls;
@@ -117,52 +119,71 @@ export class ConflictList {
 
   /** Returns false if the conflict is not listed, or if the other value would replace one that the caller has not seen. */
   async resolve(shownId: string, use: 'kept' | 'other', options: CallOptions): Promise<boolean> {
-    const id = shownId.slice(0, ID_LENGTH);
-    for (let attempt = 0; attempt < ATTEMPT_COUNT_MAX; attempt++) {
-      const reads = new Map<string, Promise<Read>>();
-      const read = (key: string): Promise<Read> =>
-        reads.get(key) ?? (reads.set(key, this.#read(key, options)).get(key) as Promise<Read>);
-      const [listed, kept, other] = await Promise.all(keysOf(id).map(read));
-      const record = parseRecord(listed?.value && decodeValue(listed.value));
-      if (!record || !kept || !other) return false;
-      if (
-        use === 'other' &&
-        record.kind === 'key' &&
-        shownId !== idOfKey(id, await read(record.key))
-      ) {
-        for (const refresh of this.#refreshers) void refresh();
-        return false;
+    const repeat = async (): Promise<boolean> => {
+      for (let attempt = 1; attempt < ATTEMPT_COUNT_MAX; attempt++) {
+        const outcome = await this.#tryToResolve(shownId, use, options, attempt);
+        if (outcome !== 'conflict') return outcome;
       }
-      const twin = record.twin && storedKey(...record.twin);
-      const puts: Put[] = [...keysOf(id), ...(twin ? [twin] : [])].map(key => ({
-        key,
-        value: null,
-      }));
-      // A row that breaks a constraint has no second version.
-      if (use === 'other' && !record.code) {
-        puts.push(...(await this.#chosen(record, { kept: kept.value, other: other.value }, read)));
-      }
-      // The collection then applies the choice, and releases the files that only the conflict has kept.
-      if (record.kind === 'row' && !record.code) {
-        puts.push({
-          key: MERGED_KEY,
-          value: encodeValue(`resolved ${id} ${this.#calls.environment.random()}`),
-        });
-      }
-      const items = await Promise.all(
-        puts.map(async ({ key, value }) => {
-          const found = await read(key);
-          return { key, value, base: found.base, wasAbsent: found.value === null };
-        }),
+      throw new TabringError(
+        'conflict',
+        'the key of the conflict kept changing; nothing was written',
       );
-      const result = await this.#calls.call({ type: 'commit', items, attempt }, options, 'write');
-      if (result.type === 'committed') return true;
-      if (result.type !== 'conflict') throw this.#calls.refusal(result);
+    };
+    const first = await this.#tryToResolve(shownId, use, options, 0);
+    if (first !== 'conflict') return first;
+    // Each row's resolution writes one common key, so this tab's calls take turns once they have collided.
+    const repeated = this.#repeating.then(repeat);
+    this.#repeating = repeated.catch(() => {}); // Its own caller hears why.
+    return repeated;
+  }
+
+  async #tryToResolve(
+    shownId: string,
+    use: 'kept' | 'other',
+    options: CallOptions,
+    attempt: number,
+  ): Promise<boolean | 'conflict'> {
+    const id = shownId.slice(0, ID_LENGTH);
+    const reads = new Map<string, Promise<Read>>();
+    const read = (key: string): Promise<Read> =>
+      reads.get(key) ?? (reads.set(key, this.#read(key, options)).get(key) as Promise<Read>);
+    const [listed, kept, other] = await Promise.all(keysOf(id).map(read));
+    const record = parseRecord(listed?.value && decodeValue(listed.value));
+    if (!record || !kept || !other) return false;
+    if (
+      use === 'other' &&
+      record.kind === 'key' &&
+      shownId !== idOfKey(id, await read(record.key))
+    ) {
+      for (const refresh of this.#refreshers) void refresh();
+      return false;
     }
-    throw new TabringError(
-      'conflict',
-      'the key of the conflict kept changing; nothing was written',
+    const twin = record.twin && storedKey(...record.twin);
+    const puts: Put[] = [...keysOf(id), ...(twin ? [twin] : [])].map(key => ({
+      key,
+      value: null,
+    }));
+    // A row that breaks a constraint has no second version.
+    if (use === 'other' && !record.code) {
+      puts.push(...(await this.#chosen(record, { kept: kept.value, other: other.value }, read)));
+    }
+    // The collection then applies the choice, and releases the files that only the conflict has kept.
+    if (record.kind === 'row' && !record.code) {
+      puts.push({
+        key: MERGED_KEY,
+        value: encodeValue(`resolved ${id} ${this.#calls.environment.random()}`),
+      });
+    }
+    const items = await Promise.all(
+      puts.map(async ({ key, value }) => {
+        const found = await read(key);
+        return { key, value, base: found.base, wasAbsent: found.value === null };
+      }),
     );
+    const result = await this.#calls.call({ type: 'commit', items, attempt }, options, 'write');
+    if (result.type === 'committed') return true;
+    if (result.type !== 'conflict') throw this.#calls.refusal(result);
+    return 'conflict';
   }
 
   /** The writes that put the other value in place. */

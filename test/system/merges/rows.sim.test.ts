@@ -302,11 +302,33 @@ describe('rows after a merge (simulated)', function () {
     });
   });
 
+  it('can all be resolved at once', () => {
+    const people = new People({});
+    const ids = Array.from({ length: 30 }, (_, id) => id);
+    const edit = (ring: Tabring, text: string) =>
+      Promise.all(ids.map(id => collection(ring, 'notes').update(id, { text })));
+    return people.play(async () => {
+      const first = await people.come('ann');
+      await people.come('bob');
+      await collection(first, 'notes').insertAll(ids.map(id => ({ id, text: '' })));
+      await people.go('bob', 'ann');
+      await people.continueAlone('bob', bob => edit(bob, 'bob'));
+      const ann = await people.come('ann');
+      await edit(ann, 'ann');
+      await people.returnTo(ann, 'bob');
+      await collection(ann, 'notes').ready();
+      const calls = (await ann.conflicts()).map(({ id }) => ann.resolveConflict(id, 'kept'));
+      expect(await Promise.all(calls)).to.deep.equal(ids.map(() => true));
+      expect(await ann.conflicts()).to.deep.equal([]);
+    });
+  });
+
   it("keep both sides' other fields with the manual's hook for the latest edit", () =>
     reunite(
       ring =>
         collection(ring, 'drafts', {
-          onMerge: ({ mine, theirs, combined, fields }) => {
+          onMerge: ({ mine, theirs, base, combined, fields }) => {
+            if (!base) return undefined;
             const latest = Number(mine['editedAt']) > Number(theirs['editedAt']) ? mine : theirs;
             for (const field of fields) combined[field] = latest[field]!;
             return combined;
