@@ -5,29 +5,37 @@ import { OutboxLock } from '../../../../src/services/collections/local/offline/d
 
 describe("the outbox's lock", () => {
   it('is taken from a holder that stops answering, and not before', async () => {
-    let callCount = 0;
+    let [callCount, isAnswering, callAgain] = [0, true, (): void => {}];
     const called = new Deferred<void>();
-    // The calls come quickly, and the long timeout never ends.
+    // While the holder answers, each call waits for the last answer, however slow. The long timeout never ends.
     const after: Environment['after'] = (delayMs, callback) => {
       if (delayMs > 1_000) return () => {};
       if (++callCount === 30) called.reach();
-      const timer = setTimeout(callback, 20);
-      return () => clearTimeout(timer);
+      if (callCount === 1 || !isAnswering) setTimeout(callback);
+      else callAgain = callback;
+      return () => {};
     };
+    const never: Environment['after'] = () => () => {};
     const name = `tabring/${crypto.randomUUID()}`;
-    const [holder, next] = [0, 1].map(() => new OutboxLock(name, { after } as Environment));
+    const holder = new OutboxLock(name, { after: never } as Environment);
+    const next = new OutboxLock(name, { after } as Environment);
+    const answers = new BroadcastChannel(`${name}/holder`);
+    answers.onmessage = ({ data }) => data === 'pong' && callAgain();
     const held = new Deferred<void>();
-    const holding = holder!.run(() => new Promise(() => held.reach()));
+    const holding = holder.run(() => new Promise(() => held.reach()));
     const lost = holding.catch((error: Error) => error.name);
     await held.reached;
     let hasRun = false;
-    const running = next!.run(async () => void (hasRun = true));
+    const running = next.run(async () => void (hasRun = true));
     await Promise.race([called.reached, running]);
     expect(hasRun).to.equal(false);
 
-    holder!.close(); // Like a suspended page, it keeps its locks.
+    holder.close(); // Like a suspended page, it keeps its locks.
+    answers.close();
+    isAnswering = false;
+    callAgain();
     await running;
-    next!.close();
+    next.close();
     expect([hasRun, await lost]).to.eql([true, 'AbortError']);
   });
 });
