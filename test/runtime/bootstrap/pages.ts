@@ -48,7 +48,7 @@ export class MortalClock implements Clock {
 
 /**
  * WebRTC only. If it is slow, the fallback opens a local link beside it, and the member's first link may be the one that
- * the newcomer has closed. The tests of local links cover that.
+ * the newcomer has closed. The fallback has its own tests, which avoid that moment.
  */
 export function openTab(
   cleanup: Cleanup,
