@@ -14,6 +14,7 @@ import { headOfState, isServiceKey } from '../../core/replication/lineage/change
 import { CONFLICTS } from '../../core/replication/lineage/changes/names.ts';
 import { toPut, wholeRow, type Put } from '../../core/replication/lineage/changes/records.ts';
 import { MERGED_KEY } from '../../core/replication/lineage/reunions.ts';
+import { Turns } from '../../runtime/turns.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { Partition } from '../data/partition.ts';
@@ -42,8 +43,8 @@ export class ConflictList {
   readonly #ring: Ring;
   /** Each makes one observer read the list again. */
   readonly #refreshers = new Set<() => Promise<void>>();
-  /** Ends when the resolutions that have met a rival have ended. */
-  #repeating: Promise<unknown> = Promise.resolve();
+  /** The resolutions that have met a rival. */
+  readonly #repeats = new Turns();
 
   constructor(calls: Calls, ring: Ring) {
     this.#calls = calls;
@@ -132,9 +133,7 @@ export class ConflictList {
     const first = await this.#tryToResolve(shownId, use, options, 0);
     if (first !== 'conflict') return first;
     // Each row's resolution writes one common key, so this tab's calls take turns once they have collided.
-    const repeated = this.#repeating.then(repeat);
-    this.#repeating = repeated.catch(() => {}); // Its own caller hears why.
-    return repeated;
+    return this.#repeats.take(repeat);
   }
 
   async #tryToResolve(
