@@ -111,6 +111,30 @@ describe('Simulation.join', () => {
       }
     }));
 
+  it('cuts a tab off from the vault and its peer, also when it continues under a new id', () =>
+    withRings(
+      2,
+      async (sim, ann, bob) => {
+        await ann.put('k', 'old');
+        await sim.sleep(10_000);
+        sim.partition([[bob.id]]);
+        sim.vault.cutOff.add(bob.id);
+        await sim.sleep(30_000);
+        expect(bob.missing?.reason).to.equal('majority');
+        const former = sim.tabOf(bob);
+        await bob.continueWithout();
+        await bob.put('k', 'new');
+        sim.partition([[bob.id]]);
+        expect(former.id).to.not.equal(bob.id);
+        expect(sim.sideOf(former)).to.equal(sim.sideOf(sim.tabOf(bob)));
+        // While Ann's page loads, Bob's tab would run the vault.
+        const reloaded = await sim.reload(ann);
+        await sim.sleep(20_000);
+        expect([await reloaded.get('k'), await bob.get('k')]).to.deep.equal(['old', 'new']);
+      },
+      { vault: true, secret: 'the secret of this group' },
+    ));
+
   it('loses a store in memory with its page', () =>
     withRings(
       1,

@@ -251,10 +251,12 @@ export class LinkLayer {
     return true;
   }
 
-  /** Updates which links are cut, after a change of the network. */
+  /** Updates which links are cut, after a change of the network. The peer of a vault is not among `ends`. */
   refresh(ends: Iterable<LinkEnd>): void {
     for (const end of ends) {
-      for (const link of end.links.values()) if (link.a === end) this.#refresh(link);
+      for (const link of end.links.values()) {
+        if (link.a === end || link.a.runner) this.#refresh(link);
+      }
     }
   }
 

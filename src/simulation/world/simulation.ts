@@ -401,10 +401,18 @@ export class Simulation {
   /**
    * Partitions the network into groups that cannot reach each other; peers in none of them form another group, and so
    * do tabs that `join` opens later. If there is no such group, and with `addPeer`, a new peer gets a random one.
-   * Replaces an existing partition; `heal` ends it.
+   * A tab's other peers go with the one that is named. Replaces an existing partition; `heal` ends it.
    */
   partition(groups: readonly (readonly PeerId[])[]): void {
-    this.#network.partition(groups, this.hosts.keys());
+    const named = new Set(groups.flat());
+    const withTab = (id: PeerId): PeerId[] => [
+      id,
+      ...this.#tabs.idsInTab(id).filter(other => !named.has(other)),
+    ];
+    this.#network.partition(
+      groups.map(group => group.flatMap(withTab)),
+      this.hosts.keys(),
+    );
     this.#links.refresh(this.#runs.byId.values());
   }
 

@@ -43,6 +43,13 @@ export class Tabs {
     return this.#browsers.get(browser) ?? [];
   }
 
+  /** The ids of all peers that the tab of this peer has run. A tab gets a new one when it continues. */
+  idsInTab(id: PeerId): PeerId[] {
+    const host = this.hosts.get(id);
+    const all = host ? this.inBrowser(host.profile.browser) : [];
+    return all.flatMap(other => (other.serviceData === host?.serviceData ? other.id : []));
+  }
+
   /** How far the wall clock of the browser is ahead of the monotonic clocks of its tabs. */
   wallOffsetMs(browser: string): number {
     return this.#world.epochMs + (this.#clockOffsets.get(browser) ?? 0);
