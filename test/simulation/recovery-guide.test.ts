@@ -3,7 +3,8 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { BLOCKS } from '../project/documentation/pages.ts';
-import { allowWarning } from '../support/warnings.ts';
+import { EPOCH_MS } from '../support/storm.ts';
+import { expectWarning } from '../support/warnings.ts';
 import { JOIN, until, untilWhole } from '../support/world.ts';
 
 /*
@@ -15,17 +16,19 @@ const PAGES = ['docs/operate/recovery.md', 'docs/operate/merges.md'];
 const WAIT = { withinMs: 120_000, everyMs: 1_000 };
 const AsyncFunction = (async () => {}).constructor as FunctionConstructor;
 
-/** Runs the example that contains `part`, with these names in scope, and resolves to its `ring`. */
-function run(part: string, names: Record<string, unknown>): Promise<Tabring> {
+/** Runs the example that contains `part`, with these names in scope, and resolves to its variable `result`. */
+function run<T = Tabring>(
+  part: string,
+  names: Record<string, unknown>,
+  result = 'ring',
+): Promise<T> {
   const { code } = BLOCKS.find(block => PAGES.includes(block.page) && block.code.includes(part))!;
   const scope = { console: { log() {}, warn() {} }, ...names };
-  const example = new AsyncFunction(...Object.keys(scope), `${code}\nreturn ring;`);
-  return example(...Object.values(scope)) as Promise<Tabring>;
+  const example = new AsyncFunction(...Object.keys(scope), `${code}\nreturn ${result};`);
+  return example(...Object.values(scope)) as Promise<T>;
 }
 
 describe(`the examples of ${PAGES.join(' and ')}`, () => {
-  allowWarning(/rows of tasks have lost unique values/);
-
   it('continue without the missing tabs', () => {
     const sim = new Simulation({ seed: 1, slotCount: 16 });
     const story = async (): Promise<void> => {
@@ -104,6 +107,50 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
       assert.deepEqual(titles.sort(), ['middle', 'older', 'younger']);
       assert.deepEqual(await tasks.get('1'), { id: '1', title: 'older' });
       assert.deepEqual(await tasks.conflicts(), []);
+    };
+    const warning = /rows of tasks have lost to other rows with the same keys/;
+    return expectWarning(warning, () => sim.drive(story, { withinMs: 600_000 }));
+  });
+
+  it('neither drop an edit nor double a row after a continuation for good', () => {
+    const sim = new Simulation({ seed: 1, slotCount: 4, epochMs: EPOCH_MS });
+    const open = async () => {
+      const ring = await sim.join(JOIN);
+      const tasks = collection(ring, 'tasks');
+      await run('ring.observeConflicts', { ring, tasks });
+      const drafts = await run<typeof tasks>('editedAt', { ring, collection }, 'drafts');
+      // A hook can still choose one of the two rows.
+      const signs = collection(ring, 'signs', { onMerge: ({ mine }) => mine });
+      return { ring, all: [tasks, drafts, signs] };
+    };
+    const story = async (): Promise<void> => {
+      const [ann, bob] = [await open(), await open()];
+      const first = { id: '1', title: 'old', body: 'old', editedAt: 1 };
+      for (const rows of ann.all) await rows.insert(first);
+      await untilWhole(sim);
+      sim.partition([[bob.ring.id]]);
+      await until(sim, () => bob.ring.missing?.canContinue, WAIT);
+      await bob.ring.continueWithout({ forGood: true });
+      const kept = { ...first, title: 'Bob', editedAt: 2 };
+      const other = { ...first, body: 'Ann', editedAt: 3 };
+      for (const rows of bob.all) await rows.put(kept);
+      for (const rows of ann.all) await rows.put(other);
+      sim.heal();
+      await until(sim, () => ann.ring.lineage.id === bob.ring.lineage.id, WAIT);
+      const stored = () => Promise.all(ann.all.map(rows => rows.where({}).all()));
+      await sim.sleep(20_000);
+      assert.deepEqual(await stored(), [[kept], [kept], [other]]);
+      const listed = await ann.ring.conflicts();
+      const fields = ['title', 'body', 'editedAt'];
+      assert.deepEqual(
+        listed.map(one => [one.fields, one.other]),
+        [0, 1].map(() => [fields, other]),
+      );
+
+      for (const { id } of listed) await ann.ring.resolveConflict(id, 'other');
+      await sim.sleep(20_000);
+      assert.deepEqual(await stored(), [[other], [other], [other]]);
+      assert.deepEqual(await ann.ring.conflicts(), []);
     };
     return sim.drive(story, { withinMs: 600_000 });
   });

@@ -13,7 +13,7 @@ export interface Conflict {
   /** The name of the partition. It is a digest if the name is longer than 32 bytes, and this page has not used it. */
   readonly partition?: string;
   readonly collection?: string;
-  /** The fields of a row that differ, or break a constraint. Empty if it conflicts as a whole, and for keys and objects. */
+  /** The fields of a row that conflict, or break a constraint. Empty for a deletion, two rows with one key, keys and objects. */
   readonly fields: readonly string[];
   /** The value that stayed: a key's present value, or a row as the merge left it. Undefined if it is deleted. */
   readonly kept: Value | undefined;

@@ -81,14 +81,14 @@ export interface CollectionOptions<Schema extends StandardSchema> extends Backgr
   /**
    * Decides a row when two lineages merge, and both have changed the same field or inserted the row. `theirs` is the
    * row of the lineage that stays, and `base` the one from which `mine` was changed, if there was one and it is known.
-   * Return the whole row to store. By default the other fields are combined, and `conflicts` lists the rest. May be
-   * called more than once for a change.
+   * Return the whole row to store. By default the other fields are combined, and `conflicts` lists the rest. If the base
+   * is not known, any result but `mine` or `theirs` itself lists the row. May be called more than once for a change.
    */
   readonly onMerge?: (rows: {
     readonly mine: OutputOf<Schema>;
     readonly theirs: OutputOf<Schema>;
     readonly base: OutputOf<Schema> | undefined;
-    /** `theirs` with the fields that only `mine` has changed. */
+    /** `theirs` with the fields that only `mine` has changed. Without `base`, those that only `mine` has. */
     readonly combined: OutputOf<Schema>;
     /** The fields in conflict. `combined` has their values from `theirs`. */
     readonly fields: readonly (keyof OutputOf<Schema> & string)[];

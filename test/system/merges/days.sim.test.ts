@@ -5,7 +5,7 @@ import { runStorm } from './storm.ts';
 
 describe('people who work on different days, and continue (simulated)', function () {
   this.timeout(600_000);
-  allowWarning(/rows of cards have lost unique values/);
+  allowWarning(/rows of cards have lost to other rows with the same keys/);
 
   for (const seed of seedsTo(60)) {
     it(`lose no confirmed change (seed ${seed})`, async () => {

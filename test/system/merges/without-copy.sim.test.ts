@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { codeOf } from '../../../src/kit/errors.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { EPOCH_MS } from '../../support/storm.ts';
 import { idsIn, People } from './people.ts';
 
 type Item = { id: string; shelf?: number; text?: string };
@@ -106,6 +107,22 @@ describe('a collection in a continuation without any copy (simulated)', function
       const gaps = (await list.gaps()).map(({ from, to }) => [from, to]);
       expect([gaps, codes]).to.deep.equal([[[null, null]], ['rows-lost']]);
       expect([await idsIn(list), await list.delete('milk')]).to.deep.equal([['tea'], false]);
+    });
+  });
+
+  it('keeps a row that it has never seen, although it has used its key before continuing for good', () => {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      await begin(people, ['eve']);
+      const ring = await continueAs(people, 'eve');
+      const list = listOf(ring, () => {});
+      await list.insert({ id: 'milk', text: 'a cup' });
+      await list.delete('milk');
+      await ring.continueWithout({ forGood: true });
+      await list.ready();
+      await people.returnTo(ring, 'ann');
+      await list.ready();
+      expect([(await list.get('milk'))?.text, await ring.conflicts()]).to.eql(['a litre', []]);
     });
   });
 

@@ -3,15 +3,19 @@ import { decode, encode } from '../../../../src/core/kernel/codec.ts';
 import { toldKey } from '../../../../src/core/replication/content/sort-key.ts';
 import { cutOffId } from '../../../../src/core/replication/lineage/changes/cut-off.ts';
 import { mergeKey } from '../../../../src/core/replication/lineage/changes/key-change.ts';
+import { noteResult } from '../../../../src/core/replication/lineage/changes/past.ts';
 import {
   copyStep,
   cutOffStep,
   digestOfState,
+  encodeTrail,
   FINAL,
+  inherit,
   newStep,
   readTrail,
   withOwnStep,
   type Step,
+  type Trail,
   type Written,
 } from '../../../../src/core/replication/lineage/changes/steps.ts';
 import type { FoundItem } from '../../../../src/core/replication/lineage/lineage-message.ts';
@@ -124,6 +128,35 @@ describe('an insertion that also arrives through a former network', () => {
     const other = newStep('author.0', FINAL, null, encode('second'));
     expect(outcomeOf([copied], [deletion], [other])).to.deep.equal(['second', 0]);
   });
+});
+
+describe("a former network's insertion of a number that the receiver has too", () => {
+  const one = encode(1);
+  const inserted = (name: string): Step => ({
+    ...copyStep({ author: 'former', name, isKin: true }, null, one),
+    receipts: new Map(),
+  });
+
+  /** Returns the receiver's value, and whether the insertion is listed. Its hook always decides for 2. */
+  function meet(prepare: (trail: Trail) => void): [unknown, boolean] {
+    const trail = readTrail(null, ['k']);
+    prepare(trail);
+    const receiver = { tag: 'root', isContinuation: false, onConflict: () => encode(2) };
+    const change = { key: 'k', steps: [inserted('7')] };
+    const { value, listed } = mergeKey(change, [found(one), found(encodeTrail(trail))], receiver)!;
+    return [decode(value!)?.value, listed.length > 0];
+  }
+
+  it('goes to the hook', () => expect(meet(() => {})).to.eql([2, false]));
+
+  it('is listed if an earlier delivery of that network has brought the key', () =>
+    expect(meet(trail => inherit(trail, [inserted('5')]))).to.eql([1, true]));
+
+  it('is listed if a continuation without a copy has taken the value from a sibling', () =>
+    expect(meet(trail => noteResult(trail, 'root', newStep('', FINAL, one, one)))).to.eql([
+      1,
+      true,
+    ]));
 });
 
 describe('the change of an ordinary lineage whose receiver has left their common value', () => {

@@ -11,6 +11,7 @@ import type { LineageNotes } from '../lineage-notes.ts';
 import { hasBases, lineageOf, nameOf, overKey, replacedKey } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
 import type { Gate } from '../put-back.ts';
+import { isUnknownSlot } from '../unknown-slots.ts';
 import {
   Copies,
   copyItems,
@@ -116,7 +117,8 @@ export class Delivery {
   }
 
   *#kinship({ lineage: to, continues }: Gate): Job<Kinship | null> {
-    const { terms } = this.#parts.ring;
+    const { items, ring } = this.#parts;
+    const { terms } = ring;
     const root = terms?.continues?.map(lineageOf).at(-1) ?? this.#notes.of;
     const ancestors = [root, ...(terms?.replaces?.map(lineageOf) ?? [])];
     const keys = (one: Lineage): string[] => [
@@ -133,14 +135,19 @@ export class Delivery {
       delivery: deliveryName(sender, nameOf(to)),
       continuations: line.slice(0, -1).map(one => tagOfLineage(nameOf(one))),
     };
+    const isWhole = ![...items.slots()].some(slot => isUnknownSlot(items, slot));
     for (const one of ancestors) {
       const [isOver, isMarked, isReplaced] = keys(one).map(key => found(key).value !== null);
       const isContinued = [to, ...continues].some(other => isSameLineage(one, other));
       const hasCommon = isOver === true || (isContinued && !isSameLineage(one, this.#notes.of));
-      if (hasCommon || isMarked) return { ...kinship, common: nameOf(one), hasCommon };
+      const isKin = isReplaced === true;
+      const hasAllTrails = isKin && isWhole && one === root;
+      const common = nameOf(one);
+      if (hasCommon || isMarked) return { ...kinship, common, hasCommon, isKin, hasAllTrails };
       if (isReplaced || isContinued) return null;
     }
-    return root === this.#notes.of ? null : { ...kinship, common: kinship.root, hasCommon: false };
+    const apart = { common: kinship.root, hasCommon: false, isKin: false, hasAllTrails: false };
+    return root === this.#notes.of ? null : { ...kinship, ...apart };
   }
 }
 

@@ -29,6 +29,10 @@ export type Due = {
   readonly mayBeKnown: boolean;
   /** The receiver may have had a part of this change under another id. */
   readonly mayRepeat: boolean;
+  /** The receiver's value may include a part of this change, so a hook could add it twice. */
+  readonly mayCountTwice: boolean;
+  /** The change is a copy of a value that another merge has brought already. */
+  readonly wasDelivered: boolean;
   readonly steps: readonly Step[];
 };
 
@@ -78,18 +82,40 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     const mayRepeat = isCutOff(one.id)
       ? isOvertaken(one, known, self)
       : undecided.length > 0 && !isRepeat && !wasCutOff(open.before);
-    const wasInserted =
-      !receipt && one.before === null && after !== null && hasNotice(known, one.id);
-    due.push({
+    const isNoticed = !receipt && hasNotice(known, one.id);
+    const wasInserted = isNoticed && one.before === null && after !== null;
+    // The author has ended a step of which the receiver has all writes.
+    const isNew = !isRepeat && !(receipt && isSameState(receipt.own, after));
+    const change = {
       ...open,
       ...(isRepeat && { before: after }),
       after,
       mayBeKnown: one.mayBeKnown,
-      mayRepeat: mayRepeat || (!isRepeat && (wasInserted || mayRepeatInsertion(one, trail))),
+      mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail))),
+    };
+    const isCopy = one.id.includes(OF_COPY);
+    due.push({
+      ...change,
+      mayCountTwice: isNoticed || mayCountInsertionTwice(change, isCopy, trail),
+      wasDelivered: isCopy && hasReceived(trail, after),
     });
     open = null;
   }
   return due;
+}
+
+/** An earlier copy of the same lineage counts too, because its delivery may have ended before it moved the marks. */
+function mayCountInsertionTwice(
+  { before, mayBeKnown, mayRepeat }: Pick<Due, 'before' | 'mayBeKnown' | 'mayRepeat'>,
+  isCopy: boolean,
+  { receipts }: Trail,
+): boolean {
+  if (before !== null || mayBeKnown) return false;
+  return mayRepeat || (isCopy && [...receipts.keys()].some(id => id.includes(OF_COPY)));
+}
+
+function hasReceived({ receipts, steps }: Trail, value: State): boolean {
+  return [...receipts.values(), ...steps].some(({ own }) => isSameState(own, value));
 }
 
 /** Replaces digests by the values that other steps have. */
@@ -119,14 +145,23 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
  * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
  * that it has taken in, and their authors can deliver those steps too. So can any other ordinary lineage that has them.
  */
-function mayRepeatInsertion({ id, before, after }: Step, { receipts }: Trail): boolean {
+function mayRepeatInsertion(step: Step, { receipts, past }: Trail): boolean {
+  const { id, before, after, receipts: sent } = step;
   if (before !== null || after === null) return false;
+  if (!id.includes(OF_COPY)) {
+    return [...receipts].some(([one, { own }]) => one.includes(OF_COPY) && isSameState(own, after));
+  }
   const [lineage] = id.split(OF_COPY);
-  return [...receipts].some(([other, { own }]) =>
-    id.includes(OF_COPY)
-      ? !other.startsWith(lineage + OF_COPY) && !isNotice(other)
-      : other.includes(OF_COPY) && isSameState(own, after),
+  const others = [...receipts.keys()].filter(
+    other => !other.startsWith(lineage + OF_COPY) && !isNotice(other),
   );
+  if (!sent) return others.length > 0;
+  // The marks lack a value that a continuation has taken from a sibling, or has overwritten without a copy.
+  const [, first = '', , , wasAbsent = true] = past.results[0] ?? [];
+  if (!wasAbsent && (first === '' || others.includes(first))) return true;
+  const isShared = (other: string): boolean =>
+    sent.has(other) || hasNotice({ receipts: sent }, other);
+  return others.some(other => other.includes(OF_COPY) || isCutOff(other) || isShared(other));
 }
 
 /** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */

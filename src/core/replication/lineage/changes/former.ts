@@ -25,7 +25,8 @@ const noticeOf = (id: string): string => NOTICE + id + NOTICE;
 export const isNotice = (id: string): boolean => id.startsWith(NOTICE);
 
 /** Whether the effect of this step has arrived within the value of an ordinary lineage. */
-export const hasNotice = ({ receipts }: Trail, id: string): boolean => receipts.has(noticeOf(id));
+export const hasNotice = ({ receipts }: Pick<Trail, 'receipts'>, id: string): boolean =>
+  receipts.has(noticeOf(id));
 
 /**
  * A step without an effect for each receipt that only the sender has, unless its step is among `delivered`. The authors

@@ -96,12 +96,13 @@ export function mergeKey(
     const isOneSided = typeof before === 'string' || (isSameState(one.before, before) && !isInUse);
     // The list leaves out the keys of services, so a doubt would drop their changes.
     const mayRepeat = one.mayRepeat && !isServiceKey(key);
+    const hook = one.mayCountTwice && !isServiceKey(key) ? null : receiver.onConflict;
     const outcome: Outcome =
       typeof before !== 'string' && isDoubtful({ ...one, mayRepeat }, before) && !isElement(key)
         ? { kept: before, loser: { value: one.after } }
         : isOneSided
           ? { kept: one.after }
-          : combine(key, one, before, receiver.onConflict);
+          : combine(key, one, before, hook);
     // A loser replaces the last one if it was changed from that value, or if two lineages have written the same value.
     const last = losers.at(-1);
     const isCovered = last && [one.before, one.after].some(own => isSameState(last.value, own));

@@ -40,6 +40,9 @@ export const rowRecord = v.object({
   after: state,
   /** The part deletes the row from a run that has been split below it, so the row may only have moved. */
   hasLeftRun: v.exactOptional(v.literal(true)),
+  // Only an `inherited` part has these. `Kinship` describes them.
+  isKin: v.exactOptional(v.boolean()),
+  hasAllTrails: v.exactOptional(v.boolean()),
 });
 
 export type RowRecord = v.InferOutput<typeof rowRecord>;

@@ -3,7 +3,7 @@ import { partitionOf } from '../../content/partition-key.ts';
 import { toElement, toSortKey } from '../../content/sort-key.ts';
 import { markIn, type Copy } from './bases.ts';
 import type { KeyChange } from './key-change.ts';
-import { headOfState } from './key-kinds.ts';
+import { headOfState, isServiceKey } from './key-kinds.ts';
 import { boundsKeyOf, hasLeftRun } from './losers.ts';
 import { shortDigest, tagOfLineage, VALUE_SUFFIX } from './names.ts';
 import {
@@ -19,7 +19,6 @@ import {
   copyStep,
   FINAL,
   newStep,
-  NO_PAST,
   readTrail,
   withOwnStep,
   type Step,
@@ -41,6 +40,10 @@ export type Kinship = {
   readonly common: string;
   /** The receiver has all that the sender has inherited from `common`. Otherwise it has marks of that lineage, or nothing. */
   readonly hasCommon: boolean;
+  /** The receiver descends from `common` by a continuation for good. */
+  readonly isKin: boolean;
+  /** No row of the sender lacks its trail, as it can after a continuation for good, or with slots without a copy. */
+  readonly hasAllTrails: boolean;
 };
 
 /** What the receiver has of the slot. `lacksCopy`: it continues the same root, but without this slot. */
@@ -50,7 +53,7 @@ export type Offers = { readonly records: Put[]; readonly changes: KeyChange[] };
 
 /** All changes in a slot: as records for rows, and as steps for plain keys. */
 export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Offers {
-  const { sender, root, delivery } = kinship;
+  const { sender, root, delivery, isKin, hasAllTrails } = kinship;
   const author = tagOfLineage(sender);
   const records = [...forwardedRecords(data, kinship), ...withheldIn(data, root)];
   const changes = new Map<string, KeyChange>();
@@ -61,7 +64,7 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
   const addRow = (
     { collection, row }: { readonly collection: string; readonly row: string },
     source: string,
-    part: Pick<RowRecord, 'kind' | 'author' | 'stamp' | 'before' | 'after'>,
+    part: Omit<RowRecord, 'row' | 'from' | 'hops' | 'isApplied'>,
   ): void => {
     const record = { row, from: sender, hops: [delivery], isApplied: false, ...part };
     const hasLeft = part.after === null && hasLeftRun(source, data.values.get(boundsKeyOf(source)));
@@ -80,13 +83,16 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     const kind = data.kindOf(key);
     const part = { author: tagOfLineage(root), stamp: counter, before, after };
     if (kind.type === 'row') {
-      addRow(kind, key, { ...part, kind: 'inherited' });
+      addRow(kind, key, { ...part, kind: 'inherited', isKin, hasAllTrails });
       continue;
     }
-    const step = copyStep({ author: part.author, name: String(counter) }, before, after);
     const head = headOfState(key);
+    // Services settle their own keys.
+    const isCounted = isKin && !head && !isServiceKey(key);
+    const step = copyStep({ ...part, name: String(counter), isKin: isCounted }, before, after);
+    const { past, receipts } = trails.get(key) ?? readTrail(null, [key]);
     const heads = head && [inherited.get(head)?.before ?? null, markIn(ofRoot, head).state];
-    add(key, [{ ...step, past: trails.get(key)?.past ?? NO_PAST }], heads ? { heads } : {});
+    add(key, [{ ...step, past, ...(isKin && { receipts }) }], heads ? { heads } : {});
   }
   const hasRoot = kinship.hasCommon && kinship.common === root;
   const isFormer = (trail: Trail | null): boolean =>

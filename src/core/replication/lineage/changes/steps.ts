@@ -77,8 +77,8 @@ export const NO_PAST: Past = { results: [], rewrites: [] };
 
 export const isEmptyPast = ({ results, rewrites }: Past): boolean => !results[0] && !rewrites[0];
 
-/** Only a `copyStep` has a `past`: that of its sender. No trail stores it with the step. */
-export type Step = v.InferOutput<typeof step> & { readonly past?: Past };
+/** Only a `copyStep` has its sender's `past`, and its `receipts` if all are known. No trail stores them with the step. */
+export type Step = v.InferOutput<typeof step> & Partial<Readonly<Pick<Trail, 'past' | 'receipts'>>>;
 
 /** How much of a change a lineage has. */
 type Receipt = { readonly stamp: number; readonly own: State };
@@ -196,15 +196,18 @@ export function cutOffStep(id: string, before: State, after: State): Step {
   };
 }
 
-/** The difference between two copies of an ordinary lineage. `name` tells it from that lineage's other differences. */
+/**
+ * The difference between two copies of an ordinary lineage. `name` tells it from that lineage's other differences. With
+ * `isKin`, the two sides have a common origin, so an equal insertion in the receiver is not sample data.
+ */
 export function copyStep(
-  { author, name }: Record<'author' | 'name', string>,
+  { author, name, isKin }: Record<'author' | 'name', string> & { isKin?: boolean | undefined },
   before: State,
   after: State,
 ): Step {
   const one = newStep(author + OF_COPY + name, FINAL, before, after);
   return before === null
-    ? { ...one, stamp: UNDECIDED, own: digestOfState(after), mayBeKnown: true }
+    ? { ...one, stamp: UNDECIDED, own: digestOfState(after), mayBeKnown: !isKin }
     : one;
 }
 

@@ -32,6 +32,13 @@ export function creationsOf(row: StoredRow): string[] {
   return typeof ids === 'string' ? ids.split(' ') : [''];
 }
 
+/** Whether two rows come from one insertion; undefined if either may be any row. */
+export function isOneRow(a: StoredRow, b: StoredRow): boolean | undefined {
+  const [own, other] = [creationsOf(a), creationsOf(b)];
+  if (own.some(id => id !== '' && other.includes(id))) return true;
+  return [...own, ...other].includes('') ? undefined : false;
+}
+
 /** The row with exactly these creation ids. */
 export function withCreations(row: StoredRow, ids: readonly string[]): StoredRow {
   const [first = '', ...others] = new Set(ids);

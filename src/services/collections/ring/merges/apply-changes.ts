@@ -328,12 +328,9 @@ function lossesAfter(losses: Lost[], { before, after }: Due, { row, loss }: Merg
   return loss ? [...losses, { ...loss, after }] : losses;
 }
 
-/** Whether a loss has all fields of another one. A loss without fields has the whole row. */
-function covers({ fields }: Loss, other: Loss): boolean {
-  return (
-    fields.length === 0 ||
-    (other.fields.length > 0 && other.fields.every(field => fields.includes(field)))
-  );
+/** Whether a loss has all fields of another one. */
+function covers({ fields, isWhole }: Loss, other: Loss): boolean {
+  return isWhole ?? (!other.isWhole && other.fields.every(field => fields.includes(field)));
 }
 
 function idOf({ key }: PendingRow): RowId {

@@ -4,11 +4,15 @@ import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { byField, type RowsInConflict } from './by-field.ts';
 
-/** The row that the application makes of the two, under the key of `mine`; undefined if it leaves that to the collection. */
+/**
+ * The row that the application makes of the two, under the key of `mine`; undefined if it leaves that to the collection.
+ * With `isBaseUnknown` it can only choose one of them, because a sum or a combination would take them for two new rows.
+ */
 export async function askHook(
   context: OperationContext,
   name: 'onMerge' | 'onConflict',
   { mine, theirs, base }: RowsInConflict,
+  isBaseUnknown = false,
 ): Promise<StoredRow | undefined> {
   const { validator, key, layout } = context;
   const hook = context[name] as ((...rows: unknown[]) => unknown) | undefined;
@@ -30,7 +34,10 @@ export async function askHook(
     const decided = (await (name === 'onMerge' ? hook(rows) : hook(rows.mine, rows.theirs))) as
       | StoredRow
       | undefined;
-    if (decided === undefined) return undefined;
+    const isChoice = (['mine', 'theirs'] as const).some(
+      side => decided === rows[side] && isSameValue(decided, read[side]),
+    );
+    if (decided === undefined || (isBaseUnknown && !isChoice)) return undefined;
     // Values that are taken from either row are stored ones, and must not be transformed again.
     const taken = Object.entries(other).filter(
       ([field, value]) => field !== key && isSameValue(decided[field], value),

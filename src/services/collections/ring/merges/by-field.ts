@@ -23,9 +23,7 @@ export function byField(
   const row = new Map<string, Value>(Object.entries(theirs));
   const [fields, sums, shared]: [string[], string[], string[]] = [[], [], []];
   for (const name of Object.keys(visible({ ...base, ...mine }))) {
-    const [own, other, former] = [mine, theirs, base].map(one =>
-      Object.hasOwn(one, name) ? one[name] : undefined,
-    );
+    const [own, other, former] = [mine, theirs, base].map(one => fieldOf(one, name));
     if (name === key || isSameValue(own, former)) continue;
     if (!isSameValue(other, former)) {
       if (!isSameValue(own, other)) fields.push(name);
@@ -35,4 +33,14 @@ export function byField(
     else row.set(name, own);
   }
   return { row: Object.fromEntries(row), fields, sums, shared };
+}
+
+export function differingFields(a: StoredRow, b: StoredRow): string[] {
+  return Object.keys(visible({ ...a, ...b })).filter(
+    name => !isSameValue(fieldOf(a, name), fieldOf(b, name)),
+  );
+}
+
+function fieldOf(row: StoredRow, name: string): Value | undefined {
+  return Object.hasOwn(row, name) ? row[name] : undefined;
 }

@@ -10,22 +10,24 @@ import {
 import { outdatedPage } from '../../model/errors.ts';
 import { versionOf } from '../../model/index-entry.ts';
 import { visible } from '../../model/schema/row-validator.ts';
-import { creationsOf, withCreations } from '../../model/values/creation.ts';
+import { creationsOf, isOneRow, withCreations } from '../../model/values/creation.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { askHook } from './ask-hook.ts';
-import { byField } from './by-field.ts';
+import { byField, differingFields } from './by-field.ts';
 
 type Row = StoredRow | undefined;
 
-/** A row that has lost, and its fields that differ. Without fields it has lost as a whole. */
+/** A row that has lost, and its fields in conflict. It has none against a deletion, or as a whole against another row. */
 export interface Loss {
   readonly other: Row;
   readonly fields: readonly string[];
   /** The row from which `other` was changed, if there was one and it is known. */
   readonly base: Row;
+  /** None of its changes is applied. */
+  readonly isWhole?: true;
 }
 
 export interface MergedRow {
@@ -55,7 +57,7 @@ export async function mergeRow(
   const hasBase = typeof before !== 'string';
   const former = hasBase ? toRow(before) : undefined;
   if (rewritesDeleted(due, toState(stored)) || isDoubtful(due, toState(stored))) {
-    return { row: stored, loss: { other: toRow(after), fields: [], base: former } };
+    return asWhole(context, stored, { mine: toRow(after), theirs: stored, base: former });
   }
   if (isSameState(before, after)) return { row: stored };
   if (isSameState(before, toState(stored))) return { row: toRow(after) };
@@ -67,17 +69,19 @@ export async function mergeRow(
   if (hasBase && isSameRow(base, mine) && (theirs || !isRecreated)) return { row: stored };
   if (hasBase && isSameRow(base, theirs)) return { row: mine };
   if (!mine && !theirs) return { row: stored };
-  const whole = { row: stored, loss: { other: mine, fields: [], base } };
+  const whole = asWhole(context, stored, { mine, theirs, base });
   if (!mine || !theirs || !mayCombine) return whole;
   const unite = (row: StoredRow): StoredRow =>
     withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);
   const { row, fields, sums, shared } = byField(context.key, { mine, theirs, base });
-  const lost = mayBeKnown ? fields : [...fields, ...sums];
+  // The creations tell two insertions from one that has come by two routes.
+  const isRepeat = (before === null ? isOneRow(mine, theirs) : undefined) ?? due.mayCountTwice;
+  const lost = mayBeKnown || (isRepeat && due.wasDelivered) ? fields : [...fields, ...sums];
   const passed = base &&
     !mayBeKnown &&
     shared[0] !== undefined && { before: withFields(theirs, base, shared) };
-  if (lost.length > 0) {
-    const decided = await askHook(context, 'onMerge', { mine, theirs, base });
+  if (lost.length > 0 && !isRepeat) {
+    const decided = await askHook(context, 'onMerge', { mine, theirs, base }, !hasBase);
     const fits = decided && sizeOf(unite(decided)) <= VALUE_BYTES_MAX;
     if (fits) return { row: unite(decided), isCombined: true, ...passed };
   }
@@ -86,6 +90,19 @@ export async function mergeRow(
   if ([row, other].some(one => sizeOf(unite(one)) > VALUE_BYTES_MAX)) return whole;
   const loss = lost.length > 0 && { loss: { other: unite(other), fields: lost, base } };
   return { row: unite(row), isCombined: !isSameRow(row, theirs), ...loss, ...passed };
+}
+
+/** Keeps the stored row. Two versions of one row get fields, because an application may store a row without any again. */
+function asWhole(
+  { key }: OperationContext,
+  row: Row,
+  { mine, theirs, base }: Record<'mine' | 'theirs' | 'base', Row>,
+): MergedRow {
+  const loss = { other: mine, fields: [], base, isWhole: true } as const;
+  if (!mine || !theirs || isOneRow(mine, theirs) === false) return { row, loss };
+  const differing = differingFields(mine, theirs);
+  const fields = differing.length > 0 ? differing : byField(key, { mine, theirs, base }).sums;
+  return fields.length > 0 ? { row, loss: { ...loss, fields } } : { row };
 }
 
 /** The row with these fields as `source` has them, or lacks them. */

@@ -39,8 +39,8 @@ export interface RowConflict<Row> {
   readonly id: RowId;
   /**
    * The field that the stored row has lost. If it is the key field, the other row was kept instead of this one. With
-   * `code`, it is the field that breaks the constraint; for an interval, its start. It is empty if a change has
-   * lost as a whole.
+   * `code`, it is the field that breaks the constraint; for an interval, its start. It is empty if the row has
+   * lost as a whole against a deletion, or against another row.
    */
   readonly field: string;
   /** The row as it was before the merge, or when it was found to break the constraint. */
@@ -135,7 +135,7 @@ function partitionOf({ name }: Layout, hash: number): string {
 export class RowConflicts {
   readonly #context: OperationContext;
   #listenerCount = 0;
-  #hasWarned = false;
+  readonly #warnings = new Set<string>();
 
   constructor(context: OperationContext) {
     this.#context = context;
@@ -302,13 +302,12 @@ export class RowConflicts {
   }
 
   async #warnIfInvalid(lost: readonly string[]): Promise<void> {
-    const { name, validator } = this.#context;
+    const { name, key, validator } = this.#context;
     const optional = await Promise.all(lost.map(field => validator.isOptional(field)));
-    if (!optional.includes(false) || this.#listenerCount > 0 || this.#hasWarned) return;
-    this.#hasWarned = true;
+    const loss = lost.includes(key) ? 'to other rows with the same keys' : 'unique values';
+    if (!optional.includes(false) || this.#listenerCount > 0 || this.#warnings.has(loss)) return;
+    this.#warnings.add(loss);
     // oxlint-disable-next-line no-console -- The application has no listener, and no call is there to reject.
-    console.warn(
-      `tabring: rows of ${name} have lost unique values in a merge: see ${name}.conflicts()`,
-    );
+    console.warn(`tabring: rows of ${name} have lost ${loss} in a merge: see ${name}.conflicts()`);
   }
 }

@@ -153,12 +153,13 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     records.filter(one => one.kind === kind);
   const inherited = all.flatMap(records => {
     const parts = ofKind(records, 'inherited');
-    const author = parts[0]?.author ?? '';
+    const { author = '', isKin, hasAllTrails } = parts[0] ?? {};
     const changes = netChanges(parts).filter(([before, after]) => !isSameState(before, after));
-    const { past } = trailOf(records);
+    const { past, receipts } = trailOf(records);
     return changes.map(([before, after], at) => ({
-      ...copyStep({ author, name: `${sumOf(parts)}+${at}` }, before, after),
+      ...copyStep({ author, name: `${sumOf(parts)}+${at}`, isKin }, before, after),
       past,
+      ...(hasAllTrails && { receipts }),
     }));
   });
   const written = all.flatMap(records => {
