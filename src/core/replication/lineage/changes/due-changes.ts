@@ -31,8 +31,8 @@ export type Due = {
   readonly mayRepeat: boolean;
   /** The receiver's value may include a part of this change, so a hook could add it twice. */
   readonly mayCountTwice: boolean;
-  /** The change is a copy of a value that another merge has brought already. */
-  readonly wasDelivered: boolean;
+  /** The change is a copy, and no merge has brought the receiver another value, or one has brought this value too. */
+  readonly isOldCopy: boolean;
   readonly steps: readonly Step[];
 };
 
@@ -97,7 +97,7 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     due.push({
       ...change,
       mayCountTwice: isNoticed || mayCountInsertionTwice(change, isCopy, trail),
-      wasDelivered: isCopy && hasReceived(trail, after),
+      isOldCopy: isCopy && (trail.receipts.size === 0 || hasReceived(trail, after)),
     });
     open = null;
   }

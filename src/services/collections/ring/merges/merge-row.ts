@@ -76,7 +76,7 @@ export async function mergeRow(
   const { row, fields, sums, shared } = byField(context.key, { mine, theirs, base });
   // The creations tell two insertions from one that has come by two routes.
   const isRepeat = (before === null ? isOneRow(mine, theirs) : undefined) ?? due.mayCountTwice;
-  const lost = mayBeKnown || (isRepeat && due.wasDelivered) ? fields : [...fields, ...sums];
+  const lost = mayBeKnown || (isRepeat && due.isOldCopy) ? fields : [...fields, ...sums];
   const passed = base &&
     !mayBeKnown &&
     shared[0] !== undefined && { before: withFields(theirs, base, shared) };
