@@ -213,8 +213,8 @@ export class Ledger {
       );
   }
 
-  /** The sums that differ from what was added. */
-  inexact(found: Readonly<Record<Cell, unknown>>): string[] {
+  /** The sums that differ from what was added. Those that are `listed` may be too low, but never too high. */
+  inexact(found: Readonly<Record<Cell, unknown>>, listed: readonly unknown[] = []): string[] {
     const cells = new Set(this.#additions.flatMap(({ amounts }) => Object.keys(amounts)));
     return [...cells].flatMap(cell => {
       let least = Number(this.#restored?.sums[cell] ?? 0);
@@ -227,7 +227,8 @@ export class Ledger {
         most += confirmedIn === null ? Math.max(0, amount) : amount;
       }
       const sum = Number(found[cell] ?? 0);
-      return sum >= least && sum <= most ? [] : `${cell} is ${sum}, expected ${least} to ${most}`;
+      const isRight = (sum >= least || listed.includes(cell)) && sum <= most;
+      return isRight ? [] : `${cell} is ${sum}, expected ${least} to ${most}`;
     });
   }
 }

@@ -10,6 +10,7 @@ import { openOrders } from './orders.ts';
 
 const KEYS = ['a', 'b', 'c'];
 const ACCOUNTS = ['ann', 'bob', 'cem'];
+export const TALLY = 'day ';
 const FILES = ['plan.txt', 'notes.txt'];
 
 /** The ids of the first rows are multiples of this, so that all sides can insert between them. */
@@ -51,6 +52,8 @@ export interface PageOptions {
   /** The later version has renamed the field `title` to `name`. */
   readonly version: 0 | 1;
   readonly hasServices: boolean;
+  /** People count their sales in a row for each day, so that several networks insert it alike. */
+  readonly hasTallies: boolean;
 }
 
 /** The application of the storm. Each write stores a token of its own, and tells the ledger what it has read. */
@@ -158,6 +161,17 @@ export async function openPage(ring: Tabring, options: PageOptions) {
       );
     },
   };
+  if (options.hasTallies) {
+    writes['sell'] = () => {
+      const id = `${TALLY}${Math.floor(where().atMs / 86_400_000)}`;
+      return add({ [id]: 1 }, () =>
+        ring.transaction(async tx => {
+          const { balance = 0 } = (await accounts.in(tx).get(id)) ?? {};
+          await accounts.in(tx).put({ id, balance: balance + 1 });
+        }),
+      );
+    };
+  }
   if (files && team && sign) {
     writes['photo'] = async () => {
       const token = ledger.newToken();
@@ -207,6 +221,7 @@ export async function openPage(ring: Tabring, options: PageOptions) {
       faults: string[];
       orderFaults: string[];
       conflictCount: number;
+      listedKeys: unknown[];
     }> {
       await Promise.all([cards.ready(), accounts.ready()]);
       const cells = new Map<string, string[]>();
@@ -272,6 +287,7 @@ export async function openPage(ring: Tabring, options: PageOptions) {
         faults,
         orderFaults,
         conflictCount: conflicts.length,
+        listedKeys: conflicts.map(({ key }) => key),
       };
     },
   };

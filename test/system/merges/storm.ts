@@ -9,7 +9,7 @@ import {
 import { EPOCH_MS, type StormReport } from '../../support/storm.ts';
 import { until } from '../../support/world.ts';
 import { Ledger } from './ledger.ts';
-import { addLikes, openPage, type Page } from './page.ts';
+import { addLikes, openPage, TALLY, type Page } from './page.ts';
 import { Restores } from './restores.ts';
 import { RetiredStores } from './retired-stores.ts';
 
@@ -20,7 +20,7 @@ const PEOPLE = ['ann', 'bob', 'cem', 'dia'];
 /** The share of the answered writes that may fail. A write fails while its tab is cut off, waits for a merge, or lacks a copy. */
 const FAILED_SHARE_MAX = 0.2;
 
-/** What a seed has. Sums are exact only without founders, continuing for good and earlier releases. */
+/** What a seed has. Only the tallies are exact or listed after continuing for good, and no sum with founders or earlier releases. */
 export function traitsOf(seed: number) {
   return {
     isSpread: seed % 5 === 1,
@@ -171,6 +171,7 @@ export function runStorm(
       onChoice: text => say(who, `choice ${count('choices')}: ${text}`),
       version,
       hasServices: traits.hasServices,
+      hasTallies: traits.hasForGood && !traits.hasFounders && !traits.hasOlder && !hasRestores,
     });
   }
 
@@ -262,7 +263,8 @@ export function runStorm(
       ];
     }
     await sim.sleep(traits.hasServices ? 45_000 : 0);
-    const { outcome, sums, faults, orderFaults, conflictCount } = await pages[0]!.audit();
+    const { outcome, sums, faults, orderFaults, conflictCount, listedKeys } =
+      await pages[0]!.audit();
     log?.(`listed at the end: ${outcome.listed}`);
     const isExact = !traits.hasOlder && founded.size === 1 + (restores?.lineages.length ?? 0);
     Object.assign(counts, {
@@ -284,7 +286,9 @@ export function runStorm(
       ...(traits.hasOlder ? [] : losses),
       ...(areManyFailed ? [`${failedWrites} of ${writes + failedWrites} writes have failed`] : []),
       ...ledger.revived(outcome),
-      ...(isExact ? ledger.inexact(sums) : []),
+      ...(isExact
+        ? ledger.inexact(sums)
+        : ledger.inexact(sums, listedKeys).filter(text => text.startsWith(TALLY))),
       ...faults,
     ];
   }
