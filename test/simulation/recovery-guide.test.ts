@@ -112,6 +112,34 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
     return expectWarning(warning, () => sim.drive(story, { withinMs: 600_000 }));
   });
 
+  it('keep many pairs of rows, although two tabs resolve them at once', () => {
+    const sim = new Simulation({ seed: 3, slotCount: 4, hasManyFounders: true });
+    const failures: unknown[] = [];
+    const keepBoth = (ring: Tabring): Promise<unknown> => {
+      const resolveConflict = (id: string) =>
+        ring.resolveConflict(id).catch((error: unknown) => failures.push(error));
+      const watched = { observeConflicts: ring.observeConflicts.bind(ring), resolveConflict };
+      return run('ring.observeConflicts', { ring: watched, tasks: collection(ring, 'tasks') });
+    };
+    const found = async (title: string): Promise<Tabring> => {
+      const ring = await sim.join(JOIN);
+      const rows = Array.from({ length: 25 }, (_, id) => ({ id: `${id}`, title }));
+      await collection(ring, 'tasks').insertAll(rows);
+      return ring;
+    };
+    const story = async (): Promise<void> => {
+      const older = await found('older');
+      sim.close(older);
+      const ring = await found('younger');
+      await keepBoth(ring);
+      await keepBoth(await sim.reload(older));
+      await sim.sleep(60_000);
+      assert.deepEqual([failures, await ring.conflicts()], [[], []]);
+      assert.equal(await collection(ring, 'tasks').where({}).count(), 50);
+    };
+    return expectWarning(/same keys/, () => sim.drive(story, { withinMs: 600_000 }));
+  });
+
   it('neither drop an edit nor double a row after a continuation for good', () => {
     const sim = new Simulation({ seed: 1, slotCount: 4, epochMs: EPOCH_MS });
     const open = async () => {

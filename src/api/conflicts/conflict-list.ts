@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { conflictPauseMs } from '../../core/kernel/conflict-pause.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import { assert } from '../../core/kernel/machine.ts';
 import type { Value } from '../../core/kernel/value.ts';
@@ -15,6 +16,7 @@ import { CONFLICTS } from '../../core/replication/lineage/changes/names.ts';
 import { toPut, wholeRow, type Put } from '../../core/replication/lineage/changes/records.ts';
 import { MERGED_KEY } from '../../core/replication/lineage/reunions.ts';
 import { Turns } from '../../runtime/turns.ts';
+import { pause } from '../../runtime/wait.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
 import type { Partition } from '../data/partition.ts';
@@ -120,19 +122,25 @@ export class ConflictList {
 
   /** Returns false if the conflict is not listed, or if the other value would replace one that the caller has not seen. */
   async resolve(shownId: string, use: 'kept' | 'other', options: CallOptions): Promise<boolean> {
+    const { environment } = this.#calls;
     const repeat = async (): Promise<boolean> => {
       for (let attempt = 1; attempt < ATTEMPT_COUNT_MAX; attempt++) {
+        const startMs = environment.now();
         const outcome = await this.#tryToResolve(shownId, use, options, attempt);
         if (outcome !== 'conflict') return outcome;
+        const pauseMs = conflictPauseMs({ attempt, tookMs: environment.now() - startMs });
+        await pause(environment, environment.random() * pauseMs, options.signal);
       }
       throw new TabringError(
         'conflict',
         'the key of the conflict kept changing; nothing was written',
       );
     };
-    const first = await this.#tryToResolve(shownId, use, options, 0);
-    if (first !== 'conflict') return first;
     // Each row's resolution writes one common key, so this tab's calls take turns once they have collided.
+    const first = this.#repeats.isBusy
+      ? 'conflict'
+      : await this.#tryToResolve(shownId, use, options, 0);
+    if (first !== 'conflict') return first;
     return this.#repeats.take(repeat);
   }
 
@@ -175,6 +183,8 @@ export class ConflictList {
     }
     const items = await Promise.all(
       puts.map(async ({ key, value }) => {
+        // Only a change of this key matters, so the resolutions of other tabs need not abort this one.
+        if (key === MERGED_KEY) return { key, value, base: null };
         const found = await read(key);
         return { key, value, base: found.base, wasAbsent: found.value === null };
       }),
