@@ -23,16 +23,19 @@ const talliesOf = (ring: Tabring) =>
 const sell = (sold: number) => (ring: Tabring) =>
   Promise.all([talliesOf(ring).put({ id: 'row', sold }), ring.put('key', sold)]);
 
-/** Ann and Cem are the majority of the first network. All its tabs have ended when the story begins. */
+/** Ann and Cem are the majority of the first network. All its tabs have ended when the story begins, right after Bob's `before`. */
 function play(story: (people: People) => Promise<Tabring>, before?: Work<Tabring>) {
   const people = new People({ epochMs: EPOCH_MS, join: { ...JOIN, onMerge: addKeys } });
   return people.play(async () => {
-    const first = await people.come('ann');
-    const others = [await people.come('cem'), await people.come('bob')];
+    const [first, cem, bob] = [
+      await people.come('ann'),
+      await people.come('cem'),
+      await people.come('bob'),
+    ];
     await talliesOf(first).ready();
     await people.sim.sleep(3_000);
-    await before?.(first);
-    for (const ring of [first, ...others]) people.sim.crash(ring);
+    await before?.(bob);
+    for (const ring of [first, cem, bob]) people.sim.crash(ring);
     const ring = await story(people);
     await talliesOf(ring).ready();
     const listed = (await ring.conflicts()).map(({ key, fields }) => [key, ...fields].join('.'));

@@ -169,13 +169,11 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
       after: one.current,
     });
   }
+  // The marks lack these writes, so a lineage that continues for good needs their receipts too.
   for (const [key, step] of unconfirmedSteps(heritage, slot)) {
     const kind = now.kindOf(key);
-    // The marks lack these writes. Without a receipt, the parent's insertion of a key would count as a second one.
-    if (isForGood && (kind.type === 'row' || step.before !== null)) continue;
-    const own = isForGood ? digestOfState(step.own) : step.own;
     if (kind.type === 'row') addRow(kind, key, { ...pick(step), kind: 'unconfirmed' });
-    else steps.set(key, [...(steps.get(key) ?? []), { ...step, own }]);
+    else steps.set(key, [...(steps.get(key) ?? []), step]);
   }
   for (const [key, all] of steps) {
     const trail = trails.get(key) ?? readTrail(null, [key]);

@@ -24,7 +24,7 @@ const START = '.';
 /** The stamp of a change that its author cannot extend any more. */
 export const FINAL = Number.MAX_SAFE_INTEGER;
 
-/** The stamp of a write that may arrive again under another id. With it, the receipt keeps the written value. */
+/** The stamp of a write that may arrive again under another id. With it, the receipt keeps the digest of the value. */
 const UNDECIDED = 1;
 
 /** Part of the id of a `copyStep`. */
@@ -192,6 +192,7 @@ export function newStep(id: string, stamp: number, before: State, after: State):
 export function cutOffStep(id: string, before: State, after: State): Step {
   return {
     ...newStep(id, changesNumber(before, after) ? FINAL : UNDECIDED, before, after),
+    own: digestOfState(after),
     mayBeKnown: true,
   };
 }
