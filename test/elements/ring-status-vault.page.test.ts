@@ -122,6 +122,16 @@ describe('the vault in <ring-status>', () => {
     }
   });
 
+  it('makes no claim about others before the tab has met its vault', async () => {
+    ring.state = { ...ring.state, status: 'alone' };
+    for (const status of ['starting', 'running'] as const) {
+      await become(status, VAULT);
+      expect(textOf(one(element, '.status'))).to.equal('Waiting');
+      await become(status);
+      expect(text()).to.equal('Connecting…');
+    }
+  });
+
   it('offers no continuing in a short outage, also after a long one', async () => {
     for (let outage = 0; outage < 2; outage++) {
       await become('away', VAULT);

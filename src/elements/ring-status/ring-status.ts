@@ -139,8 +139,10 @@ export class RingStatusElement extends BaseElement {
       return words.text('status.idle');
     }
     if (isOnRing && this.#isContinuation) return words.text('problem.continued');
-    if (status !== 'joined') return words.text(`status.${status}`);
+    if (!isOnRing || (status === 'alone' && !this.#vault)) return words.text(`status.${status}`);
     if (this.#missing) return words.text(words.prefer('status.blocked', 'status.waiting'));
+    // The vault is a peer too, so a tab is alone only until it has met its vault.
+    if (status === 'alone') return words.text('status.joining');
     const hasServer = !this.#problems.has('signaling-unreachable');
     return words.text(
       hasServer ? 'status.joined' : words.prefer('status.withoutServer', 'status.joined'),

@@ -1,6 +1,7 @@
 /** The English texts of `<ring-outbox>`. */
 export const OUTBOX_TEXTS = {
   'outbox.connecting': 'Connecting…',
+  'outbox.catchingUp': 'Catching up…',
   'outbox.offline': 'Offline',
   'outbox.online': 'Online',
   'outbox.waiting': {

@@ -10,6 +10,8 @@ import {
 // oxlint-disable-next-line import/no-unassigned-import -- It defines the element.
 import '../../../src/services/collections/elements/index.ts';
 import { Tabring } from '../../../src/index.ts';
+import { Deferred } from '../../../src/kit/waiting.ts';
+import { testNetwork } from '../../../src/testing/page/index.ts';
 import { isLong } from '../../support/scale.ts';
 import { Stubs } from '../../support/stubs.ts';
 import { codeOf, task, TASK, tasksOf, until } from './tasks.ts';
@@ -138,6 +140,46 @@ describe('the outbox in a page', () => {
     await until(() => element.shadowRoot!.textContent.includes('All changes saved'));
     element.remove();
     await ring.leave();
+  });
+
+  it('does not say that it is offline once the ring is back', async () => {
+    const net = await testNetwork();
+    const [ann, bob] = [await net.person(), await net.person()];
+    await ann.join({ network: 'notes' });
+    const ring = await bob.join({ network: 'notes' });
+    const tasks = collection(ring, 'tasks', { row: TASK, offline: true });
+    let held: Deferred<void> | undefined;
+    const { add } = actions(ring, 'app', {
+      async add(tx) {
+        await held?.reached;
+        await tasks.in(tx).insert(task('a'));
+      },
+    });
+    const element = Object.assign(document.createElement('ring-outbox'), { ring });
+    document.body.append(element);
+    const shown = async (): Promise<string> => {
+      await element.updateComplete;
+      return element.shadowRoot!.querySelector('[part=status]')!.textContent;
+    };
+    try {
+      await net.settled();
+      await bob.offline();
+      await add().saved;
+      await net.settled();
+      expect(await shown()).to.equal('Offline · 1 change waiting');
+      held = new Deferred(); // The first exchange cannot end before the action has run.
+      const back = new Deferred<void>();
+      ring.on('ringchange', () => ring.status === 'joined' && !ring.missing && back.reach());
+      await bob.online();
+      await back.reached;
+      expect(await shown()).to.equal('Catching up… · 1 change waiting');
+      held.reach();
+      await net.settled();
+      expect(await shown()).to.equal('All changes saved');
+    } finally {
+      element.remove();
+      await net.close();
+    }
   });
 
   it('promises to keep no changes once the network is forgotten', async () => {

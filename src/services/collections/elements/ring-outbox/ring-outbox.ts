@@ -54,7 +54,10 @@ export class RingOutbox extends BaseElement {
 
   readonly #words = new Translator(this, OUTBOX_TEXTS);
   readonly #rings = new RingController(this, {
-    listeners: { statuschange: () => this.requestUpdate() },
+    listeners: {
+      statuschange: () => this.requestUpdate(),
+      ringchange: () => this.#outbox?.state.status !== 'online' && this.requestUpdate(),
+    },
   });
   #followed: PartitionStore | undefined;
   #outbox: Outbox | undefined;
@@ -89,11 +92,12 @@ export class RingOutbox extends BaseElement {
     // A blocked outbox has a notice of its own, which waits for another tab to send the action.
     const isBlocker = own.state.isBlocked && codeOf(state.error) === 'outdated';
     const error = this.#failure ?? (isBlocker ? null : state.error);
-    const hasLeft = !this.client && this.#rings.ring?.status === 'left';
+    const ring = this.client ? undefined : this.#rings.ring;
+    const hasLeft = ring?.status === 'left';
     const look = state.rejected.length > 0 ? 'rejected' : state.status;
     return html`<p class="line">
         <span class="status ${look}" part="status" role="status" tabindex="-1"
-          >${headline(state, this.#words)}</span
+          >${headline(state, ring, this.#words)}</span
         >
         <span class="muted"
           >${hasLeft ? this.#words.text('outbox.left') : explanation(state, this.#words)}</span

@@ -1,5 +1,6 @@
 import type { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
 import type { Translator } from '../../../../elements/texts/translator.ts';
+import type { Tabring } from '../../../../index.ts';
 import { codeOf, messageOf } from '../../../../kit/errors.ts';
 import type { OutboxState, RejectedAction } from '../../index.ts';
 
@@ -11,10 +12,8 @@ const CONSTRAINT_CODES = ['duplicate', 'not-found', 'overlap', 'referenced'] as 
 const LIBRARY_ERRORS = /^(Access|Collection|Files|Outbox|Tabring)Error$/;
 
 /** The status in a few words. Online it names no count, so that a screen reader is not told of each keystroke. */
-export function headline(
-  { status, pending, isBlocked, rejected, localFileCount, error }: OutboxState,
-  words: Words,
-): string {
+export function headline(state: OutboxState, ring: Tabring | undefined, words: Words): string {
+  const { status, pending, isBlocked, rejected, localFileCount, error } = state;
   if (status === 'online' && !isBlocked) {
     if (pending.length > 0) return words.text('outbox.saving');
     const count = rejected.length;
@@ -23,9 +22,22 @@ export function headline(
     // An edit that the disk has refused is in no list.
     return words.text(error === null ? 'outbox.saved' : 'outbox.online');
   }
-  const text = words.text(`outbox.${status === 'other-network' ? 'offline' : status}`);
+  const text = words.text(
+    ring && isCatchingUp(state, ring)
+      ? words.prefer('outbox.catchingUp', 'outbox.connecting')
+      : `outbox.${status === 'other-network' ? 'offline' : status}`,
+  );
   const count = pending.length;
   return count > 0 ? words.text('outbox.waiting', { status: text, count }) : text;
+}
+
+/** The outbox is online only after a whole exchange with the ring, which may first have to download rows or code. */
+function isCatchingUp({ status, error }: OutboxState, ring: Tabring): boolean {
+  if ((status !== 'offline' && status !== 'connecting') || error !== null) return false;
+  if (ring.missing || (ring.status !== 'joined' && ring.status !== 'alone')) return false;
+  const { vault } = ring.snapshot();
+  if (!vault) return true;
+  return ring.status === 'joined' && vault.status !== 'away' && vault.status !== 'unusable';
 }
 
 /** What the status means for the user; empty while online. */

@@ -58,7 +58,7 @@ export interface RejectedAction extends PendingAction {
 /**
  * - `connecting`: the ring has not answered yet.
  * - `online`: actions are sent, and the local copies follow the ring.
- * - `offline`: there is no majority.
+ * - `offline`: there is no majority, or the first exchange since its return has not ended.
  * - `other-network`: the tab is in a network that was founded anew, and lacks the data that this browser has seen.
  */
 export type OutboxStatus = 'connecting' | 'online' | 'offline' | 'other-network';
