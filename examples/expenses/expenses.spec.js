@@ -59,6 +59,7 @@ test('the life of a group, from its first expense to its deletion', async ({ net
     await sees(bob, 'Nobody owes anything.');
     await follow(bob, 'Expenses');
     await addExpense(bob, { title: 'Tram', amount: '6', tags: 'travel' });
+    await expect(bob.locator('ring-status ~ article')).toHaveCount(3); // No list hides a problem.
     await follow(bob, '‹ Groups');
     await sees(bob, '2 unsent');
   });

@@ -49,6 +49,7 @@ export function Expense({ db, group, rows, home }) {
   return (
     <>
       {row?.photo && <Photo key={row.photo.id} entries={db.entries} id={id} />}
+      {row?.to && <p>{`${row.title} ${format(row.cents)}.`}</p>}
       {!row?.to && (
         <Form button="Save" run={save}>
           <Field label="What for" name="title" defaultValue={row?.title} required autoFocus={!id} />

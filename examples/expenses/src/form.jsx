@@ -27,7 +27,7 @@ export function Form({ button, question, run, children }) {
     <form onSubmit={event => void submit(event)}>
       {children}
       {error && <Problem error={error} />}
-      <button aria-busy={isBusy} className={question && 'outline secondary'}>
+      <button aria-busy={isBusy} className={question && 'outline'}>
         {button}
       </button>
     </form>

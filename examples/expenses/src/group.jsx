@@ -8,6 +8,7 @@ import { Entries, Expense, Settle } from './entries.jsx';
 import { Field, Form, Problem } from './form.jsx';
 
 const Note = lazy(() => import('./note.jsx'));
+const NO_GROUP = new Error('This link leads to no group. Ask for it again.');
 const describe = ({ name, args }) => args.title ?? (name.startsWith('notes') ? 'Note' : 'An edit');
 
 export function Group() {
@@ -25,9 +26,9 @@ export function Group() {
       <Link to="/">‹ Groups</Link>
       {error ? <Closed error={error} secret={secret} /> : <h1>{group?.name ?? 'Opening…'}</h1>}
       {ring && <ring-outbox ring={ring} describe={describe} />}
+      {ring && <ring-status ring={ring} />}
       {readError && <Problem error={readError} />}
       {group && <Pages {...value} db={db} secret={secret} home={`/${secret}`} />}
-      {ring && <ring-status ring={ring} />}
     </>
   );
 }
@@ -84,7 +85,7 @@ function Closed({ error, secret }) {
   }
   return (
     <>
-      <Problem error={error} />
+      <Problem error={error.code === 'nobody-there' ? NO_GROUP : error} />
       {saved && <Form button="Forget this group" question={question} run={forget} />}
     </>
   );
