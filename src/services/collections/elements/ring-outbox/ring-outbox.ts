@@ -94,7 +94,8 @@ export class RingOutbox extends BaseElement {
     const error = this.#failure ?? (isBlocker ? null : state.error);
     const ring = this.client ? undefined : this.#rings.ring;
     const hasLeft = ring?.status === 'left';
-    const look = state.rejected.length > 0 ? 'rejected' : state.status;
+    const usual = state.localFileCount ? 'unsent' : state.status;
+    const look = state.rejected.length > 0 ? 'rejected' : usual;
     return html`<p class="line">
         <span class="status ${look}" part="status" role="status" tabindex="-1"
           >${headline(state, ring, this.#words)}</span
