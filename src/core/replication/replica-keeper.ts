@@ -413,6 +413,10 @@ export class ReplicaKeeper {
   onPeerLost(peer: PeerId, hasEnded: boolean, out: ReplicaOut): void {
     const { returnMs, takeoverMs } = this.#config;
     this.parts.doubt(peer, out);
+    // An owner that has restarted may have answered through this peer, and vanished with it before it had a link.
+    if (this.#planner?.isCompact) {
+      for (const owner of this.parts.slots.partners()) this.parts.doubt(owner, out);
+    }
     if (hasEnded) this.witness?.onEnded(peer, out.now);
     this.#planner?.census.doubt(peer, hasEnded ? returnMs : takeoverMs, out.now, hasEnded);
     // The senior's card must say that it keeps its half before the next tick can plan that.

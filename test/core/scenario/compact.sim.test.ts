@@ -220,6 +220,24 @@ describe('compact placement', () => {
       await Promise.all(KEYS.map(key => second.put(key, 2)));
     }));
 
+  it('lets the senior go on if an adopted holder answers, and vanishes before it has a link', () =>
+    meet(async m => {
+      await m.begin('AB');
+      const siblings = await Promise.all([1, 2].map(() => m.sim.join(JOIN, { browser: 'B' })));
+      await m.sim.sleep(5_000);
+      const { lastWords, post } = m.sim.tabOf(m.of('A')).peer!.keeper!.parts;
+      const { id } = m.of('B');
+      m.sim.close(m.of('B'));
+      while (!lastWords.hasSaidGoodbye(id)) await m.sim.sleep(1);
+      m.sim.block(m.of('A').id, id);
+      await m.sim.sleep(1_000);
+      assert.equal(lastWords.runOf(id), 2);
+      assert.ok(post.isGone(id));
+      for (const tab of siblings) m.sim.close(tab);
+      await m.expect('A:AAAA', 5_000);
+      await m.expectData('A');
+    }));
+
   it('gives no half with an odd degree, or beside an always-on peer', async () => {
     await meet(
       async m => {
