@@ -156,7 +156,10 @@ export class Adoption {
     else this.#waiting.delete(peer);
   }
 
-  /** Tells all adopted peers but the holder to leave; resolves when they have handed over, or `signal` fires. */
+  /**
+   * Tells the adopted peers to leave; resolves when they have handed over, or `signal` fires. With `keeps`, the holder
+   * stays for the other tabs of this browser.
+   */
   async drain(signal: AbortSignal, keeps?: KeptSlots): Promise<void> {
     this.#keeps = keeps;
     this.#isDraining = true; // Adopts no more peers, and does not wait for reloaded pages.
@@ -267,6 +270,7 @@ export class Adoption {
 
   /** Those of them that are to leave. A last copy cannot be handed over, so its peer stays. */
   get #passing(): AdoptedPeer[] {
+    if (this.#isDraining && !this.#keeps) return this.#ofOwnNetwork;
     return this.#ofOwnNetwork.filter(
       peer => !this.#isHolder(peer.id) && (this.#isDraining || !peer.hasLastCopy),
     );

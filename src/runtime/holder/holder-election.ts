@@ -11,6 +11,7 @@ import type { PageProfile } from '../page-profile.ts';
 import { nameHolder, readHolders } from '../store/named-holders.ts';
 import { isSetAside } from '../store/set-aside.ts';
 import { listStores } from '../store/store-claims.ts';
+import { pause } from '../wait.ts';
 import { nameOfSeat, parseSeatName } from './seat-name.ts';
 import {
   kindOfTab,
@@ -28,6 +29,9 @@ const REVIEW_MS = 2_000;
 
 /** How long a holder may be run by no page that takes part. Its store may be unusable, or with an earlier release. */
 const ABSENT_MS = 10_000;
+
+/** Interval of the reviews while a page waits for the adoption of the holder. */
+const LOOK_MS = 50;
 
 const notice = v.variant('type', [
   /** The sender's seats have changed. */
@@ -143,6 +147,17 @@ export class HolderElection {
     const local = this.#locals.get(peer);
     if (local) local.isLeaving = true;
     this.#onChanged();
+  }
+
+  /** Waits while the holder's page has closed and no other page has adopted its peer, or until `signal` fires. */
+  async untilHolderRuns(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && !this.#closed.signal.aborted) {
+      this.#reviewSoon();
+      await this.#reviewing;
+      const { holder } = this;
+      if (holder === null || !this.#absentMs.has(holder)) return;
+      await pause(this.#options.clock, LOOK_MS, signal).catch(() => {});
+    }
   }
 
   /** The store of this peer refuses writes, or accepts them again. If it is the holder, that concerns all tabs. */

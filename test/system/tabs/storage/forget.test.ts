@@ -7,11 +7,13 @@ import type {} from '../pages/drive.ts';
 import type {} from '../pages/ring.ts';
 import {
   get,
+  holderFirst,
   openJoined,
   openPeer,
   openRing,
   put,
   ringPath,
+  untilCells,
   untilPerfect,
   withServer,
 } from '../rings.ts';
@@ -97,23 +99,27 @@ describe('Tabring.forget', () => {
       assert.equal(code, 'invalid-argument');
     }));
 
-  it('ends all tabs of this browser, and another browser goes on with all data', () =>
-    withBrowser({ signaling: true }, async (browser, lab) => {
-      const other = await openPeer(browser, withServer(lab), await browser.newContext());
-      const [one, two, closed] = await openRing(browser, 3, withServer(lab));
-      await untilPerfect([other, one!, two!, closed!]);
-      const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
-      for (const key of keys) await put(one!, key, key);
-      await closed!.close(); // A sibling adopts its store.
-      await forget(one!, { network: 'test' });
-      for (const tab of [one!, two!]) {
-        assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
-        await tab.waitFor(() => sessionStorage.length === 0);
-        assert.deepEqual(await kept(tab), []);
-      }
-      for (const key of keys) assert.equal(await get(other, key), key);
-      await put(other, 'afterwards', 'written');
-    }));
+  // Without a goodbye from the holder, the junior can go on only if that peer runs once more.
+  for (const closed of ['holder', 'sibling'] as const) {
+    it(`ends all tabs right after a ${closed} has crashed, and a junior browser goes on with all data`, () =>
+      withBrowser({ signaling: true }, async (browser, lab) => {
+        const tabs = await holderFirst(await openRing(browser, 3, withServer(lab)));
+        const other = await openPeer(browser, withServer(lab), await browser.newContext());
+        await untilPerfect([other, ...tabs]);
+        await untilCells(other, 2_048);
+        const keys = Array.from({ length: 20 }, (_, i) => `key ${i}`);
+        for (const key of keys) await put(other, key, key);
+        await (closed === 'holder' ? tabs.shift() : tabs.pop())!.kill();
+        await forget(tabs[0]!, { network: 'test' });
+        for (const tab of tabs) {
+          assert.equal(await tab.evaluate(() => window.ring?.status), 'left');
+          await tab.waitFor(() => sessionStorage.length === 0);
+          assert.deepEqual(await kept(tab), []);
+        }
+        for (const key of keys) assert.equal(await get(other, key), key);
+        await put(other, 'afterwards', 'written');
+      }));
+  }
 
   it('ends a join under way, and a join that starts meanwhile begins without the data', () =>
     withLab({}, async lab => {
