@@ -34,6 +34,22 @@ describe('observations that catch up together (simulated)', () => {
       expect(await catchUp()).to.deep.equal(Array(4).fill('replica.readMany'));
     }));
 
+  it('read no rows if the only difference is a report that is under way', () =>
+    withRings({ count: 5, network: NETWORK, hasCodec: true }, async (rings, sim) => {
+      const ring = rings[4]!;
+      const { seen, catchUp } = await observeAll(ring, sim);
+      let readCount = 0;
+      sim.onSend.push(({ id }, message) => {
+        const request = 'payload' in message ? (message.payload as { type: string }) : message;
+        const isRead = request.type === 'replica.readRange' && !('content' in request);
+        if (id === ring.id && isRead) readCount++;
+      });
+      await ring.partition('run 7').put('row', 1);
+      expect(seen.get('run 7')).to.equal(0);
+      await catchUp();
+      expect([seen.get('run 7'), readCount]).to.deep.equal([1, 0]);
+    }));
+
   for (const [owners, coreOf] of [
     ['this release', undefined],
     ['56a692f7, which ignores the comparisons', olderCores('56a692f7', host => host.number < 5)],
