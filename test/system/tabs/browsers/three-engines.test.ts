@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { Firefox, WITH_FIREFOX, type AnyTab } from '../firefox-browser.ts';
-import { NO_GRACE, withLab, type Lab } from '../harness.ts';
+import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab } from '../harness.ts';
 import { ringPath } from '../rings.ts';
 import { WebKit, WITH_WEBKIT } from './webkit-browser.ts';
 
@@ -27,7 +27,7 @@ async function join(tab: AnyTab, lab: Lab): Promise<void> {
   };
   await until(tab, `'Tabring' in window && !window.ring`, true);
   await tab.evaluate(`(async () => {
-    delete window.RTCPeerConnection;
+    ${DELETE_WEBRTC};
     window.ring = await Tabring.join(${JSON.stringify(options)});
     window.goodbyes = [];
     ring.on('trace', ({ entry: { data } }) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withBrowser, type Tab } from '../harness.ts';
+import { DELETE_WEBRTC, withBrowser, type Tab } from '../harness.ts';
 import { namespaceProblem, runIn } from './offline/namespace.ts';
 import { get, put, ringPath, untilJoined, untilPerfect } from '../rings.ts';
 
@@ -21,10 +21,10 @@ describe('tabs of one browser', () => {
       for (const hasWebRtc of [false, true, false]) {
         const tab = await browser.openTab(ringPath({ wait: '' }));
         tabs.push(tab);
-        await tab.evaluate(async has => {
-          if (!has) Reflect.deleteProperty(window, 'RTCPeerConnection');
+        if (!hasWebRtc) await tab.page.evaluate(DELETE_WEBRTC);
+        await tab.evaluate(async () => {
           window.ring = await window.Tabring.join({ network: 'test' });
-        }, hasWebRtc);
+        });
         await untilJoined(tab);
       }
       await untilPerfect(tabs);
