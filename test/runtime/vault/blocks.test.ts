@@ -124,6 +124,8 @@ describe('a compaction', () => {
       return undefined;
     };
     await lab.compact(run);
+    lab.onRequest = () => {};
+    await lab.compact(run); // Until then the log has the write's own record.
     expect(textsOf((await lab.items()).values())).to.eql(textsOf(items));
   });
 
