@@ -68,6 +68,38 @@ describe('an edit that reaches a network which has continued for good (simulated
 
   it('is applied if it has the insertion from another such network', () => editInserted(true));
 
+  it("is applied if the sender has the insertion from a continuation of the receiver's parent", () => {
+    const people = new People({ epochMs: EPOCH_MS });
+    const insert = (ring: Tabring) => cardsOf(ring).insertAll([1, 2].map(id => ({ id, shelf: 1 })));
+    const open = (ring: Tabring) => cardsOf(ring).ready();
+    const bring = async (to: string, who: string): Promise<Tabring> => {
+      const ring = await people.come(to);
+      await people.returnTo(ring, who);
+      await open(ring);
+      return ring;
+    };
+    return people.play(async () => {
+      await open(await people.come('ann'));
+      for (const who of ['bob', 'dia', 'eve']) await people.come(who);
+      await people.crash('ann', 'bob', 'dia', 'eve');
+      for (const who of ['dia', 'eve']) await people.continueAlone(who, open, true);
+      await people.continueAlone('bob', insert);
+      await bring('eve', 'bob');
+      await people.crash('eve', 'bob');
+      await people.continueAlone('bob', ring => cardsOf(ring).update(1, { shelf: 2 }));
+      await bring('dia', 'bob');
+      await people.crash('dia', 'bob');
+      await people.continueAlone('eve', open, true);
+      await people.come('bob');
+      const sender = await people.come('dia');
+      const { id } = (await people.come('eve')).lineage;
+      await people.until(() => sender.lineage.id === id, 120_000);
+      await open(sender);
+      expect(await cardsOf(sender).get(1)).to.deep.equal({ id: 1, shelf: 2 });
+      expect(await sender.conflicts()).to.deep.equal([]);
+    });
+  });
+
   it("is applied if it takes a common change back, but is listed for a row's insertion", () =>
     changeInserted(
       false,

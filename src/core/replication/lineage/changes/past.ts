@@ -3,6 +3,7 @@ import {
   digestOfState,
   isSameState,
   NO_PAST,
+  OF_COPY,
   type Past,
   type State,
   type Step,
@@ -48,13 +49,16 @@ export function hasHad(
 ): boolean {
   // An earlier result may have the same value. Going back to it was a change, which the sender may lack.
   const kept = results.slice(results.findLastIndex(result => !forms.has(result[3])) + 1);
-  return kept.some(([, id, stamp, digest]) => {
+  const news = sender.results.filter(one => !results.some(own => own.join() === one.join()));
+  return kept.some(([holder, id, stamp, digest]) => {
+    // A continuation of the holder has brought the result to the sender, within the holder's copy.
+    if (news.some(one => one[1].startsWith(holder + OF_COPY) && one[3] === digest)) return true;
     if (id === '') return false;
     const [own = [], sent = []] = [results, sender.results].map(all =>
       all.filter(result => result[1] === id),
     );
     // A result that both know is older than the marks. The receiver may have gone back to that value since.
-    if (sent.some(([holder]) => own.some(([other]) => other === holder))) return false;
+    if (sent.some(([one]) => own.some(([other]) => other === one))) return false;
     return sent.some(result => result[2] > stamp || result[3] === digest);
   });
 }
