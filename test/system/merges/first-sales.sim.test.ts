@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { KeyMerge, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { codeOf, inHome } from '../../runtime/vault/home.ts';
 import { long } from '../../support/scale.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { JOIN } from '../../support/world.ts';
@@ -23,6 +24,13 @@ const talliesOf = (ring: Tabring) =>
 const sell = (sold: number) => (ring: Tabring) =>
   Promise.all([talliesOf(ring).put({ id: 'row', sold }), ring.put('key', sold)]);
 
+async function outcomeIn(ring: Tabring) {
+  await talliesOf(ring).ready();
+  const listed = (await ring.conflicts()).map(({ key, fields }) => [key, ...fields].join('.'));
+  const sold = [(await talliesOf(ring).get('row'))?.sold, await ring.get('key')];
+  return { sold, listed: listed.sort() };
+}
+
 /** Ann and Cem are the majority of the first network. All its tabs have ended when the story begins, right after Bob's `before`. */
 function play(story: (people: People) => Promise<Tabring>, before?: Work<Tabring>) {
   const people = new People({ epochMs: EPOCH_MS, join: { ...JOIN, onMerge: addKeys } });
@@ -36,11 +44,7 @@ function play(story: (people: People) => Promise<Tabring>, before?: Work<Tabring
     await people.sim.sleep(3_000);
     await before?.(bob);
     for (const ring of [first, cem, bob]) people.sim.crash(ring);
-    const ring = await story(people);
-    await talliesOf(ring).ready();
-    const listed = (await ring.conflicts()).map(({ key, fields }) => [key, ...fields].join('.'));
-    const sold = [(await talliesOf(ring).get('row'))?.sold, await ring.get('key')];
-    return { sold, listed: listed.sort() };
+    return outcomeIn(await story(people));
   });
 }
 
@@ -84,6 +88,27 @@ describe('equal numbers after a continuation for good (simulated)', function () 
       return ring;
     });
     expect(outcome).to.deep.equal({ sold: [2, 2], listed: [] });
+  });
+
+  long(it)('are added or listed if a continuation of one such network has come first', async () => {
+    const outcome = await play(async people => {
+      await people.continueAlone('bob', sell(1), true);
+      await (await people.come('cem')).continueWithout({ forGood: true });
+      const eve = await people.come('eve');
+      await people.come('fay');
+      await people.crash('cem');
+      await sell(1)(eve);
+      await people.crash('eve', 'fay');
+      await people.continueAlone('cem', async () => {});
+      const ring = await people.come('bob');
+      await people.returnTo(ring, 'cem');
+      await people.go('bob', 'cem');
+      await people.come('eve');
+      const other = await people.come('fay');
+      await people.come('bob');
+      return meet(people, other, 'cem');
+    });
+    expect(outcome).to.deep.equal({ sold: [2, 1], listed: ['key'] });
   });
 
   it('are not added if they are a write that was cut off', async () => {
@@ -143,6 +168,27 @@ describe('equal numbers after a continuation for good (simulated)', function () 
     expect(outcome).to.deep.equal({ sold: [1, 1], listed: ['key', 'row.sold'] });
   });
 
+  it('are not added if later sales arrive through the former network, and then by themselves', async () => {
+    const outcome = await play(async people => {
+      const continuation = await people.come('bob');
+      await continuation.continueWithout();
+      await people.come('eve');
+      await people.come('fay');
+      await sell(1)(continuation);
+      await people.crash('eve');
+      await sell(3)(continuation);
+      await people.crash('bob', 'fay');
+      await people.continueAlone('eve', ring => talliesOf(ring).ready(), true);
+      const root = await reopen(people);
+      await people.returnTo(root, 'bob');
+      await talliesOf(root).ready();
+      await meet(people, root, 'eve');
+      await people.returnTo(root, 'fay');
+      return root;
+    });
+    expect(outcome).to.deep.equal({ sold: [3, 3], listed: ['key', 'row.sold'] });
+  });
+
   long(it)('are listed if both sides have added to an inherited row', async () => {
     const add = (ring: Tabring) => talliesOf(ring).update('row', { sold: 11 });
     const outcome = await play(
@@ -156,4 +202,32 @@ describe('equal numbers after a continuation for good (simulated)', function () 
     );
     expect(outcome).to.deep.equal({ sold: [11, 10], listed: ['row.sold'] });
   });
+});
+
+describe('equal numbers after a continuation for good beside an intact vault (simulated)', function () {
+  this.timeout(120_000);
+
+  it(
+    'are added or listed if both sides have inserted them',
+    inHome(async home => {
+      const { sim } = home;
+      const first = await home.open();
+      await talliesOf(first).ready();
+      await sim.sleep(20_000);
+      await home.night(first);
+      const bob = await home.open({ onMerge: addKeys });
+      await sell(1)(bob);
+      await home.night(bob);
+      sim.vault.cutOff.add(first.id);
+      const ann = await home.open({ onMerge: addKeys }, first);
+      sim.stopSignaling();
+      expect(await codeOf(ann.get('key'))).to.equal('no-majority');
+      await ann.continueWithout({ forGood: true });
+      await sell(1)(ann);
+      sim.vault.cutOff.clear();
+      sim.startSignaling();
+      await sim.sleep(60_000);
+      expect(await outcomeIn(ann)).to.deep.equal({ sold: [2, 1], listed: ['key'] });
+    }),
+  );
 });

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { decode, encode } from '../../../../src/core/kernel/codec.ts';
 import { toldKey } from '../../../../src/core/replication/content/sort-key.ts';
 import { cutOffId } from '../../../../src/core/replication/lineage/changes/cut-off.ts';
+import { dueChanges } from '../../../../src/core/replication/lineage/changes/due-changes.ts';
 import { mergeKey } from '../../../../src/core/replication/lineage/changes/key-change.ts';
 import { noteResult } from '../../../../src/core/replication/lineage/changes/past.ts';
 import {
@@ -157,6 +158,34 @@ describe("a former network's insertion of a number that the receiver has too", (
       1,
       true,
     ]));
+});
+
+describe('the copy of an insertion that its sender has inherited as a cut-off write', () => {
+  it('is old for a receiver without receipts only if the sender has not changed it', () => {
+    const sender = readTrail(null, ['k']);
+    noteResult(sender, 'sender', cutOffStep(cutOffId('root', 'write', true), null, encode(1)));
+    const isOld = (value: number): boolean | undefined => {
+      const step = copyStep({ author: 'sender', name: '7', isKin: true }, null, encode(value));
+      const steps = [{ ...step, past: sender.past }];
+      return dueChanges(steps, readTrail(null, ['k']), 'receiver')[0]?.isOldCopy;
+    };
+    expect([isOld(1), isOld(2)]).to.deep.equal([true, false]);
+  });
+});
+
+describe('the rest of a step of which the receiver has a part', () => {
+  it("reaches no hook if the copy of the sender's root has brought some of it", () => {
+    const trail = readTrail(null, ['k']);
+    inherit(trail, [newStep('author.0', 1, null, encode(1))]);
+    const steps = [
+      copyStep({ author: 'former', name: '7', isKin: true }, null, encode(2)),
+      { ...newStep('author.0', FINAL, encode(2), encode(3)), from: 2 },
+    ];
+    const receiver = { tag: 'root', isContinuation: false, onConflict: () => encode('hook') };
+    const theirs = [found(encode(2)), found(encodeTrail(trail))] as const;
+    const { value } = mergeKey({ key: 'k', steps }, theirs, receiver)!;
+    expect(decode(value!)?.value).to.equal(2);
+  });
 });
 
 describe('the change of an ordinary lineage whose receiver has left their common value', () => {

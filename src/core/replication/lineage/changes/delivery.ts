@@ -136,18 +136,20 @@ export class Delivery {
       continuations: line.slice(0, -1).map(one => tagOfLineage(nameOf(one))),
     };
     const isWhole = ![...items.slots()].some(slot => isUnknownSlot(items, slot));
+    const has = (key: string): boolean => found(key).value !== null;
+    const isKin = ancestors.some(one => has(overKey(one)) || has(replacedKey(one)));
     for (const one of ancestors) {
-      const [isOver, isMarked, isReplaced] = keys(one).map(key => found(key).value !== null);
+      const [isOver, isMarked, isReplaced] = keys(one).map(has);
       const isContinued = [to, ...continues].some(other => isSameLineage(one, other));
       const hasCommon = isOver === true || (isContinued && !isSameLineage(one, this.#notes.of));
-      const isKin = isReplaced === true;
-      const hasAllTrails = isKin && isWhole && one === root;
-      const common = nameOf(one);
-      if (hasCommon || isMarked) return { ...kinship, common, hasCommon, isKin, hasAllTrails };
+      const isSuccessor = isReplaced === true && !hasCommon;
+      const hasAllTrails = isSuccessor && isWhole && one === root;
+      const relation = { common: nameOf(one), hasCommon, isKin, isSuccessor, hasAllTrails };
+      if (hasCommon || isMarked) return { ...kinship, ...relation };
       if (isReplaced || isContinued) return null;
     }
-    const apart = { common: kinship.root, hasCommon: false, isKin: false, hasAllTrails: false };
-    return root === this.#notes.of ? null : { ...kinship, ...apart };
+    const apart = { hasCommon: false, isKin: false, isSuccessor: false, hasAllTrails: false };
+    return root === this.#notes.of ? null : { ...kinship, common: kinship.root, ...apart };
   }
 }
 

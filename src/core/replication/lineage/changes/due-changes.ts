@@ -31,7 +31,7 @@ export type Due = {
   readonly mayRepeat: boolean;
   /** The receiver's value may include a part of this change, so a hook could add it twice. */
   readonly mayCountTwice: boolean;
-  /** The change is a copy, and no merge has brought the receiver another value, or one has brought this value too. */
+  /** The change is a copy of a value that the receiver has had, if both come from one insertion. */
   readonly isOldCopy: boolean;
   readonly steps: readonly Step[];
 };
@@ -82,8 +82,10 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     const mayRepeat = isCutOff(one.id)
       ? isOvertaken(one, known, self)
       : undecided.length > 0 && !isRepeat && !wasCutOff(open.before);
-    const isNoticed = !receipt && hasNotice(known, one.id);
-    const wasInserted = isNoticed && one.before === null && after !== null;
+    const isNoticed = hasNotice(known, one.id);
+    const wasInserted = isNoticed && !receipt && one.before === null && after !== null;
+    // The sender's root has had more of this step than the receiver, so its copy has brought that part.
+    const isInCopy = receipt !== undefined && receipt.stamp < one.from && steps.some(isCopy);
     // The author has ended a step of which the receiver has all writes.
     const isNew = !isRepeat && !(receipt && isSameState(receipt.own, after));
     const change = {
@@ -93,29 +95,40 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
       mayBeKnown: one.mayBeKnown,
       mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail))),
     };
-    const isCopy = one.id.includes(OF_COPY);
     due.push({
       ...change,
-      mayCountTwice: isNoticed || mayCountInsertionTwice(change, isCopy, trail),
-      isOldCopy: isCopy && (trail.receipts.size === 0 || hasReceived(trail, after)),
+      mayCountTwice: isNoticed || isInCopy || mayCountInsertionTwice(change, one, trail),
+      isOldCopy: isCopy(one) && addsNothing(one, trail),
     });
     open = null;
   }
   return due;
 }
 
-/** An earlier copy of the same lineage counts too, because its delivery may have ended before it moved the marks. */
+const isCopy = ({ id }: Step): boolean => id.includes(OF_COPY);
+
+/**
+ * Only the sender's receipts can show that a copy is new. An earlier copy of the same lineage counts too, because its
+ * delivery may have ended before it moved the marks.
+ */
 function mayCountInsertionTwice(
   { before, mayBeKnown, mayRepeat }: Pick<Due, 'before' | 'mayBeKnown' | 'mayRepeat'>,
-  isCopy: boolean,
+  step: Step,
   { receipts }: Trail,
 ): boolean {
   if (before !== null || mayBeKnown) return false;
-  return mayRepeat || (isCopy && [...receipts.keys()].some(id => id.includes(OF_COPY)));
+  const hasCopy = [...receipts.keys()].some(id => id.includes(OF_COPY));
+  return mayRepeat || (isCopy(step) && (!step.receipts || hasCopy));
 }
 
-function hasReceived({ receipts, steps }: Trail, value: State): boolean {
-  return [...receipts.values(), ...steps].some(({ own }) => isSameState(own, value));
+/**
+ * A receiver without receipts has inherited its value. The sender then has added nothing, unless its past shows that it
+ * has changed the value since a merge brought it.
+ */
+function addsNothing({ after, past }: Step, { receipts, steps }: Trail): boolean {
+  const [, , , first = after] = past?.results[0] ?? [];
+  if (receipts.size === 0) return isSameState(first, after);
+  return [...receipts.values(), ...steps].some(({ own }) => isSameState(own, after));
 }
 
 /** Replaces digests by the values that other steps have. */

@@ -24,19 +24,20 @@ const noticeOf = (id: string): string => NOTICE + id + NOTICE;
 
 export const isNotice = (id: string): boolean => id.startsWith(NOTICE);
 
-/** Whether the effect of this step has arrived within the value of an ordinary lineage. */
+/** Whether the effect of this step, or of a part of it, has arrived within the value of an ordinary lineage. */
 export const hasNotice = ({ receipts }: Pick<Trail, 'receipts'>, id: string): boolean =>
   receipts.has(noticeOf(id));
 
 /**
- * A step without an effect for each receipt that only the sender has, unless its step is among `delivered`. The authors
- * can still deliver those steps. A notice is a step, so that a continuation passes it on.
+ * A step without an effect for each step of which the sender has more than the receiver, unless it is among `delivered`.
+ * The authors can still deliver those steps. A notice is a step, so that a continuation passes it on.
  */
 export function notices(sender: Trail, receiver: Trail, delivered: readonly Step[]): Step[] {
-  const known = new Set([...receiver.receipts.keys(), ...delivered.map(({ id }) => id)]);
-  return [...sender.receipts.keys()].flatMap(id => {
+  const ids = new Set(delivered.map(({ id }) => id));
+  return [...sender.receipts].flatMap(([id, { stamp }]) => {
+    const isKnown = ids.has(id) || stamp <= (receiver.receipts.get(id)?.stamp ?? -1);
     const isWritten = /^\w/.test(id) && !id.includes(OF_COPY);
-    if (known.has(id) || !(isWritten || isNotice(id))) return [];
+    if (isKnown || !(isWritten || isNotice(id))) return [];
     return { ...newStep(isWritten ? noticeOf(id) : id, FINAL, null, null), own: UNKNOWN };
   });
 }

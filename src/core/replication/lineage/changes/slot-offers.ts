@@ -40,8 +40,10 @@ export type Kinship = {
   readonly common: string;
   /** The receiver has all that the sender has inherited from `common`. Otherwise it has marks of that lineage, or nothing. */
   readonly hasCommon: boolean;
-  /** The receiver descends from `common` by a continuation for good. */
+  /** The receiver has replaced or taken in the root, or a lineage that the root has replaced. */
   readonly isKin: boolean;
+  /** The receiver has continued `common` for good, and its marks show which keys it has had from there. */
+  readonly isSuccessor: boolean;
   /** No row of the sender lacks its trail, as it can after a continuation for good, or with slots without a copy. */
   readonly hasAllTrails: boolean;
 };
@@ -53,7 +55,7 @@ export type Offers = { readonly records: Put[]; readonly changes: KeyChange[] };
 
 /** All changes in a slot: as records for rows, and as steps for plain keys. */
 export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Offers {
-  const { sender, root, delivery, isKin, hasAllTrails } = kinship;
+  const { sender, root, delivery, isKin, isSuccessor, hasAllTrails } = kinship;
   const author = tagOfLineage(sender);
   const records = [...forwardedRecords(data, kinship), ...withheldIn(data, root)];
   const changes = new Map<string, KeyChange>();
@@ -92,7 +94,7 @@ export function offersOf(data: SlotData, kinship: Kinship, there: SlotThere): Of
     const step = copyStep({ ...part, name: String(counter), isKin: isCounted }, before, after);
     const { past, receipts } = trails.get(key) ?? readTrail(null, [key]);
     const heads = head && [inherited.get(head)?.before ?? null, markIn(ofRoot, head).state];
-    add(key, [{ ...step, past, ...(isKin && { receipts }) }], heads ? { heads } : {});
+    add(key, [{ ...step, past, ...(isSuccessor && { receipts }) }], heads ? { heads } : {});
   }
   const hasRoot = kinship.hasCommon && kinship.common === root;
   const isFormer = (trail: Trail | null): boolean =>
