@@ -117,22 +117,30 @@ describe('an offline deletion that cascades', () => {
       }
     }));
 
-  it('is not undone by the changes of an attempt that has not committed', () =>
-    apart(async (ann, bob, heal, { household, browser }) => {
-      await bob.cards.put({ id: 2, list: 'A' });
-      await ann.undo.action(ann.board.drop('A'));
-      // The disk takes the attempt's changes, and refuses the note that its commit is about to leave.
-      browser.onWrite = records => void (browser.isFull ||= records.has('deletions'));
-      household.sim.heal();
-      await household.until(() => browser.isFull);
-      await bob.cards.delete(2);
-      browser.onWrite = () => {};
-      browser.isFull = false;
-      await heal();
-      await ann.undo.undo();
-      expect(await heal()).to.deep.equal([]);
-      expect(await bob.cards.where({}).all()).to.deep.equal([{ id: 1, list: 'A' }]);
-    }));
+  for (const sender of ['the same tab', 'another tab'] as const) {
+    it(`is not undone by the changes of an attempt that has not committed, if ${sender} repeats it`, () =>
+      apart(async (ann, bob, heal, { household, browser, ring }) => {
+        await bob.cards.put({ id: 2, list: 'A' });
+        await ann.undo.action(ann.board.drop('A'));
+        // The disk takes the attempt's changes, and refuses the note that its commit is about to leave.
+        browser.onWrite = records => void (browser.isFull ||= records.has('deletions'));
+        household.sim.heal();
+        await household.until(() => browser.isFull);
+        await bob.cards.delete(2);
+        if (sender === 'another tab') household.cut(ring);
+        browser.onWrite = () => {};
+        browser.isFull = false;
+        if (sender === 'another tab') {
+          const other = await browser.open();
+          open(other, true);
+          await outbox(other).flush();
+        }
+        await heal();
+        await ann.undo.undo();
+        expect(await heal()).to.deep.equal([]);
+        expect(await bob.cards.where({}).all()).to.deep.equal([{ id: 1, list: 'A' }]);
+      }));
+  }
 
   it('rejects an undo that lacks the deleted rows', () =>
     apart(async (ann, bob, heal, { browser }) => {
