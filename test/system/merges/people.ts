@@ -44,7 +44,7 @@ export class People extends World {
   }
 
   play(story: () => Promise<unknown>): Promise<unknown> {
-    return this.sim.drive(story, { withinMs: 3_600_000 });
+    return this.sim.drive(story, { withinMs: 1e9 });
   }
 }
 

@@ -1,6 +1,7 @@
 import { encode } from '../../kernel/codec.ts';
 import { partitionKey, toElement } from '../content/sort-key.ts';
 import type { LineageSettle, SettleItem, SettleOutcome } from './lineage-message.ts';
+import { keyTrailKey } from './changes/bases.ts';
 import { namesRun } from './changes/key-kinds.ts';
 import { hasLeftRun } from './changes/losers.ts';
 import { deliveryName } from './changes/names.ts';
@@ -296,9 +297,16 @@ export class LineageHost {
       }
       this.#origin(key, version, origins, out, common => {
         if (common === 'unknown') return onOutcome({ type: 'failed' });
-        // A missing key may have been put back, deleted and forgotten: then it reappears. Taking it for deleted would
-        // lose all keys that were never put back.
-        if (common === null) return version ? conflict() : write();
+        if (common === null && version) return conflict();
+        if (common === null) {
+          // A continuation may have brought the missing key, and its deletion is forgotten. Only the trail shows that.
+          const trail = keyTrailKey(this.#parts.placement.slotOf(key), key);
+          return this.#items.read(trail, out, had => {
+            if (!had) onOutcome({ type: 'failed' });
+            else if (had.value) conflict();
+            else write();
+          });
+        }
         const { mine, theirs } = common;
         const later = compareDescents(
           { version: item.version, origin: mine },

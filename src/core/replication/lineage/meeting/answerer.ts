@@ -131,13 +131,15 @@ export class Answerer {
 
   /**
    * A continuation is as old as its root. A later lineage that took in its data could not pass deletions on to that root.
-   * A recovery or a much larger network still does not give way to a stranger's continuation.
+   * A much larger network still does not give way to a stranger's continuation.
    */
   #isOfOlderRoot({ ask, own }: Hearing, root: Lineage, count: number): boolean {
     const { terms } = this.#parts.ring;
     if (!ask.copy || compareLineages(ask.copy.of, root) >= 0) return false;
     if (ask.terms && terms && haveOneRoot(ask.terms, terms)) return true;
-    return !isRecovery(root) && !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
+    // A recovery of release 0.5.0 or earlier has no ancestry, so it may be a restore, or descend from the asker's root.
+    if (isRecovery(root) && !terms?.ancestry) return false;
+    return !(isLarger(count, ask.copy.size) && this.#parts.isSettled(own));
   }
 
   /** The network into which ours was to merge may have merged into another one, and be over. */

@@ -22,6 +22,7 @@ import { BACKGROUND, pagesOf, type StoreTransaction } from '../../support/store.
 import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
+import { listReturned, readTaken } from '../merges/taken-rows.ts';
 
 /** Owners of all releases take 256 keys in a transaction. */
 const KEYS_MAX = 200;
@@ -73,7 +74,7 @@ export class TakeOver {
   /** Some rows at a time. */
   async *#rowsIn(run: string): AsyncGenerator<readonly NewRow[]> {
     const { indexes } = await this.#layout.schema(1);
-    const limit = Math.floor(KEYS_MAX / (4 + 4 * indexes.length));
+    const limit = Math.floor(KEYS_MAX / (5 + 4 * indexes.length));
     const partition = this.#layout.store.partition(run);
     for await (const entries of pagesOf(partition, { to: KEY_END, limit })) {
       const rows = entries.map(([key, value]) => ({
@@ -96,16 +97,25 @@ export class TakeOver {
       const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
       if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
       const old = tx.partition(run);
+      const read = async (one: NewRow) => {
+        const [row, taken] = await Promise.all([
+          old.get(rowKey(one.id)),
+          readTaken(this.#context, tx, run, one),
+        ]);
+        return { id: one.id, row: row as StoredRow | undefined, taken };
+      };
       const [found] = await Promise.all([
-        Promise.all(rows.map(({ id }) => old.get(rowKey(id)))),
+        Promise.all(rows.map(read)),
         prepareRows(this.#layout, tx, rows),
       ]);
       let count = 0;
-      for (const [i, { id }] of rows.entries()) {
-        const row = found[i] as StoredRow | undefined;
+      for (const { id, row, taken } of found) {
         if (!row) continue; // Another tab was faster.
         this.#context.onWrite(rowKey(id), true);
-        if (!(await this.#insert(tx, { id, row }))) return null; // Such a large row is alone in its batch.
+        const isDeleted = taken.isRepeat && !(await this.#stored(tx, id));
+        if (isDeleted) await listReturned(this.#context, tx, { id, row });
+        else if (!(await this.#insert(tx, { id, row }, taken.isRepeat))) return null; // Such a large row is alone in its batch.
+        taken.note();
         old.delete(rowKey(id));
         count += 1;
       }
@@ -124,9 +134,13 @@ export class TakeOver {
   }
 
   /** Returns false if it has only recorded a conflict, and another transaction has to insert the row. */
-  async #insert(tx: StoreTransaction, { id, row: mine }: NewRow): Promise<boolean> {
+  async #insert(
+    tx: StoreTransaction,
+    { id, row: mine }: NewRow,
+    isRepeat: boolean,
+  ): Promise<boolean> {
     const theirs = await this.#stored(tx, id);
-    const row = theirs ? await this.#unite(mine, theirs) : mine;
+    const row = theirs ? await this.#unite(mine, theirs, isRepeat) : mine;
     if (row === theirs) return true;
     if (!row) {
       await this.#conflicts.record(tx, {
@@ -156,8 +170,13 @@ export class TakeOver {
   }
 
   /** One row for two with the same key, if they can become one. Pending edits of either row then apply to it. */
-  async #unite(mine: StoredRow, theirs: StoredRow): Promise<StoredRow | undefined> {
+  async #unite(
+    mine: StoredRow,
+    theirs: StoredRow,
+    isRepeat: boolean,
+  ): Promise<StoredRow | undefined> {
     const isSame = isSameValue(visible(mine), visible(theirs));
+    if (isRepeat && !isSame) return undefined; // A hook would add its numbers again.
     const ask = (hook: 'onMerge' | 'onConflict') => askHook(this.#context, hook, { mine, theirs });
     const row = isSame ? theirs : ((await ask('onMerge')) ?? (await ask('onConflict')));
     return row && withCreations(row, [...creationsOf(theirs), ...creationsOf(mine)]);

@@ -1,0 +1,65 @@
+import {
+  decodeValue,
+  digestOfState,
+  encodeTrail,
+  encodeValue,
+  FINAL,
+  hasNotice,
+  inherit,
+  newStep,
+  NOTICE,
+  rowTrailOf,
+  tagOfLineage,
+  UNKNOWN,
+} from '../../../../kit/changes.ts';
+import { listConflict } from '../../../../kit/conflicts.ts';
+import { rowKey, type NewRow } from '../../model/index-entry.ts';
+import type { StoreTransaction } from '../../support/store.ts';
+import type { OperationContext } from '../operation-context.ts';
+import { cascadeTargets, trailIn } from './cascades.ts';
+import { unlessWithoutCopy } from './without-copy.ts';
+
+/*
+ * If a founder's merge into a continuation is cut off, the founder sends its rows again, perhaps to the lineage into which
+ * that continuation has merged. That lineage may have changed or deleted them since. So a continuation stores a notice
+ * for each row that it takes over, and passes it on.
+ */
+
+/** Whether this row of the run has been taken over before, and the function that notes it. */
+export async function readTaken(
+  { store, name, layout }: OperationContext,
+  tx: StoreTransaction,
+  run: string,
+  { id, row }: NewRow,
+): Promise<{ readonly isRepeat: boolean; note(): void }> {
+  const trail = await unlessWithoutCopy(store, trailIn(tx, name, rowKey(id)), null);
+  // A rebuild moves the same row again, but into another map.
+  const move = tagOfLineage(`${run} ${layout.rows.name} ${digestOfState(encodeValue(row))}`);
+  const isRepeat = trail !== null && hasNotice(trail, move);
+  const note = (): void => {
+    if (!trail || isRepeat || !store.lineage?.isContinuation) return;
+    const notice = { ...newStep(NOTICE + move + NOTICE, FINAL, null, null), own: UNKNOWN };
+    // The last step is the base of the continuation's next change.
+    trail.steps.unshift(notice);
+    inherit(trail, [notice]);
+    const [trails, trailKey] = rowTrailOf(name, rowKey(id));
+    tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
+  };
+  return { isRepeat, note };
+}
+
+/** Lists a row that has come again after its deletion. A notice can arrive key by key without its row, so it is not dropped. */
+export async function listReturned(
+  context: OperationContext,
+  tx: StoreTransaction,
+  { id, row }: NewRow,
+): Promise<void> {
+  const deletedWith = await cascadeTargets(context);
+  const about = {
+    collection: context.name,
+    id,
+    fields: [],
+    ...(deletedWith[0] && { deletedWith }),
+  };
+  listConflict(tx, { kind: 'row', key: rowKey(id), ...about }, { kept: undefined, other: row });
+}

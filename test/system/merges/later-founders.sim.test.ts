@@ -1,0 +1,92 @@
+import { expect } from 'chai';
+import * as v from 'valibot';
+import type { Tabring } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
+import { EPOCH_MS } from '../../support/storm.ts';
+import { until } from '../../support/world.ts';
+import { idsIn, People } from './people.ts';
+
+const DAY_MS = 86_400_000;
+
+const accountsOf = (ring: Tabring) =>
+  collection(ring, 'accounts', {
+    row: v.object({ id: v.string(), sum: v.number() }),
+    onMerge: ({ mine, theirs, base }) => ({
+      ...theirs,
+      sum: theirs.sum + mine.sum - (base?.sum ?? 0),
+    }),
+  });
+
+/** Three people fill a network and vanish. Eve then finds nobody, and founds another one. */
+async function foundTwice(people: People): Promise<Tabring> {
+  const first = await people.come('ann');
+  for (const who of ['cem', 'bob']) await people.come(who);
+  await first.put('key', 'first');
+  await accountsOf(first).insert({ id: 'first', sum: 1 });
+  await people.crash('ann', 'cem', 'bob');
+  await people.sim.sleep(2 * DAY_MS); // A continuation for good is dated a day before the network that it replaces.
+  return people.come('eve');
+}
+
+describe('a later founder that meets a continuation (simulated)', function () {
+  this.timeout(120_000);
+
+  it('gives way although it has continued for good, so deletions reach the root', () => {
+    const people = new People({ hasManyFounders: true, epochMs: EPOCH_MS });
+    return people.play(async () => {
+      await accountsOf(await foundTwice(people)).insert({ id: 'later', sum: 1 });
+      await people.come('fay');
+      await people.crash('eve', 'fay');
+      await people.continueAlone('eve', ring => ring.put('other', 'Eve'), true);
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      await Promise.all([bob.delete('key'), accountsOf(bob).delete('first')]);
+      const eve = await people.come('eve');
+      await people.until(() => eve.lineage.id === bob.lineage.id, 120_000);
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.until(() => eve.lineage.id === ann.lineage.id, 120_000);
+      expect([await ann.get('key'), await ann.get('other')]).to.deep.equal([undefined, 'Eve']);
+      await accountsOf(ann).ready();
+      expect(await idsIn(accountsOf(ann))).to.deep.equal(['later']);
+    });
+  });
+
+  it('undoes no change when it repeats a merge that was cut off', () => {
+    const people = new People({ hasManyFounders: true });
+    const { sim } = people;
+    const ids = ['deleted early', 'deleted late', 'edited', 'unchanged'];
+    return people.play(async () => {
+      const eve = await foundTwice(people);
+      await eve.put('other', 'Eve');
+      await accountsOf(eve).insertAll(ids.map(id => ({ id, sum: 10 })));
+      await people.go('eve');
+      const bob = await people.come('bob');
+      await bob.continueWithout();
+      const coming = people.come('eve');
+      await until(sim, () => bob.get('other'), { everyMs: 5 });
+      for (const peer of sim.livePeers) if (peer.peer?.keeper?.isClosing) sim.crash(peer);
+      await coming;
+      expect(await bob.lineage.hasMerged(eve.lineage.id)).to.equal(false);
+      await until(sim, async () => (await idsIn(accountsOf(bob))).length > ids.length);
+      await Promise.all([bob.delete('other'), accountsOf(bob).delete('deleted early')]);
+      await people.come('cem');
+      const ann = await people.come('ann');
+      await people.until(() => bob.lineage.id === ann.lineage.id, 120_000);
+      const accounts = accountsOf(ann);
+      await accounts.delete('deleted late');
+      await accounts.update('edited', { sum: 15 });
+      await people.returnTo(ann, 'eve');
+      await accounts.ready();
+      const rows = (await accounts.where({}).all()).map(({ id, sum }) => [id, sum]);
+      expect({ other: await ann.get('other'), ...Object.fromEntries(rows) }).to.deep.equal({
+        other: undefined,
+        first: 1,
+        edited: 15,
+        unchanged: 10,
+      });
+      const listed = (await ann.conflicts()).map(({ key }) => key);
+      expect(listed).to.have.members(['other', ...ids.slice(0, 3)]);
+    });
+  });
+});
