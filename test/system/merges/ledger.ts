@@ -133,9 +133,16 @@ export class Ledger {
   /** A person has seen both values of a key or a row, and wants `chosen`. What only `rejected` has may then go. */
   onChoice(key: unknown, chosen: unknown, rejected: unknown): void {
     this.#chosen.add(String(key));
-    for (const change of rejected === undefined ? this.#changes : []) {
-      const isOfKey = subjectOf(change) === String(key);
-      if (isOfKey && change.token === null) this.#overruled.add(change);
+    const cellsIn = (value: unknown): Cell[] =>
+      tokensOnlyIn(value, null).flatMap(
+        one => this.#changes.find(({ token }) => token === one)?.cell ?? [],
+      );
+    const [before, after] = [cellsIn(rejected), cellsIn(chosen)];
+    for (const change of this.#changes) {
+      // A row that was deleted and inserted again is listed as a row that lacks its former fields.
+      const isRestored = after.includes(change.cell) && !before.includes(change.cell);
+      const isOfKey = rejected === undefined && subjectOf(change) === String(key);
+      if ((isOfKey || isRestored) && change.token === null) this.#overruled.add(change);
     }
     this.#dismissed += tokensOnlyIn(rejected, chosen).join();
     for (const token of tokensOnlyIn(chosen, rejected)) this.#wanted.add(token);
