@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { PeerId } from '../../../src/index.ts';
+import type { PeerId, Tabring } from '../../../src/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
 import { EPOCH_MS } from '../../support/storm.ts';
 import { until, World } from '../../support/world.ts';
@@ -173,6 +173,40 @@ describe('a deletion that could come back by another way (simulated)', function 
       await people.come('eve');
       await people.returnTo(ann, 'bob');
       expect([await ann.get('key'), await ann.get('other')]).to.deep.equal([undefined, 'Bob']);
+    });
+  });
+
+  it('stays if a replaced network meets a later founder after its merge was cut off', () => {
+    const people = new People({ hasManyFounders: true, epochMs: EPOCH_MS });
+    const { sim } = people;
+    const listOf = (ring: Tabring) => collection(ring, 'list');
+    return people.play(async () => {
+      await listOf(await people.come('ann')).insert({ id: 1 });
+      for (const who of ['cem', 'bob']) await people.come(who);
+      await people.crash('ann', 'cem', 'bob');
+      await people.continueAlone('bob', ring => listOf(ring).ready(), true);
+      await people.come('cem');
+      const root = await people.come('ann');
+      await listOf(root).insert({ id: 2 });
+      const coming = people.come('bob');
+      let hasCrashed = false;
+      sim.onSend.push((_host, message) => {
+        if (hasCrashed || message.type !== 'lineage.askOk' || !message.isOver) return;
+        hasCrashed = true;
+        sim.after(0, () => sim.livePeers.forEach(peer => sim.crash(peer)));
+      });
+      await coming;
+      const bob = await people.come('bob');
+      await listOf(bob).delete(2);
+      await sim.sleep(200_000); // The deletion is forgotten by then.
+      await people.go('bob');
+      await people.come('eve');
+      await people.come('cem');
+      const ann = await people.come('ann');
+      const { id } = (await people.come('bob')).lineage;
+      await people.until(() => ann.lineage.id === id, 120_000);
+      await listOf(ann).ready();
+      expect(await idsIn(listOf(ann))).to.deep.equal([1]);
     });
   });
 });

@@ -116,27 +116,32 @@ describe('an edit that reaches a network which has continued for good (simulated
       },
     ));
 
-  it('is listed if it deletes a row that two such networks have from one continuation', () => {
-    const people = new People({ epochMs: EPOCH_MS });
-    return people.play(async () => {
-      const first = await people.come('ann');
-      for (const who of ['cem', 'bob']) await people.come(who);
-      await cardsOf(first).insert({ id: 0, shelf: 0 });
-      await people.crash('ann', 'cem', 'bob');
-      const continuation = await people.come('bob');
-      await continuation.continueWithout();
-      for (const who of ['eve', 'dia']) await people.come(who);
-      await cardsOf(continuation).insert({ id: 1, shelf: 1 });
-      await people.crash('bob', 'eve', 'dia');
-      await people.continueAlone('eve', ring => cardsOf(ring).update(1, { shelf: 2 }), true);
-      await people.continueAlone('dia', ring => cardsOf(ring).delete(1), true);
-      const ring = await people.come('eve');
-      await people.returnTo(ring, 'dia');
-      await cardsOf(ring).ready();
-      const listed = (await ring.conflicts()).map(({ key, kept, other }) => [key, kept, other]);
-      expect(listed).to.deep.equal([[1, { id: 1, shelf: 2 }, undefined]]);
+  for (const hasThird of [false, true]) {
+    it(`is listed if it deletes a row that ${hasThird ? 'three' : 'two'} such networks have from one continuation`, () => {
+      const people = new People({ epochMs: EPOCH_MS });
+      return people.play(async () => {
+        const first = await people.come('ann');
+        for (const who of ['cem', 'bob']) await people.come(who);
+        await cardsOf(first).insert({ id: 0, shelf: 0 });
+        await people.crash('ann', 'cem', 'bob');
+        const continuation = await people.come('bob');
+        await continuation.continueWithout();
+        for (const who of ['eve', 'dia']) await people.come(who);
+        await cardsOf(continuation).insert({ id: 1, shelf: 1 });
+        await people.crash('bob', 'eve', 'dia');
+        const edit = (ring: Tabring) => cardsOf(ring).update(1, { shelf: 2 });
+        await people.continueAlone('eve', hasThird ? ring => cardsOf(ring).ready() : edit, true);
+        await people.continueAlone('dia', ring => cardsOf(ring).delete(1), true);
+        if (hasThird) await people.continueAlone('bob', edit, true);
+        const ring = await people.come('eve');
+        await people.returnTo(ring, 'dia');
+        if (hasThird) await people.returnTo(ring, 'bob');
+        await cardsOf(ring).ready();
+        const listed = (await ring.conflicts()).map(({ key, kept, other }) => [key, kept, other]);
+        expect(listed).to.deep.equal([[1, { id: 1, shelf: 2 }, undefined]]);
+      });
     });
-  });
+  }
 
   /** Bob continues for good, and `upgrade` opens the later page there. Ann edits one row, and both edit another. */
   function editUpgraded(upgrade: (ring: Tabring, people: People) => Promise<unknown>) {

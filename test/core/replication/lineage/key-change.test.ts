@@ -173,6 +173,22 @@ describe('the copy of an insertion that its sender has inherited as a cut-off wr
   });
 });
 
+describe('a copy whose mark is the value of another step in the same delivery', () => {
+  it('reaches no hook, because both sides may have taken in the same steps since', () => {
+    const steps = [
+      copyStep({ author: 'former', name: '7' }, digestOfState(encode(1)), encode(2)),
+      newStep('author.0', FINAL, encode(1), encode(1)),
+    ];
+    const receiver = { tag: 'root', isContinuation: false, onConflict: () => encode('hook') };
+    const { value, listed } = mergeKey(
+      { key: 'k', steps },
+      [found(encode(3)), found(null)],
+      receiver,
+    )!;
+    expect([decode(value!)?.value, listed.length > 0]).to.deep.equal([3, true]);
+  });
+});
+
 describe('the rest of a step of which the receiver has a part', () => {
   it("reaches no hook if the copy of the sender's root has brought some of it", () => {
     const trail = readTrail(null, ['k']);

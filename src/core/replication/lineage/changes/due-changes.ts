@@ -61,7 +61,7 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
   const known = { ...trail, receipts: new Map(trail.receipts) };
   const due: Due[] = [];
   let open: { readonly before: State; readonly steps: Step[] } | null = null;
-  for (const one of steps) {
+  for (const [at, one] of steps.entries()) {
     const receipt = known.receipts.get(one.id);
     const isOwn = one.id === '' || one.id.startsWith(`${self}.`);
     const isLacking = !isOwn && one.stamp > (receipt?.stamp ?? 0);
@@ -95,9 +95,12 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
       mayBeKnown: one.mayBeKnown,
       mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail))),
     };
+    // Another step has the value of this copy's mark. Both sides may have taken in the same steps since then.
+    const hasMarkAsBase = isCopy(one) && one.before !== given[at]?.before;
     due.push({
       ...change,
-      mayCountTwice: isNoticed || isInCopy || mayCountInsertionTwice(change, one, trail),
+      mayCountTwice:
+        isNoticed || isInCopy || hasMarkAsBase || mayCountInsertionTwice(change, one, trail),
       isOldCopy: isCopy(one) && addsNothing(one, trail),
     });
     open = null;

@@ -102,9 +102,7 @@ export class Answerer {
     // In a stranger's lineage, the restored data would not be safe from the lineages that the restore has replaced.
     const isFixed = hasAlwaysOn(roster) || Boolean(ring.terms?.ancestry?.restoredAtMs);
     const hasBegunToMerge = keeper.isClosing && this.#isFree(out.now);
-    const isStranger = Boolean(
-      copy && ask.terms && ring.terms && !haveOneRoot(ask.terms, ring.terms),
-    );
+    const isStranger = Boolean(ask.terms && ring.terms && !haveOneRoot(ask.terms, ring.terms));
     const ruling = rulingFor({
       isAskerOlder: compareLineages(ask.of, own) < 0,
       awaitsKin: hasBegunToMerge && isStranger && !isOfOlderRoot && !isMuchLarger,

@@ -6,7 +6,7 @@ export type Situation = {
   readonly isAskerOlder: boolean;
   /** This peer has closed a slot, and has no contact in a network that takes the data. */
   readonly hasBegunToMerge: boolean;
-  /** Ours is a continuation that has begun to merge, and the asker's network has another root and is not much larger. */
+  /** Ours has begun to merge, and the asker's network has another root and is not much larger. */
   readonly awaitsKin: boolean;
   /** A slot of this peer lacks its majority. */
   readonly isBlocked: boolean;
@@ -24,7 +24,7 @@ export type Ruling = 'stays' | 'yields' | 'unknown' | 'record-stays' | 'record-y
 const RULINGS: readonly (readonly [keyof Situation, Ruling])[] = [
   // The older network decides. It asks a younger one only after its decision.
   ['isAskerOlder', 'stays'],
-  // A stranger would later merge into our root key by key, which drops deletions. A further continuation takes it in.
+  // A stranger would later merge into our heir key by key, which drops deletions. A continuation of ours takes it in.
   ['awaitsKin', 'unknown'],
   // The record of the decision may be in a closed slot. Slots are only closed in a network that does not stay.
   ['hasBegunToMerge', 'yields'],

@@ -16,6 +16,7 @@ import {
   rowRecord,
   senderOf,
   stepBack,
+  tagOfLineage,
   UNKNOWN,
   VALUE_SUFFIX,
   withOwnStep,
@@ -197,9 +198,6 @@ export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): St
   const deliveryOf = ({ records }: RecordGroup): string | undefined => records[0]?.hops.at(-1);
   const copiesIn = ({ records }: RecordGroup) =>
     netChanges(records.filter(({ kind }) => kind === 'inherited'));
-  // A copy in an earlier delivery has moved the marks, so the later one says nothing of the row.
-  const copies = groups.flatMap(copiesIn);
-  const isAtMark = copies.every(([before, after]) => isSameState(before, after));
   return groups.flatMap(group => {
     const { records, isObsolete, isLossy } = group;
     const stamp = records.find(({ kind }) => kind === 'trail')?.stamp;
@@ -207,7 +205,9 @@ export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): St
     const delivered = stepsOf(groups.filter(other => deliveryOf(other) === deliveryOf(group)));
     const trail = trailOf(records);
     const noticed = notices(trail, receiver, delivered);
-    if (isLossy || !isAtMark) return noticed;
+    // A copy in an earlier delivery has moved the marks, so the later one says nothing of the row.
+    const copies = groups.filter(other => mayShareMarks(group, other)).flatMap(copiesIn);
+    if (isLossy || !copies.every(([before, after]) => isSameState(before, after))) return noticed;
     const [{ past }, value] = [trail, copiesIn(group)[0]?.[1]];
     if (value instanceof Uint8Array) {
       return [...noticed, ...stepBack(past, receiver, value).map(step => ({ ...step, past }))];
@@ -216,6 +216,12 @@ export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): St
     const wasInserted = commonResults(past, receiver).some(([, , , , wasAbsent]) => wasAbsent);
     return wasInserted && !copies[0] ? [...noticed, ...stepBack(past, receiver, null)] : noticed;
   });
+}
+
+/** Another ordinary lineage that has delivered its own copy has moved only its own marks. */
+function mayShareMarks({ records: [own] }: RecordGroup, other: RecordGroup): boolean {
+  const { from = '', author } = other.records.find(({ kind }) => kind === 'inherited') ?? {};
+  return other.isObsolete || from === own?.from || author !== tagOfLineage(from);
 }
 
 function trailOf(records: readonly RowRecord[]): Trail {
