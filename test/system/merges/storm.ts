@@ -1,4 +1,5 @@
 import { isVaultPeer } from '../../../src/core/kernel/vault-peer.ts';
+import { isRecovery } from '../../../src/core/replication/lineage/recovery.ts';
 import type { JoinOptions, Tabring } from '../../../src/index.ts';
 import { codeOf } from '../../../src/kit/errors.ts';
 import {
@@ -280,6 +281,9 @@ export function runStorm(
     // After a continuation for good, a vault replaces its log's lineage in the same way, and the two new ones meet.
     const hasNewLog = [...founded].some(id => isVaultPeer(id.split('/')[1] ?? ''));
     const forGoodCount = (counts['continuationsForGood'] ?? 0) + Number(hasNewLog);
+    // Founders' equal rows become one row, so a tally can then be too low.
+    const founders = [...founded].filter(id => !isRecovery({ foundedAtMs: parseFloat(id) }));
+    const mayBeLow = founders.length > 1 ? Object.keys(sums) : listedKeys;
     const mayRetire = traits.hasOlder || forGoodCount > 1;
     return [
       ...(stores.retired.length > 0 && !mayRetire ? ['a store was retired without need'] : []),
@@ -288,7 +292,7 @@ export function runStorm(
       ...ledger.revived(outcome),
       ...(isExact
         ? ledger.inexact(sums)
-        : ledger.inexact(sums, listedKeys).filter(text => text.startsWith(TALLY))),
+        : ledger.inexact(sums, mayBeLow).filter(text => text.startsWith(TALLY))),
       ...faults,
     ];
   }
