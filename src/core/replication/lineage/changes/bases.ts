@@ -115,6 +115,11 @@ export class Copies {
     return [...this.#copies.keys()];
   }
 
+  /** The lineages whose marks no delivery has brought: this one descends from them. */
+  get ancestors(): string[] {
+    return [...this.#copies].flatMap(([of, routes]) => (of !== '' && routes.has('') ? of : []));
+  }
+
   routesOf(of: string): [string, Copy][] {
     return [...(this.#copies.get(of) ?? [])];
   }

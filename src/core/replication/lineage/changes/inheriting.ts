@@ -67,9 +67,10 @@ export function firstRecords(heritage: Heritage): Put[] {
     const marks = parent === root ? marksOf(before, parent) : [];
     return [...stepRecords(heritage, { now, before }), ...marks, ...baseOf(now, heritage)];
   });
-  // A continuation may lack the slot with this note. Without it, the root would merge key by key.
-  const note = { key: markedKey(root), value: encode(true) };
-  return parent === root || isForGood ? [...puts, note] : puts;
+  // A continuation may lack the slot with these notes. Without its note, a former network would merge key by key.
+  const marked = new Set([root, ...slots.flatMap(({ copies }) => copies.ancestors)]);
+  const notes = Array.from(marked, of => ({ key: markedKey(of), value: encode(true) }));
+  return parent === root || isForGood ? [...puts, ...notes] : puts;
 }
 
 /**
