@@ -34,9 +34,12 @@ describe('observations that catch up together (simulated)', () => {
       expect(await catchUp()).to.deep.equal(Array(4).fill('replica.readMany'));
     }));
 
-  it('read no rows if the only difference is a report that is under way', () =>
+  it('read no large range if its only difference is a report that is under way', () =>
     withRings({ count: 5, network: NETWORK, hasCodec: true }, async (rings, sim) => {
       const ring = rings[4]!;
+      await Promise.all(
+        Array.from({ length: 40 }, (_, i) => ring.partition('run 7').put(`${i}`, 0)),
+      );
       const { seen, catchUp } = await observeAll(ring, sim);
       let readCount = 0;
       sim.onSend.push(({ id }, message) => {
