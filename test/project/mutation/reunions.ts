@@ -25,8 +25,8 @@ export const reunionsArea: Area = {
     },
     'src/core/replication/lineage/changes/due-changes.ts': {
       'second-copy-inserts-again': {
-        source: `!other.startsWith(lineage + OF_COPY)`,
-        replacement: `!other.includes(OF_COPY)`,
+        source: `!isCopyBy(lineage, other)`,
+        replacement: `!isCopy(other)`,
         why: 'A deleted row returns with the copy of another network.',
       },
     },

@@ -7,6 +7,8 @@ import {
   FINAL,
   hasNewNumber,
   inherit,
+  isCopy,
+  isCopyBy,
   isSameState,
   NO_PAST,
   OF_COPY,
@@ -85,7 +87,8 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
     const isNoticed = hasNotice(known, one.id);
     const wasInserted = isNoticed && !receipt && one.before === null && after !== null;
     // The sender's root has had more of this step than the receiver, so its copy has brought that part.
-    const isInCopy = receipt !== undefined && receipt.stamp < one.from && steps.some(isCopy);
+    const isInCopy =
+      receipt !== undefined && receipt.stamp < one.from && steps.some(({ id }) => isCopy(id));
     // The author has ended a step of which the receiver has all writes.
     const isNew = !isRepeat && !(receipt && isSameState(receipt.own, after));
     const change = {
@@ -96,19 +99,17 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
       mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail))),
     };
     // Another step has the value of this copy's mark. Both sides may have taken in the same steps since then.
-    const hasMarkAsBase = isCopy(one) && one.before !== given[at]?.before;
+    const hasMarkAsBase = isCopy(one.id) && one.before !== given[at]?.before;
     due.push({
       ...change,
       mayCountTwice:
         isNoticed || isInCopy || hasMarkAsBase || mayCountInsertionTwice(change, one, trail),
-      isOldCopy: isCopy(one) && addsNothing(one, trail),
+      isOldCopy: isCopy(one.id) && addsNothing(one, trail),
     });
     open = null;
   }
   return due;
 }
-
-const isCopy = ({ id }: Step): boolean => id.includes(OF_COPY);
 
 /**
  * Only the sender's receipts can show that a copy is new. An earlier copy of the same lineage counts too, because its
@@ -120,8 +121,8 @@ function mayCountInsertionTwice(
   { receipts }: Trail,
 ): boolean {
   if (before !== null || mayBeKnown) return false;
-  const hasCopy = [...receipts.keys()].some(id => id.includes(OF_COPY));
-  return mayRepeat || (isCopy(step) && (!step.receipts || hasCopy));
+  const hasCopy = [...receipts.keys()].some(isCopy);
+  return mayRepeat || (isCopy(step.id) && (!step.receipts || hasCopy));
 }
 
 /**
@@ -164,12 +165,12 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
 function mayRepeatInsertion(step: Step, { receipts, past }: Trail): boolean {
   const { id, before, after, receipts: sent } = step;
   if (before !== null || after === null) return false;
-  if (!id.includes(OF_COPY)) {
-    return [...receipts].some(([one, { own }]) => one.includes(OF_COPY) && isSameState(own, after));
+  if (!isCopy(id)) {
+    return [...receipts].some(([one, { own }]) => isCopy(one) && isSameState(own, after));
   }
-  const [lineage] = id.split(OF_COPY);
+  const [lineage = ''] = id.split(OF_COPY);
   const others = [...receipts.keys()].filter(
-    other => !other.startsWith(lineage + OF_COPY) && !isNotice(other),
+    other => !isCopyBy(lineage, other) && !isNotice(other),
   );
   if (!sent) return others.length > 0;
   // The marks lack a value that a continuation has taken from a sibling, or has overwritten without a copy.
@@ -177,13 +178,13 @@ function mayRepeatInsertion(step: Step, { receipts, past }: Trail): boolean {
   if (!wasAbsent && (first === '' || others.includes(first))) return true;
   const isShared = (other: string): boolean =>
     sent.has(other) || hasNotice({ receipts: sent }, other);
-  return others.some(other => other.includes(OF_COPY) || isCutOff(other) || isShared(other));
+  return others.some(other => isCopy(other) || isCutOff(other) || isShared(other));
 }
 
 /** The change with the receiver's value as its base, if the sender has had that value. `self` is the receiver's tag. */
 export function rebased(due: Due, trail: Trail, self: string, theirs: State): Due {
   const [first] = due.steps;
-  if (!first?.id.includes(OF_COPY) || typeof theirs === 'string') return due;
+  if (!first || !isCopy(first.id) || typeof theirs === 'string') return due;
   const forms = formsOf(theirs, trail.past);
   if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
   // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.

@@ -2,8 +2,9 @@ import {
   copyStep,
   digestOfState,
   FINAL,
+  isCopy,
+  isCopyBy,
   newStep,
-  OF_COPY,
   UNCERTAIN,
   UNKNOWN,
   type Past,
@@ -36,7 +37,7 @@ export function notices(sender: Trail, receiver: Trail, delivered: readonly Step
   const ids = new Set(delivered.map(({ id }) => id));
   return [...sender.receipts].flatMap(([id, { stamp }]) => {
     const isKnown = ids.has(id) || stamp <= (receiver.receipts.get(id)?.stamp ?? -1);
-    const isWritten = /^\w/.test(id) && !id.includes(OF_COPY);
+    const isWritten = /^\w/.test(id) && !isCopy(id);
     if (isKnown || !(isWritten || isNotice(id))) return [];
     return { ...newStep(isWritten ? noticeOf(id) : id, FINAL, null, null), own: UNKNOWN };
   });
@@ -62,7 +63,7 @@ export function commonResults(
     const own = past.results.filter(result => result[1] === id);
     // The receiver has had this result since they parted, or with a later copy, which has moved the marks.
     const isKnown =
-      own.some(([other]) => other === holder) || ids.some(one => one.startsWith(holder + OF_COPY));
+      own.some(([other]) => other === holder) || ids.some(one => isCopyBy(holder, one));
     return id !== '' && !isKnown && (own.length > 0 || steps.some(step => step.id === id));
   });
 }

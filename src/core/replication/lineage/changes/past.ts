@@ -1,9 +1,9 @@
 import { digestOf } from '../../content/partition-key.ts';
 import {
   digestOfState,
+  isCopyBy,
   isSameState,
   NO_PAST,
-  OF_COPY,
   type Past,
   type State,
   type Step,
@@ -52,7 +52,7 @@ export function hasHad(
   const news = sender.results.filter(one => !results.some(own => own.join() === one.join()));
   return kept.some(([holder, id, stamp, digest]) => {
     // A continuation of the holder has brought the result to the sender, within the holder's copy.
-    if (news.some(one => one[1].startsWith(holder + OF_COPY) && one[3] === digest)) return true;
+    if (news.some(one => isCopyBy(holder, one[1]) && one[3] === digest)) return true;
     if (id === '') return false;
     const [own = [], sent = []] = [results, sender.results].map(all =>
       all.filter(result => result[1] === id),

@@ -30,6 +30,12 @@ const UNDECIDED = 1;
 /** Part of the id of a `copyStep`. */
 export const OF_COPY = '.at';
 
+/** Whether this is the id of a `copyStep`. */
+export const isCopy = (id: string): boolean => id.includes(OF_COPY);
+
+/** Whether this is the id of a `copyStep` by that author. */
+export const isCopyBy = (author: string, id: string): boolean => id.startsWith(author + OF_COPY);
+
 /** A longer trail keeps only the digests of its oldest values. */
 const TRAIL_BYTES_MAX = 256 * 1024;
 

@@ -4,9 +4,9 @@ import {
   digestOfState,
   encodeValue,
   FINAL,
+  isCopy,
   isSameState,
   NOTICE,
-  OF_COPY,
   readTrail,
   rowRecord,
   rowTrailOf,
@@ -101,7 +101,7 @@ export async function parentsVerdict(
 function wasKeptAgainst({ receipts }: Trail, author: string): boolean {
   const names = [...receipts.keys()];
   const has = (prefix: string): boolean => names.some(name => authorOf(name) === prefix + author);
-  const wasKeptAgainstCopy = names.some(name => name.startsWith(KEPT) && name.includes(OF_COPY));
+  const wasKeptAgainstCopy = names.some(name => name.startsWith(KEPT) && isCopy(name));
   return has(KEPT) || (wasKeptAgainstCopy && has(NOTICE));
 }
 
