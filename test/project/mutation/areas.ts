@@ -38,6 +38,7 @@ import { relaysArea } from './relays.ts';
 import { mergeCheckerArea, reunionsArea } from './reunions.ts';
 import { ringArea } from './ring.ts';
 import { routingArea } from './routing.ts';
+import { secondRoutesArea } from './second-routes.ts';
 import { seniorsHalfArea } from './seniors-half.ts';
 import { standbyArea } from './standby.ts';
 import { storeArea } from './store.ts';
@@ -70,6 +71,7 @@ export const AREAS: readonly Area[] = [
   twoWaysArea,
   restoresArea,
   reunionsArea,
+  secondRoutesArea,
   mergeCheckerArea,
   earlierSendersArea,
   lostSlotsArea,
