@@ -76,7 +76,7 @@ describe('<ring-store>', () => {
   it('says in words why something failed', async () => {
     ring.failure = new TabringError('no-majority', '1 of 4 replicas answered');
     submit('put', 'greeting', 'hello');
-    await until(() => result().includes('Too few replicas are online.'), 'the failure');
+    await until(() => result().includes('The data is not available right now.'), 'the failure');
     expect(result()).to.include('1 of 4 replicas answered');
     expect(all(element, '.key'), 'a key that was not stored').to.have.length(0);
   });

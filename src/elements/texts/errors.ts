@@ -10,9 +10,9 @@ export const ERROR_TEXTS = {
   'advice.invalid-argument': 'A value or a setting is not valid.',
   'error.unsupported': 'Not supported by this browser',
   'advice.unsupported': 'WebRTC is missing or turned off, so other browsers cannot be reached.',
-  'error.no-majority': 'Too few replicas are online',
+  'error.no-majority': 'The data is not available right now',
   'advice.no-majority':
-    'A majority of the tabs that store this key must answer. Nothing was changed.',
+    'This device, the server or too many other browsers are offline. Nothing was changed.',
   'error.conflict': 'Conflict with other writes',
   'advice.conflict':
     'Other tabs changed the same data at the same time. Nothing was written. Try again.',
