@@ -52,7 +52,7 @@ test('the life of a group, from its first expense to its deletion', async ({ net
     await bob.waitForFunction(() => navigator.serviceWorker.controller);
     await bobsPhone.offline();
     await bob.context().setOffline(true); // Cuts off the web server too.
-    await bob.reload();
+    await bob.goto(link.replace('#', '?from=chat#'));
     await follow(bob, 'Settle');
     await sees(bob, 'Bob owes Ann €10.00');
     await press(bob, 'Paid');
@@ -97,5 +97,61 @@ test('the life of a group, from its first expense to its deletion', async ({ net
     await press(bob, 'Forget this group');
     await expect(bob.getByRole('heading', { name: 'New group' })).toBeVisible();
     await expect(bob.getByRole('link')).toHaveCount(0);
+  });
+});
+
+test('two people work on the same entries, one of them offline', async ({ net }) => {
+  const ann = await open(await net.person({ name: 'Ann' }), '/');
+  await ann.getByLabel('Name').fill('Porto');
+  await ann.getByLabel('People').fill(' Ann , ann, Bob');
+  await press(ann, 'Create group');
+  await addExpense(ann, { title: 'Hotel', amount: '100 ', tags: '' });
+  await follow(ann, 'Settle');
+  await press(ann, 'Paid');
+  await follow(ann, 'Expenses');
+  await addExpense(ann, { title: 'Boat', amount: '40', tags: '' });
+  await sees(ann, 'All changes saved');
+  const bobsPhone = await net.person({ name: 'Bob' });
+  const bob = await open(bobsPhone, ann.url());
+  await sees(bob, 'Boat');
+  await net.settled();
+
+  await test.step('Bob settles, tags the hotel, and edits the boat', async () => {
+    await bobsPhone.offline();
+    await follow(bob, 'Settle');
+    await sees(bob, 'Bob owes Ann €20.00');
+    await press(bob, 'Paid');
+    await follow(bob, 'Expenses');
+    for (const title of ['Hotel', 'Boat']) {
+      await follow(bob, title);
+      await bob.getByLabel('Tags').fill('trip');
+      await press(bob, 'Save');
+    }
+    await follow(bob, '‹ Groups');
+    await sees(bob, '3 unsent');
+  });
+
+  await test.step('Ann corrects the hotel, deletes the other entries, and settles', async () => {
+    await follow(ann, 'Hotel');
+    await ann.getByLabel('Amount').fill('180');
+    await press(ann, 'Save');
+    for (const title of ['Bob paid Ann', 'Boat']) {
+      await follow(ann, title);
+      await press(ann, 'Delete');
+    }
+    await follow(ann, 'Settle');
+    await sees(ann, 'Bob owes Ann €90.00');
+    await press(ann, 'Paid');
+    await follow(ann, 'Expenses');
+    await sees(ann, 'All changes saved');
+  });
+
+  await test.step('Both edits of the hotel stay, and the debt is settled once', async () => {
+    await bobsPhone.online();
+    await expect(bob.getByText('unsent')).toBeHidden();
+    await expect(ann.getByRole('article')).toHaveText([/Bob paid Ann €90/, /Hotel €180.*#trip/]);
+    await follow(bob, 'Porto');
+    await sees(bob, 'This payment has already been recorded.');
+    await sees(bob, 'Not saved: Boat');
   });
 });

@@ -17,26 +17,25 @@ const Entry = v.object({
   tags: v.optional(v.array(Name), []),
   photo: v.nullish(v.object({ id: v.string(), size: v.number() })),
 });
+const indexes = { byTime: ['atMs'], byPair: ['from', 'to'] };
+const ENTRIES = { row: Entry, indexes, files: ['photo'] };
 
 /** Declares everything at once, because the outbox may hold edits of the last visit. */
 export function openDb(ring) {
   const info = collection(ring, 'info', { offline: true }); // One row: { id, name, people }.
-  const indexes = { byTime: ['atMs'], byPair: ['from', 'to'] };
-  const entries = collection(ring, 'entries', {
-    row: Entry,
-    indexes,
-    files: ['photo'],
-    offline: true,
-  });
-  const { settle } = actions(ring, 'money', {
-    // If two people record the same payment, the later commit finds one more than its author saw.
-    async settle(tx, { seenCount, ...payment }) {
-      const count = await entries.in(tx).where({ from: payment.from, to: payment.to }).count();
-      if (count > seenCount) throw new Error('This payment has already been recorded.');
+  const entries = collection(ring, 'entries', { ...ENTRIES, offline: true });
+  const { edit, settle } = actions(ring, 'money', {
+    // Its caller also passes the title, by which the outbox names a rejected edit.
+    edit: (tx, { id, changes }) => entries.in(tx).update(id, changes),
+    // If two people record the same payment, the later commit finds one that its author has not seen.
+    async settle(tx, { seenIds, ...payment }) {
+      const paid = await entries.in(tx).where({ from: payment.from, to: payment.to }).all();
+      const hasUnseen = paid.some(({ id }) => !seenIds.includes(id));
+      if (hasUnseen) throw new Error('This payment has already been recorded.');
       await entries.in(tx).insert({ ...payment, id: tx.id('payment') });
     },
   });
-  return { ring, info, entries, settle, notes: openDocuments(ring, 'notes') };
+  return { ring, info, entries, edit, settle, notes: openDocuments(ring, 'notes') };
 }
 
 // This browser's groups, by id: a changed link replaces the former one.

@@ -1,6 +1,7 @@
-import { useEffect, useState } from 'react';
+import { useEffect, useMemo, useState } from 'react';
 import { Link, useNavigate, useParams, useSearchParams } from 'react-router';
 import { openFiles } from 'tabring/files';
+import { useOutbox } from 'tabring/react';
 import { Field, Form, listOf, Problem } from './form.jsx';
 import { debtsOf, format, toCents } from './money.js';
 
@@ -29,37 +30,50 @@ export function Entries({ rows, home }) {
 }
 
 const Tag = ({ name }) => <Link to={`?tag=${encodeURIComponent(name)}`}>#{name}</Link>;
-const pattern = '(?=.*[1-9])\\d{1,7}([.,]\\d\\d?)?'; // Above zero, with at most two decimals.
+const optionOf = name => <option key={name} value={name} label={name} />;
+const pattern = '(?=.*[1-9]) *\\d{0,7}([.,]\\d\\d?)? *'; // Above zero, with at most two decimals.
 const AMOUNT = { inputMode: 'decimal', pattern, title: 'Such as 12.50' };
+
+// Another person may edit the row at the same time, so an edit has only the fields that its author has changed.
+function changesOf(seen, fields) {
+  const isChanged = ([name, value]) => JSON.stringify(value) !== JSON.stringify(seen[name]);
+  return Object.fromEntries(Object.entries(fields).filter(isChanged));
+}
 
 export function Expense({ db, group, rows, home }) {
   const { id } = useParams();
   const row = rows.find(each => each.id === id);
+  const seen = useMemo(() => row, [row?.id]); // The row as the form shows it.
   const navigate = useNavigate();
+  const close = () => navigate(home, { replace: true });
   async function save({ title, amount, from, tags, file }) {
     const fields = { title, cents: toCents(amount), from, tags: listOf(tags) };
     if (file.size > 0) fields.photo = await (await openFiles(db.ring)).add(file);
-    if (id) await db.entries.update(id, fields);
+    if (id) await db.edit({ id, title, changes: changesOf(seen, fields) }).saved;
     else await db.entries.insert({ id: crypto.randomUUID(), atMs: Date.now(), ...fields });
-    await navigate(home);
+    await close();
   }
-  const remove = () => db.entries.delete(id).then(() => navigate(home));
+  const remove = () => db.entries.delete(id).then(close);
   if (id && !row) return <p>This entry has been deleted.</p>;
-  const amount = row && (row.cents / 100).toFixed(2);
+  const amount = seen && (seen.cents / 100).toFixed(2);
   return (
     <>
-      {row?.photo && <Photo key={row.photo.id} entries={db.entries} id={id} />}
+      {row?.photo && <Photo key={row.photo.id} db={db} id={id} />}
       {row?.to && <p>{`${row.title} ${format(row.cents)}.`}</p>}
       {!row?.to && (
-        <Form button="Save" run={save}>
-          <Field label="What for" name="title" defaultValue={row?.title} required autoFocus={!id} />
+        <Form key={id} button="Save" run={save}>
+          <Field
+            label="What for"
+            name="title"
+            defaultValue={seen?.title}
+            required
+            autoFocus={!id}
+          />
           <Field label="Amount in €" name="amount" defaultValue={amount} required {...AMOUNT} />
-          <Field label="Paid by" name="from" as="select" defaultValue={row?.from}>
-            {group.people.map(name => (
-              <option key={name} value={name} label={name} />
-            ))}
+          <Field label="Paid by" name="from" as="select" defaultValue={seen?.from}>
+            {group.people.map(optionOf)}
           </Field>
-          <Field label="Tags, with commas" name="tags" defaultValue={row?.tags.join(', ')} />
+          <Field label="Tags, with commas" name="tags" defaultValue={seen?.tags.join(', ')} />
           <Field label="Photo of the receipt" name="file" type="file" accept="image/*" />
         </Form>
       )}
@@ -68,7 +82,8 @@ export function Expense({ db, group, rows, home }) {
   );
 }
 
-function Photo({ entries, id }) {
+function Photo({ db: { ring, entries }, id }) {
+  const isOnline = useOutbox(ring).status === 'online'; // A new connection repeats the download.
   const [url, setUrl] = useState();
   const [error, setError] = useState();
   useEffect(() => {
@@ -76,17 +91,17 @@ function Photo({ entries, id }) {
     const loading = entries.file(id, 'photo', { type: 'image/jpeg' }).then(URL.createObjectURL);
     loading.then(setUrl, setError);
     return () => void loading.then(URL.revokeObjectURL, setError);
-  }, [entries, id]);
-  if (error) return <Problem error={error} />;
-  return url ? <img src={url} alt="Receipt" /> : <p aria-busy>Loading the photo…</p>;
+  }, [entries, id, isOnline]);
+  if (url) return <img src={url} alt="Receipt" />;
+  return error ? <Problem error={error} /> : <p aria-busy>Loading the photo…</p>;
 }
 
 export function Settle({ db, group, rows }) {
   const debts = debtsOf(group.people, rows);
   if (debts.length === 0) return <p>Nobody owes anything.</p>;
   return debts.map(({ from, to, cents }) => {
-    const seenCount = rows.filter(row => row.from === from && row.to === to).length;
-    const payment = { title: `${from} paid ${to}`, from, to, cents, seenCount };
+    const seenIds = rows.filter(row => row.from === from && row.to === to).map(row => row.id);
+    const payment = { title: `${from} paid ${to}`, from, to, cents, seenIds };
     const settle = () => db.settle({ ...payment, atMs: Date.now() }).saved;
     return (
       <article className="card" key={JSON.stringify([from, to])}>

@@ -1,9 +1,12 @@
 import { useState } from 'react';
 import { explainError } from 'tabring/elements';
 
-/** The distinct items of a text with commas. */
-export const listOf = text =>
-  [...new Set(text.split(',').map(item => item.trim()))].filter(Boolean);
+/** The distinct items of a text with commas. "Ann" and "ann" are one. */
+export function listOf(text) {
+  const items = text.split(',').map(item => item.trim());
+  const keys = items.map(item => item.toLowerCase());
+  return items.filter((item, index) => item && keys.indexOf(keys[index]) === index);
+}
 
 export const Field = ({ label, as: Control = 'input', ...props }) => (
   <label>

@@ -27,7 +27,7 @@ function Home() {
       ))}
       <h2>New group</h2>
       <Form button="Create group" run={create}>
-        <Field label="Name" name="name" placeholder="Lisbon trip" required />
+        <Field label="Name" name="name" placeholder="Lisbon trip" required pattern=".*\S.*" />
         <Field label="People, with commas" name="people" placeholder="Ann, Bob" required />
       </Form>
     </>
@@ -36,7 +36,12 @@ function Home() {
 
 function SavedGroup({ name, secret }) {
   const [count, setCount] = useState(0);
-  useEffect(() => void Tabring.pending(optionsOf(secret)).then(setCount, reportError), [secret]);
+  useEffect(() => {
+    const update = () => void Tabring.pending(optionsOf(secret)).then(setCount, reportError);
+    update();
+    const timer = setInterval(update, 3_000); // The group's ring keeps sending after its page has closed.
+    return () => clearInterval(timer);
+  }, [secret]);
   return (
     <Link className="card" to={`/${secret}`}>
       <b>{name}</b> {count > 0 && <mark>{count} unsent</mark>}

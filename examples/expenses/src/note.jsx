@@ -11,11 +11,8 @@ export default function Note({ db }) {
   function mount(parent) {
     const { doc } = new TabringProvider(db.notes, 'note', new Y.Doc());
     const text = doc.getText();
-    const view = new EditorView({
-      parent,
-      doc: text.toString(),
-      extensions: [look, yCollab(text)],
-    });
+    const extensions = [look, yCollab(text)];
+    const view = new EditorView({ parent, doc: text.toString(), extensions });
     return () => [view, doc].forEach(each => each.destroy());
   }
   return <div ref={useCallback(mount, [db])} />;
