@@ -65,6 +65,16 @@ const KEPT: Record<string, Program> = {
       { type: 'insert', row: { id: 'a', room: 'hall', price: 2 } },
     ],
   },
+  'an export has an edit that waits for its upload': {
+    seed: 539,
+    schema: { hasFiles: true },
+    modes: ['offline client'],
+    steps: [
+      { tab: 1, type: 'put', row: { id: 1 } },
+      { type: 'put', row: { id: 'c', file: 'long' } },
+      { type: 'export' },
+    ],
+  },
   'a client with groups exports its rows in the order of their keys': {
     seed: 1343,
     schema: { indexes: ['from'], hasGroups: true },

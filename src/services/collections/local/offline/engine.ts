@@ -277,6 +277,8 @@ export class Engine {
     if (synchronizer.status === 'connecting') await unlessAborted(this.refresh(), signal);
     if (synchronizer.status !== 'online' || this.state.isBlocked) return false;
     await this.#intake.saved();
+    // An action that waits for an upload has no position yet, and may wait for minutes.
+    if (this.#mirror.waiting.length > 0) return false;
     const last = this.#mirror.actions.at(-1)?.position ?? 0;
     const late = new AbortController();
     const settled = this.#untilSettled(last, late.signal);
