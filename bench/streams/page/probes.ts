@@ -118,7 +118,9 @@ export function tapSpeakers(onSound: (sound: Sound) => void): () => void {
     if (context.state === 'closed') return;
     const node = new AudioWorkletNode(context, 'tap', { numberOfOutputs: 0 });
     node.port.onmessage = ({ data: [seconds, hz] }: MessageEvent<[number, number]>) => {
-      const { contextTime = 0, performanceTime = 0 } = context.getOutputTimestamp();
+      // In Firefox, `getOutputTimestamp` reads `outputLatency`, which can freeze the tab.
+      const { contextTime = context.currentTime, performanceTime = performance.now() } =
+        navigator.userAgent.includes('Firefox/') ? {} : context.getOutputTimestamp();
       const inMs = performanceTime + 1_000 * (seconds - contextTime) - performance.now();
       onSound({ atMs: wallMs() + inMs, hz });
     };

@@ -26,6 +26,15 @@ export function openAudioContext(
 }
 
 /**
+ * The time from rendering a sound until it is heard. In Firefox on Linux it lacks the device's part, because reading
+ * `outputLatency` there can deadlock with PulseAudio, which freezes the tab for good.
+ */
+export function latencyMs(context: AudioContext): number {
+  const mayFreeze = /\(X11;.* Firefox\//.test(navigator.userAgent);
+  return 1_000 * (context.baseLatency + (mayFreeze ? 0 : context.outputLatency || 0));
+}
+
+/**
  * Loads a worklet from its source text. A separate file would need support from the application's
  * bundler; a `blob:` URL works with any bundler, and without one.
  */

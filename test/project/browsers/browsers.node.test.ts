@@ -33,7 +33,7 @@ const OPTIONAL: readonly [feature: RegExp, file: RegExp][] = [
   // Read as undefined, or never fired.
   [/RTCErrorEvent/, /channel-port/],
   [/RTCPeerConnectionIceErrorEvent/, /route-watch/],
-  [/outputLatency/, /audio-player/],
+  [/outputLatency/, /audio-context/],
   [/pictureInPictureElement/, /streams\/watch/],
   // Ignored without harm.
   [/playsinline/i, /./],

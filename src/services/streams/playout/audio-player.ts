@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { loadWorklet, openAudioContext } from '../audio-context.ts';
+import { latencyMs, loadWorklet, openAudioContext } from '../audio-context.ts';
 import { closeCodec, codecError, OPUS, PACKET_MS, requireClass } from '../codecs.ts';
 import type { StreamError } from '../errors.ts';
 import type { EncodedAudio } from '../frame.ts';
@@ -52,10 +52,9 @@ export class AudioPlayer {
   position(): number {
     const nowMs = this.#options.environment.now();
     const dueMs = this.#options.buffer.positionAt(nowMs);
-    const { state, baseLatency, outputLatency } = this.#context;
-    if (state !== 'running') return dueMs;
+    if (this.#context.state !== 'running') return dueMs;
     const playedMs = this.#report === null ? dueMs : this.#contextMs(nowMs) + this.#report;
-    return playedMs - 1_000 * (baseLatency + (outputLatency || 0));
+    return playedMs - latencyMs(this.#context);
   }
 
   push({ captureMs, data }: EncodedAudio): void {
