@@ -65,6 +65,32 @@ const KEPT: Record<string, Program> = {
       { type: 'insert', row: { id: 'a', room: 'hall', price: 2 } },
     ],
   },
+  'an offline insert sees the row that a transaction of its tab has just created': {
+    seed: 693,
+    schema: {},
+    modes: ['offline peer'],
+    steps: [
+      { tab: 1, type: 'disconnect' },
+      { type: 'transaction', operations: [{ type: 'delete', id: 'a' }] },
+      {
+        tab: 0,
+        type: 'transaction',
+        operations: [
+          { type: 'insert', row: { id: 'a' } },
+          { type: 'insert', row: { id: 'd' } },
+        ],
+      },
+      { tab: 1, type: 'reconnect' },
+      {
+        type: 'transaction',
+        operations: [
+          { type: 'increment', id: 'd' },
+          { type: 'claim', row: { id: 'a' } },
+        ],
+      },
+      { type: 'insert', row: { id: 'a' } },
+    ],
+  },
   'an export has an edit that waits for its upload': {
     seed: 539,
     schema: { hasFiles: true },
