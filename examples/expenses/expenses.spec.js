@@ -142,8 +142,9 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await follow(ann, 'Settle');
     await sees(ann, 'Bob owes Ann €90.00');
     await press(ann, 'Paid');
-    await follow(ann, 'Expenses');
+    await sees(ann, 'Nobody owes anything.');
     await sees(ann, 'All changes saved');
+    await follow(ann, 'Expenses');
   });
 
   await test.step('Both edits of the hotel stay, and the debt is settled once', async () => {
