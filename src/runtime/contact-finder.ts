@@ -23,6 +23,9 @@ const ISOLATED_ASKS = 2;
 /** How long it waits for a listed member to answer before it acts alone. */
 const ISOLATED_ANSWER_MS = 2_000;
 
+/** How long it has to return to its ring over a link that works again, before it restarts. */
+const REJOIN_MS = 1_000;
+
 /** Number of listed members that a peer without a ring asks for a sign of life. */
 const ANSWER_CONTACTS_MAX = 4;
 
@@ -212,16 +215,21 @@ export class ContactFinder {
     const { ended, own, onRestart } = this.#options;
     const answered = new AbortController();
     const signal = AbortSignal.any([ended, answered.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
-    const connect = async (contact: Contact): Promise<void> =>
+    const connect = async (contact: Contact): Promise<string | null> => {
       (await contact.connect({ signal })).close();
+      return contact.page;
+    };
+    let page: string | null;
     try {
-      await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
+      page = await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
     } catch (thrown) {
       const noRoute = (thrown as AggregateError).errors.find(error => error instanceof NoRoute);
       if (noRoute) this.#refuse(noRoute, ended);
       return false;
     }
     answered.abort();
+    // Perhaps only the route to that page has failed. A tunnel to its peer needs a greeting, so it opens later.
+    if (page !== null && (await own()?.mendLinkTo(page))) await this.#pause(REJOIN_MS);
     while (own()?.peer.keeper?.isAboutToContinue && !ended.aborted) await this.#pause(HALF_POLL_MS);
     const isLonely = this.#isAlone() || own()?.peer.ring.state.standing === 'isolated';
     if (!isLonely || ended.aborted) return false;

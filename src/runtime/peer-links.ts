@@ -132,6 +132,11 @@ export class PeerLinks {
     void this.#calls?.call(peer);
   }
 
+  /** Resolves when a tunnel to the peer is open, or is not worth waiting for. */
+  async callInstead(peer: PeerId): Promise<void> {
+    await this.#calls?.callInstead(peer);
+  }
+
   /** Null without an open link to the peer. */
   trafficOf(peer: PeerId): LinkTraffic | null {
     const entry = this.#links.get(peer);

@@ -43,9 +43,33 @@ describe('ContactFinder', () => {
       bootstrap: { findMembers: async () => [contact] },
       clock: { now: () => 0, after },
       ended: ended.signal,
-      own: () => ({ peer }),
+      own: () => ({ peer, mendLinkTo: async () => false }),
       onRestart: () => void restarts.push(keeper.isAboutToContinue),
     } as unknown as ContactFinderOptions).overAlone();
     expect(restarts).to.deep.equal([false]);
+  });
+
+  it('restarts an isolated peer whose neighbour answers, unless a tunnel brings it back', async () => {
+    const isRestarted = async (hasTunnel: boolean): Promise<boolean> => {
+      const contact = { page: 'other', connect: async () => ({ close: () => {} }) };
+      const state = { standing: 'isolated' };
+      let [isLinked, restartCount] = [false, 0];
+      const after = (delayMs: number, callback: () => void): (() => void) => {
+        if (isLinked) state.standing = 'member'; // Its return takes some messages.
+        const timer = setTimeout(callback, delayMs / 1_000);
+        return () => clearTimeout(timer);
+      };
+      const mendLinkTo = async (): Promise<boolean> => (isLinked = hasTunnel);
+      await new ContactFinder({
+        bootstrap: { findMembers: async () => [contact], setMember: () => {} },
+        clock: { now: () => 0, after },
+        ended: new AbortController().signal,
+        own: () => ({ peer: { ring: { state } }, step: () => {}, mendLinkTo }),
+        rescuing: () => null,
+        onRestart: () => void restartCount++,
+      } as unknown as ContactFinderOptions).onIsolated();
+      return restartCount > 0;
+    };
+    expect([await isRestarted(false), await isRestarted(true)]).to.deep.equal([true, false]);
   });
 });

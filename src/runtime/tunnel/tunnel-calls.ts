@@ -75,7 +75,7 @@ export class TunnelCalls {
     this.#headStarts.set(peer, cancel);
   }
 
-  /** A negotiation has failed, as it does at once without WebRTC. Resolves when the peer should be told. */
+  /** A negotiation has failed, as it does at once without WebRTC, or a link is silent. Waits briefly for a tunnel. */
   async callInstead(peer: PeerId): Promise<void> {
     const { tunnels, clock } = this.#options;
     if (tunnels.isOffered) await Promise.race([this.call(peer), pause(clock, INSTEAD_MS)]);

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from 'playwright-core';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
+import { Deferred } from '../../../../src/runtime/wait.ts';
 import type { Person } from '../../../../src/testing/index.ts';
 import { long } from '../../../support/scale.ts';
 import { DELETE_WEBRTC, NO_GRACE, withLab, type Lab } from '../harness.ts';
@@ -91,6 +93,33 @@ function holdData(): void {
   });
 }
 
+/** Silences the direct link of two people, and gives it back. `onIsolated` is called when Ann has noticed. */
+async function outlastSilence(
+  ann: Person,
+  bob: Person,
+  lab: Lab,
+  onIsolated?: () => void,
+): Promise<void> {
+  await bob.unblockWebRtc();
+  await bob.context.addInitScript(holdData);
+  const pages = [await join(ann), await join(bob)] as const;
+  await untilLinked(pages, 'direct');
+  await untilTunnels(lab, 0);
+  // Only the old link can return: no new one opens.
+  for (const page of pages) await page.evaluate(DELETE_WEBRTC);
+  await pages[1].evaluate('window.isSilent = true');
+  if (onIsolated) {
+    await pages[0].waitForFunction(() => window.ring!.status === 'isolated');
+    onIsolated();
+  }
+  await untilLinked(pages, 'tunnel');
+  await share(pages[1], pages[0], 'through the server');
+  await pages[1].evaluate('window.isSilent = false');
+  await untilLinked(pages, 'direct');
+  await untilTunnels(lab, 0);
+  await share(pages[0], pages[1], 'direct again');
+}
+
 describe('peers without a route', { concurrency: 2 }, () => {
   it('share data by a sealed tunnel, also after a restart, and link directly when they can', () =>
     withPair(async (ann, bob, lab) => {
@@ -119,22 +148,18 @@ describe('peers without a route', { concurrency: 2 }, () => {
     }));
 
   it('get a tunnel while their direct link is silent, and resume that link', () =>
+    withPair(outlastSilence));
+
+  long(it)('do so without a restart if the code of tunnels takes over a second to load', () =>
     withPair(async (ann, bob, lab) => {
-      await bob.unblockWebRtc();
-      await bob.context.addInitScript(holdData);
-      const pages = [await join(ann), await join(bob)] as const;
-      await untilLinked(pages, 'direct');
-      await untilTunnels(lab, 0);
-      // Only the old link can return: no new one opens.
-      for (const page of pages) await page.evaluate(DELETE_WEBRTC);
-      await pages[1].evaluate('window.isSilent = true');
-      await untilLinked(pages, 'tunnel');
-      await share(pages[1], pages[0], 'through the server');
-      await pages[1].evaluate('window.isSilent = false');
-      await untilLinked(pages, 'direct');
-      await untilTunnels(lab, 0);
-      await share(pages[0], pages[1], 'direct again');
-    }));
+      const isolated = new Deferred<void>();
+      const loaded = isolated.reached.then(() => sleep(1_500));
+      for (const { context } of [ann, bob]) {
+        await context.route(/tunnel-socket/, route => loaded.then(() => route.continue()));
+      }
+      await outlastSilence(ann, bob, lab, () => isolated.reach());
+    }),
+  );
 
   long(it)('share a file with a page that has no WebRTC at all', () =>
     withPair(async (ann, bob) => {
