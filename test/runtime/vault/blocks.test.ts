@@ -135,9 +135,13 @@ describe('a compaction', () => {
     await run.store.compact();
     expect(await lab.holds(secret!.value!)).to.equal(true);
     lab.passDay();
-    const compaction = run.store.compact();
-    await run.store.write([put(lab.item('a', 10))]);
-    await compaction;
+    // The runner leaves, so the write certainly comes after the compaction's start, and before the slot's turn.
+    lab.onRequest = ({ type }) => void (type === 'putBlob' && lab.crash());
+    await lab.compact(run);
+    lab.onRequest = () => {};
+    const next = await lab.run();
+    await next.store.write([put(lab.item('a', 10))]);
+    await next.store.compact();
     expect(await lab.holds(secret!.value!)).to.equal(false);
   });
 
