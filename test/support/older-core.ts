@@ -15,6 +15,7 @@ const SECOND_PARTS = {
   '10975ca3': 'upkeep',
   '56a692f7': 'upkeep',
   '68aefb55': 'upkeep',
+  d788d354: 'upkeep',
 } as const;
 
 export type OlderRelease = keyof typeof SECOND_PARTS;
@@ -25,6 +26,7 @@ const PASSING: Readonly<Record<OlderRelease, RegExp>> = {
   '10975ca3': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
   '56a692f7': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
   '68aefb55': /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
+  d788d354: /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
 };
 
 /** A build exports neither its core nor the core's second part, so both are taken where its simulator uses them. */

@@ -10,7 +10,8 @@ export type Released =
   | '849a641'
   | '10975ca3'
   | '56a692f7'
-  | '68aefb55';
+  | '68aefb55'
+  | 'd788d354';
 
 /** A page like `test/system/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {

@@ -8,22 +8,24 @@ import {
 import { temporaryFolder } from '../../support/runner/built.ts';
 
 /** The releases whose signaling server is kept. */
-export type ReleasedServer = '68aefb55';
+export type ReleasedServer = '68aefb55' | 'd788d354';
 
 export interface ReleasedServerOptions {
   /** Default: any free port. */
   readonly port?: number;
   /** Further flags of the command, such as `--vaults=DIR`. */
   readonly args?: readonly string[];
+  /** Default: the environment of this process. */
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Starts that release's `tabring-signaling` on 127.0.0.1. The caller must stop it. */
 export function startReleasedSignaling(
   name: ReleasedServer,
-  { port = 0, args = [] }: ReleasedServerOptions = {},
+  { port = 0, args = [], env = process.env }: ReleasedServerOptions = {},
 ): Promise<SignalingProcess> {
   const packed = readFileSync(new URL(`${name}-signaling.js.gz`, import.meta.url));
   const script = join(temporaryFolder(), 'tabring-signaling.mjs');
   writeFileSync(script, gunzipSync(packed));
-  return startSignalingProcess({ script, host: '127.0.0.1', port, args });
+  return startSignalingProcess({ script, host: '127.0.0.1', port, args, env });
 }
