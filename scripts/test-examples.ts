@@ -65,7 +65,7 @@ if (chosen.some(name => !all.includes(name))) {
     `npm run examples -- [NAME …]\nTests the examples with the packed package: ${all.join(', ')}.`,
   );
   process.exitCode = chosen.includes('--help') ? 0 : 2;
-} else if (existsSync(join(ROOT, 'dist/sizes.json'))) {
+} else if (existsSync(join(ROOT, 'dist/browser/index.js'))) {
   const names = chosen.length > 0 ? chosen : all;
   const folder = mkdtempSync(join(tmpdir(), 'tabring-examples-'));
   const failed = await testExamples(folder, names).finally(() =>

@@ -12,13 +12,18 @@ const IMPORT = /(['"])(\.{1,2}\/[^'"\n]*)\.[jt]s\1/g;
 /**
  * Writes the declarations of the entry points, and those that they import. The compiler emits one for every module
  * of the library, and users cannot reach most of them.
+ * Only with `isChecked` does it check the types, and so that code for pages uses nothing of Node.
  */
-export function buildDeclarations(entries: readonly string[], outDir: string): void {
+export function buildDeclarations(
+  entries: readonly string[],
+  outDir: string,
+  isChecked: boolean,
+): void {
   const emitted = mkdtempSync(join(tmpdir(), 'tabring-types-'));
   try {
     // The entries for Node first, so that the files which they share with the others have no types of Node.
-    emit('tsconfig.node.json', emitted);
-    emit('tsconfig.json', emitted);
+    emit('tsconfig.node.json', emitted, isChecked);
+    emit('tsconfig.json', emitted, isChecked);
     const modules = new Set(
       entries.map(entry => posix.relative('src', entry).replace(/\.ts$/, '')),
     );
@@ -44,11 +49,12 @@ function published(module: string): string {
   return module.replace(/^(core|services|apps)\//, '');
 }
 
-function emit(config: string, outDir: string): void {
+function emit(config: string, outDir: string, isChecked: boolean): void {
   const manifest = createRequire(import.meta.url).resolve('typescript/package.json');
   const tsc = join(dirname(manifest), 'bin/tsc');
   const project = join(ROOT, 'scripts/build', config);
-  const { status } = spawnSync(process.execPath, [tsc, '-p', project, '--outDir', outDir], {
+  const args = [tsc, '-p', project, '--outDir', outDir, '--noCheck', String(!isChecked)];
+  const { status } = spawnSync(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
   if (status !== 0) {

@@ -80,7 +80,7 @@ describe('the build', () => {
     const prepare = (calledIn: string) =>
       run(['scripts/build/prepare.mjs'], clone, { INIT_CWD: calledIn });
     expect(prepare(clone)).to.include({ status: 0, stdout: '' });
-    expect(prepare(folder)).to.include({ status: 0, stdout: '--any-size\n' });
+    expect(prepare(folder)).to.include({ status: 0, stdout: '--package-only\n' });
   });
 
   it('writes the sizes of its entry points, within their budgets', () => {
