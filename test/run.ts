@@ -148,7 +148,7 @@ function failure(message: string): Results {
 /** Runs one of our scripts to its end; tells how it ended. */
 function runProcess(args: readonly string[], timeoutMs: number): Promise<string> {
   const isCore = args[0] === 'test/support/runner/core.ts';
-  const loader = isCore ? './test/support/runner/strip-types.mjs' : 'tsx';
+  const loader = './test/support/runner/strip-types.mjs';
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };

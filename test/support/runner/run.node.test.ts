@@ -53,7 +53,7 @@ function runFile(runner: 'core' | 'node', text: string, isLong = false): string 
   const folder = temporaryFolder();
   const file = join(folder, runner === 'core' ? 'example.test.ts' : 'example.test.mjs');
   writeFileSync(file, text);
-  const loader = runner === 'core' ? './test/support/runner/strip-types.mjs' : 'tsx';
+  const loader = './test/support/runner/strip-types.mjs';
   const args = ['--import', loader, `test/support/runner/${runner}.ts`, join(folder, 'out'), file];
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TABRING_LONG: isLong ? '1' : '' };
   return spawnSync(process.execPath, args, { cwd: ROOT, env, encoding: 'utf8', timeout: 60_000 })

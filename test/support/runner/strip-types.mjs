@@ -1,5 +1,6 @@
 /*
- * A module loader for the core tests. tsx makes every function keep its name, which costs a call for each closure
+ * The module loader of the tests. It compiles each file once for all processes. tsx costs each process a second more,
+ * also for the libraries that it loads. It also makes every function keep its name, which costs a call for each closure
  * that is created: simulations take a quarter longer with it.
  */
 import { createHash } from 'node:crypto';
