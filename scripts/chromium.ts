@@ -70,6 +70,15 @@ export async function findChromium({ report = line => console.log(line) }: FindO
   );
 }
 
+/**
+ * Debian's `chromium-headless-shell`, if it is installed beside this Chromium. It has the same engine, and builds no
+ * window for each context.
+ */
+export function headlessShellOf(chromiumPath: string): string | undefined {
+  const path = `${chromiumPath}-headless-shell`;
+  return existsSync(path) ? path : undefined;
+}
+
 async function fromPlaywright(report: (line: string) => void): Promise<string | undefined> {
   const path = chromium.executablePath();
   if (existsSync(path)) {

@@ -1,8 +1,8 @@
 import { BrowserNetwork, type TestNetwork } from '../../src/testing/network.ts';
 import { TemporaryVaults } from '../../src/testing/signaling-process.ts';
 import { startSignalingProcess, type SignalingProcess } from '../signaling-process.ts';
-import { explained } from './tab.ts';
 import { removeProfile, TabBrowser, type BrowserOptions } from './browser.ts';
+import { explained, Log } from './log.ts';
 import { serveFolder, type WebServer } from './web-server.ts';
 
 export { TabBrowser, type BrowserOptions } from './browser.ts';
@@ -24,6 +24,8 @@ export interface LabOptions {
   readonly host?: string;
   /** Whether uncaught errors in pages fail the test; they do by default. */
   readonly ignorePageErrors?: boolean;
+  /** The default of this option for its browsers. */
+  readonly prefersShell?: boolean;
 }
 
 /** The servers and browsers of a test or benchmark with real tabs. `close` ends all of them. */
@@ -37,6 +39,8 @@ export class Lab {
   readonly #profiles = new Set<string>();
   readonly #networks: TestNetwork[] = [];
   readonly #vaults = new TemporaryVaults();
+  readonly #serverLogs: Log[] = [];
+  #launchCount = 0;
   #signaling: SignalingProcess | undefined;
   #signalingPort = 0;
 
@@ -76,7 +80,10 @@ export class Lab {
   /** Starts the signaling server, again at the same port if there was one before. */
   async startSignaling(): Promise<SignalingProcess> {
     const { signaling } = this.#options;
+    const log = new Log('the signaling server');
+    this.#serverLogs.push(log);
     this.#signaling = await startSignalingProcess({
+      log,
       port: this.#signalingPort,
       host: this.#host,
       args: [...this.#vaults.args, ...(typeof signaling === 'object' ? signaling : [])],
@@ -94,7 +101,9 @@ export class Lab {
 
   /** Starts a Chromium. Profile folders are removed at the end, those handed in too. */
   async launch(options: BrowserOptions = {}): Promise<TabBrowser> {
-    const browser = await TabBrowser.launch(this.url, options);
+    const { prefersShell = false } = this.#options;
+    const prefix = ++this.#launchCount > 1 ? `browser ${this.#launchCount}, ` : '';
+    const browser = await TabBrowser.launch(this.url, { prefersShell, prefix, ...options });
     this.browsers.push(browser);
     if (browser.profile !== undefined) this.#profiles.add(browser.profile);
     return browser;
@@ -114,11 +123,10 @@ export class Lab {
     return network;
   }
 
-  /** What the pages said, for the message of a failure that does not tell it already. */
-  said(message = ''): string {
+  /** Takes what the tabs and the signaling server have said, for the message of a failure. */
+  said(): string {
     const tabs = this.browsers.flatMap(browser => browser.tabs);
-    const others = tabs.filter(tab => !message.includes(`${tab.name} said:`));
-    return others.map(tab => tab.said()).join('\n');
+    return Log.take([...tabs.map(tab => tab.log), ...this.#serverLogs]);
   }
 
   /** Ends everything that was started. Rejects if errors in pages went unnoticed. */
@@ -136,14 +144,14 @@ export class Lab {
   }
 }
 
-/** Runs a test in a lab of its own; on failure the error says what the pages had said. */
+/** Runs a test in a lab of its own; on failure the error says what its tabs and its server had said. */
 export async function withLab<T>(options: LabOptions, test: (lab: Lab) => Promise<T>): Promise<T> {
   const lab = await Lab.start(options);
   let result: T;
   try {
     result = await test(lab);
   } catch (error) {
-    const said = lab.said(error instanceof Error ? error.message : '');
+    const said = lab.said();
     // The first failure is the one to see; what closing adds to it is most likely its echo.
     await lab.close().catch(() => {});
     throw explained(error, said);

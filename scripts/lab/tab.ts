@@ -1,12 +1,10 @@
-import type { CDPSession, ConsoleMessage, Page } from 'playwright-core';
+import type { CDPSession, Page } from 'playwright-core';
 import { crashPage } from '../../src/testing/crash-page.ts';
+import { explained, Log } from './log.ts';
 import { untilEnded, within } from './processes.ts';
+import { noteConsole } from './ring-events.ts';
 import { waitFor, type WaitOptions } from './wait-for.ts';
 
-/** Lines of a page kept for the message of a failure. */
-const LOG_LINES_MAX = 200;
-const LOG_LINES_SHOWN = 30;
-const LINE_CHARS_MAX = 1_000;
 const CRASH_TIMEOUT_MS = 10_000;
 /** Longer than anything is meant to take: a promise that nobody keeps is to fail its own test. */
 const EVALUATE_TIMEOUT_MS = 4 * 60_000;
@@ -15,8 +13,8 @@ const EVALUATE_TIMEOUT_MS = 4 * 60_000;
 export class Tab {
   readonly page: Page;
   readonly name: string;
-  /** Console lines, uncaught errors and unhandled rejections, oldest first. */
-  readonly log: string[] = [];
+  /** The events of its rings, console lines, uncaught errors and unhandled rejections. */
+  readonly log: Log;
   /** Uncaught errors and unhandled rejections: `Lab.close` fails if there is any. */
   readonly errors: string[] = [];
   readonly #rendererPids: () => Promise<number[]>;
@@ -26,11 +24,14 @@ export class Tab {
     this.page = page;
     this.name = name;
     this.#rendererPids = rendererPids;
-    page.on('console', message => this.#note(inWords(message)));
+    this.log = new Log(name);
+    page.on('console', message => noteConsole(this.log, message.type(), message.text()));
+    page.on('domcontentloaded', () => this.log.note(`loaded ${page.url()}`));
+    page.on('close', () => this.log.end(this.#hasCrashed ? 'crashed' : 'closed'));
     page.on('pageerror', error => {
       const text = error.stack || error.message; // A failed `import()` has an empty stack.
       this.errors.push(`${name}: ${text}`);
-      this.#note(`uncaught: ${text}`);
+      this.log.note(`uncaught: ${text}`);
     });
     page.on('crash', () => (this.#hasCrashed = true));
   }
@@ -49,15 +50,13 @@ export class Tab {
   }
 
   /** Waits until the condition is met in the page: see `waitFor`. */
-  async waitFor<R, A = undefined, S = unknown>(
+  waitFor<R, A = undefined, S = unknown>(
     condition: (arg: A) => R | Promise<R>,
     options: WaitOptions<A, S> = {},
   ) {
-    try {
-      return await waitFor(this.page, condition, options);
-    } catch (error) {
-      throw explained(error, this.said());
-    }
+    return waitFor(this.page, condition, options).catch((error: unknown) => {
+      throw explained(error, `in ${this.name}`);
+    });
   }
 
   /**
@@ -99,34 +98,10 @@ export class Tab {
     await (await this.#session()).send('Page.setWebLifecycleState', { state: 'active' });
   }
 
-  /** The last lines of the log, for the message of a failure. */
-  said(): string {
-    const lines = this.log.slice(-LOG_LINES_SHOWN).map(line => `  ${line}`);
-    return [`${this.name} said:`, ...(lines.length > 0 ? lines : ['  nothing'])].join('\n');
-  }
-
-  #note(line: string): void {
-    this.log.push(line.length > LINE_CHARS_MAX ? `${line.slice(0, LINE_CHARS_MAX)}…` : line);
-    if (this.log.length > LOG_LINES_MAX) this.log.shift();
-  }
-
   #sessionPromise: Promise<CDPSession> | undefined;
 
   #session(): Promise<CDPSession> {
     this.#sessionPromise ??= this.page.context().newCDPSession(this.page);
     return this.#sessionPromise;
   }
-}
-
-function inWords(message: ConsoleMessage): string {
-  return `${message.type()}: ${message.text()}`;
-}
-
-/** The same error, whose message, and the stack that repeats it, goes on with what else is known. */
-export function explained(error: unknown, more: string): Error {
-  if (!(error instanceof Error)) return new Error(`${String(error)}\n${more}`);
-  const { message, stack } = error;
-  error.message = `${message}\n${more}`;
-  if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
-  return error;
 }

@@ -53,11 +53,6 @@ export async function withScene(
     const signaling = hasServer ? scene.server.url : null;
     const running = test(scene, { network: newNetwork(), signaling, isServerOnly });
     await within('the test', 90_000, running);
-  } catch (error) {
-    if (error instanceof Error && !error.message.includes(' said:')) {
-      error.message += `\n${scene.said()}`;
-    }
-    throw error;
   } finally {
     await scene.close();
   }
@@ -69,7 +64,6 @@ export class Scene {
   readonly #browser: TabBrowser;
   readonly #options: SceneOptions;
   readonly #contexts: BrowserContext[] = [];
-  readonly #tabs: BootstrapTab[] = [];
   #server: SignalingServer | null = null;
   #port = 0;
 
@@ -118,16 +112,11 @@ export class Scene {
     await page.waitFor(() => typeof pageLab === 'object', { timeoutMs: 30_000 });
     const tab = new BootstrapTab(page);
     await tab.open(options);
-    this.#tabs.push(tab);
     return tab;
   }
 
   openAll(count: number, options: OpenOptions, context?: BrowserContext): Promise<BootstrapTab[]> {
     return Promise.all(Array.from({ length: count }, () => this.open(options, context)));
-  }
-
-  said(): string {
-    return this.#tabs.map(({ tab }) => tab.said()).join('\n');
   }
 
   async close(): Promise<void> {

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
 import { newProfile, removeProfile } from '../../../scripts/lab/browser.ts';
+import { Log } from '../../../scripts/lab/log.ts';
+import { noteConsole, recordRings } from '../../../scripts/lab/ring-events.ts';
 import { findFirefox } from '../../support/firefox.ts';
 import { within } from '../../../scripts/lab/processes.ts';
 
@@ -52,6 +54,7 @@ const PREFERENCES = {
 
 type Answer = { id?: number; error?: string; message?: string; result?: unknown };
 type Notice = { method?: string; params?: unknown };
+type Logged = { source: { context?: string }; level: string; text: string };
 type Evaluated = { result?: { value: string }; exceptionDetails?: { text: string } };
 
 /** What the tests need of a tab, in either browser. */
@@ -77,6 +80,8 @@ export class Firefox {
   readonly #ended: Promise<unknown>;
   readonly #profile: string;
   readonly #waiting = new Map<number | undefined, (answer: Answer) => void>();
+  /** By the browsing context of each tab of `openTab`. */
+  readonly #logs = new Map<string | undefined, Log>();
   #socket: WebSocket | undefined;
   #lastId = 0;
 
@@ -94,6 +99,10 @@ export class Firefox {
       env: { ...process.env, HOME: profile, MOZ_CRASHREPORTER_DISABLE: '1' },
       stdio: ['ignore', 'ignore', 'pipe'],
       detached,
+    });
+    this.events.on('log.entryAdded', ({ source, level, text }: Logged) => {
+      const log = this.#logs.get(source.context);
+      if (log) noteConsole(log, level, text);
     });
     this.#ended = once(this.#child, 'close');
     const kill = (): void => void this.#child.kill('SIGKILL');
@@ -130,6 +139,13 @@ export class Firefox {
     const { context } = await this.send<{ context: string }>('browsingContext.create', {
       type: 'tab',
     });
+    const contexts = [context];
+    this.#logs.set(context, new Log(`Firefox, tab ${this.#logs.size + 1}`));
+    await this.send('session.subscribe', { events: ['log.entryAdded'], contexts });
+    await this.send('script.addPreloadScript', {
+      functionDeclaration: `() => ${recordRings()}`,
+      contexts,
+    });
     await this.send('browsingContext.navigate', { context, url, wait: 'complete' });
     return {
       evaluate: async code => {
@@ -149,6 +165,7 @@ export class Firefox {
 
   /** Kills the browser, whose other processes follow, and removes its profile. */
   async close(): Promise<void> {
+    for (const log of this.#logs.values()) log.end('closed');
     this.#socket?.terminate();
     this.#child.kill('SIGKILL');
     await within('the end of Firefox', TIMEOUT_MS, this.#ended);

@@ -1,7 +1,16 @@
 import * as lab from '../../../scripts/lab/lab.ts';
+import { reportLogsOfFailures } from '../../support/failure-logs.ts';
 import { builtPages, builtSignaling } from '../../support/runner/built.ts';
 
 export { Tab, TabBrowser, type BrowserOptions } from '../../../scripts/lab/lab.ts';
+
+const [, script = ''] = process.argv;
+
+// Other programs use this module too, and a hook would turn them into runs of node:test.
+if (/\.test\.\w+$/.test(script)) reportLogsOfFailures();
+
+/** How a page ends, waits in a dialog or comes back depends on the parts of the browser that the shell lacks. */
+const prefersShell = !/[\\/]lifecycle[\\/][^\\/]+$/.test(script);
 
 /**
  * Without `folder`, tabs are served the project's built pages: `/index.html` is the demo, and
@@ -11,7 +20,7 @@ export type LabOptions = Partial<lab.LabOptions>;
 
 async function withPages(options: LabOptions): Promise<lab.LabOptions> {
   const folder = options.folder ?? (await builtPages());
-  return { ...options, folder, signalingScript: await builtSignaling() };
+  return { prefersShell, ...options, folder, signalingScript: await builtSignaling() };
 }
 
 export type Lab = lab.Lab;

@@ -2,7 +2,9 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import type { Readable } from 'node:stream';
+import { Log } from '../../../../scripts/lab/log.ts';
 import { untilTrue, within } from '../../../../scripts/lab/processes.ts';
+import { noteConsole, recordRings } from '../../../../scripts/lab/ring-events.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import type { AnyTab } from '../firefox-browser.ts';
 
@@ -18,6 +20,14 @@ export const WITH_WEBKIT = {
       : 'needs WebKitWebDriver and Xvfb (in Debian: webkit2gtk-driver and xvfb)',
 };
 
+/** WebDriver has no scripts that run first, and no events. So each evaluation records the rings, and takes their lines. */
+const RECORD = `if (!window.ringLines) {
+  window.ringLines = [];
+  ${recordRings('line => ringLines.push(line)')}
+}`;
+
+type Evaluated = { readonly value?: unknown; readonly error?: string; readonly lines: string[] };
+
 async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -30,6 +40,7 @@ async function freePort(): Promise<number> {
 export class WebKit {
   /** Each leads a process group, which includes the processes that it starts. */
   readonly #children: ChildProcess[] = [];
+  readonly #logs: Log[] = [];
   #url = '';
   /** A session has one current window, so the commands of different tabs must not overlap. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -45,6 +56,7 @@ export class WebKit {
       await within('the start of WebKit', TIMEOUT_MS, webkit.#start(flags));
       await test(webkit);
     } finally {
+      for (const log of webkit.#logs) log.end('closed');
       process.off('exit', kill);
       kill();
     }
@@ -60,17 +72,20 @@ export class WebKit {
       },
     );
     await this.#inWindow(handle, 'POST', '/url', { url });
+    const log = new Log(`WebKit, tab ${this.#logs.length + 1}`);
+    this.#logs.push(log);
     return {
       evaluate: async code => {
-        const script = `return Promise.resolve().then(() => (${code})).then(
-          value => JSON.stringify({ value }),
-          error => JSON.stringify({ error: [error?.code, error, error?.cause, error?.stack].join(' ') }),
-        )`;
+        const script = `${RECORD} return Promise.resolve().then(() => (${code})).then(
+          value => ({ value }),
+          error => ({ error: [error?.code, error, error?.cause, error?.stack].join(' ') }),
+        ).then(outcome => JSON.stringify({ ...outcome, lines: ringLines.splice(0) }))`;
         const json = await this.#inWindow<string>(handle, 'POST', '/execute/sync', {
           script,
           args: [],
         });
-        const { value, error } = JSON.parse(json) as { value?: unknown; error?: string };
+        const { value, error, lines } = JSON.parse(json) as Evaluated;
+        for (const line of lines) noteConsole(log, 'debug', line);
         if (error !== undefined) throw new Error(`in WebKit: ${error}`);
         return value;
       },

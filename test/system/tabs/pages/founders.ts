@@ -44,9 +44,6 @@ const ring = await Tabring.join({
 ring.on('lineageconflict', ({ key, mine, theirs, kept }) => {
   window.conflicts.push({ key, mine, theirs, kept });
 });
-ring.on('problem', ({ error }) => console.log(`problem: ${error.code}: ${error.message}`));
-ring.on('trace', ({ entry }) => console.log(`${Math.round(performance.now())} ${entry.text}`));
-ring.on('statuschange', ({ status }) => console.log(`status: ${status}`));
 window.notes = collection(ring, 'notes', {
   row: v.object({ id: v.string(), by: v.string(), title: v.string() }),
   indexes: { byAuthor: ['by'] },

@@ -61,8 +61,6 @@ async function join(): Promise<void> {
     window.joinedMs = performance.now();
     ring.on('problem', ({ error }) => window.problems.push(error.code));
     ring.on('outdated', ({ version }) => window.problems.push(`outdated: ${version}`));
-    ring.on('trace', ({ entry }) => console.log(`${Math.round(performance.now())} ${entry.text}`));
-    ring.on('statuschange', ({ status }) => console.log(`status: ${status}`));
     window.ring = ring;
   } catch (error) {
     window.joinError = error instanceof TabringError ? error.code : String(error);

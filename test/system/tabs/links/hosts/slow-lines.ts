@@ -1,6 +1,7 @@
 /** Three people at 100 ms round trip and 1 % loss. With the argument `relay` they reach each other only through coturn. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
+import { prepare } from '../../../../../scripts/lab/browser.ts';
 import { Tab, withLab, type Lab } from '../../harness.ts';
 import { get, put, ringPath, untilJoined, untilPerfect, withServer } from '../../rings.ts';
 import { Hosts, HUB } from './hosts.ts';
@@ -13,8 +14,7 @@ const VALUE_BYTES = 1_000_000;
 
 async function openTab(lab: Lab, number: number): Promise<Tab> {
   const browser = await hosts.add(number, LINE, new URL(lab.url).origin);
-  const page = await browser.newPage();
-  await page.addInitScript('globalThis.__name ??= value => value;');
+  const page = await (await prepare(await browser.newContext())).newPage();
   return new Tab(page, `host ${number}`, () => Promise.resolve([]));
 }
 
