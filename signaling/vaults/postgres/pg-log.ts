@@ -1,5 +1,10 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import type { Access, Generation, StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
+import type {
+  Access,
+  Excerpt,
+  Generation,
+  StoredFiles,
+} from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
 import { blobUsage, type Usage } from '../limits.ts';
 import { damaged } from '../records.ts';
@@ -17,7 +22,7 @@ import {
 } from '../storage.ts';
 import type { Database, Query } from './database.ts';
 import { PgFiles } from './pg-files.ts';
-import { PgVault, type Task } from './pg-vault.ts';
+import { PgVault, recordsIn, type RecordRow, type Task } from './pg-vault.ts';
 import { APPEND, HAS_RECORD, NEXT_FENCE, OURS, PUT_BLOB, READ } from './statements.ts';
 import {
   accessOf,
@@ -45,7 +50,8 @@ type ChangeOptions = {
  * A vault's log in PostgreSQL.
  *
  * Invariant: `open` raises the vault's fence, and every statement about records names it. So of several processes only the
- * one that has opened the vault last can write, read or confirm. A change locks the vault's row first.
+ * one that has opened the vault last can write, read or confirm. A change locks the vault's row first. Only `follow`
+ * needs no fence.
  */
 export class PgLog implements VaultLog {
   network = '';
@@ -104,12 +110,7 @@ export class PgLog implements VaultLog {
   }
 
   refresh(): Promise<string | null> {
-    return this.#queue.run(async () => {
-      const sql = 'select * from tabring_vaults where id = $1';
-      [this.#vault.row] = await this.#database.query<VaultRow>(sql, this.#id);
-      checkFormat(this.format);
-      return this.#vault.row?.network ?? null;
-    });
+    return this.#queue.run(() => this.#vault.refresh());
   }
 
   open(format: number): Promise<void> {
@@ -137,6 +138,10 @@ export class PgLog implements VaultLog {
       if (Number(found.count) !== last - first + 1) throw damaged('records are missing');
       this.#current = { id: found.id, first, last };
     });
+  }
+
+  follow(from: number): Promise<Excerpt> {
+    return this.#queue.run(() => this.#vault.follow(from));
   }
 
   async confirm(): Promise<void> {
@@ -285,9 +290,8 @@ export class PgLog implements VaultLog {
   }
 
   async #read({ id }: Span, from: number): Promise<Uint8Array[]> {
-    type Row = { number: string; bytes: Buffer };
-    const rows = await this.#database.query<Row>(READ, this.#id, this.#fence, id, from);
-    const records = rows.filter((row, i) => Number(row.number) === from + i).map(row => row.bytes);
+    const rows = await this.#database.query<RecordRow>(READ, this.#id, this.#fence, id, from);
+    const records = recordsIn(rows, from);
     if (records.length > 0) return records;
     throw (await this.#isOurs()) ? damaged(`record ${from} is missing`) : this.#superseded();
   }

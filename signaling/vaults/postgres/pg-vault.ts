@@ -1,15 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import type { Access } from '../../../src/runtime/vault/stored-log.ts';
+import { excerptOf, type Access, type Excerpt } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
 import type { Usage } from '../limits.ts';
-import { countIdle, OTHER_TOKEN } from '../storage.ts';
+import { damaged } from '../records.ts';
+import { checkFormat, countIdle, OTHER_TOKEN } from '../storage.ts';
 import type { Database, Query } from './database.ts';
-import { BLOBS, NEXT_FENCE } from './statements.ts';
+import { BLOBS, FOLLOW, NEXT_FENCE } from './statements.ts';
 import { accessOf, deleteData, recount, type VaultRow } from './tables.ts';
 import type { Totals } from './totals.ts';
 
 export type Task<Result> = (query: Query, row: VaultRow | undefined) => Promise<Result>;
+
+export type RecordRow = { readonly number: string | null; readonly record: Buffer };
+
+/** The records from this number on, up to a gap. */
+export const recordsIn = (rows: readonly RecordRow[], from: number): Buffer[] =>
+  rows.filter((row, i) => Number(row.number) === from + i).map(row => row.record);
 
 /** A vault's row, and what any process may do with it without the fence. */
 export class PgVault {
@@ -29,6 +36,29 @@ export class PgVault {
 
   get access(): Access {
     return accessOf(this.row);
+  }
+
+  async refresh(): Promise<string | null> {
+    const sql = 'select * from tabring_vaults where id = $1';
+    [this.row] = await this.database.query<VaultRow>(sql, this.id);
+    checkFormat(this.row?.format ?? 1);
+    return this.row?.network ?? null;
+  }
+
+  /** One statement sees one moment, so the numbers and the records agree whatever the runner's process does. */
+  async follow(from: number): Promise<Excerpt> {
+    type Row = VaultRow & RecordRow & Record<'first' | 'last', string | null>;
+    const rows = await this.database.query<Row>(FOLLOW, this.id, from);
+    const [row] = rows;
+    if (!isDeepStrictEqual(this.access, accessOf(row))) await this.refresh();
+    if (!row?.generation) return excerptOf(null, from);
+    if (row.first === null) throw damaged('records are missing');
+    const read = async (): Promise<Buffer[]> => {
+      const records = recordsIn(rows, from);
+      if (records.length === 0) throw damaged(`record ${from} is missing`);
+      return records;
+    };
+    return excerptOf({ first: Number(row.first), last: Number(row.last), read }, from);
   }
 
   /** Runs a transaction that has locked the row. It fails if the `access` that has admitted the call is outdated. */

@@ -22,12 +22,23 @@ export const APPEND = `with vault as (
   ), record as (insert into tabring_records select key, $3, $5, $6 from vault)
   select *, ${SYNCHRONOUS} from vault`;
 
+/** The records of the vault `v` in this generation, from this number on. */
+const recordsOf = (generation: string, from: string): string => `lateral (
+    select number, bytes as record, sum(length(bytes)) over (order by number) - length(bytes) as before
+    from tabring_records r where (r.vault, r.generation) = (v.key, ${generation})
+      and number between ${from}::bigint and ${from}::bigint + 4095
+  ) as records on before < ${READ_BYTES}`;
+
 /** The records from number `$4` on. */
-export const READ = `select number, bytes from (
-    select number, r.bytes, sum(length(r.bytes)) over (order by number) - length(r.bytes) as before
-    from tabring_vaults v join tabring_records r on (r.vault, r.generation) = (v.key, $3)
-    where ${OURS} and number between $4 and $4 + 4095
-  ) as records where before < ${READ_BYTES} order by number`;
+export const READ = `select number, record from tabring_vaults v join ${recordsOf('$3', '$4')}
+  where ${OURS} order by number`;
+
+/** The vault `$1` with the numbers of its log, and its records from number `$2` on. Without those it has one row. */
+export const FOLLOW = `select v.generation, tokens, is_deleted, first, last, number, record
+  from tabring_vaults v cross join lateral (
+    select min(number) as first, max(number) as last from tabring_records r
+    where (r.vault, r.generation) = (v.key, v.generation)
+  ) as span left join ${recordsOf('v.generation', '$2')} where v.id = $1 order by number`;
 
 /**
  * Adds the blob `$4` under the name `$3`, unless the fence `$7` is given and outdated, or the tokens are no longer `$8`.

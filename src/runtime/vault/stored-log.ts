@@ -42,6 +42,19 @@ export interface StoredFiles {
   freeBytes(): Promise<number>;
 }
 
+/** The numbers of a log's first and last record, and some of its records. */
+export type Excerpt = Pick<Generation, 'first' | 'last'> & { readonly records: Uint8Array[] };
+
+/** The records of `Generation.read`; none if the generation does not have that number. */
+export async function excerptOf(
+  generation: Pick<Generation, 'first' | 'last' | 'read'> | null,
+  from: number,
+): Promise<Excerpt> {
+  if (!generation) return { first: 1, last: 0, records: [] };
+  const { first, last } = generation;
+  return { first, last, records: from >= first && from <= last ? await generation.read(from) : [] };
+}
+
 /** One vault on the server. As a `Generation` it is the current one, whose numbers are known after `open`. */
 export interface StoredLog extends Generation {
   /** Whether there is a log, even a damaged or an ended one. Known before `open`. */
@@ -61,6 +74,8 @@ export interface StoredLog extends Generation {
    * a staged generation, unless this object has begun it.
    */
   open(format: number): Promise<void>;
+  /** Reads the log as it is stored now. It needs no `open`, and takes the vault from no runner and no other process. */
+  follow(from: number): Promise<Excerpt>;
   /** Asks the storage whether this process still has the vault, as it last left it. Rejects if not. May overlap too. */
   confirm(): Promise<void>;
   /**

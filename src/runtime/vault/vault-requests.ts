@@ -10,7 +10,7 @@ import {
   type RunnerRequest,
 } from './frames.ts';
 import { partOf } from './piece-parts.ts';
-import type { Generation, StoredLog } from './stored-log.ts';
+import { excerptOf, type Excerpt, type Generation, type StoredLog } from './stored-log.ts';
 
 export type Answer = Omit<Done, 'type' | 'id'>;
 
@@ -48,7 +48,7 @@ export class VaultRequests {
         return answerOf(log, await log.open(format));
       case 'read':
         checkNumber(request.from, [log.first, log.last]);
-        return this.follow(request);
+        return shortened(await excerptOf(log, request.from), request);
       case 'replace':
         return answerOf(log, await log.replace(request.record, { isEnd: request.isEnd, format }));
       case 'stage':
@@ -63,22 +63,8 @@ export class VaultRequests {
   }
 
   /** The records from this number on; none if the log does not have that number. */
-  async follow({
-    from,
-    bytesMax = READ_BYTES,
-  }: {
-    from: number;
-    bytesMax?: number;
-  }): Promise<Answer> {
-    const log = this.#log;
-    const records: Uint8Array[] = [];
-    let bytes = 0;
-    for (const record of from >= log.first && from <= log.last ? await log.read(from) : []) {
-      records.push(record);
-      bytes += record.length;
-      if (bytes >= bytesMax) break;
-    }
-    return answerOf(log, records);
+  async follow(request: { from: number; bytesMax?: number }): Promise<Answer> {
+    return shortened(await this.#log.follow(request.from), request);
   }
 
   async ofBlobs(request: BlobRequest): Promise<Answer> {
@@ -194,10 +180,17 @@ export class VaultRequests {
   }
 }
 
+/** Ends the answer with the record that reaches `bytesMax`. */
+function shortened(excerpt: Excerpt, { bytesMax = READ_BYTES }: { bytesMax?: number }): Answer {
+  let bytes = 0;
+  const end = excerpt.records.findIndex(record => (bytes += record.length) >= bytesMax);
+  return end < 0 ? excerpt : { ...excerpt, records: excerpt.records.slice(0, end + 1) };
+}
+
 function ignore(): void {}
 
-function answerOf({ first, last }: Generation, records: Uint8Array[] | void): Answer {
-  return { first, last, records: records ?? [] };
+function answerOf({ first, last }: Generation, _done?: void): Answer {
+  return { first, last, records: [] };
 }
 
 function checkNumber(number: number, [min, max]: readonly [number, number]): void {

@@ -96,6 +96,30 @@ export function describeAccess(name: string, newPlace: NewPlace): void {
       await member.received('CALL');
     });
 
+    it('answers each request that needs no term as the first one after a restart', async () => {
+      const place = await newPlace();
+      const visit = async <Result>(hello: Hello, use: (tab: VaultClient) => Promise<Result>) => {
+        const server = await startSignaling({ port: 0, vaults: place });
+        try {
+          return await use(await VaultClient.join(server, hello));
+        } finally {
+          await server.close();
+        }
+      };
+      const ask = (request: Parameters<VaultClient['ask']>[0]) =>
+        visit({ ...NEW, isTransfer: true }, tab => tab.ask(request));
+      await visit(OLD, tab => tab.replace(NEXT).then(() => changeToken(tab)));
+      assert.deepEqual((await ask({ type: 'follow', from: 1 })).records, [NEXT]);
+      await ask({ type: 'putBlob', name: A, bytes: NEXT });
+      assert.deepEqual((await ask({ type: 'listBlobs', after: '' })).names, [A]);
+      assert.deepEqual((await ask({ type: 'getBlobs', names: [A] })).blobs, [NEXT]);
+      await ask({ type: 'putPiece', name: A + A, bytes: NEXT });
+      assert.deepEqual((await ask({ type: 'listPieces', prefix: A, after: '' })).names, [A + A]);
+      assert.deepEqual((await ask({ type: 'getPiece', name: A + A })).piece, NEXT);
+      await ask({ type: 'deleteVault' });
+      await assert.rejects(ask({ type: 'follow', from: 1 }), { code: 'vault-deleted' });
+    });
+
     it('refuses everybody after a deletion, which needs no term', async t => {
       const server = await serverAt(t, await newPlace());
       const [runner, other] = [await runnerAt(server), await VaultClient.join(server, OLD)];

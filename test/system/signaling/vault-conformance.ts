@@ -12,6 +12,7 @@ import {
   RECORD_BYTES_MAX,
 } from '../../../src/runtime/vault/frames.ts';
 import type { Generation, StoredLog } from '../../../src/runtime/vault/stored-log.ts';
+import { restarting } from './vault-restarts.ts';
 
 /** An empty storage. Each call of the result starts the server anew, and gives its one vault. */
 type Setup = (t: TestContext) => Promise<() => Promise<StoredLog>>;
@@ -68,11 +69,16 @@ export async function fill<Log extends StoredLog>(log: Log, format = 2): Promise
   return log;
 }
 
-export async function contentsOf(generation: Generation) {
+/** Of a log, it also checks that a reader without a term finds the same. */
+export async function contentsOf(generation: Generation | StoredLog) {
   const { first, last } = generation;
   const records: Uint8Array[] = [];
   while (first + records.length <= last) {
     records.push(...(await generation.read(first + records.length)));
+  }
+  if ('follow' in generation) {
+    const followed = await generation.follow(first);
+    assert.deepEqual(followed, { first, last, records: last ? await generation.read(first) : [] });
   }
   const blobs: Record<string, Uint8Array | null> = {};
   for (const name of await generation.listBlobs()) blobs[name] = await generation.getBlob(name);
@@ -100,8 +106,16 @@ export const setupOf =
     };
   };
 
-/** What `StoredLog` promises. */
+/** What `StoredLog` promises, also if the server restarts before each step. */
 export function describeStoredLog(name: string, setUp: Setup): void {
+  describeSteps(name, setUp);
+  describeSteps(`${name}, with a restart before each step`, async t => {
+    const start = await setUp(t);
+    return () => restarting(start);
+  });
+}
+
+function describeSteps(name: string, setUp: Setup): void {
   type Vault = { log: StoredLog; reopen: (format?: number) => Promise<StoredLog> };
   const test = (
     title: string,
@@ -167,6 +181,19 @@ export function describeStoredLog(name: string, setUp: Setup): void {
       await unopened.putBlob(B, NEXT);
       assert.deepEqual((await unopened.listBlobs()).sort(), [A, B].sort());
       assert.deepEqual(await unopened.getBlob(A), NEXT);
+    });
+
+    test('is followed before it is opened, and keeps its format', async ({ log }, start) => {
+      await (await fill(log, 1)).trim(3);
+      const unopened = await start();
+      for (const from of [0, 2, 3, 4, 5, Number.MAX_SAFE_INTEGER]) {
+        const records = from < 3 ? [] : RECORDS.slice(from - 1);
+        assert.deepEqual(await unopened.follow(from), { first: 3, last: 4, records });
+      }
+      assert.equal(unopened.format, 1);
+      await unopened.open(1);
+      await unopened.append(NEXT, DURABLE);
+      assert.deepEqual(await unopened.follow(5), { first: 3, last: 5, records: [NEXT] });
     });
 
     for (const isEnd of [false, true]) {
@@ -300,9 +327,9 @@ export function describeStoredLog(name: string, setUp: Setup): void {
         assert.equal(log.exists, hasLog);
         assert.deepEqual([await contentsOf(log), await contentsOf(staged)], [before, after]);
         await log.commit();
+        assert.deepEqual(await staged.getBlob(B), NEXT);
         await log.confirm();
         assert.deepEqual([log.exists, log.format, await contentsOf(log)], [true, 2, after]);
-        assert.deepEqual(await staged.getBlob(B), NEXT);
         assert.deepEqual(await contentsOf(await reopen()), after);
       });
 

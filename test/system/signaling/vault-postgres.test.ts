@@ -108,6 +108,15 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await assert.rejects(second.confirm(), TAKEN);
     });
 
+    it("lets the other follow the log, which leaves the runner's fence alone", async t => {
+      const { first, second } = await setUp(t);
+      await fill(first);
+      assert.deepEqual(await second.follow(1), { first: 1, last: 4, records: RECORDS });
+      await first.append(NEXT, DURABLE);
+      assert.deepEqual(await second.follow(5), { first: 1, last: 5, records: [NEXT] });
+      await first.confirm();
+    });
+
     it('tells the other of a new vault, which it cannot create again', async t => {
       const { two, first, second } = await setUp(t);
       await second.open(2);
@@ -172,6 +181,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       const runner = await runnerAt(await serverAt(t, url));
       const requests = [
         { type: 'open' },
+        { type: 'follow', from: 1 },
         { type: 'deleteVault' },
         { type: 'putPiece', name: A + A, bytes: NEXT },
         { type: 'putBlob', name: A, bytes: NEXT },

@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { blobNameOf } from '../../../scripts/lab/vault-client.ts';
 import { copyVaults } from '../../../signaling/vaults/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
-import { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
+import { SimulatedLog, unopened } from '../../../src/simulation/world/simulated-vault.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { stopClock } from './clients.ts';
 import { describeAccess } from './vault-access.ts';
@@ -31,8 +31,8 @@ const newFolder = (): string => join(fs.mkdtempSync(join(ROOT, 'place-')), 'vaul
 describeStoredLog('memory', async () => {
   const log = new SimulatedLog();
   return async () => {
-    log.crash();
-    return log;
+    await log.abandon(); // As with the other storages, the process ends and the power stays.
+    return unopened(log);
   };
 });
 describeStoredLog('files', setupOf(newFolder));
@@ -85,6 +85,16 @@ describe("a vault's folder", () => {
     await log.abandon();
     await log.open(2);
     assert.deepEqual((await contentsOf(log)).records, RECORDS);
+  });
+
+  it('is followed as it was put back, while its runner must open it again', async t => {
+    const { log, folder } = await setUp(t);
+    fs.cpSync(folder, `${folder}.old`, { recursive: true });
+    await log.append(NEXT, DURABLE);
+    fs.rmSync(folder, { recursive: true });
+    fs.renameSync(`${folder}.old`, folder);
+    assert.deepEqual(await log.follow(1), { first: 1, last: 4, records: RECORDS });
+    await assert.rejects(log.append(NEXT, DURABLE), /changed or deleted/);
   });
 
   it('is created again after all vaults were deleted', async t => {
