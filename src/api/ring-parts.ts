@@ -2,7 +2,6 @@ import { remember, type PeerId } from '../core/kernel/machine.ts';
 import type { PeerEvent } from '../core/peer/contract.ts';
 import { nameOf } from '../core/replication/lineage/lineage-tag.ts';
 import { refusePipe } from '../runtime/link/pipe-link.ts';
-import { writeOfflineMark } from '../runtime/store/offline-store.ts';
 import { CALL_TIMEOUT_MS, encodePayload } from './arguments.ts';
 import type { CheckedOptions } from './options.ts';
 import type { Calls } from './calls/calls.ts';
@@ -127,9 +126,9 @@ export class RingParts implements ClockSource {
   /** See `Tabring.enableOffline`. */
   enableOffline(): void {
     this.supervisor.checkNotLeft();
-    if (!this.tab.storagePrefix) return;
+    if (!this.tab.offlineMark) return;
     this.isOfflineEnabled = true;
-    writeOfflineMark(this.tab.network, this.lineage.current);
+    this.tab.offlineMark.write(this.lineage.current);
     this.supervisor.changed();
   }
 

@@ -8,7 +8,6 @@ import type { Role } from '../core/ring/traits.ts';
 import { Part } from '../runtime/part.ts';
 import { newSecret, RANDOM_BYTES } from '../runtime/secrets/generated-secret.ts';
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
-import { readOfflineMark } from '../runtime/store/offline-store.ts';
 import type { ImportOptions } from '../runtime/store/transfer.ts';
 import type { VaultFiles } from '../runtime/vault/vault-contract.ts';
 import { checkDelay, checkFunction, checkTimeout, JOIN_TIMEOUT_MS } from './arguments.ts';
@@ -60,14 +59,18 @@ const portablePart = new Part(() => import('./lifecycle/portable.ts'));
 /** Only `tabring-member` needs it. */
 const inspectionPart = new Part(() => import('./monitoring/inspect-slots.ts'));
 
-let joinWith: (platform: Platform, options: JoinOptions) => Promise<Tabring>;
+let joinWith: typeof joinOn;
 
 /** The parts behind each ring, for `tabring/snapshots`. */
 export const partsOfRings = new WeakMap<object, RingParts>();
 
 /** `Tabring.join` with the clock, randomness, store and links of another platform than the page: a simulation. */
-export function joinOn(platform: Platform, options: JoinOptions): Promise<Tabring> {
-  return joinWith(platform, options);
+export function joinOn(
+  platform: Platform,
+  options: JoinOptions,
+  how?: { readonly mayBeEarly: boolean },
+): Promise<Tabring> {
+  return joinWith(platform, options, how);
 }
 
 /** The events of a `Tabring`, by name. */
@@ -112,7 +115,7 @@ export class Tabring extends RingMessaging {
   #members: readonly SurveyMember[] = [];
 
   static {
-    joinWith = (platform, options) => Tabring.#join(platform, options);
+    joinWith = (platform, options, how) => Tabring.#join(platform, options, how);
   }
 
   /**
@@ -165,8 +168,7 @@ export class Tabring extends RingMessaging {
     const parts = new RingParts(checked, platform.environment, await openTab(signal));
     joining = parts;
     const ring = new Tabring(parts);
-    const mark =
-      mayBeEarly && ring.storagePrefix !== null ? readOfflineMark(parts.tab.network) : null;
+    const mark = (mayBeEarly && parts.tab.offlineMark?.read()) || null;
     if (mark) parts.lineage.set(mark);
     await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
     tellMemoryOnly(ring);

@@ -1,1 +1,5 @@
-export { hasSimulatedPageEnded, simulatedStorage } from '../api/platform/simulated-storage.ts';
+export {
+  hasSimulatedPageEnded,
+  simulatedBrowsers,
+  simulatedStorage,
+} from '../api/platform/simulated-storage.ts';

@@ -16,6 +16,7 @@ import type { Session } from '../../runtime/session-contract.ts';
 import { PageSession } from '../../runtime/session.ts';
 import { afterForget, watchForget } from '../../runtime/store/forget-notice.ts';
 import { storagePrefixOf } from '../../runtime/store/layer-storage.ts';
+import { readOfflineMark, writeOfflineMark } from '../../runtime/store/offline-store.ts';
 import { clearFormer, OwnStore } from '../../runtime/store/own-store.ts';
 import { askToPersist } from '../../runtime/store/persistence.ts';
 import { StorageMeter, type StorageState } from '../../runtime/store/storage-meter.ts';
@@ -113,6 +114,7 @@ class PageTab implements Tab {
   readonly store: OwnStore;
   readonly #options: CheckedOptions;
   readonly storagePrefix: string | null;
+  readonly offlineMark: Tab['offlineMark'];
   readonly keys: TabKeys | null;
   readonly #iceServers: ReturnType<typeof iceServersOf>;
   readonly #profile: PageProfile;
@@ -130,6 +132,9 @@ class PageTab implements Tab {
     const { role, label, placement } = options;
     const hasDisk = this.store.isOnDisk || typeof options.store === 'object';
     this.storagePrefix = hasDisk && this.hasWebLocks ? storagePrefixOf(network) : null;
+    this.offlineMark = this.storagePrefix
+      ? { read: () => readOfflineMark(network), write: mark => writeOfflineMark(network, mark) }
+      : null;
     const isInMemory =
       typeof options.store === 'object'
         ? options.store.kind === 'memory'

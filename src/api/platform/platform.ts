@@ -4,6 +4,7 @@ import type { Role } from '../../core/ring/traits.ts';
 import type { PageLifecycleListener } from '../../runtime/lifecycle/page-lifecycle.ts';
 import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import type { Session, SessionListener } from '../../runtime/session-contract.ts';
+import type { OfflineMark } from '../../runtime/store/offline-store.ts';
 import type { OwnStore } from '../../runtime/store/own-store.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
 import type { Environment } from './environment.ts';
@@ -33,6 +34,8 @@ export interface Tab {
   /** See `Tabring.storagePrefix`. Absent in a simulation. */
   readonly storagePrefix?: string | null;
   readonly store: TabStore;
+  /** The lineage of the browser's offline collections. Null if the tab stores nothing on disk. */
+  readonly offlineMark: { read(): OfflineMark | null; write(mark: OfflineMark): void } | null;
   /** Null without a secret. */
   readonly keys: TabKeys | null;
   /** The last known state of the browser's storage. */

@@ -12,6 +12,19 @@ export function simulatedStorage<T>(ring: object, name: string, create: () => T)
   return storage?.get(name) as T | undefined;
 }
 
+/** What the simulated tabs of one browser share for their outbox. The methods are those of the outbox's `Device`. */
+export interface SimulatedBrowser {
+  /** The records on the browser's disk; `create` makes them at the first call. */
+  records<T>(create: () => T): T;
+  exclusively(work: () => Promise<void>): Promise<void>;
+  announce(): void;
+  listen(listener: () => void): void;
+  close(): void;
+}
+
+/** The browser of each simulated ring that has a disk. */
+export const simulatedBrowsers = new WeakMap<object, SimulatedBrowser>();
+
 /** The key under which the environment of a simulated page tells whether the page has crashed or closed. */
 export const HAS_ENDED = /* @__PURE__ */ Symbol('hasEnded');
 

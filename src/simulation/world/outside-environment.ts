@@ -16,6 +16,7 @@ type World = {
 /** The environment of a page without a peer, whose clock is right. Its code stops for good when `ended` fires. */
 export function outsideEnvironment(world: World, ended: AbortSignal): Environment {
   const { loop, time, epochMs, random } = world;
+  const loadedMs = time.now();
   const after: Environment['after'] = (delayMs, callback) => {
     let isWanted = true;
     time.after(delayMs > 0 ? Math.max(delayMs, TIMER_MS_MIN) : 0, () => {
@@ -26,7 +27,7 @@ export function outsideEnvironment(world: World, ended: AbortSignal): Environmen
     return () => void (isWanted = false);
   };
   return {
-    now: time.now,
+    now: () => time.now() - loadedMs,
     wallMs: () => Math.floor(epochMs + time.now()),
     after,
     timeout(delayMs) {

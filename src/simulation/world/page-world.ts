@@ -31,6 +31,10 @@ export type SiteOptions = Pick<VaultSite, 'config'> & {
 export interface SessionWorld extends PageClockWorld {
   /** Whether the signaling server says that the network has a vault. */
   hasVault(): boolean;
+  /** See `SimulationOptions`. */
+  hasEarlyJoins(): boolean;
+  /** All tabs that the host's browser has had. */
+  tabsInBrowser(host: SimulatedPeer): readonly SimulatedPeer[];
   /** What the tabs of the page's browser share on its disk. */
   browserData(page: Page): Map<string, unknown>;
   vaultSite(page: Page, options: SiteOptions): SimulatedSite;

@@ -10,7 +10,7 @@ import type { Random } from './random.ts';
 export interface PageClockWorld {
   readonly loop: EventLoop;
   after(delayMs: number, happening: () => void): void;
-  /** The time on the tab's own clock, which may drift. */
+  /** The time since the page was loaded, on the tab's own clock, which may drift. */
   clockMs(host: SimulatedPeer): number;
   /** The time on the wall clock of the tab's browser, which may be wrong. */
   wallMs(host: SimulatedPeer): number;
@@ -65,6 +65,11 @@ export class Page {
     return this.#isOver;
   }
 
+  /** Whether the tab is paused or frozen. */
+  get isSuspended(): boolean {
+    return this.#frozenCount > 0 || this.#world.isPaused(this.host);
+  }
+
   /** Runs a task after the current event. Tasks that one event posts run together, as those of a real peer's step. */
   post(task: () => void): void {
     if (this.#isOver) return;
@@ -73,8 +78,7 @@ export class Page {
 
   /** Runs the tasks that wait, unless the tab is paused or frozen. */
   runTasks(): void {
-    if (this.#tasks.length === 0 || this.#frozenCount > 0) return;
-    if (this.#world.isPaused(this.host)) return;
+    if (this.#tasks.length === 0 || this.isSuspended) return;
     for (const task of this.#tasks.splice(0)) this.#run(task);
   }
 

@@ -10,6 +10,8 @@ export const TIMER_MS_MIN = 0.001;
 export class PeerClocks {
   readonly #now: () => number;
   readonly #clocks = new Map<PeerId, Clock>();
+  /** What each clock showed when its tab's page was loaded. */
+  readonly #loadedMs = new Map<PeerId, number>();
   readonly #grains = new Map<PeerId, number>();
 
   constructor(now: () => number) {
@@ -19,6 +21,15 @@ export class PeerClocks {
   readMs(peer: PeerId): number {
     const clock = this.#clocks.get(peer);
     return clock ? clock.shownMs + (this.#now() - clock.sinceMs) * clock.rate : this.#now();
+  }
+
+  /** The monotonic clock. It begins at zero with each page, as `performance.now` does. */
+  uptimeMs(peer: PeerId): number {
+    return this.readMs(peer) - (this.#loadedMs.get(peer) ?? 0);
+  }
+
+  onPageLoaded(peer: PeerId): void {
+    this.#loadedMs.set(peer, this.readMs(peer));
   }
 
   rateOf(peer: PeerId): number {
@@ -37,6 +48,7 @@ export class PeerClocks {
   share(from: PeerId, to: PeerId): void {
     const clock = this.#clocks.get(from);
     if (clock) this.#clocks.set(to, clock);
+    this.#loadedMs.set(to, this.#loadedMs.get(from) ?? 0);
   }
 
   /** The virtual time until a timer fires that the peer sets now. */

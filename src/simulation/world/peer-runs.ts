@@ -78,7 +78,7 @@ export class PeerRuns {
       damaged,
       ...(layout && { onDisk: layout }),
       // The clock advances while the peer works.
-      now: () => (readMs = Math.max(clocks.readMs(host.id), readMs + CLOCK_STEP_MS)),
+      now: () => (readMs = Math.max(clocks.uptimeMs(host.id), readMs + CLOCK_STEP_MS)),
       random: () => random.next(),
       config: this.#configOf(owner, host),
       ...(owner?.version && { version: owner.version }),

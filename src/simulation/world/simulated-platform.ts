@@ -1,7 +1,7 @@
 import { checkOptions, type CheckedOptions, type JoinOptions } from '../../api/options.ts';
 import { pipesPart } from '../../api/pipes/pipe-gate.ts';
 import type { SessionRequest, Tab, TabListener, TabStore } from '../../api/platform/platform.ts';
-import { simulatedStorages } from '../../api/platform/simulated-storage.ts';
+import { simulatedBrowsers, simulatedStorages } from '../../api/platform/simulated-storage.ts';
 import { joinOn, type Tabring } from '../../api/tabring.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Role } from '../../core/ring/traits.ts';
@@ -9,14 +9,19 @@ import { upkeepPart } from '../../runtime/late-parts.ts';
 import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import type { Session } from '../../runtime/session-contract.ts';
 import { MemoryDisk, MemoryStore } from '../../runtime/store/memory-store.ts';
+import type { OfflineMark } from '../../runtime/store/offline-store.ts';
 import type { StoreImage } from '../../runtime/store/peer-store.ts';
 import type { StorageState } from '../../runtime/store/storage-meter.ts';
 import type { SessionWorld } from './page-world.ts';
 import type { Page } from './page.ts';
 import type { SimulatedPeer } from './peer-run.ts';
+import { browserOf, sharedRecord } from './simulated-browser.ts';
 import { keysOf } from './simulated-keys.ts';
 import { imageOf, SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
+
+/** The failures of a `join` that a real page with offline collections would not have waited for. */
+const UNREACHED: readonly string[] = ['signaling-unreachable', 'unreachable', 'timeout'];
 
 /** Loads the parts of the library that a page loads after it has joined, and that of pipes. */
 export async function loadParts(): Promise<void> {
@@ -46,8 +51,16 @@ export async function joinIn(
     load: () => Promise.resolve(),
     prepare: () => Promise.resolve(() => Promise.resolve(tab)),
   };
-  const ring = await joinOn(platform, options);
-  if (checked.store !== 'memory') simulatedStorages.set(ring, page.host.serviceData);
+  const mayBeEarly = world.hasEarlyJoins();
+  const ring = await joinOn(platform, options, { mayBeEarly }).catch((error: unknown) => {
+    const isOffline = error instanceof TabringError && UNREACHED.includes(error.code);
+    if (mayBeEarly || !isOffline || !tab.offlineMark?.read()) throw error;
+    return joinOn(platform, options, { mayBeEarly: true });
+  });
+  if (checked.store !== 'memory') {
+    simulatedStorages.set(ring, page.host.serviceData);
+    simulatedBrowsers.set(ring, browserOf(world, page));
+  }
   return ring;
 }
 
@@ -59,6 +72,7 @@ type TabOptions = Omit<CheckedOptions, 'degree'> & {
 class SimulatedTab implements Tab {
   readonly network: string;
   readonly store: TabStore;
+  readonly offlineMark: Tab['offlineMark'];
   readonly keys: TabKeys;
   readonly storage: StorageState = { isPersistent: true, usageBytes: null, quotaBytes: null };
   readonly hasWebLocks = true;
@@ -84,6 +98,16 @@ class SimulatedTab implements Tab {
       close: () => Promise.resolve(),
     };
     const { role, placement, label, store } = options;
+    const kept = (): { mark?: OfflineMark } =>
+      sharedRecord(world, page.host, 'offline-mark', () => ({}));
+    this.offlineMark =
+      store === 'memory'
+        ? null
+        : {
+            read: () => kept().mark ?? null,
+            write: ({ id, isContinuation }) =>
+              void (page.isOver || (kept().mark = { id, isContinuation })),
+          };
     const { profile } = page.host;
     page.host.isInMemory = store === 'memory';
     const isLasting = profile.isLasting && store !== 'memory';

@@ -92,10 +92,12 @@ export class SimulatedSession implements Session {
     if (this.#page.isOver) return never();
     try {
       if (!signal.aborted) this.#begin();
+      const { isReturning, isEarly, onClaimed } = this.#options;
+      if (isEarly) onClaimed?.(this.#page.host.id);
       // With `AbortSignal.any`, Node would keep the whole simulation of a tab that crashes while it waits here.
       await unlessAborted(unlessAborted(this.#placed.reached, this.#ended.signal), signal);
-      if (this.vault && !this.#options.isReturning) {
-        await unlessAborted(this.vault.settled(this.#ended.signal), signal);
+      if (this.vault && (!isReturning || isEarly)) {
+        await unlessAborted(this.vault.settled(this.#ended.signal, { mayFail: !isEarly }), signal);
       }
     } catch (error) {
       await this.end();

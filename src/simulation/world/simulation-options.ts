@@ -46,6 +46,11 @@ export type SimulationOptions = {
    */
   readonly hasOneNetwork?: boolean;
   /**
+   * Lets `join` and `reload` resolve at once in a browser with offline collections, as in a real page: the status is
+   * then `'joining'`. Otherwise they wait for the ring, and resolve in that way only if it cannot be reached.
+   */
+  readonly hasEarlyJoins?: boolean;
+  /**
    * The networks that the signaling server marks as having an always-on peer, as with `tabring-signaling --always-on`.
    * A new device waits for a member of such a network instead of founding it.
    */

@@ -112,6 +112,8 @@ export class Simulation {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
     return {
       hasVault: () => this.#signaling.isUp && (this.vault.log.isInUse || this.vault.log.isDeleted),
+      hasEarlyJoins: () => this.#parts.options.hasEarlyJoins ?? false,
+      tabsInBrowser: ({ profile }) => this.#tabs.inBrowser(profile.browser),
       browserData: page => browserData(this.#parts, page),
       vaultSite: (page, options) => {
         const { steps, contacts } = this.#runs;
@@ -121,7 +123,7 @@ export class Simulation {
       loop: this.#loop,
       random: this.random,
       after: this.#time.after,
-      clockMs: ({ id }) => this.#clocks.readMs(id),
+      clockMs: ({ id }) => this.#clocks.uptimeMs(id),
       wallMs: ({ id, profile }) =>
         this.#clocks.readMs(id) + this.#tabs.wallOffsetMs(profile.browser),
       clockRate: ({ id }) => this.#clocks.rateOf(id),
@@ -230,6 +232,7 @@ export class Simulation {
     const host = isKept
       ? known
       : this.#tabs.add({ ...peer, role: options?.role ?? 'auto' }, known, { joinsRest: true });
+    this.#clocks.onPageLoaded(host.id);
     const page = this.#pages.open(host);
     const join = (): Promise<Tabring> => this.#pages.join(page, options);
     if (this.#loop.isDriven) return join();
@@ -385,7 +388,7 @@ export class Simulation {
     const host = this.tabOf(tab);
     this.crash(host);
     host.store.wipe();
-    host.serviceData = new Map();
+    this.#tabs.clearServiceData(host);
   }
 
   /** Whether the peer's store is writing. */

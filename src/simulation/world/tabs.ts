@@ -50,6 +50,13 @@ export class Tabs {
     return all.flatMap(other => (other.serviceData === host?.serviceData ? other.id : []));
   }
 
+  /** Empties the disk of the services, also for the peers that the tab has run before. */
+  clearServiceData({ id }: SimulatedPeer): void {
+    const empty = new Map<string, unknown>();
+    for (const host of this.idsInTab(id).flatMap(one => this.hosts.get(one) ?? []))
+      host.serviceData = empty;
+  }
+
   /** How far the wall clock of the browser is ahead of the monotonic clocks of its tabs. */
   wallOffsetMs(browser: string): number {
     return this.#world.epochMs + (this.#clockOffsets.get(browser) ?? 0);

@@ -1,4 +1,4 @@
-import { hasSimulatedPageEnded, simulatedStorage } from '../../../../../kit/simulated-storage.ts';
+import { hasSimulatedPageEnded, simulatedBrowsers } from '../../../../../kit/simulated-storage.ts';
 import { Turns } from '../../../../../kit/turns.ts';
 import type { Device, DiskTransaction } from './device.ts';
 
@@ -33,12 +33,11 @@ export class MemoryRecords {
   }
 }
 
-/** The device of a simulated tab, or of one that stores nothing on disk. It shares nothing with other tabs. */
+/** The device of a simulated tab, or of one that stores nothing on disk and so shares nothing with other tabs. */
 export function memoryDevice(ring: object, environment: object): Device {
-  return recordsDevice(
-    simulatedStorage(ring, 'offline', () => new MemoryRecords()),
-    environment,
-  );
+  const browser = simulatedBrowsers.get(ring);
+  const kept = browser?.records(() => new MemoryRecords());
+  return { ...recordsDevice(kept, environment), ...browser };
 }
 
 /** `kept`: the records on a simulated disk, if there is one. */
