@@ -1,5 +1,6 @@
 import { BY_LIBRARY } from '../api/lifecycle/open-writes.ts';
-import type { TransactionOptions } from '../index.ts';
+import type { Transaction, TransactionOptions } from '../index.ts';
+import { isVaultFull } from './errors.ts';
 
 export { checkNesting } from '../api/data/nesting.ts';
 export { reportOnce, reportOutsideWrite } from '../api/data/outside-calls.ts';
@@ -31,5 +32,28 @@ export function asService<Ring extends { transaction: unknown }>(
         [BY_LIBRARY]: true,
       });
   const methods = { transaction: outside('transaction'), commit: outside('commit') };
+  return methods as unknown as Pick<Ring, Method & keyof Ring>;
+}
+
+/**
+ * Like `asService`, for writes that reads and deletions depend on, such as a schema, an index or a claim. They commit in
+ * a full vault too. So they must not store new data of the application.
+ */
+export function asUpkeep<Ring extends { transaction: unknown }>(
+  ring: Ring,
+): Pick<Ring, Method & keyof Ring> {
+  type Work = (tx: Transaction) => unknown;
+  const service = asService(ring) as unknown as Record<Method, Begin>;
+  const passing = (method: Method) => (work: Work, options: TransactionOptions) =>
+    (service[method](work, options) as Promise<unknown>).catch((error: unknown) => {
+      if (!isVaultFull(error)) throw error;
+      const again: Work = tx => {
+        // A full vault admits a transaction that deletes a key, even one that has no value.
+        tx.partition('tabring/upkeep').delete('-');
+        return work(tx);
+      };
+      return service[method](again, options);
+    });
+  const methods = { transaction: passing('transaction'), commit: passing('commit') };
   return methods as unknown as Pick<Ring, Method & keyof Ring>;
 }

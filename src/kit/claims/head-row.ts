@@ -1,4 +1,4 @@
-import { asService } from '../transactions.ts';
+import { asService, asUpkeep } from '../transactions.ts';
 import {
   TabringError,
   type Commit,
@@ -92,7 +92,7 @@ export class HeadRow<Head extends Claim> {
   ): Promise<Known<Head>> {
     const { change = taken => taken, ...rest } = options;
     const me: PeerId = this.#ring.id;
-    const commit = await asService(this.#ring).commit(async tx => {
+    const commit = await asUpkeep(this.#ring).commit(async tx => {
       const head = await this.get(tx);
       const taken = head.epoch === seenEpoch ? change(takenBy(head, me)) : null;
       return taken ? this.put(tx, taken) : head;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { countSchema } from '../../kit/claims/index.ts';
 import { codeOf, retryReasonOf } from '../../kit/errors.ts';
-import { asService } from '../../kit/transactions.ts';
+import { asUpkeep } from '../../kit/transactions.ts';
 import type { Tabring, Transaction, Value } from '../../index.ts';
 import { QueueError } from './errors.ts';
 import { CAPACITY_BYTES_MAX, LANE_COUNT_MAX } from './limits.ts';
@@ -105,7 +105,7 @@ export class Definition {
 
   async #read(): Promise<Shape> {
     const expected = this.#declared.lanes ?? this.#known?.lanes;
-    const shape = await asService(this.ring).transaction(async tx => {
+    const shape = await asUpkeep(this.ring).transaction(async tx => {
       const control = tx.partition(this.control);
       const found: Value | undefined = await control.get(SHAPE_KEY);
       const stored = found === undefined ? null : parseRow(shapeSchema, SHAPE_KEY, found);

@@ -1,6 +1,6 @@
 import type { Environment, Value } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
-import { asService } from '../../../kit/transactions.ts';
+import { asUpkeep } from '../../../kit/transactions.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
 import { findIndex, revised, without, type SchemaWishes } from '../model/schema-revision.ts';
 import type {
@@ -109,7 +109,7 @@ export class Layout {
 
   /** Changes the stored schema. `change` returns undefined to leave it as it is. */
   async update(change: (schema: SchemaRecord) => SchemaRecord | undefined): Promise<void> {
-    await asService(this.store).transaction(async tx => {
+    await asUpkeep(this.store).transaction(async tx => {
       const after = change(asSchema(await tx.partition(this.name).get(SCHEMA)));
       if (after) tx.partition(this.name).put(SCHEMA, after);
     });
@@ -120,7 +120,7 @@ export class Layout {
   async require(number: number): Promise<void> {
     for (let from = KEY_START; from !== KEY_END;) {
       const key = from;
-      from = await asService(this.store).transaction(async tx => {
+      from = await asUpkeep(this.store).transaction(async tx => {
         const { run, bounds } = await this.rows.runOf(tx, key);
         if (bounds.schema < number) run.put(BOUNDS, { ...bounds, schema: number });
         return bounds.high;
@@ -144,7 +144,7 @@ export class Layout {
 
   /** Begins with empty maps. The rows are those of another founding then. */
   async beginAnew(): Promise<void> {
-    await asService(this.store).transaction(tx => this.beginAnewIn(tx));
+    await asUpkeep(this.store).transaction(tx => this.beginAnewIn(tx));
     await this.readSchema();
   }
 
@@ -228,13 +228,13 @@ export class Layout {
       }
       this.#write(tx, after);
     };
-    await asService(this.store).transaction(work);
+    await asUpkeep(this.store).transaction(work);
     return this.readSchema();
   }
 
   /** Takes an index out of the schema; `clearDropped` deletes its entries. One that is ready has not failed. */
   async drop(id: string, reason?: DroppedIndex['reason']): Promise<void> {
-    await asService(this.store).transaction(async tx => {
+    await asUpkeep(this.store).transaction(async tx => {
       const before = asSchema(await tx.partition(this.name).get(SCHEMA));
       if (!before.indexes.some(index => index.id === id && !(reason && index.isReady))) return;
       const dropped = { id, isCleared: false, ...(reason && { reason }) };

@@ -75,7 +75,7 @@ export class Custodian {
     const { port, disk } = this.#context;
     const record = await disk.exclusive(file.id, async () => {
       await commit();
-      return port.transaction(async tx => {
+      return port.addition(async tx => {
         const rows = new FileRows(tx, file.id);
         const added = stamped(await this.#added(rows, file), this.#context);
         const entered = await this.#withOwnRole(tx, file.id, added, false);

@@ -31,7 +31,10 @@ export interface RingPort {
   readonly peer: PeerId;
   readonly isAlwaysOn: boolean;
   readonly lineage: Pick<Lineage, 'id' | 'isContinuation' | 'hasMerged'>;
+  /** Commits in a full vault too, because files must stay readable and collectable there. */
   transaction<T>(work: (tx: RowTransaction) => Promise<T>, options?: CallOptions): Promise<T>;
+  /** The transaction that enters a new file. A full vault refuses it. */
+  addition: RingPort['transaction'];
   get(partition: string, sortKey: string, options?: CallOptions): Promise<Value | undefined>;
   /** Reads a page with background priority. */
   range(partition: string, range: RangeOptions): Promise<RangePage>;

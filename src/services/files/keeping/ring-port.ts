@@ -1,6 +1,6 @@
 import type { Environment, PeerId, Tabring } from '../../../index.ts';
 import { sharedTime } from '../../../kit/time/index.ts';
-import { asService } from '../../../kit/transactions.ts';
+import { asService, asUpkeep } from '../../../kit/transactions.ts';
 import { onAbort } from '../../../kit/waiting.ts';
 import type { RingPort } from './port.ts';
 import { Routine, tolerate } from './routine.ts';
@@ -27,7 +27,8 @@ export function portOf(
     get lineage() {
       return ring.lineage;
     },
-    transaction: (work, options) => asService(ring).transaction(work, options),
+    transaction: (work, options) => asUpkeep(ring).transaction(work, options),
+    addition: (work, options) => asService(ring).transaction(work, options),
     get: (partition, sortKey, options) => ring.partition(partition).get(sortKey, options),
     range: (partition, range) =>
       ring.partition(partition).range({ ...range, priority: 'background' }),

@@ -6,7 +6,7 @@ import {
   type Known,
 } from '../../../kit/claims/index.ts';
 import { isTransient } from '../../../kit/errors.ts';
-import { asService } from '../../../kit/transactions.ts';
+import { asUpkeep } from '../../../kit/transactions.ts';
 import { backoffMs, sleep } from '../../../kit/waiting.ts';
 import type { PeerId } from '../../../index.ts';
 import type { Reply } from '../protocol.ts';
@@ -267,7 +267,7 @@ export class Seat {
 
   async #release({ row }: LanePlace, held: Head, heir: PeerId | null): Promise<void> {
     const { ring, definition } = this.#settings;
-    await asService(ring).transaction(
+    await asUpkeep(ring).transaction(
       async tx => {
         const head = await row.get(tx);
         if (head.stamp !== held.stamp) return;

@@ -1,6 +1,6 @@
 import type { Tabring } from '../../../../index.ts';
 import { leaveSignal } from '../../../../kit/closing.ts';
-import { codeOf, isRetryable } from '../../../../kit/errors.ts';
+import { codeOf, isRetryable, isVaultFull } from '../../../../kit/errors.ts';
 import { waitForLock } from '../../../../kit/locks.ts';
 import type { OfflineFiles, OnlineAdd } from '../../../../kit/offline-files.ts';
 import { backoffMs, sleep, unlessAborted, withSignals } from '../../../../kit/waiting.ts';
@@ -96,6 +96,8 @@ export class PeerRoom implements OfflineFiles {
       try {
         if (this.#ports.isOnline()) return await this.#attempt(id, signal);
       } catch (error) {
+        // If the edit waited for room, so would the deletions behind it.
+        if (isVaultFull(error)) throw error;
         // The application's `openFiles` may replace the files that attachments have opened.
         if (!isRetryable(error) && codeOf(error) !== 'closed') throw error;
       }

@@ -1,4 +1,4 @@
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { attachmentsOf } from '../../model/attachment.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
@@ -56,10 +56,7 @@ export async function recount(
   const pairs = [...wanted.values(), ...(store.lineage?.isContinuation ? [] : surplus)];
   await repair(context, pairs);
   await recountUsage(store);
-  await asService(store).transaction(
-    async tx => tx.partition(RECOUNTS).put(name, task),
-    BACKGROUND,
-  );
+  await asUpkeep(store).transaction(async tx => tx.partition(RECOUNTS).put(name, task), BACKGROUND);
 }
 
 /**
@@ -82,7 +79,7 @@ async function holdListed(
     ),
   );
   const write = (plan: (tx: StoreTransaction) => Promise<() => void>): Promise<void> =>
-    asService(store).transaction(async tx => (await plan(tx))(), BACKGROUND);
+    asUpkeep(store).transaction(async tx => (await plan(tx))(), BACKGROUND);
   for (const [key, { row, file }] of wanted) {
     if (!held.delete(key)) await write(tx => ledger.planHold(tx, { collection, row }, file, null));
   }
@@ -95,7 +92,7 @@ async function holdListed(
 async function repair(context: OperationContext, pairs: readonly Pair[]): Promise<void> {
   const { layout, store, name } = context;
   for (const [row, fileId] of pairs) {
-    await asService(store).transaction(async tx => {
+    await asUpkeep(store).transaction(async tx => {
       await context.guard(tx, layout.rows.locate(tx, rowKey(row)), BACKGROUND);
       const { value, bounds } = await layout.rows.locate(tx, rowKey(row));
       const { files = [] } = await layout.schema(bounds.schema);
@@ -126,7 +123,7 @@ async function recountUsage(store: PartitionStore): Promise<void> {
       if (open && !open.has(payer)) continue;
       const known = before.get(payer) as ledger.Usage | undefined;
       if (known?.bytes === bytes && isSameValue(known, after.get(payer))) continue;
-      const isSet = await asService(store).transaction(async tx => {
+      const isSet = await asUpkeep(store).transaction(async tx => {
         const used = tx.partition(ledger.USED);
         if (!isSameValue(await used.get(payer), known)) return false;
         used.put(payer, { bytes, revision: (known?.revision ?? 0) + 1 });

@@ -1,6 +1,6 @@
 import type { Value } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { Turns } from '../../../../kit/turns.ts';
 import { findConstraint, type Referrer } from '../../model/constraints/constraint.ts';
 import { isSpanIndex } from '../../model/constraints/span-index.ts';
@@ -106,13 +106,13 @@ export class ConstraintUpkeep {
       const breach = { id: row[key] as RowId, field: one.name, code: 'not-found' } as const;
       if (one.constraint.onDelete && (await this.#resumeCascade(breach.id))) continue;
       const stored = (await validator.accept(row)).row;
-      await asService(store).transaction(
+      await asUpkeep(store).transaction(
         tx => recordBreach(layout, tx, { ...breach, row: stored }),
         BACKGROUND,
       );
     }
     const done = { ...due, version: Math.max(version, due.version) };
-    await asService(store).transaction(
+    await asUpkeep(store).transaction(
       async tx => tx.partition(partition).put(one.name, done),
       BACKGROUND,
     );
@@ -121,7 +121,7 @@ export class ConstraintUpkeep {
   /** A merge has kept this orphan only for its parent, whose deletion a person has chosen since. Returns whether it is gone. */
   async #resumeCascade(id: RowId): Promise<boolean> {
     const context = this.#context;
-    const deleting = asService(context.store).transaction(async tx => {
+    const deleting = asUpkeep(context.store).transaction(async tx => {
       const row = (await context.layout.rows.locate(tx, rowKey(id))).value as StoredRow | undefined;
       if (!row) return true;
       if (!(await wasKeptForParent(tx, context.name, { id, row }))) return false;

@@ -1,5 +1,5 @@
 import type { Value } from '../../../../index.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import {
   byStart,
   overlapsAmong,
@@ -42,7 +42,7 @@ export async function sortListed(layout: Layout, index: SpanIndex): Promise<void
     for (let at = 0; at < due.length;) {
       const some = due.slice(at, at + ROWS_AT_ONCE);
       const work = (tx: StoreTransaction): Promise<number> => sortSome(layout, tx, index, some);
-      at += await asService(layout.store).transaction(work, BACKGROUND);
+      at += await asUpkeep(layout.store).transaction(work, BACKGROUND);
     }
     const last = entries[PAGE_SIZE - 1];
     if (!last) return;
@@ -132,7 +132,7 @@ export async function repairSpans(layout: Layout, index: SpanIndex): Promise<voi
   for (const [{ id }] of overlapsAmong(sorted.sort(byStart))) doubted.push({ id });
   for (const [key, entry] of found) doubted.push({ id: (entry as SpanEntry).id, key });
   for (const one of doubted) {
-    await asService(layout.store).transaction(tx => listAgain(layout, tx, index, one), BACKGROUND);
+    await asUpkeep(layout.store).transaction(tx => listAgain(layout, tx, index, one), BACKGROUND);
   }
 }
 

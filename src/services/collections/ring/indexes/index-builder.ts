@@ -1,5 +1,5 @@
 import { isContended } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
@@ -61,12 +61,12 @@ export async function buildIndexes(
       return buildSome(context, backlog, tx, entriesMax);
     };
     try {
-      isDone = await asService(layout.store).transaction(step, BACKGROUND);
+      isDone = await asUpkeep(layout.store).transaction(step, BACKGROUND);
       failureCount = 0;
     } catch (error) {
       const failed = failureOf(error);
       if (failed) {
-        await asService(layout.store).transaction(
+        await asUpkeep(layout.store).transaction(
           tx => recordDuplicate(layout, tx, error),
           BACKGROUND,
         );

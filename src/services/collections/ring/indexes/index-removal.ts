@@ -1,4 +1,4 @@
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { asSchema, SCHEMA, type Layout } from '../layout.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
 import { BACKGROUND, type StoreTransaction } from '../../support/store.ts';
@@ -13,9 +13,9 @@ export async function clearDropped(layout: Layout): Promise<void> {
   await layout.require(number);
   for (const id of ids) {
     const { name } = layout.entries({ id });
-    while (await asService(layout.store).transaction(tx => clearSome(tx, name), BACKGROUND));
+    while (await asUpkeep(layout.store).transaction(tx => clearSome(tx, name), BACKGROUND));
   }
-  await asService(layout.store).transaction(async tx => {
+  await asUpkeep(layout.store).transaction(async tx => {
     const own = tx.partition(layout.name);
     const schema = asSchema(await own.get(SCHEMA));
     const marked = (schema.dropped ?? []).map(each => ({

@@ -1,5 +1,5 @@
 import { listConflict } from '../../../../kit/conflicts.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import type { Value } from '../../../../index.ts';
 import {
   entryOf,
@@ -78,7 +78,7 @@ async function repairIndex(repair: Repair): Promise<void> {
   const keys = new Set(wanted.map(({ key }) => key));
   for (const key of found.keys()) {
     if (!keys.has(key)) {
-      await asService(layout.store).transaction(
+      await asUpkeep(layout.store).transaction(
         tx => removeStale(layout, tx, index, key),
         BACKGROUND,
       );
@@ -88,7 +88,7 @@ async function repairIndex(repair: Repair): Promise<void> {
   for (const { id, key } of wrong) {
     if (!index.isReady && !found.has(key)) continue;
     while (
-      !(await asService(layout.store).transaction(tx => restoreEntry(repair, tx, id), BACKGROUND))
+      !(await asUpkeep(layout.store).transaction(tx => restoreEntry(repair, tx, id), BACKGROUND))
     );
   }
 }

@@ -15,7 +15,7 @@ import {
 } from '../../../../kit/changes.ts';
 import { listConflict } from '../../../../kit/conflicts.ts';
 import { codeOf } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { changedInterval } from '../../model/constraints/intervals.ts';
 import { isSpanIndex } from '../../model/constraints/span-index.ts';
 import type { IndexEntry, RowId, StoredRow } from '../../model/index-entry.ts';
@@ -126,7 +126,7 @@ export class ChangeApplier {
           : [];
       });
       await makeRoomFor(layout, added, false);
-      await asService(store).transaction(tx => this.#applyIn(tx, rows, isLast), BACKGROUND);
+      await asUpkeep(store).transaction(tx => this.#applyIn(tx, rows, isLast), BACKGROUND);
     } catch (error) {
       const isMissing = isWithoutCopy(store, error);
       if (!isMissing && !LASTING.has(codeOf(error))) throw error;

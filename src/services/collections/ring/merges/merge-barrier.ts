@@ -1,7 +1,7 @@
 import type { Value } from '../../../../index.ts';
 import { inboxesOf } from '../../../../kit/conflicts.ts';
 import { codeOf, isContended } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { onDemand } from '../../support/on-demand.ts';
 import { inTime } from '../../support/waiting.ts';
 import { repairCollection } from '../indexes/index-repair.ts';
@@ -285,7 +285,7 @@ export class MergeBarrier {
 
   #writeNote(key: string, value: Value): Promise<void> {
     const { store } = this.#context.layout;
-    return asService(store).transaction(
+    return asUpkeep(store).transaction(
       async tx => tx.partition(REUNIONS).put(key, value),
       BACKGROUND,
     );

@@ -1,5 +1,5 @@
 import { WITHHELD_PREFIX } from '../../../../kit/conflicts.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { behindAll, KEY_START } from '../../model/sort-key.ts';
 import { BACKGROUND, entriesOf } from '../../support/store.ts';
 import type { Layout } from '../layout.ts';
@@ -15,7 +15,7 @@ export async function restoreWithheld(layout: Layout): Promise<string[]> {
     part: key.slice(WITHHELD_PREFIX.length),
     indexes,
   }));
-  await asService(store).transaction(async tx => {
+  await asUpkeep(store).transaction(async tx => {
     const [own, schema] = [tx.partition(name), await layout.schemaIn(tx)];
     const rows = layout.rowsOf(schema);
     for (const map of [rows, ...schema.indexes.map(index => layout.entries(index))]) {

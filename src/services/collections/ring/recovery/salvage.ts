@@ -1,4 +1,4 @@
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import type { Value } from '../../../../index.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type IndexEntry, type RowId } from '../../model/index-entry.ts';
@@ -93,7 +93,7 @@ export class Salvage {
   }
 
   async end(begun: string): Promise<void> {
-    await asService(this.#layout.store).transaction(async tx => {
+    await asUpkeep(this.#layout.store).transaction(async tx => {
       const own = tx.partition(this.#layout.name);
       const state = asState(await own.get(STATE));
       if (state.isMoving && state.checked.join() === begun) {
@@ -131,7 +131,7 @@ export class Salvage {
     const damage = await findDamage(layout, { schema, survivors, wasKnown });
     const checked = [...state.checked, ...due.map(({ id }) => id)];
     const step: Step = work =>
-      asService(layout.store).transaction(async tx => {
+      asUpkeep(layout.store).transaction(async tx => {
         if (await this.#isUnchanged(tx, schema, state)) await work(tx);
       });
     if (!damage) return step(tx => tx.partition(layout.name).put(STATE, { ...state, checked }));

@@ -1,5 +1,5 @@
 import { codeOf } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import { inParts } from '../writes/in-parts.ts';
 import { asBase, baseKey, entryPrefix, listKey, listOf, type Base } from './run-journal.ts';
@@ -57,13 +57,13 @@ export async function replayJournal(
   for await (const entries of pagesOf(store.partition(run), range)) {
     const sized = entries.map(([entry, row]) => ({ entry, byteCount: sizeOf(row) }));
     for (const part of inParts(sized, { countMax: ENTRIES_AT_ONCE, bytesMax: BYTES_AT_ONCE })) {
-      await asService(store).transaction(async tx => {
+      await asUpkeep(store).transaction(async tx => {
         const replay = { map, run, prefix, base };
         await Promise.all(part.map(({ entry }) => replayEntry(tx, replay, entry)));
       }, BACKGROUND);
     }
   }
-  await asService(store).transaction(async tx => {
+  await asUpkeep(store).transaction(async tx => {
     tx.partition(run).delete(baseKey(lineage));
     tx.partition(listOf(map.name)).delete(listKey(journaled));
   });

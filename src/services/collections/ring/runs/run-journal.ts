@@ -1,7 +1,7 @@
 import type { Value } from '../../../../index.ts';
 import { hasBases } from '../../../../kit/recoveries.ts';
 import { isContended } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import type { Bounds, JournaledRun } from './run-upkeep.ts';
 import { KEY_END } from '../../model/sort-key.ts';
@@ -97,7 +97,7 @@ export class RunJournal {
     { lineage }: JournaledRun,
     runs: readonly { readonly name: string }[],
   ): Promise<void> {
-    await asService(this.#store).transaction(async tx => {
+    await asUpkeep(this.#store).transaction(async tx => {
       for (const { name } of runs) this.#list(tx, { lineage, run: name });
     });
   }
@@ -129,7 +129,7 @@ export class RunJournal {
     if (known !== undefined) return asBase(known);
     const rows = await entriesOf(run, { to: KEY_END });
     const hashes = rows.map(([rowKey, row]) => [hashOf(rowKey), hashOf(row)]);
-    return asService(this.#store).transaction(async tx => {
+    return asUpkeep(this.#store).transaction(async tx => {
       const stored = await tx.partition(origin.run).get(key);
       if (stored !== undefined) return asBase(stored);
       tx.partition(origin.run).put(key, hashes);

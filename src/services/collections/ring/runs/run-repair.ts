@@ -1,5 +1,5 @@
 import type { Value } from '../../../../index.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { directoryValue, readDirectoryEntry } from './run-directory.ts';
 import { hashOf } from '../../model/values/hash-value.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
@@ -45,7 +45,7 @@ export async function repairRuns(
   const listed = await entriesOf(store.partition(map.name), {});
   const runs = listed.map(entry => readDirectoryEntry(...entry));
   for (const { low } of runs) {
-    await asService(store).transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
+    await asUpkeep(store).transaction(tx => repairBounds(tx, map.name, low), BACKGROUND);
   }
   const bases = await Promise.all(
     journaled.map(async ({ run, lineage }) =>
@@ -61,7 +61,7 @@ export async function repairRuns(
     const isOrphan = !names.has(name);
     // Without bounds, no tab that still has the run in its cache will use it.
     if (isOrphan && bounds) {
-      await asService(store).transaction(async tx => tx.partition(name).delete(BOUNDS));
+      await asUpkeep(store).transaction(async tx => tx.partition(name).delete(BOUNDS));
     }
     const from = isOrphan ? KEY_START : (bounds?.high ?? KEY_END);
     if (from === KEY_END) continue;
@@ -73,7 +73,7 @@ export async function repairRuns(
         await map.makeRoom(strays.map(([key, row]) => ({ key, byteCount: sizeOf(row) })));
       }
       for (const [key] of strays) {
-        await asService(store).transaction(
+        await asUpkeep(store).transaction(
           tx => moveStray(tx, map, { name, isCopy, bases, onLoss }, key),
           BACKGROUND,
         );

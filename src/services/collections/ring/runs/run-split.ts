@@ -1,5 +1,5 @@
 import { countLeading } from '../../../../kit/sorted.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import type { Value } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { sleep } from '../../../../kit/waiting.ts';
@@ -126,7 +126,7 @@ export async function makeRoomIn(
     const origin = (bounds && (await journal?.beforeSplit({ name, bounds }))) ?? null;
     const split = (move: Move, call: StoreCallOptions): Promise<RunEntry[]> => {
       const cut = { cuts: feasible(cuts, entries, move), move, origin };
-      return asService(store).transaction(tx => splitAt(tx, place, cut), call);
+      return asUpkeep(store).transaction(tx => splitAt(tx, place, cut), call);
     };
     let runs: RunEntry[] | undefined;
     try {
@@ -155,7 +155,7 @@ export async function makeRoomIn(
  * would only be in each other's way.
  */
 function claim({ store, directory, name }: Place): Promise<boolean> {
-  return asService(store).transaction(async tx => {
+  return asUpkeep(store).transaction(async tx => {
     const claims = tx.partition(claimsOf(directory));
     const leftMs = Number(await claims.get(name)) - environmentOf(store).wallMs();
     // A claim that ends much later comes from another clock. Ignoring it costs at most a conflict.

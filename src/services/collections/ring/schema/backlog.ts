@@ -1,5 +1,5 @@
 import { codeOf } from '../../../../kit/errors.ts';
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { withFolded } from '../../model/folded.ts';
 import { indexKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import type { IndexDeclaration, IndexRecord } from '../layout.ts';
@@ -84,7 +84,7 @@ export async function drainBacklog(
   for (let from = KEY_START; ;) {
     const { entries } = await map.page({ from, to: KEY_END, limit: ROWS_AT_ONCE }, options, onRun);
     const settling = entries.map(([key]) =>
-      asService(layout.store).transaction(tx => settle(tx, key), options),
+      asUpkeep(layout.store).transaction(tx => settle(tx, key), options),
     );
     const errors = (await Promise.all(settling)).flat();
     refusals.push(...errors);

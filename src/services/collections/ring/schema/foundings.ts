@@ -1,4 +1,4 @@
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import type { Founding, Layout } from '../layout.ts';
 import { readDirectoryEntry } from '../runs/run-directory.ts';
 import { asBounds, BOUNDS, type Bounds } from '../runs/run-upkeep.ts';
@@ -29,7 +29,7 @@ export async function retire(layout: Layout, { rows }: Founding): Promise<string
     for (const name of added) {
       done.add(name);
       if (!isDue(asBounds(await store.partition(name).get(BOUNDS)))) continue;
-      await asService(store).transaction(async tx => {
+      await asUpkeep(store).transaction(async tx => {
         const bounds = asBounds(await tx.partition(name).get(BOUNDS));
         if (isDue(bounds)) tx.partition(name).put(BOUNDS, { ...bounds, isRetired: true });
       }, BACKGROUND);

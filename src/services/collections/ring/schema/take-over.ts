@@ -1,4 +1,4 @@
-import { asService } from '../../../../kit/transactions.ts';
+import { asUpkeep } from '../../../../kit/transactions.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { askHook } from '../merges/ask-hook.ts';
 import { inParts, shuffled } from '../writes/in-parts.ts';
@@ -92,7 +92,7 @@ export class TakeOver {
     if (!isEnforced(await this.#layout.schema(1))) await this.#context.untilBuilt();
     await makeRoomFor(this.#layout, rows, false);
     const { store, name } = this.#layout;
-    const moving = asService(store).transaction(async tx => {
+    const moving = asUpkeep(store).transaction(async tx => {
       const schema = asSchema(await tx.partition(name).get(SCHEMA));
       const isCurrent = schema.rows === (await this.#layout.schema(1)).rows;
       if (!isCurrent) return 0; // This tab has joined another network, and is to read its schema first.
@@ -194,7 +194,7 @@ export class TakeOver {
     const partition = this.#layout.store.partition(run);
     for await (const entries of pagesOf(partition, { to: KEY_END, limit: DELETED_MAX })) {
       if (entries.length === 0) continue;
-      await asService(this.#layout.store).transaction(async tx => {
+      await asUpkeep(this.#layout.store).transaction(async tx => {
         for (const [key] of entries) tx.partition(run).delete(key);
       }, BACKGROUND);
     }

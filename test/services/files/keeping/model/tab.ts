@@ -210,6 +210,7 @@ export class Tab {
         return { id: browser.store.id, isContinuation: browser.store.isContinuation, hasMerged };
       },
       transaction: work => this.#transaction(work),
+      addition: work => this.#transaction(work),
       get: (partition, sortKey) => this.#read(store => store.rows(partition).get(sortKey)?.value),
       range: (partition, range) => this.#range(partition, range),
       request: (peer, payload, timeoutMs) => this.#request(peer, payload, timeoutMs),

@@ -77,7 +77,9 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   /** The actions that have returned in the last attempt; null if it has run none. */
   let doneCount = null as number | null;
   let attemptCount = 0;
-  let isFull = false;
+  /** In a full vault a receipt may not grow. So it is padded first, and an action that adds no data then commits. */
+  let vault: 'has room' | 'padding' | 'padded' = 'has room';
+  let receiptBytes = 0;
   const clock = environmentOf(ports.store);
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
@@ -99,9 +101,14 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     if (isDenied || open.length === 0) return { caller, isDenied, results, receipts: entries };
     // First, so that the receipt has room in the transaction.
     if (isFirst) await ports.receipts.enroll?.(tx);
+    // A full vault admits a transaction that deletes a key. No lineage has this id.
+    if (vault === 'padding' || (vault === 'padded' && failure)) partition.delete('-');
+    if (vault === 'padding') {
+      const same = receipts.after(lineage, [], null, { settled });
+      partition.put(lineage, { ...same, padding: new Uint8Array(2 * receiptBytes) });
+      return { caller, isDenied, results, receipts: entries };
+    }
     partition.put(lineage, receipts.after(lineage, open, failure));
-    // A full vault lets only a transaction grow that deletes a row. No lineage has this id.
-    if (isFull && failure) partition.delete('-');
     const endMs = clock.now() + SLOW_MS;
     const returned: Returned[] = [];
     for (const action of failure ? [] : open) {
@@ -114,6 +121,7 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     const decided = failure ? open : open.slice(0, results.length);
     const receipt = receipts.after(lineage, decided, failure, { results: returned, settled });
     if (decided.length < open.length || receipt.results) partition.put(lineage, receipt);
+    receiptBytes = sizeOf(receipt);
     await ports.end?.(decided);
     const others = entries.filter(([key]) => key !== lineage);
     return { caller, isDenied, results, receipts: [...others, [lineage, receipt]] };
@@ -122,12 +130,17 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   for (;;) {
     attemptCount = 0;
     try {
-      return await asService(ports.store).transaction(tx => attempt(tx as Transaction), options);
+      const outcome = await asService(ports.store).transaction(
+        tx => attempt(tx as Transaction),
+        options,
+      );
+      if (vault !== 'padding') return outcome;
+      vault = 'padded';
     } catch (error) {
       // If the action waited for room, so would the deletions behind it.
-      if (isVaultFull(error) && !(isFull && failure)) {
-        isFull = true;
-        if (actions.length === 1) failure ??= ports.failureOf(error);
+      if (isVaultFull(error) && vault !== 'padding' && !(vault === 'padded' && failure)) {
+        if (vault === 'padded') failure = ports.failureOf(error);
+        vault = failure ? 'padded' : 'padding';
         actions = actions.slice(0, 1);
         continue;
       }
