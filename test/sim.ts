@@ -1,6 +1,7 @@
 // `npm run sim`: runs the storm of a layer, or passes its arguments to the simulator's own command.
 import { integer, named, parseArguments, runCommand, UsageError } from '../scripts/arguments.ts';
 import type { SimulationOptions } from '../src/simulation/index.ts';
+import type { Ingredient } from './runtime/vault/group-life/life.ts';
 import type { Program } from './services/collections/model/program.ts';
 import type { Placed } from './support/placement.ts';
 import type { StormReport } from './support/storm.ts';
@@ -47,6 +48,9 @@ and --count the number of seeds (1). The layers and their options:
   vault             transactions while the runner of a vault is cut off or crashes, and the server restarts
   mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
     --log           print each arrival, mishap and write
+  life              months of short visits to a group's page, among all features of a page with a vault
+    --without NAMES leave these ingredients out, such as photos,slow
+    --log           print each visit, edit and rejection
   management        a shop with all built-in loops on
     --placement P   auto (default) or spread
     --short         end 25 s after the last fault, without the check that the loops come to rest
@@ -209,6 +213,15 @@ const LAYERS: Readonly<Record<string, Layer>> = {
     options: ['log'],
     run: async (seed, { log = false }) =>
       (await import('./runtime/vault/mishaps.ts')).runMishaps(seed, { isVerbose: log }),
+  },
+  life: {
+    options: ['log', 'without'],
+    async run(seed, { log = false, without }) {
+      const { INGREDIENTS, runLife } = await import('./runtime/vault/group-life/life.ts');
+      const names = without?.split(',') ?? [];
+      for (const name of names) named('--without', INGREDIENTS, name);
+      return runLife(seed, { isVerbose: log, without: names as Ingredient[] });
+    },
   },
   management: {
     options: ['short', 'verbose', 'placement'],

@@ -53,8 +53,9 @@ export class Tabs {
   /** Empties the disk of the services, also for the peers that the tab has run before. */
   clearServiceData({ id }: SimulatedPeer): void {
     const empty = new Map<string, unknown>();
-    for (const host of this.idsInTab(id).flatMap(one => this.hosts.get(one) ?? []))
+    for (const host of this.idsInTab(id).flatMap(one => this.hosts.get(one) ?? [])) {
       host.serviceData = empty;
+    }
   }
 
   /** How far the wall clock of the browser is ahead of the monotonic clocks of its tabs. */

@@ -1,0 +1,112 @@
+// Compares what a new device reads at the end of a life with the ledger.
+import type { Book, Entry } from './book.ts';
+import { codeOf, DAY_MS, type Group } from './group.ts';
+import { ofKind, type Edit, type Ledger } from './ledger.ts';
+
+/** Others may collect the file of an edit that has been pending for this long. */
+const COLLECTED_MS = 30 * DAY_MS;
+
+export type AuditParts = {
+  readonly group: Group;
+  readonly ledger: Ledger;
+  readonly page: Book;
+  /** Whether the files of the vault were at their quota at some time in this period. */
+  hadNoQuota(fromMs: number, toMs: number): boolean;
+  onFault(text: string): void;
+};
+
+/** All that the people of a page see. */
+export async function viewOf({ entries, info, field, text }: Book): Promise<string> {
+  const rows = (await entries.localRows()).map(row => `${row.id} ${row[field]} ${row.photo?.id}`);
+  return JSON.stringify([rows.sort(), await info.localRows(), text.toJSON()]);
+}
+
+export async function audit(parts: AuditParts): Promise<void> {
+  const { page, ledger, onFault } = parts;
+  const rows = await page.entries.where({}).all();
+  const [{ done, possible }, ids] = [ledger, new Set(rows.map(({ id }) => id))];
+  for (const { id } of ofKind(done, 'insert')) {
+    if (!ids.has(id as string) && !ofKind(possible, 'delete', id)[0]) {
+      onFault(`the row ${id} is lost`);
+    }
+  }
+  for (const { id } of ofKind(done, 'delete')) {
+    if (ids.has(id as string)) onFault(`the deleted row ${id} is back`);
+  }
+  for (const row of rows.filter(({ pair }) => !pair)) await auditExpense(parts, row);
+  for (const pair of new Set(ofKind(done, 'settle').map(({ id }) => id))) {
+    const { length } = rows.filter(row => row.pair === pair);
+    if (length !== 1) onFault(`${pair} has ${length} payments`);
+  }
+  await auditKitty(parts);
+  auditNote(parts);
+  const conflicts = [...(await page.ring.conflicts()), ...(await page.entries.conflicts())];
+  if (conflicts[0]) {
+    onFault(`conflicts without a mishap: ${JSON.stringify(conflicts).slice(0, 200)}`);
+  }
+}
+
+/** Each field has the value of an edit that no later one has replaced, and the photo opens. */
+async function auditExpense(parts: AuditParts, row: Entry): Promise<void> {
+  const { group, page, ledger, onFault } = parts;
+  const [{ id }, { done, possible }] = [row, ledger];
+  const [insert] = ofKind(possible, 'insert', id);
+  if (!insert) return onFault(`the rejected row ${id} is there`);
+  const fields = [
+    { kind: 'text', found: row[page.field], valueOf: (edit: Edit) => edit.text ?? id },
+    { kind: 'photo', found: row.photo?.id, valueOf: (edit: Edit) => edit.photo?.id },
+  ] as const;
+  for (const { kind, found, valueOf } of fields) {
+    const isReplaced = (edit: Edit): boolean =>
+      ofKind(done, kind, id).some(
+        later =>
+          edit === insert ||
+          later.atMs > (edit.doneMs ?? Infinity) ||
+          (later.tab === edit.tab && later.number > edit.number),
+      );
+    const candidates = [insert, ...ofKind(possible, kind, id)];
+    if (candidates.some(edit => valueOf(edit) === found && !isReplaced(edit))) continue;
+    onFault(`an edit of the ${kind} of ${id} is lost`);
+  }
+  if (!row.photo) return;
+  const opens = await group.within(
+    90_000,
+    page.entries.file(id, 'photo').then(() => 'ok', codeOf),
+  );
+  const source = ledger.edits.find(edit => edit.photo?.id === row.photo?.id)!;
+  if (opens === 'ok' || mayLackPhoto(parts, source)) return;
+  onFault(`the photo of edit ${source.number} does not open: ${opens}`);
+}
+
+function mayLackPhoto({ hadNoQuota, group }: AuditParts, edit: Edit): boolean {
+  const { tab, atMs, doneMs = group.sim.nowMs } = edit;
+  // A file that does not fit stays with its keepers, and a stranger does not return.
+  if (tab.isStranger) return hadNoQuota(atMs, doneMs);
+  return doneMs - atMs > COLLECTED_MS;
+}
+
+/** The kitty has each committed payment once, and any subset of those whose outcome nobody has seen. */
+async function auditKitty({ page, ledger, onFault }: AuditParts): Promise<void> {
+  const payments = ofKind(ledger.possible, 'payIn');
+  let restCents = (await page.info.get('kitty'))!.cents;
+  let sums = 1n; // Bit n is set if some subset adds up to n.
+  for (const { state, cents = 0 } of payments) {
+    if (state === 'done') restCents -= cents;
+    else sums |= sums << BigInt(cents);
+  }
+  if (restCents < 0 || !((sums >> BigInt(restCents)) & 1n)) {
+    onFault(`the kitty is off by ${restCents}`);
+  }
+}
+
+function auditNote({ page, ledger: { done, possible }, onFault }: AuditParts): void {
+  const countOf = (number: Edit['id']): number =>
+    page.text.toJSON().split(`<${number}>`).length - 1;
+  for (const { number } of ofKind(done, 'type')) {
+    const isRight = countOf(number) === 1 || ofKind(possible, 'erase', number).length > 0;
+    if (!isRight) onFault(`the word ${number} stands ${countOf(number)} times`);
+  }
+  for (const { id } of ofKind(done, 'erase')) {
+    if (countOf(id) > 0) onFault(`the erased word ${id} is back`);
+  }
+}

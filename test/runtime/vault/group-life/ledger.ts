@@ -1,0 +1,123 @@
+// Every edit that a person has begun, and what the outbox has said about it.
+import type { PendingAction } from '../../../../src/services/collections/index.ts';
+import type { Photo } from './book.ts';
+import { codeOf, type Group, type Tab } from './group.ts';
+
+export type EditKind =
+  | 'insert'
+  | 'delete'
+  | 'text'
+  | 'photo'
+  | 'payIn'
+  | 'settle'
+  | 'type'
+  | 'erase';
+
+export type Edit = {
+  readonly number: number;
+  readonly tab: Tab;
+  readonly kind: EditKind;
+  readonly atMs: number;
+  /** The row, the debt, or the number of the word that is erased. */
+  readonly id?: string | number;
+  readonly cents?: number;
+  text?: string;
+  photo?: Photo;
+  /** An edit is `begun`, then `saved` or `refused`, and then `done` or `rejected`. `unsure` allows either outcome. */
+  state: 'begun' | 'saved' | 'refused' | 'done' | 'rejected' | 'unsure';
+  /** The code of its refusal or rejection. */
+  why?: string;
+  savedMs?: number;
+  doneMs?: number;
+};
+
+/** Within this time, the other tabs of a browser hear of a saved edit. */
+const ANNOUNCED_MS = 100;
+
+export class Ledger {
+  readonly edits: Edit[] = [];
+  rejectedCount = 0;
+  readonly #group: Group;
+  readonly #rejections = new Set<string>();
+
+  constructor(group: Group) {
+    this.#group = group;
+  }
+
+  get done(): Edit[] {
+    return this.edits.filter(({ state }) => state === 'done');
+  }
+
+  /** The edits that may have taken effect. */
+  get possible(): Edit[] {
+    return this.edits.filter(({ state }) => state !== 'rejected' && state !== 'refused');
+  }
+
+  /** Resolves when the edit is saved or refused. */
+  async save(
+    tab: Tab,
+    fields: Pick<Edit, 'kind' | 'id' | 'cents'>,
+    call: (edit: Edit) => Promise<unknown>,
+  ): Promise<Edit> {
+    const group = this.#group;
+    const edit: Edit = {
+      number: this.edits.length,
+      tab,
+      state: 'begun',
+      atMs: group.sim.nowMs,
+      ...fields,
+    };
+    this.edits.push(edit);
+    try {
+      await call(edit);
+      if (edit.state === 'begun') edit.state = 'saved';
+      edit.savedMs = group.sim.nowMs;
+    } catch (error) {
+      Object.assign(edit, { state: 'refused', why: codeOf(error) });
+    }
+    group.say(tab.name, edit.number, edit.kind, edit.id ?? '', edit.state, edit.why ?? '');
+    return edit;
+  }
+
+  /** Takes the outcomes of a browser's edits from the outbox of one of its tabs, and dismisses the rejections. */
+  readOutbox(tab: Tab): void {
+    const [{ box }, { nowMs }] = [tab.page!, this.#group.sim];
+    const { pending, rejected, status } = box.state;
+    const open = this.edits.filter(
+      ({ tab: { browser }, state }) =>
+        browser === tab.browser && (state === 'saved' || state === 'begun'),
+    );
+    for (const action of rejected.filter(({ id }) => !this.#rejections.has(id))) {
+      this.#rejections.add(action.id);
+      this.rejectedCount += 1;
+      const why = codeOf(action.error);
+      this.#group.say(tab.name, 'sees rejected', action.name, why, action.error.message);
+      // A rejected batch of text does not say which words it has.
+      const state = isText(action) || why === 'outcome-unknown' ? 'unsure' : 'rejected';
+      for (const edit of open.filter(one => isOf(action, one))) Object.assign(edit, { state, why });
+      box.dismiss(action.id).catch((error: unknown) => this.#group.say('dismiss', codeOf(error)));
+    }
+    if (status !== 'online') return;
+    for (const edit of open) {
+      const isKnown = edit.state === 'saved' && edit.savedMs! + ANNOUNCED_MS < nowMs;
+      if (!isKnown || pending.some(action => isOf(action, edit))) continue;
+      Object.assign(edit, { state: 'done', doneMs: nowMs });
+    }
+  }
+}
+
+export function ofKind(edits: readonly Edit[], kind: EditKind, id?: Edit['id']): Edit[] {
+  return edits.filter(edit => edit.kind === kind && (id === undefined || edit.id === id));
+}
+
+function isText({ name }: PendingAction): boolean {
+  return name.startsWith('notes');
+}
+
+function isOf(action: PendingAction, { kind, id, number }: Edit): boolean {
+  if (isText(action)) return kind === 'type' || kind === 'erase';
+  const args = action.args as { edit?: number; id?: string };
+  return args.edit === undefined
+    ? action.name.endsWith(kind) && args.id === id
+    : args.edit === number;
+}
