@@ -12,6 +12,7 @@ const METRICS = {
   vaults: ['vaults', 'Stored vaults.'],
   vaultBytes: ['vault_bytes', 'Size of all stored vaults, without their files.'],
   vaultFileBytes: ['vault_file_bytes', 'Size of the files in all vaults.'],
+  limitsReached: ['limit_reached', 'Whether a limit that all vaults share is reached.'],
   expiredVaults: ['expired_vaults_total', 'Vaults that were deleted by --vault-expiry.'],
   refusals: ['refusals_total', 'Refused requests and connections.'],
   errors: ['errors_total', 'Internal errors, including those of the storage.'],

@@ -244,7 +244,7 @@ class Signaling {
         return this.#onHealth(response);
       case this.#path + METRICS_PATH:
         requireMethod(request, response, ['GET', 'HEAD']);
-        return sendMetrics(response, { ...this.#describe(), ...this.#incidents.counts });
+        return this.#onMetrics(response);
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
       case this.#path + TUNNEL_PATH:
@@ -259,8 +259,18 @@ class Signaling {
 
   async #onHealth(response: ServerResponse): Promise<void> {
     const cause = await this.#vaults?.fault();
-    if (cause) sendJson(response, 503, { status: 'cannot-write', cause });
-    else sendJson(response, 200, { status: 'ok' });
+    if (cause) return sendJson(response, 503, { status: 'cannot-write', cause });
+    // A full server still serves its groups, so a balancer must not drop it.
+    const limits = this.#vaults?.reached ?? {};
+    const reached = Object.keys(limits).filter(name => limits[name]);
+    sendJson(response, 200, { status: 'ok', ...(reached.length > 0 && { reached }) });
+  }
+
+  #onMetrics(response: ServerResponse): void {
+    const limits = Object.entries(this.#vaults?.reached ?? {});
+    const limitsReached = new Map(limits.map(([name, isReached]) => [name, Number(isReached)]));
+    const figures = { ...this.#describe(), ...this.#incidents.counts };
+    sendMetrics(response, { ...figures, ...(this.#vaults && { limitsReached }) });
   }
 
   async #onLastFrames(request: IncomingMessage, response: ServerResponse): Promise<void> {

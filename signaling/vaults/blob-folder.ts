@@ -25,12 +25,12 @@ export class BlobFolder {
   }
 
   /** Calls `reserve` before it writes, unless the blob exists. */
-  put(name: string, bytes: Uint8Array, reserve: () => void): Promise<void> {
+  put(name: string, bytes: Uint8Array, reserve: () => Promise<void>): Promise<void> {
     return this.#change([name], async () => {
       const path = join(this.#path, name);
       // A killed server may have left a blob whose name is not durable yet.
       if (await unlessMissing(stat(path))) return syncFolder(this.#path);
-      reserve();
+      await reserve();
       await createFolder(this.#path);
       await this.#lock.create(path, bytes);
     });

@@ -49,6 +49,10 @@ export class FileStorage implements Storage {
     return this.#disk.ledger.status;
   }
 
+  get reached(): Storage['reached'] {
+    return this.#disk.ledger.reached;
+  }
+
   async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
     const { ledger, lock } = this.#disk;
     await lock.check(); // Another server may have created it.
@@ -89,13 +93,14 @@ export class FileStorage implements Storage {
       await this.use(id, async log => {
         try {
           await log.refresh({ isQuick });
-          if (!isQuick && !log.access.isDeleted) await log.files.freeBytes(); // That measures them.
+          if (!isQuick) await log.files.freeBytes(); // That measures them.
           this.#unreadable.delete(id);
         } catch (cause) {
           this.#noteUnreadable(id, cause as Error);
         }
       });
     }
+    this.#disk.ledger.isComplete ||= !isQuick;
   }
 
   close(): Promise<void> {

@@ -19,6 +19,8 @@ export type Listing = {
   readonly format: number;
   /** The segments of all generations that are not staged, the oldest first. */
   readonly segments: readonly SegmentName[];
+  /** The files from before their generation's last trim. A copy onto an earlier copy has such files. */
+  readonly trimmed: readonly string[];
   /** The generations that are staged. */
   readonly staged: readonly number[];
   /** The sizes of the segments of all generations. */
@@ -47,6 +49,9 @@ export function fileOf({ generation, first, isEnd }: SegmentName): string {
   return `${prefixOf(generation)}-${String(first).padStart(12, '0')}.${isEnd ? 'end' : 'log'}`;
 }
 
+/** This empty file says that the log begins with that segment, so a gap before it is no damage. */
+export const startOf = (name: SegmentName): string => fileOf(name).replace(/\w+$/, 'start');
+
 /** While this empty file exists, the generation does not count. */
 export const markerOf = (generation: number): string => `${prefixOf(generation)}.staged`;
 
@@ -60,15 +65,16 @@ export const isTokensFile = (file: string): boolean => /^\d{4,}\.tokens$/.test(f
 
 export const blobFolderOf = (generation: number): string => `${prefixOf(generation)}.blobs`;
 
-/** The generation of a segment or of a folder of blobs; NaN for any other name. */
+/** The generation of a segment, of a start or of a folder of blobs; NaN for any other name. */
 export const generationOf = (file: string): number =>
-  Number(/^(\d{4,})(?:-\d{12,}\.(?:log|end)|\.blobs)$/.exec(file)?.[1]);
+  Number(/^(\d{4,})(?:-\d{12,}\.(?:log|end|start)|\.blobs)$/.exec(file)?.[1]);
 
 export async function listVault(folder: string): Promise<Listing> {
   const files = (await unlessMissing(readdir(folder))) ?? [];
   const staged = files.filter(file => /^\d{4,}\.staged$/.test(file)).map(file => parseInt(file));
   const segments: SegmentName[] = [];
   const sizes: number[] = [];
+  const trimmed = trimmedOf(files);
   let network: string | null = null;
   let format = 1;
   for (const file of files) {
@@ -76,7 +82,7 @@ export async function listVault(folder: string): Promise<Listing> {
     format = Math.max(format, Number(label));
     network = hash ?? network;
     const [, generation, first, kind] = /^(\d{4,})-(\d{12,})\.(log|end)$/.exec(file) ?? [];
-    if (kind === undefined) continue;
+    if (kind === undefined || trimmed.includes(file)) continue;
     sizes.push((await unlessMissing(stat(join(folder, file))))?.size ?? 0);
     if (staged.includes(Number(generation))) continue;
     segments.push({ generation: Number(generation), first: Number(first), isEnd: kind === 'end' });
@@ -90,7 +96,19 @@ export async function listVault(folder: string): Promise<Listing> {
   const isErased = isDeleted || files.includes(EXPIRED);
   if (isErased) segments.length = 0;
   const access = { tokens, isDeleted };
-  return { files, network, format, segments, staged, sizes, access, tokenGeneration, isErased };
+  const kept = { segments, staged, sizes };
+  return { files, network, format, ...kept, trimmed, access, tokenGeneration, isErased };
+}
+
+/** A start counts only beside its segment: release 0.7.0 leaves it behind when it deletes a generation. */
+function trimmedOf(files: readonly string[]): string[] {
+  const firstOf = (file: string): number => Number(/^\d+-(\d+)\./.exec(file)?.[1]);
+  const starts = files.filter(
+    file => file.endsWith('.start') && files.includes(file.replace(/start$/, 'log')),
+  );
+  return files.filter(file =>
+    starts.some(one => generationOf(one) === generationOf(file) && firstOf(one) > firstOf(file)),
+  );
 }
 
 async function readTokens(path: string): Promise<string[]> {

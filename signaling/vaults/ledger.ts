@@ -1,7 +1,16 @@
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import type { Access } from '../../src/runtime/vault/stored-log.ts';
 import { Budget } from '../budget.ts';
-import { Limits, NO_USAGE, sum, type FileRoom, type Usage, type VaultLimits } from './limits.ts';
+import {
+  Limits,
+  NO_USAGE,
+  sum,
+  type FileRoom,
+  type Growth,
+  type Total,
+  type Usage,
+  type VaultLimits,
+} from './limits.ts';
 import { OPEN_ACCESS, OTHER_TOKEN, type Storage } from './storage.ts';
 
 /** The rest of the disk is left for deletions and compactions. */
@@ -21,6 +30,8 @@ export type Entry = Usage & {
 export class Ledger {
   /** The free space on the disk, as last measured. */
   freeBytes = Infinity;
+  /** False after the start, until the blobs of all vaults are counted. */
+  isComplete = false;
 
   readonly #limits: Limits;
   readonly #creations: Budget;
@@ -46,7 +57,15 @@ export class Ledger {
   }
 
   get dataBytesMax(): number {
-    return (this.#limits.noSpace(this.#cost) ?? this.#noDisk()) ? 0 : this.#limits.vaultSize;
+    return this.#noDisk() ? 0 : this.#limits.dataBytesMax(this.#total);
+  }
+
+  get reached(): Storage['reached'] {
+    return { ...this.#limits.reached(this.#total), disk: this.freeBytes < 2 * FREE_BYTES_MIN };
+  }
+
+  get #total(): Total {
+    return { vaults: this.#vaultCount, cost: this.#cost, fileCost: this.#piecesCost };
   }
 
   entryOf(vault: string): Entry | undefined {
@@ -81,10 +100,7 @@ export class Ledger {
 
   /** Files leave twice as much of the disk as rows do, so that they never block rows. */
   fileRoom(vault: string): FileRoom {
-    const room = this.#limits.fileRoom({
-      vault: this.piecesOf(vault).cost,
-      total: this.#piecesCost,
-    });
+    const room = this.#limits.fileRoom(this.piecesOf(vault).cost, this.#total);
     const freeBytes = Math.max(0, this.freeBytes - 2 * FREE_BYTES_MIN);
     return freeBytes < room.freeBytes ? { freeBytes, limit: NO_DISK } : room;
   }
@@ -94,8 +110,7 @@ export class Ledger {
     if (takesPlace(this.#entries.get(vault))) return null;
     if ((this.#vaultOfNetwork.get(network) ?? vault) !== vault) return OTHER_TOKEN;
     const isTooFast = !this.#creations.has(1, performance.now());
-    const all = { vaults: this.#vaultCount, cost: this.#cost, isTooFast };
-    return this.#limits.noRoom(all) ?? this.#noDisk();
+    return this.#limits.noRoom({ vaults: this.#vaultCount, isTooFast }) ?? this.#noDisk();
   }
 
   /** Enters a new vault before it is written, so that concurrent ones cannot exceed a limit. Throws `full`. */
@@ -107,11 +122,16 @@ export class Ledger {
     this.enter(vault, { network, state: 'new', access, ...NO_USAGE });
   }
 
+  /** The vault's base from now on, given the one that is stored. See `Standing`. */
+  baseOf(vault: string, base: number | null): number | null {
+    const cost = this.#entries.get(vault)?.cost ?? 0;
+    return this.#limits.baseOf({ cost, base }, this.#total) ?? (this.isComplete ? null : base);
+  }
+
   /** Enters a record or a blob before it is written. Throws `full` at the hard stop. */
-  grow(vault: string, added: Usage): void {
+  grow(vault: string, added: Growth, base: number | null): void {
     const entry = this.#entries.get(vault);
-    const total = this.#cost + added.cost;
-    this.#limits.checkRoom({ vault: (entry?.cost ?? 0) + added.cost, total });
+    this.#limits.checkRoom({ cost: entry?.cost ?? 0, base }, added, this.#total);
     if (entry) this.enter(vault, { ...entry, ...sum([entry, added]) });
   }
 

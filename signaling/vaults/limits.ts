@@ -1,21 +1,26 @@
-import { BLOB_COST_BYTES, DATA_BYTES_MAX, VaultRefusal } from '../../src/runtime/vault/frames.ts';
+import {
+  BLOB_COST_BYTES,
+  DATA_BYTES_MAX,
+  FILE_PIECE_BYTES_MAX,
+  VaultRefusal,
+} from '../../src/runtime/vault/frames.ts';
 
 export type VaultLimits = {
   /** The limit of one vault's data, in bytes. Default 64 MiB. */
   readonly vaultSize?: number | undefined;
   /** The maximum number of vaults. Default 1,000. */
   readonly vaultCount?: number | undefined;
-  /** The limit of all vaults' logs together, in bytes. Default 10 GiB. */
+  /** When all vaults' logs reach this size in bytes, each may only grow to its share of it. Default 10 GiB. */
   readonly vaultsSize?: number | undefined;
   /** The maximum number of new vaults in an hour. Default 100. */
   readonly vaultRate?: number | undefined;
   /** The limit of the files that one vault's network shares, in bytes. Default 1 GiB. */
   readonly vaultFilesSize?: number | undefined;
-  /** The limit of the shared files of all vaults, in bytes. Default 10 GiB. */
+  /** The same total for the shared files of all vaults. Default 10 GiB. */
   readonly vaultsFilesSize?: number | undefined;
 };
 
-const DEFAULTS = {
+export const DEFAULT_LIMITS = {
   vaultSize: DATA_BYTES_MAX,
   vaultCount: 1_000,
   vaultsSize: 10 * 2 ** 30,
@@ -27,7 +32,19 @@ const DEFAULTS = {
 /** Even a tiny segment takes a block of the disk and some memory, so each counts this much more. */
 const SEGMENT_COST_BYTES = 16 * 1024;
 
-const TOTAL_REACHED = "the server's vaults have reached their total size (--vaults-size)";
+/** A changed secret or a repair writes the data again beside the log, first as records and then as blocks. */
+const RESERVE = { factor: 4, bytes: 2 * 2 ** 20 };
+
+/** A new generation leaves this part of a vault's room, so that the vault can still be opened and compacted afterwards. */
+const KEPT_RATIO = 1 / 8;
+
+/** What all vaults of a storage use. */
+export type Total = { readonly vaults: number; readonly cost: number; readonly fileCost: number };
+
+/** `base` is the vault's lowest cost since the total was reached, and null below the total. It must outlast a restart. */
+export type Standing = { readonly cost: number; readonly base: number | null };
+
+export type Growth = Usage & { readonly isNewLog: boolean };
 
 /** `cost` is what counts towards the limits. */
 export type Usage = { readonly bytes: number; readonly cost: number };
@@ -50,7 +67,12 @@ export function checkFileRoom({ freeBytes, limit }: FileRoom, { cost }: Usage): 
   if (cost > freeBytes) throw new VaultRefusal('full', limit);
 }
 
-/** The operator's limits, for any storage. */
+/**
+ * The operator's limits, for any storage.
+ *
+ * Invariant: above the total, a vault's room depends only on its share and its base, so no other vault can take it. A base
+ * rises only below the total. So all bases together stay below the total too, as all shares do.
+ */
 export class Limits {
   readonly vaultSize: number;
   readonly vaultRate: number;
@@ -61,7 +83,7 @@ export class Limits {
 
   constructor(limits: VaultLimits) {
     const take = (name: keyof VaultLimits): number => {
-      const value = limits[name] ?? DEFAULTS[name];
+      const value = limits[name] ?? DEFAULT_LIMITS[name];
       if (Number.isSafeInteger(value) && value >= 0) return value;
       throw new Error(`${name} must be a non-negative integer, got ${value}`);
     };
@@ -74,22 +96,34 @@ export class Limits {
   }
 
   /** Why no vault can be added to those that exist; null if one can. */
-  noRoom(all: { vaults: number; cost: number; isTooFast: boolean }): string | null {
+  noRoom(all: { vaults: number; isTooFast: boolean }): string | null {
     if (all.vaults >= this.#vaultCount) {
       return `the server has reached its limit of ${this.#vaultCount} vaults (--vault-count)`;
     }
-    if (!all.isTooFast) return this.noSpace(all.cost);
+    if (!all.isTooFast) return null;
     return `the server creates at most ${this.vaultRate} vaults in an hour (--vault-rate)`;
   }
 
-  /** Why runners must accept no more data; null if they may. */
-  noSpace(totalCost: number): string | null {
-    return totalCost >= this.#vaultsSize ? TOTAL_REACHED : null;
+  /** For each limit of all vaults together, whether it is reached. */
+  reached({ vaults, cost, fileCost }: Total): Record<string, boolean> {
+    return {
+      'vault-count': vaults >= this.#vaultCount,
+      'vaults-size': cost >= this.#vaultsSize,
+      'vaults-files-size': fileCost + blobUsage(FILE_PIECE_BYTES_MAX).cost > this.#vaultsFilesSize,
+    };
   }
 
-  /** The room for further pieces of files in a vault, and the limit that ends it. */
-  fileRoom(cost: { readonly vault: number; readonly total: number }): FileRoom {
-    const [own, all] = [this.#vaultFilesSize - cost.vault, this.#vaultsFilesSize - cost.total];
+  /** The size of data up to which runners accept more. */
+  dataBytesMax(total: Total): number {
+    if (total.cost < this.#vaultsSize) return this.vaultSize;
+    return Math.min(this.vaultSize, this.#shareOf(this.#vaultsSize, total));
+  }
+
+  /** The room for further pieces in a vault whose files have this cost, and the limit that ends it. */
+  fileRoom(cost: number, total: Total): FileRoom {
+    const own = this.#vaultFilesSize - cost;
+    const ofShare = this.#shareOf(this.#vaultsFilesSize, total) - cost;
+    const all = Math.max(this.#vaultsFilesSize - total.fileCost, ofShare);
     const limit =
       own <= all
         ? "the vault's files have reached their limit (--vault-files-size)"
@@ -97,14 +131,26 @@ export class Limits {
     return { freeBytes: Math.max(0, Math.min(own, all)), limit };
   }
 
-  /** Throws `full` above the hard stop. That is far above the limits, because deletions and compactions append too. */
-  checkRoom(cost: { readonly vault: number; readonly total: number }): void {
-    const vaultBytesMax = 6 * this.vaultSize + 64 * 2 ** 20;
-    if (cost.vault > vaultBytesMax) {
-      throw new VaultRefusal('full', "the vault's log has reached its limit (--vault-size)");
+  /** The base that the vault has from now on. */
+  baseOf({ cost, base }: Standing, total: Total): number | null {
+    return total.cost < this.#vaultsSize ? null : Math.min(base ?? cost, cost);
+  }
+
+  /** Throws `full` at a hard stop. Those are far above the limits, because deletions and compactions append too. */
+  checkRoom({ cost, base }: Standing, added: Growth, total: Total): void {
+    const needed = (cost + added.cost) / (added.isNewLog ? 1 - KEPT_RATIO : 1);
+    if (needed > 6 * this.vaultSize + 64 * 2 ** 20) {
+      throw new VaultRefusal('full', "the vault's logs have reached their limit (--vault-size)");
     }
-    if (cost.total > this.#vaultsSize + vaultBytesMax) {
-      throw new VaultRefusal('full', TOTAL_REACHED);
+    const share = this.#shareOf(this.#vaultsSize, total);
+    if (base !== null && needed > RESERVE.factor * (base + share) + RESERVE.bytes) {
+      const message = 'the server is full, and the vault has used up its reserve (--vaults-size)';
+      throw new VaultRefusal('full', message);
     }
+  }
+
+  /** There are more vaults than the limit allows after the operator has lowered it. */
+  #shareOf(size: number, { vaults }: Total): number {
+    return Math.floor(size / Math.max(1, this.#vaultCount, vaults));
   }
 }

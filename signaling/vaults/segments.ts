@@ -1,6 +1,7 @@
+import { join } from 'node:path';
 import { READ_BYTES } from '../../src/runtime/vault/frames.ts';
 import type { AppendOptions } from '../../src/runtime/vault/stored-log.ts';
-import { Queue, syncFolder, type SegmentName } from './files.ts';
+import { Queue, startOf, syncFolder, type SegmentName } from './files.ts';
 import type { FolderLock } from './lock.ts';
 import { damaged } from './records.ts';
 import { Segment } from './segment.ts';
@@ -100,6 +101,9 @@ export class Segments {
 
   async trim(first: number): Promise<void> {
     await this.sync();
+    const start = this.#segments.find(({ last }) => last >= first);
+    if (!start || start === this.#segments[0]) return;
+    await this.#lock.create(join(this.#folder, startOf(start.name)), '');
     for (const segment of this.#segments.filter(({ last }) => last < first)) {
       await this.#lock.remove(segment.path);
       this.#segments.shift();

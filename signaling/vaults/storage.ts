@@ -51,6 +51,8 @@ export interface Storage {
     readonly vaultBytes: number;
     readonly vaultFileBytes: number;
   };
+  /** For each limit that all vaults share, by the name of its flag, whether it is reached. */
+  readonly reached: Readonly<Record<string, boolean>>;
   /** The network's vault; null if it has none. A **marker** is a vault of which only the access is left. */
   vaultOf(network: string): Promise<KnownVault | null>;
   /** The vaults that have a log, are markers, or cannot be read. */

@@ -16,6 +16,7 @@ import {
   listVault,
   markerOf,
   PIECES,
+  Queue,
   syncFolder,
   tokensFileOf,
   unlessMissing,
@@ -23,14 +24,17 @@ import {
   type SegmentName,
 } from './files.ts';
 import type { Entry } from './ledger.ts';
-import { recordUsage, sum } from './limits.ts';
+import { recordUsage, sum, type Growth } from './limits.ts';
 import { PieceFolder } from './piece-folder.ts';
 import { checkFormat, countIdle, needsMarker, OPEN_ACCESS } from './storage.ts';
 
 /** An empty file whose name has the fields of `Idle`. */
 const IDLE = /^idle-(\d+)-days-on-(\d+)$/;
 
-/** The files in one vault's folder, and its entry in the ledger. Calls must not overlap, except `blobsOf` and `pieces`. */
+/** An empty file whose name has the `base` of `Standing`. */
+const BASE = /^base-(\d+)$/;
+
+/** The files in one vault's folder, and its entry in the ledger. Calls must not overlap, except `blobsOf`, `grow` and `pieces`. */
 export class VaultFolder {
   readonly path: string;
   readonly pieces: PieceFolder;
@@ -41,6 +45,9 @@ export class VaultFolder {
 
   readonly #disk: Disk;
   readonly #blobs = new Map<number, BlobFolder>();
+  readonly #growths = new Queue();
+  /** As last listed or written. After a crash there may be two. */
+  #bases: number[] = [];
 
   constructor(path: string, disk: Disk) {
     this.path = path;
@@ -67,6 +74,7 @@ export class VaultFolder {
     this.tail = segments.at(-1);
     this.format = this.tail ? format : 1;
     this.access = access;
+    this.#bases = files.flatMap(file => BASE.exec(file)?.slice(1).map(Number) ?? []);
     let state: Entry['state'] | null = needsMarker(access) ? 'marker' : null;
     if (staged.length > 0) state = 'new';
     if (this.tail) state = this.tail.isEnd ? 'ended' : 'used';
@@ -76,6 +84,22 @@ export class VaultFolder {
       throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
     }
     return listing;
+  }
+
+  /** Enters a record or a blob before it is written. Throws `full` at the hard stop. */
+  grow(added: Growth): Promise<void> {
+    const { ledger, lock } = this.#disk;
+    const pathOf = (base: number): string => join(this.path, `base-${base}`);
+    return this.#growths.run(async () => {
+      const stored = this.#bases;
+      const base = ledger.baseOf(this.path, stored.length > 0 ? Math.max(...stored) : null);
+      if (base !== null && !stored.includes(base)) await lock.create(pathOf(base), '');
+      for (const former of stored) {
+        if (former !== base) await unlessMissing(lock.remove(pathOf(former)));
+      }
+      this.#bases = base === null ? [] : [base];
+      ledger.grow(this.path, added, base);
+    });
   }
 
   /** The new label is durable before the former one goes. Of two labels the higher one counts. */
@@ -107,7 +131,7 @@ export class VaultFolder {
     return this.#disk.lock.create(join(this.path, why), '');
   }
 
-  /** Deletes what a change of the token, an end record or `erase` has outdated. Resolves to whether there was any. */
+  /** Deletes what a trim, a change of the token, an end record or `erase` has outdated. Resolves to whether there was any. */
   async sweep(listing: Listing): Promise<boolean> {
     const { files, access, tokenGeneration, isErased } = listing;
     const keptFrom = isErased ? Infinity : tokenGeneration;
@@ -116,8 +140,9 @@ export class VaultFolder {
     const others = files.filter(file =>
       isTokensFile(file)
         ? access.isDeleted || parseInt(file) < tokenGeneration
-        : isErased && (file === EXPIRED || IDLE.test(file)),
+        : isErased && (file === EXPIRED || IDLE.test(file) || BASE.test(file)),
     );
+    others.push(...listing.trimmed.filter(file => !generations.has(generationOf(file))));
     if (generations.size + others.length === 0 && !hasPieces) return false;
     for (const generation of generations) await this.removeGeneration(listing, generation);
     // A piece that is being written may create the folder after the listing.
@@ -160,6 +185,7 @@ export class VaultFolder {
     await unlessMissing(this.#remove([tokensFileOf(generation)]));
     await this.#remove([markerOf(generation)]);
     if (listing.segments.length > 0 || listing.staged.length > 1 || listing.isErased) return;
+    await this.#remove(listing.files.filter(file => BASE.test(file)));
     await this.#removeUnlessMarker(listing);
   }
 

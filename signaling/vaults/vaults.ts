@@ -103,6 +103,10 @@ export class Vaults {
     return this.#storage.status;
   }
 
+  get reached(): Storage['reached'] {
+    return this.#storage.reached;
+  }
+
   /** Null if the network has no vault and no marker. Rejects while the database cannot be reached. */
   vaultOf(network: string): Promise<KnownVault | null> {
     return this.#storage.vaultOf(hashOf(network));

@@ -23,6 +23,18 @@ const CAUSES: Partial<Record<string, string>> = {
   '25006': 'it is read-only',
 };
 
+const READ_ONLY =
+  'The database is read-only. The address must name a primary, and a role that may write.';
+
+const UNVERIFIED =
+  "The database's certificate cannot be verified. Get the certificate of its authority from your host, " +
+  'and end the address with ?sslmode=verify-full&sslrootcert=FILE. The address must have the name that is in the certificate.';
+
+function adviceFor(code: string): string {
+  if (/CERT|^UNABLE_TO_/.test(code)) return `. ${UNVERIFIED}`;
+  return code === '25006' ? `. ${READ_ONLY}` : '';
+}
+
 /** A full disk may still take a trial write, so it fails the health check for this long. */
 const FULL_MS = 30_000;
 
@@ -91,7 +103,7 @@ export class Database {
   /** Tabs get only the code and its meaning. The operator gets the message once, but not the error, whose fields may hold the address. */
   #refusalFor({ code = 'no connection', message }: NodeJS.ErrnoException): VaultRefusal {
     if (code === DISK_FULL) this.#fullAtMs = performance.now();
-    const cause = new Error(`PostgreSQL: ${message || code}`);
+    const cause = new Error(`PostgreSQL: ${message || code}${adviceFor(code)}`);
     if (this.#reported !== code) this.#onError(cause);
     this.#reported = code;
     const why = CAUSES[code] ? `${CAUSES[code]} (${code})` : code;

@@ -182,7 +182,7 @@ export class PgLog implements VaultLog {
 
   replace(record: Uint8Array, options: { isEnd: boolean; format: number }): Promise<void> {
     return this.#queue.run(async () => {
-      if (!options.isEnd) await this.#vault.checkRoom(usageOf(record));
+      if (!options.isEnd) await this.#vault.checkRoom({ ...usageOf(record), isNewLog: true });
       const id = await this.#begin(async (query, row, generation) => {
         const sql = 'insert into tabring_records values ($1, $2, 1, $3)';
         await query(sql, row.key, generation, record);
@@ -298,7 +298,7 @@ export class PgLog implements VaultLog {
 
   async #append(span: Span, record: Uint8Array): Promise<void> {
     const usage = usageOf(record);
-    await this.#vault.checkRoom(usage);
+    await this.#vault.checkRoom({ ...usage, isNewLog: span === this.#staged });
     const values = [...this.#valuesOf(span), span.last + 1, record, usage.bytes, usage.cost];
     const [row] = await this.#database.query<VaultRow>(APPEND, ...values);
     if (!row) throw this.#superseded();
@@ -316,7 +316,7 @@ export class PgLog implements VaultLog {
     const { tokens } = this.access;
     return this.#vault.transfers.run(async () => {
       const usage = blobUsage(bytes.length);
-      await this.#vault.checkRoom(usage);
+      await this.#vault.checkRoom({ ...usage, isNewLog: generation === this.#staged?.id });
       const values = [this.#id, generation, name, bytes, usage.bytes, usage.cost];
       const put = async (): Promise<VaultRow | undefined> =>
         (await this.#database.query<VaultRow>(PUT_BLOB, ...values, this.#fence, tokens))[0];

@@ -44,6 +44,10 @@ export class PgStorage implements Storage {
     return this.#totals.status;
   }
 
+  get reached(): Storage['reached'] {
+    return this.#totals.reached;
+  }
+
   async vaultOf(network: string): ReturnType<Storage['vaultOf']> {
     const [vault] = await this.#database.query<KnownVault>(
       `select id, generation is not null and not is_ended as "isInUse", tokens, is_deleted as "isDeleted"

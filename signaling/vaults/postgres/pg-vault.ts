@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import { excerptOf, type Access, type Excerpt } from '../../../src/runtime/vault/stored-log.ts';
 import { Queue } from '../files.ts';
-import type { Usage } from '../limits.ts';
+import type { Growth, Usage } from '../limits.ts';
 import { damaged } from '../records.ts';
 import { checkFormat, countIdle, OTHER_TOKEN } from '../storage.ts';
 import type { Database, Query } from './database.ts';
@@ -98,8 +98,19 @@ export class PgVault {
     throw new VaultRefusal('full', OTHER_TOKEN);
   }
 
-  checkRoom(added: Usage): Promise<void> {
-    return this.totals.checkRoom(this.database.query, Number(this.row?.cost ?? 0), added);
+  /** Throws `full` at the hard stop. */
+  async checkRoom(added: Growth): Promise<void> {
+    const { query } = this.database;
+    const [cost, stored] = [Number(this.row?.cost ?? 0), this.row?.base ?? null];
+    const base = await this.totals.baseOf(query, { cost, base: stored }, added);
+    if (base !== stored && this.row) {
+      // Another process may have stored a lower one.
+      const sql = `update tabring_vaults set base = case when $2::float8 is not null then least(base, $2) end
+        where id = $1 returning base`;
+      const [changed] = await query<Pick<VaultRow, 'base'>>(sql, this.id, base);
+      this.row &&= { ...this.row, ...changed };
+    }
+    this.totals.checkRoom({ cost, base: this.row?.base ?? base }, added);
   }
 
   take(row: VaultRow | undefined): void {

@@ -61,6 +61,7 @@ const MIGRATIONS = [
     primary key (vault, name)
   );
   alter table tabring_pieces alter bytes set storage external`,
+  'alter table tabring_vaults add base float8',
 ];
 
 /** A row of `tabring_vaults`. `generation` is the log, and it is null while the first one is staged. */
@@ -74,6 +75,8 @@ export type VaultRow = {
   readonly staged: string | null;
   readonly bytes: string;
   readonly cost: string;
+  /** See `Standing`. */
+  readonly base: number | null;
   readonly tokens: readonly string[];
   readonly is_deleted: boolean;
   readonly idle_days: number | null;

@@ -1,5 +1,12 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import { Limits, type FileRoom, type Usage, type VaultLimits } from '../limits.ts';
+import {
+  Limits,
+  type FileRoom,
+  type Standing,
+  type Growth,
+  type Usage,
+  type VaultLimits,
+} from '../limits.ts';
 import type { Storage } from '../storage.ts';
 import type { Query } from './database.ts';
 import { IS_EMPTY } from './tables.ts';
@@ -31,7 +38,11 @@ export class Totals {
   }
 
   get dataBytesMax(): number {
-    return this.#limits.noSpace(this.#all.cost) === null ? this.#limits.vaultSize : 0;
+    return this.#limits.dataBytesMax(this.#all);
+  }
+
+  get reached(): Storage['reached'] {
+    return this.#limits.reached(this.#all);
   }
 
   get noRoom(): string | null {
@@ -65,18 +76,23 @@ export class Totals {
     this.#all = { ...this.#all, vaults: vaults + 1, creations: creations + 1 };
   }
 
-  /** Throws `full` if a vault of this cost may not grow by that much. */
-  async checkRoom(query: Query, vaultCost: number, { cost }: Usage): Promise<void> {
+  /** The base from now on of a vault that is about to grow by that much. */
+  async baseOf(query: Query, vault: Standing, { cost }: Usage): Promise<number | null> {
     this.#unseenCost += cost;
     if (this.#unseenCost > UNSEEN_BYTES_MAX) await this.measure(query);
-    this.#limits.checkRoom({ vault: vaultCost + cost, total: this.#all.cost + cost });
+    return this.#limits.baseOf(vault, this.#all);
+  }
+
+  /** Throws `full` if the vault may not grow by that much. */
+  checkRoom(vault: Standing, added: Growth): void {
+    this.#limits.checkRoom(vault, added, this.#all);
   }
 
   /** The room for a vault whose files have this cost, and are about to grow by `added`. */
   async fileRoom(query: Query, vaultCost: number, added: number): Promise<FileRoom> {
     this.#unseenCost += added;
     if (this.#unseenCost > UNSEEN_BYTES_MAX) await this.measure(query);
-    return this.#limits.fileRoom({ vault: vaultCost, total: this.#all.fileCost });
+    return this.#limits.fileRoom(vaultCost, this.#all);
   }
 
   growFiles({ bytes, cost }: Usage): void {

@@ -63,7 +63,7 @@ export interface StoredLog extends Generation {
   readonly format: number;
   /** Why no log can be created now; null if one can, or if one exists. */
   readonly noRoom: string | null;
-  /** The size of data up to which the runner accepts more. It is 0 while the server is full. */
+  /** The size of data up to which the runner accepts more. It is lower while the server is full. */
   readonly dataBytesMax: number;
   readonly files: StoredFiles;
   /** Why this token is refused, as last seen; null if it is accepted. */

@@ -495,20 +495,76 @@ export function describeStorage(name: string, newPlace: NewPlace): void {
       async storage => {
         const log = await fill(await logIn(storage));
         await log.putBlob(A, LARGE_BLOB);
-        assert.equal(log.dataBytesMax, 0);
-        assert.match((await logIn(storage, 'other')).noRoom!, /--vaults-size/);
+        assert.deepEqual([log.dataBytesMax, storage.reached['vaults-size']], [200, true]);
         await log.deleteBlobs([A]);
         assert.equal(log.dataBytesMax, MIB);
       },
     );
+
+    it('keep their shares and reserves beside a stranger at every limit, also after restarts', async t => {
+      const place = await newPlace();
+      const limits = { vaultCount: 8, vaultsSize: 2 * MIB, vaultsFilesSize: 4 * MIB };
+      let [storage, count] = [await storageAt(t, place, limits), 0];
+      const add = (to: Generation) => to.putBlob(blobNameOf(count++), LARGE_BLOB);
+      const untilFull = (put: () => Promise<void>, message: RegExp) =>
+        assert.rejects(
+          async () => {
+            for (let i = 0; i < 100; i++) await put();
+          },
+          { code: 'full', message },
+        );
+      const before = await fill(await logIn(storage));
+      for (let i = 0; i < 6; i++) await add(before);
+      const stranger = await fill(await logIn(storage, 'stranger'));
+      await untilFull(() => add(stranger), /--vaults-size/);
+      await untilFull(
+        () => stranger.files.put(A + blobNameOf(count++), PIECE),
+        /--vaults-files-size/,
+      );
+
+      await storage.close();
+      storage = await storageAt(t, place, limits);
+      await assert.rejects(add(await logIn(storage, 'stranger')), { code: 'full' });
+      await storage.survey();
+      await assert.rejects(add(await logIn(storage, 'stranger')), { code: 'full' });
+      const { 'vaults-size': hasRows, 'vaults-files-size': hasFiles } = storage.reached;
+      assert.deepEqual([hasRows, hasFiles], [true, true]);
+
+      const small = await fill(await logIn(storage, 'small'));
+      assert.equal(small.dataBytesMax, MIB / 4);
+      await small.files.put(A + A, PIECE);
+      await assert.rejects(small.files.put(A + B, PIECE), { code: 'full' });
+
+      // A vault above its share is repaired with all the room that it gets, and then compacts and changes its secret.
+      const large = await logIn(storage);
+      await large.open(2);
+      const [staged, first] = [await large.stage(), count];
+      await staged.append(NEXT, DURABLE);
+      await untilFull(() => add(staged), /--vaults-size/);
+      assert.ok(count - first > 3 * 6);
+      await large.commit();
+      await large.append(NEXT, { ...DURABLE, beginsSegment: true });
+      await add(large);
+      await large.trim(2);
+      await large.deleteBlobs(await large.listBlobs());
+      await commit(large, [TOKENS[1]!]);
+
+      await (await logIn(storage, 'stranger')).delete();
+      assert.equal(storage.reached['vaults-size'], false);
+      for (let i = 0; i < 2; i++) await add(small);
+    });
 
     test('refuse staged blobs at the hard stop', { vaultSize: 0 }, async storage => {
       const log = await fill(await logIn(storage));
       const staged = await log.stage();
       const puts = Array.from({ length: 260 }, (_, i) => staged.putBlob(blobNameOf(i), LARGE_BLOB));
       const stored = (await Promise.allSettled(puts)).filter(put => put.status === 'fulfilled');
-      assert.ok(stored.length > 240 && stored.length < 256);
-      await assert.rejects(log.putBlob(A, LARGE_BLOB), { code: 'full', message: /--vault-size/ });
+      assert.ok(stored.length > 210 && stored.length < 224);
+      await assert.rejects(staged.putBlob(A, LARGE_BLOB), {
+        code: 'full',
+        message: /--vault-size/,
+      });
+      await log.putBlob(B, LARGE_BLOB);
       await log.abandon();
       await log.putBlob(A, LARGE_BLOB);
       await log.append(NEXT, DURABLE);

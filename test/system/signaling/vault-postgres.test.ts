@@ -171,7 +171,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await sql(url, `update tabring_vaults set cost = 65 << 20 where id = '${hashOf('home')}'`);
       const blob = recordOf('large', BLOB_BYTES_MAX);
       const puts = async (): Promise<void> => {
-        for (let i = 0; i < 16; i++) await other.putBlob(blobNameOf(i), blob);
+        for (let i = 0; i < 100; i++) await other.putBlob(blobNameOf(i), blob);
       };
       await assert.rejects(puts(), { code: 'full', message: /--vaults-size/ });
     });
@@ -316,6 +316,8 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       () => {},
     );
     await assert.rejects(query('create table t ()'), /it is read-only \(25006\)/);
+    const address = `${url}?options=-c%20default_transaction_read_only%3Don`;
+    await assert.rejects(Vaults.open(address, {}), /is read-only. The address must name a primary/);
   });
 
   describe('at the start', () => {
@@ -326,7 +328,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
       await sql(
         url,
         `update tabring_server set version = 1; drop table tabring_pieces;
-        alter table tabring_vaults ${columns.map(name => `drop ${name}`).join()}`,
+        alter table tabring_vaults ${[...columns, 'base'].map(name => `drop ${name}`).join()}`,
       );
       const log = await logIn(await storageAt(t, url));
       await log.open(2);
@@ -336,8 +338,8 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
 
     it('refuses tables of a later version', async t => {
       const { url } = await setUp(t);
-      await sql(url, 'update tabring_server set version = 3');
-      await assert.rejects(Vaults.open(url, {}), /the tables have version 3/);
+      await sql(url, 'update tabring_server set version = 4');
+      await assert.rejects(Vaults.open(url, {}), /the tables have version 4/);
     });
 
     it('gives errors without the password', async () => {

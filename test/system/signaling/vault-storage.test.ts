@@ -97,6 +97,28 @@ describe("a vault's folder", () => {
     await assert.rejects(log.append(NEXT, DURABLE), /changed or deleted/);
   });
 
+  it('opens with the segments of an earlier copy, but not with a gap after them', async t => {
+    const { storage, log, place, folder } = await setUp(t);
+    const copy = newFolder();
+    const backUp = () => fs.cpSync(folder, join(copy, hashOf('home')), { recursive: true });
+    for (const first of [6, 8]) {
+      backUp();
+      for (const beginsSegment of [false, true])
+        await log.append(NEXT, { ...DURABLE, beginsSegment });
+      await log.trim(first);
+    }
+    for (let i = 0; i < 2; i++) await log.append(NEXT, { ...DURABLE, beginsSegment: true });
+    backUp();
+    const restored = await logIn(await storageAt(t, copy));
+    await restored.open(2);
+    assert.deepEqual(await contentsOf(restored), await contentsOf(log));
+    assert.deepEqual(fs.readdirSync(join(copy, hashOf('home'))), fs.readdirSync(folder));
+
+    await storage.close();
+    fs.rmSync(join(folder, '0001-000000000009.log'));
+    await assert.rejects((await logIn(await storageAt(t, place))).open(2), { code: 'damaged' });
+  });
+
   it('is created again after all vaults were deleted', async t => {
     const { log, place } = await setUp(t);
     fs.rmSync(place, { recursive: true });

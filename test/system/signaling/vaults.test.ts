@@ -6,7 +6,6 @@ import { describe, it, type TestContext } from 'node:test';
 import { startSignaling, type SignalingOptions } from '../../../signaling/server.ts';
 import { fileOf, hashOf, withFile } from '../../../signaling/vaults/files.ts';
 import { Ledger } from '../../../signaling/vaults/ledger.ts';
-import { OPEN_ACCESS } from '../../../signaling/vaults/storage.ts';
 import { frameRecord } from '../../../signaling/vaults/records.ts';
 import { RECORD_BYTES_MAX, REQUEST_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -165,11 +164,11 @@ describe("a vault's files", () => {
     await tab.append(8, NEXT);
     assert.deepEqual(counts(), [1, 0]);
     await tab.ask({ type: 'trim', first: 5 });
-    assert.deepEqual(counts(), [2, 2]);
-    await tab.ask({ type: 'open' });
     assert.deepEqual(counts(), [3, 3]);
+    await tab.ask({ type: 'open' });
+    assert.deepEqual(counts(), [4, 4]);
     await tab.append(9, NEXT, { beginsSegment: true, isDurable: false });
-    assert.deepEqual(counts(), [5, 4]);
+    assert.deepEqual(counts(), [6, 5]);
   });
 
   test('can be deleted and put back while the server runs', async ({ tab, folder }) => {
@@ -315,8 +314,14 @@ describe('the limits of vaults', () => {
     async ({ tab, server }) => {
       const other = await VaultClient.join(server, helloOf('other'));
       await tab.append(7, LARGE);
-      assert.equal((await tab.renew()).dataBytesMax, 0);
-      assert.match((await other.renew()).noRoom!, /--vaults-size/);
+      assert.equal((await tab.renew()).dataBytesMax, 100);
+      assert.equal((await other.renew()).noRoom, null);
+      assert.deepEqual(await request(`${server.url}/health`), {
+        status: 200,
+        json: { status: 'ok', reached: ['vaults-size'] },
+      });
+      const metrics = await (await fetch(`${server.url}/metrics`)).text();
+      assert.match(metrics, /limit_reached\{reason="vaults-size"\} 1/);
       await tab.append(8, NEXT, { beginsSegment: true });
       await tab.ask({ type: 'trim', first: 8 });
       assert.equal((await tab.renew()).dataBytesMax, MIB);
@@ -337,22 +342,13 @@ describe('the limits of vaults', () => {
     { vaultSize: MIB },
   );
 
-  it('include the free space, and a hard stop above the total', () => {
+  it('include the free space', () => {
     const ledger = new Ledger({ vaultSize: MIB, vaultsSize: 10 * MIB });
     ledger.freeBytes = MIB;
     assert.deepEqual(
       [ledger.dataBytesMax, ledger.noRoom('', '')],
       [0, "the server's disk is nearly full"],
     );
-    ledger.enter('a', {
-      network: 'a',
-      state: 'used',
-      access: OPEN_ACCESS,
-      bytes: 0,
-      cost: 60 * MIB,
-    });
-    ledger.grow('b', { bytes: 0, cost: 20 * MIB });
-    assert.throws(() => ledger.grow('b', { bytes: 0, cost: 20 * MIB + 1 }), /--vaults-size/);
   });
 });
 
