@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { startTestRunner } from '@web/test-runner';
-import { findChromium } from '../../../scripts/chromium.ts';
+import { findChromium, headlessShellOf } from '../../../scripts/chromium.ts';
 import { servedTests } from './built.ts';
 import { longestFirst } from './durations.ts';
 import { ROOT } from './files.ts';
@@ -11,7 +11,8 @@ import { runnerArguments, writeResults } from './summary.ts';
 // Runs the test files inside pages.
 const { resultsPath, files } = runnerArguments();
 const pageErrors = new PageErrors();
-const executablePath = await findChromium({ report: () => {} });
+const chromium = await findChromium({ report: () => {} });
+const executablePath = headlessShellOf(chromium) ?? chromium;
 const runner = await startTestRunner({
   config: {
     ...(await pageTests({ executablePath, onPageError: pageErrors.add })),
