@@ -5,6 +5,7 @@ import { NoRoute } from './bootstrap/no-route.ts';
 import { pause } from './wait.ts';
 import type { Clock } from './clock.ts';
 import type { PeerDriver } from './driver.ts';
+import type { Link } from './link/link.ts';
 
 /** Number of contacts tried at once; the first link is enough, a second one helps when the first is lost. */
 const CONTACTS_AT_ONCE = 2;
@@ -23,7 +24,7 @@ const ISOLATED_ASKS = 2;
 /** How long it waits for a listed member to answer before it acts alone. */
 const ISOLATED_ANSWER_MS = 2_000;
 
-/** How long it has to return to its ring over a link that works again, before it restarts. */
+/** How long it has to return to its ring over the link of a first contact, before it restarts. */
 const REJOIN_MS = 1_000;
 
 /** Number of listed members that a peer without a ring asks for a sign of life. */
@@ -159,8 +160,10 @@ export class ContactFinder {
       if (ended.aborted) return;
       if (isRescued || !isIsolated()) break;
       if (others.length === 0) continue;
-      const restarting = this.#restartIfAnswered(others, 'no peer of the ring answers');
-      if (await Promise.race([restarting, this.#pause(ISOLATED_ANSWER_MS)])) return;
+      const answer = this.#ask(others);
+      const restarting = answer.then(link => link !== null && this.#returnOver(link));
+      const isInTime = await Promise.race([answer, this.#pause(ISOLATED_ANSWER_MS)]);
+      if (isInTime && (await restarting)) return;
       break;
     }
     if (ended.aborted) return;
@@ -203,33 +206,53 @@ export class ContactFinder {
       if (!this.#isAlone() || this.#options.own()?.peer.lineages.isMeeting) continue;
       const others = await this.#findOthers();
       if (!this.#isAlone() || others.length === 0) continue;
-      if (await this.#restartIfAnswered(others, 'found another ring of this network')) return;
+      const link = await this.#ask(others);
+      link?.close();
+      if (link && (await this.#restartIfLonely('found another ring of this network'))) return;
+    }
+  }
+
+  /** Resolves to the link to the first of these pages that answers; to null if none does. */
+  async #ask(others: readonly Contact[]): Promise<Link | null> {
+    const { ended } = this.#options;
+    const answered = new AbortController();
+    const signal = AbortSignal.any([ended, answered.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
+    const connect = async (contact: Contact): Promise<Link> => {
+      const link = await contact.connect({ signal });
+      if (answered.signal.aborted) link.close();
+      answered.abort();
+      return link;
+    };
+    try {
+      return await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
+    } catch (thrown) {
+      const noRoute = (thrown as AggregateError).errors.find(error => error instanceof NoRoute);
+      if (noRoute) this.#refuse(noRoute, ended);
+      return null;
     }
   }
 
   /**
-   * Restarts the peer if one of these pages answers, and resolves to whether it did. The signaling server lists a silent
-   * page for half a minute. A restart for its sake would block all calls, and cost a senior its confirmations.
+   * Perhaps only the routes of an isolated peer have failed, so it gets the link, and time to return to its ring.
+   * Resolves to whether it has restarted instead.
    */
-  async #restartIfAnswered(others: readonly Contact[], why: string): Promise<boolean> {
-    const { ended, own, onRestart } = this.#options;
-    const answered = new AbortController();
-    const signal = AbortSignal.any([ended, answered.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
-    const connect = async (contact: Contact): Promise<string | null> => {
-      (await contact.connect({ signal })).close();
-      return contact.page;
-    };
-    let page: string | null;
+  async #returnOver(link: Link): Promise<boolean> {
     try {
-      page = await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
-    } catch (thrown) {
-      const noRoute = (thrown as AggregateError).errors.find(error => error instanceof NoRoute);
-      if (noRoute) this.#refuse(noRoute, ended);
-      return false;
+      await this.#options.own()?.addLink(link);
+      await this.#pause(REJOIN_MS);
+    } catch (error) {
+      this.#options.onTrace(messageOf(error)); // The restart reports a refusal that lasts.
     }
-    answered.abort();
-    // Perhaps only the route to that page has failed. A tunnel to its peer needs a greeting, so it opens later.
-    if (page !== null && (await own()?.mendLinkTo(page))) await this.#pause(REJOIN_MS);
+    return this.#restartIfLonely('no peer of the ring answers');
+  }
+
+  /**
+   * Restarts the peer unless it has company, and resolves to whether it did. A page must have answered before: the
+   * signaling server lists a silent one for half a minute. A restart for its sake would block all calls, and cost a
+   * senior its confirmations.
+   */
+  async #restartIfLonely(why: string): Promise<boolean> {
+    const { ended, own, onRestart } = this.#options;
     while (own()?.peer.keeper?.isAboutToContinue && !ended.aborted) await this.#pause(HALF_POLL_MS);
     const isLonely = this.#isAlone() || own()?.peer.ring.state.standing === 'isolated';
     if (!isLonely || ended.aborted) return false;

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { decode, encode } from '../core/kernel/codec.ts';
 import { TabringError, type TabringErrorCode } from '../core/kernel/errors.ts';
+import { RELEASE } from '../core/kernel/release.ts';
 import { count, peerId, versionName } from '../core/kernel/schema.ts';
 import type { Value } from '../core/kernel/value.ts';
 import { PAGE_ID_PATTERN } from './bootstrap/page-id.ts';
@@ -40,6 +41,8 @@ const greeting = v.object({
   page: v.nullable(v.pipe(v.string(), v.regex(PAGE_ID_PATTERN))),
   /** The application's version of its page. */
   version: v.exactOptional(versionName),
+  /** The sender's release of tabring. Wire: missing up to 0.7.0. */
+  release: v.exactOptional(versionName),
   /** In a closed network: a value that the other side's proof must cover. Never used twice. */
   challenge: v.exactOptional(bytes(CHALLENGE_BYTES)),
   /** Optional features that the sender supports. */
@@ -114,7 +117,7 @@ export function greet(
       if (parsed.success && secret.isProof(said, parsed.output.proof)) return settle(other);
       settle('the other side does not know the secret, or the link is intercepted');
     };
-    link.send(encode({ type: 'hello', protocol: PROTOCOLS.newest, ...own }));
+    link.send(encode({ type: 'hello', protocol: PROTOCOLS.newest, release: RELEASE, ...own }));
   });
 }
 

@@ -132,11 +132,6 @@ export class PeerLinks {
     void this.#calls?.call(peer);
   }
 
-  /** Resolves when a tunnel to the peer is open, or is not worth waiting for. */
-  async callInstead(peer: PeerId): Promise<void> {
-    await this.#calls?.callInstead(peer);
-  }
-
   /** Null without an open link to the peer. */
   trafficOf(peer: PeerId): LinkTraffic | null {
     const entry = this.#links.get(peer);
@@ -319,10 +314,11 @@ export class PeerLinks {
     const { clock, life, step } = this.#options;
     const entry = this.#links.get(peer);
     if (!entry) return;
-    const { incarnation, version } = entry.other;
+    const { incarnation, version, release } = entry.other;
     const { kind } = entry.link;
     this.#calls?.stop(peer);
-    step({ type: 'linkUp', peer, session, incarnation, kind, ...(version && { version }) });
+    const names = { ...(version && { version }), ...(release && { release }) };
+    step({ type: 'linkUp', peer, session, incarnation, kind, ...names });
     const onOver = (): void => {
       entry.isOver = true;
       // The link to a peer that said goodbye is closed by now.

@@ -43,33 +43,50 @@ describe('ContactFinder', () => {
       bootstrap: { findMembers: async () => [contact] },
       clock: { now: () => 0, after },
       ended: ended.signal,
-      own: () => ({ peer, mendLinkTo: async () => false }),
+      own: () => ({ peer }),
       onRestart: () => void restarts.push(keeper.isAboutToContinue),
     } as unknown as ContactFinderOptions).overAlone();
     expect(restarts).to.deep.equal([false]);
   });
 
-  it('restarts an isolated peer whose neighbour answers, unless a tunnel brings it back', async () => {
-    const isRestarted = async (hasTunnel: boolean): Promise<boolean> => {
-      const contact = { page: 'other', connect: async () => ({ close: () => {} }) };
-      const state = { standing: 'isolated' };
-      let [isLinked, restartCount] = [false, 0];
-      const after = (delayMs: number, callback: () => void): (() => void) => {
-        if (isLinked) state.standing = 'member'; // Its return takes some messages.
-        const timer = setTimeout(callback, delayMs / 1_000);
-        return () => clearTimeout(timer);
-      };
-      const mendLinkTo = async (): Promise<boolean> => (isLinked = hasTunnel);
-      await new ContactFinder({
-        bootstrap: { findMembers: async () => [contact], setMember: () => {} },
-        clock: { now: () => 0, after },
-        ended: new AbortController().signal,
-        own: () => ({ peer: { ring: { state } }, step: () => {}, mendLinkTo }),
-        rescuing: () => null,
-        onRestart: () => void restartCount++,
-      } as unknown as ContactFinderOptions).onIsolated();
-      return restartCount > 0;
+  /** What an isolated peer does whose two neighbours answer at once. `outcome` is that of the link that it gets. */
+  async function stepsOfIsolated(
+    outcome: 'returns' | 'stays isolated' | 'is refused',
+  ): Promise<string[]> {
+    const steps: string[] = [];
+    const contacts = ['a', 'b'].map(page => ({
+      connect: async () => ({ page, close: () => steps.push(`closes ${page}`) }),
+    }));
+    const state = { standing: 'isolated' };
+    let isLinked = false;
+    const after = (delayMs: number, callback: () => void): (() => void) => {
+      if (isLinked && outcome === 'returns') state.standing = 'member'; // Its return takes some messages.
+      const timer = setTimeout(callback, delayMs / 1_000);
+      return () => clearTimeout(timer);
     };
-    expect([await isRestarted(false), await isRestarted(true)]).to.deep.equal([true, false]);
+    const addLink = async ({ page }: { page: string }): Promise<void> => {
+      steps.push(`greets ${page}`);
+      await new Promise(resolve => setTimeout(resolve, 5)); // Longer than it waits for an answer.
+      if (outcome === 'is refused') throw new Error('refused');
+      isLinked = true;
+    };
+    const step = (): void => void (state.standing === 'isolated' && steps.push('acts alone'));
+    await new ContactFinder({
+      bootstrap: { findMembers: async () => contacts, setMember: () => {} },
+      clock: { now: () => 0, after },
+      ended: new AbortController().signal,
+      own: () => ({ peer: { ring: { state } }, step, addLink }),
+      rescuing: () => null,
+      onTrace: (text: string) => steps.push(text),
+      onRestart: () => steps.push('restarts'),
+    } as unknown as ContactFinderOptions).onIsolated();
+    return steps;
+  }
+
+  it('gives an isolated peer the link of its first contact, and restarts it only if it does not return', async () => {
+    const greeting = ['closes b', 'greets a'];
+    expect(await stepsOfIsolated('returns')).to.eql(greeting);
+    expect(await stepsOfIsolated('stays isolated')).to.eql([...greeting, 'restarts']);
+    expect(await stepsOfIsolated('is refused')).to.eql([...greeting, 'refused', 'restarts']);
   });
 });

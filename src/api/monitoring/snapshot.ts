@@ -46,6 +46,8 @@ export interface LinkSnapshot {
   readonly kind: 'peerjs' | 'simple-peer' | 'local' | 'memory' | 'simulated' | 'tunnel' | 'relayed';
   /** The peer that relays the link; missing for a direct one. */
   readonly relay?: PeerId;
+  /** The other peer's release of tabring. Missing if that is 0.7.0 or earlier, or if the link is relayed or not open. */
+  readonly release?: string;
   /** Smoothed heartbeat round trip in milliseconds; null before the first one. */
   readonly roundTripMs: number | null;
   readonly isSuspected: boolean;

@@ -91,13 +91,14 @@ export function peerSnapshot(peer: Peer | null, surroundings: SnapshotSurroundin
 
 function linkSnapshots(peer: Peer): LinkSnapshot[] {
   const links: LinkSnapshot[] = [];
-  for (const [other, { kind }] of peer.links.openLinks) {
+  for (const [other, { kind, release }] of peer.links.openLinks) {
     const relay = peer.relays.linkTo(other)?.relay;
     links.push({
       peer: other,
       state: 'open',
       kind,
       ...(relay && { relay }),
+      ...(release && { release }),
       roundTripMs: peer.detector.roundTripMs(other),
       isSuspected: peer.detector.isSuspected(other),
     });

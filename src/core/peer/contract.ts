@@ -222,6 +222,8 @@ export type PeerInput =
       readonly kind: LinkKind;
       /** The version of the other side's page, as its application names it. */
       readonly version?: string;
+      /** The release of tabring that the other side has named in its greeting. */
+      readonly release?: string;
     }
   | { readonly type: 'linkDown'; readonly peer: PeerId }
   /** A fragment of a message, or a receipt for one, has come over the link. */

@@ -97,6 +97,8 @@ type OpenLink = {
   readonly kind: LinkKind;
   /** The version of the other side's page, as its application names it. */
   readonly version?: string;
+  /** The release of tabring that the other side has named in its greeting. */
+  readonly release?: string;
 };
 
 /** `session`: the negotiation that made it. */

@@ -22,10 +22,7 @@ export interface PeerTunnels {
 /** WebRTC opens most links within this time, and they are better than tunnels. */
 export const HEAD_START_MS = 700;
 
-/**
- * A call is repeated, because the other page may be starting, or reconnecting to a restarted server. The pause is
- * shorter than the head start: an isolated peer then has its link again before a first contact makes it restart.
- */
+/** A call is repeated, because the other page may be starting, or reconnecting to a restarted server. */
 export const CALL_PAUSE_MS = 400;
 
 /** No call to a peer begins later than this after the first one. */
@@ -75,7 +72,7 @@ export class TunnelCalls {
     this.#headStarts.set(peer, cancel);
   }
 
-  /** A negotiation has failed, as it does at once without WebRTC, or a link is silent. Waits briefly for a tunnel. */
+  /** A negotiation has failed, as it does at once without WebRTC. Resolves when the peer should be told. */
   async callInstead(peer: PeerId): Promise<void> {
     const { tunnels, clock } = this.#options;
     if (tunnels.isOffered) await Promise.race([this.call(peer), pause(clock, INSTEAD_MS)]);
