@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
+import { skipWithout } from './programs.ts';
 
 const VERSIONS = '/usr/lib/postgresql';
 const NOBODY = 65_534;
@@ -37,7 +38,7 @@ const hasOneUser = (): boolean =>
 /** The option `skip` of a test that needs PostgreSQL. */
 export const postgresSkipReason: string | false =
   BIN === undefined
-    ? `needs Debian's PostgreSQL in ${VERSIONS}`
+    ? skipWithout(`Debian's PostgreSQL in ${VERSIONS}`)
     : isRoot && hasOneUser() && 'PostgreSQL cannot run as the root of a user namespace';
 
 /** Runs one statement on a connection of its own. */

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { expect } from 'chai';
@@ -49,15 +49,23 @@ describe('npm test', () => {
 });
 
 /** Runs a test file with this text in one runner, and returns the output. */
-function runFile(runner: 'core' | 'node', text: string, isLong = false): string {
+function runFile(
+  runner: 'core' | 'node',
+  text: string,
+  env: Readonly<Record<string, string>> = {},
+): string {
   const folder = temporaryFolder();
   const file = join(folder, runner === 'core' ? 'example.test.ts' : 'example.test.mjs');
   writeFileSync(file, text);
   const loader = './test/support/runner/strip-types.mjs';
   const args = ['--import', loader, `test/support/runner/${runner}.ts`, join(folder, 'out'), file];
-  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, TABRING_LONG: isLong ? '1' : '' };
-  return spawnSync(process.execPath, args, { cwd: ROOT, env, encoding: 'utf8', timeout: 60_000 })
-    .stdout;
+  const whole = { ...process.env, NODE_TEST_CONTEXT: undefined, TABRING_LONG: '', ...env };
+  return spawnSync(process.execPath, args, {
+    cwd: ROOT,
+    env: whole,
+    encoding: 'utf8',
+    timeout: 60_000,
+  }).stdout;
 }
 
 describe('the node runner', () => {
@@ -67,7 +75,25 @@ describe('the node runner', () => {
       long(it)('test', { skip: false }, () => {});
       long(describe)('suite', () => it('inner', () => { throw new Error('ran'); }));`;
     expect(runFile('node', text)).to.match(/^skip .*: test\nskip .*: suite\n$/);
-    expect(runFile('node', text, true)).to.match(/^ok .*: test .*\nFAIL .*: suite > inner\n/);
+    expect(runFile('node', text, { TABRING_LONG: '1' })).to.match(
+      /^ok .*: test .*\nFAIL .*: suite > inner\n/,
+    );
+  });
+
+  it('fails a test whose program is missing, but only in a CI that can install it', () => {
+    const text = `import { describe, it } from 'node:test';
+      import { skipWithout } from ${JSON.stringify(import.meta.resolve('../../../scripts/lab/programs.ts'))};
+      import { long } from ${JSON.stringify(import.meta.resolve('../scale.ts'))};
+      describe('suite', { skip: skipWithout('moon') }, () => it('inner', () => {}));
+      it('other', { skip: 'needs a build' }, () => {});
+      long(it)('long', { skip: skipWithout('moon') }, () => {});`;
+    const marksOf = (CI: string) => runFile('node', text, { CI }).match(/^\w+/gm);
+    const canInstall =
+      process.getuid?.() === 0 &&
+      existsSync('/etc/debian_version') &&
+      !existsSync('/run/systemd/system');
+    expect(marksOf('')).to.eql(['skip', 'skip', 'skip']);
+    expect(marksOf('true')).to.eql([canInstall ? 'FAIL' : 'skip', 'skip', 'skip']);
   });
 
   it('fails a file that has no test', () => {

@@ -1,6 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { skipWithout } from '../../../scripts/lab/programs.ts';
 import { untilTrue, within } from '../../../scripts/lab/processes.ts';
 
 const TIMEOUT_MS = 120_000;
@@ -13,7 +14,7 @@ export function needs(...programs: string[]): { readonly skip: string | false } 
   const missing = [...programs, 'openssl', 'ip', 'nsenter'].filter(
     name => !succeeds(`command -v ${name}`),
   );
-  if (missing.length > 0) return { skip: `needs ${missing.join(', ')}` };
+  if (missing.length > 0) return { skip: skipWithout(...missing) };
   const isAble = succeeds(
     'test -e /etc/debian_version && unshare --net setpriv --reuid=nobody true',
   );

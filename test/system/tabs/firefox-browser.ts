@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { WebSocket } from 'ws';
+import { skipWithout } from '../../../scripts/lab/programs.ts';
 import { newProfile, removeProfile } from '../../../scripts/lab/browser.ts';
 import { Log } from '../../../scripts/lab/log.ts';
 import { noteConsole, recordRings } from '../../../scripts/lab/ring-events.ts';
@@ -14,7 +15,7 @@ const TIMEOUT_MS = 60_000;
 
 /** The options of a test that needs Firefox. On each test, so that the runner names and counts what it skips. */
 export const WITH_FIREFOX = {
-  skip: findFirefox() ? false : 'Firefox is not installed (see FIREFOX_PATH)',
+  skip: findFirefox() ? false : skipWithout('Firefox (see FIREFOX_PATH)'),
 };
 
 const OFF = [

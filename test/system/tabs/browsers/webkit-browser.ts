@@ -2,6 +2,7 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import type { Readable } from 'node:stream';
+import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import { Log } from '../../../../scripts/lab/log.ts';
 import { untilTrue, within } from '../../../../scripts/lab/processes.ts';
 import { noteConsole, recordRings } from '../../../../scripts/lab/ring-events.ts';
@@ -17,7 +18,7 @@ export const WITH_WEBKIT = {
   skip:
     isInstalled('WebKitWebDriver', '--help') && isInstalled('Xvfb', '-help')
       ? false
-      : 'needs WebKitWebDriver and Xvfb (in Debian: webkit2gtk-driver and xvfb)',
+      : skipWithout('WebKitWebDriver or Xvfb (in Debian: webkit2gtk-driver and xvfb)'),
 };
 
 /** WebDriver has no scripts that run first, and no events. So each evaluation records the rings, and takes their lines. */

@@ -2,6 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import { long } from '../../../support/scale.ts';
 
 const SCRIPT = fileURLToPath(new URL('hosts/slow-lines.ts', import.meta.url));
@@ -11,7 +12,9 @@ const TIMEOUT_MS = 4 * 60_000;
 function problem(tools: readonly string[]): string | false {
   const missing = tools.filter(tool => spawnSync('which', [tool]).status !== 0);
   if (missing.length > 0) {
-    return `needs ${missing.join(', ')} (Debian: iproute2, vde-switch, vde-wirefilter, coturn)`;
+    return skipWithout(
+      `${missing.join(', ')} (Debian: iproute2, vde-switch, vde-wirefilter, coturn)`,
+    );
   }
   const tap = spawnSync('unshare', ['--net', '--mount', 'ip', 'tuntap', 'add', 't', 'mode', 'tap']);
   return tap.status !== 0 && 'needs root, network namespaces and /dev/net/tun';

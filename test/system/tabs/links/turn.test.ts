@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import { iceIssuerFrom } from '../../../../signaling/ice.ts';
 import { long } from '../../../support/scale.ts';
 import {
@@ -21,7 +22,7 @@ import type {} from '../pages/ring.ts';
 
 const SECRET = 'north-wind';
 const NEEDS_COTURN = {
-  skip: spawnSync('turnserver', ['--version']).error ? 'coturn is not installed' : false,
+  skip: spawnSync('turnserver', ['--version']).error ? skipWithout('coturn') : false,
 };
 
 /** A tab in a profile of its own, which like one behind a strict NAT has no route but through a relay. */

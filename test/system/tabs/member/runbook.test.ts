@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { Decrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import type { Status } from '../../../../member/status/status.ts';
 import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { crc32c } from '../../../../src/runtime/store/crc32c.ts';
@@ -39,7 +40,7 @@ const IDENTITY = '--identity identity.txt';
 const AT_BACKUP = { orders: [1], total: 10, mails: ['order 1'], files: ['prices 1'] };
 
 const isMissing = (program: string): string | false =>
-  spawnSync(program, ['--version']).status === 0 ? false : `${program} is not installed`;
+  spawnSync(program, ['--version']).status === 0 ? false : skipWithout(program);
 
 /** Writes the tab's own key again and again, whatever becomes of its network. */
 function keepWriting(tab: Tab, key: string): Promise<void> {

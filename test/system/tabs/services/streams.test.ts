@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { skipWithout } from '../../../../scripts/lab/programs.ts';
 import { isBeepTone, isTone, isWrong } from '../../../../bench/streams/records.ts';
 import { StreamPage, StreamTab } from '../../../../bench/streams/stream-tab.ts';
 import type { Broadcast, Player } from '../../../../src/services/streams/index.ts';
@@ -135,7 +136,7 @@ describe('a live stream', () => {
       }),
   );
 
-  const skip = findFirefox() && hasPulseAudio() ? false : 'needs Firefox and pulseaudio';
+  const skip = findFirefox() && hasPulseAudio() ? false : skipWithout('Firefox or pulseaudio');
 
   long(it)(
     'goes from Firefox to Chromium, also from a hidden tab, and the other way',
