@@ -160,10 +160,16 @@ export class ContactFinder {
       if (ended.aborted) return;
       if (isRescued || !isIsolated()) break;
       if (others.length === 0) continue;
-      const answer = this.#ask(others);
-      const restarting = answer.then(link => link !== null && this.#returnOver(link));
-      const isInTime = await Promise.race([answer, this.#pause(ISOLATED_ANSWER_MS)]);
-      if (isInTime && (await restarting)) return;
+      // Perhaps only its routes have failed, so it gets the new link, and time to return to its ring.
+      const answer = this.#ask(others, link => own()?.addLink(link));
+      const restarting = answer.then(async isLinked => {
+        if (isLinked) await this.#pause(REJOIN_MS);
+        return isLinked && this.#restartIfLonely('no peer of the ring answers');
+      });
+      const isLinked = await Promise.race([answer, this.#pause(ISOLATED_ANSWER_MS)]);
+      // A page that has just become isolated itself refuses the link, and has no ring to join.
+      if (isLinked === false) continue;
+      if (isLinked && (await restarting)) return;
       break;
     }
     if (ended.aborted) return;
@@ -206,44 +212,27 @@ export class ContactFinder {
       if (!this.#isAlone() || this.#options.own()?.peer.lineages.isMeeting) continue;
       const others = await this.#findOthers();
       if (!this.#isAlone() || others.length === 0) continue;
-      const link = await this.#ask(others);
-      link?.close();
-      if (link && (await this.#restartIfLonely('found another ring of this network'))) return;
+      const isAnswered = await this.#ask(others, link => link.close());
+      if (isAnswered && (await this.#restartIfLonely('found another ring of this network'))) return;
     }
   }
 
-  /** Resolves to the link to the first of these pages that answers; to null if none does. */
-  async #ask(others: readonly Contact[]): Promise<Link | null> {
+  /** Opens links to these pages, and resolves to whether `take` has succeeded with one of them. */
+  async #ask(others: readonly Contact[], take: (link: Link) => unknown): Promise<boolean> {
     const { ended } = this.#options;
     const answered = new AbortController();
     const signal = AbortSignal.any([ended, answered.signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
-    const connect = async (contact: Contact): Promise<Link> => {
-      const link = await contact.connect({ signal });
-      if (answered.signal.aborted) link.close();
-      answered.abort();
-      return link;
-    };
+    const connect = async (contact: Contact): Promise<unknown> =>
+      take(await contact.connect({ signal }));
     try {
-      return await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
+      await Promise.any(others.slice(0, ANSWER_CONTACTS_MAX).map(connect));
     } catch (thrown) {
       const noRoute = (thrown as AggregateError).errors.find(error => error instanceof NoRoute);
       if (noRoute) this.#refuse(noRoute, ended);
-      return null;
+      return false;
     }
-  }
-
-  /**
-   * Perhaps only the routes of an isolated peer have failed, so it gets the link, and time to return to its ring.
-   * Resolves to whether it has restarted instead.
-   */
-  async #returnOver(link: Link): Promise<boolean> {
-    try {
-      await this.#options.own()?.addLink(link);
-      await this.#pause(REJOIN_MS);
-    } catch (error) {
-      this.#options.onTrace(messageOf(error)); // The restart reports a refusal that lasts.
-    }
-    return this.#restartIfLonely('no peer of the ring answers');
+    answered.abort();
+    return true;
   }
 
   /**

@@ -49,14 +49,12 @@ describe('ContactFinder', () => {
     expect(restarts).to.deep.equal([false]);
   });
 
-  /** What an isolated peer does whose two neighbours answer at once. `outcome` is that of the link that it gets. */
+  /** What an isolated peer does whose neighbour answers. `outcome` is that of the link that it gets. */
   async function stepsOfIsolated(
     outcome: 'returns' | 'stays isolated' | 'is refused',
   ): Promise<string[]> {
     const steps: string[] = [];
-    const contacts = ['a', 'b'].map(page => ({
-      connect: async () => ({ page, close: () => steps.push(`closes ${page}`) }),
-    }));
+    const contact = { connect: async () => ({ close: () => steps.push('closes') }) };
     const state = { standing: 'isolated' };
     let isLinked = false;
     const after = (delayMs: number, callback: () => void): (() => void) => {
@@ -64,29 +62,29 @@ describe('ContactFinder', () => {
       const timer = setTimeout(callback, delayMs / 1_000);
       return () => clearTimeout(timer);
     };
-    const addLink = async ({ page }: { page: string }): Promise<void> => {
-      steps.push(`greets ${page}`);
-      await new Promise(resolve => setTimeout(resolve, 5)); // Longer than it waits for an answer.
-      if (outcome === 'is refused') throw new Error('refused');
+    const addLink = async (): Promise<void> => {
+      steps.push('greets');
+      if (outcome === 'is refused') throw new Error('the link ended before the greeting arrived');
       isLinked = true;
     };
     const step = (): void => void (state.standing === 'isolated' && steps.push('acts alone'));
     await new ContactFinder({
-      bootstrap: { findMembers: async () => contacts, setMember: () => {} },
+      bootstrap: { findMembers: async () => [contact], setMember: () => {} },
       clock: { now: () => 0, after },
       ended: new AbortController().signal,
       own: () => ({ peer: { ring: { state } }, step, addLink }),
       rescuing: () => null,
-      onTrace: (text: string) => steps.push(text),
       onRestart: () => steps.push('restarts'),
     } as unknown as ContactFinderOptions).onIsolated();
     return steps;
   }
 
   it('gives an isolated peer the link of its first contact, and restarts it only if it does not return', async () => {
-    const greeting = ['closes b', 'greets a'];
-    expect(await stepsOfIsolated('returns')).to.eql(greeting);
-    expect(await stepsOfIsolated('stays isolated')).to.eql([...greeting, 'restarts']);
-    expect(await stepsOfIsolated('is refused')).to.eql([...greeting, 'refused', 'restarts']);
+    expect(await stepsOfIsolated('returns')).to.eql(['greets']);
+    expect(await stepsOfIsolated('stays isolated')).to.eql(['greets', 'restarts']);
+  });
+
+  it('does not restart an isolated peer for a page that refuses its link', async () => {
+    expect(await stepsOfIsolated('is refused')).to.eql(['greets', 'greets', 'acts alone']);
   });
 });

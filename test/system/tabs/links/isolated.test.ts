@@ -22,21 +22,26 @@ describe('an isolated peer', () => {
       await elsewhere.addInitScript(allowSilence);
       const ann = await openPeer(browser, withServer(lab));
       const bob = await openPeer(browser, withServer(lab), elsewhere);
-      await untilPerfect([ann, bob]);
+      // Bob's tabs have a local link, so he is never isolated himself, and takes first contacts.
+      const tabs = [ann, bob, await openPeer(browser, withServer(lab), elsewhere)];
+      await untilPerfect(tabs);
       const run = await runOf(ann);
       await ann.evaluate(() => {
         window.ring!.on('statuschange', ({ status }) => window.lines.push(status));
       });
-      await bob.evaluate(() => (Reflect.get(window, 'silence') as () => void)());
+      await Promise.all(tabs.slice(1).map(tab => tab.page.evaluate('silence()')));
       await ann.waitFor(() => window.lines.includes('joined'), { timeoutMs: 30_000 });
-      await untilPerfect([ann, bob]);
+      await untilPerfect(tabs);
       await put(bob, 'key', 'value');
       assert.equal(await get(ann, 'key'), 'value');
       assert.deepEqual(await ann.evaluate(() => window.lines), ['isolated', 'joined']);
       assert.deepEqual(await runOf(ann), run);
       const releases = await ann.evaluate(() =>
-        window.ring!.snapshot().links.map(link => link.release),
+        window
+          .ring!.snapshot()
+          .links.filter(link => link.state === 'open')
+          .map(link => link.release),
       );
-      assert.deepEqual(releases, [RELEASE]);
+      assert.deepEqual(releases, [RELEASE, RELEASE]);
     }));
 });
