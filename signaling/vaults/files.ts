@@ -92,7 +92,8 @@ export async function listVault(folder: string): Promise<Listing> {
   const tokenGeneration = Math.max(0, ...changes.filter(change => !staged.includes(change)));
   const isDeleted = files.includes(DELETED);
   const hasTokens = !isDeleted && changes.includes(tokenGeneration);
-  const tokens = hasTokens ? await readTokens(join(folder, tokensFileOf(tokenGeneration))) : [];
+  const current = hasTokens ? await readTokens(join(folder, tokensFileOf(tokenGeneration))) : [];
+  const tokens = isDeleted ? await readMarker(join(folder, DELETED)) : current;
   const isErased = isDeleted || files.includes(EXPIRED);
   if (isErased) segments.length = 0;
   const access = { tokens, isDeleted };
@@ -109,6 +110,11 @@ function trimmedOf(files: readonly string[]): string[] {
   return files.filter(file =>
     starts.some(one => generationOf(one) === generationOf(file) && firstOf(one) > firstOf(file)),
   );
+}
+
+/** The tokens of a deleted vault. Stored: the marker is empty up to 0.7.0, and then counts for all tokens. */
+async function readMarker(path: string): Promise<string[]> {
+  return (await readTokens(path)).filter(token => token !== DAMAGED_TOKEN);
 }
 
 async function readTokens(path: string): Promise<string[]> {

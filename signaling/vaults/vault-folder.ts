@@ -122,13 +122,17 @@ export class VaultFolder {
   }
 
   setTokens(generation: number, tokens: readonly string[]): Promise<void> {
-    const text = tokens.map(token => `${token}\n`).join('');
-    return this.#disk.lock.create(join(this.path, tokensFileOf(generation)), text);
+    return this.#createTokens(tokensFileOf(generation), tokens);
   }
 
   /** From now on the data does not count. `sweep` deletes it. */
-  erase(why: typeof DELETED | typeof EXPIRED): Promise<void> {
-    return this.#disk.lock.create(join(this.path, why), '');
+  erase(why: typeof DELETED | typeof EXPIRED, tokens: readonly string[] = []): Promise<void> {
+    return this.#createTokens(why, tokens);
+  }
+
+  #createTokens(file: string, tokens: readonly string[]): Promise<void> {
+    const text = tokens.map(token => `${token}\n`).join('');
+    return this.#disk.lock.create(join(this.path, file), text);
   }
 
   /** Deletes what a trim, a change of the token, an end record or `erase` has outdated. Resolves to whether there was any. */

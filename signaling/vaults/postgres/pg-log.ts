@@ -244,7 +244,7 @@ export class PgLog implements VaultLog {
   }
 
   delete(): Promise<void> {
-    return this.inherit({ tokens: [], isDeleted: true });
+    return this.inherit({ tokens: changedTokens(this.#id, this.access, []), isDeleted: true });
   }
 
   inherit(next: Access): Promise<void> {

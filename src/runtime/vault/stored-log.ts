@@ -101,7 +101,7 @@ export interface StoredLog extends Generation {
 
 /** Who may use a vault. It outlasts the vault's data. */
 export type Access = {
-  /** The hashes of the tokens so far, the current one last. Empty while the secret has never changed. */
+  /** The hashes of the tokens so far, the current one last. Empty until the secret changes or the vault is deleted. */
   readonly tokens: readonly string[];
   readonly isDeleted: boolean;
 };
@@ -111,9 +111,10 @@ export function refusalOf(
   { tokens, isDeleted }: Access,
   token: string | null,
 ): VaultRefusal | null {
+  // Also after a deletion, which must not end the rings of a later secret that the server has lost.
+  if (token !== null && tokens.length > 0 && !tokens.includes(token)) return wrongToken();
   if (isDeleted) return new VaultRefusal('vault-deleted', 'the vault has been deleted');
   if (tokens.length === 0 || token === tokens.at(-1)) return null;
-  if (token !== null && !tokens.includes(token)) return wrongToken();
   return new VaultRefusal('secret-changed', "the network's secret has been changed");
 }
 

@@ -105,6 +105,18 @@ describe('VaultServer', () => {
       expect(await bob.run({ type: 'commit', replaces: tagOf(1) })).to.equal('malformed');
     });
 
+    it('keeps the term of a silent runner for longer, but not for good', async () => {
+      const { clock, connect } = newVault();
+      const [ann, bob] = [await connect(), await connect()];
+      await ann.stage(2);
+      clock.nowMs += 7_000;
+      await bob.renew();
+      expect(bob.state?.term).to.equal(null);
+      clock.nowMs += 1_000;
+      await bob.renew();
+      expect(bob.state?.term).to.be.a('number');
+    });
+
     it('ignores a claim while it grows, and not when it has stalled', async () => {
       const { clock, connect } = newVault();
       const [ann, bob] = [await connect(), await connect()];

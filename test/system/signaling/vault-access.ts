@@ -125,9 +125,9 @@ export function describeAccess(name: string, newPlace: NewPlace): void {
       const [runner, other] = [await runnerAt(server), await VaultClient.join(server, OLD)];
       await other.ask({ type: 'deleteVault' });
       await assert.rejects(runner.append(2, NEXT), { code: 'vault-deleted' });
-      for (const hello of [OLD, NEW]) {
-        assert.deepEqual(await answersTo(server, hello), thrice('vault-deleted'));
-      }
+      assert.deepEqual(await answersTo(server, OLD), thrice('vault-deleted'));
+      const unknown = ['wrong-token', 'secret-unknown', 'secret-unknown'];
+      assert.deepEqual(await answersTo(server, NEW), unknown);
     });
 
     it("deletes pieces only for the running vault's ring, and never during staging", async t => {

@@ -284,6 +284,7 @@ function describeSteps(name: string, setUp: Setup): void {
     });
 
     test('has nothing after its deletion, and refuses all tokens', async ({ log, reopen }) => {
+      assert.equal(log.refusalOf(TOKENS[0]!), null);
       await (await fill(log)).putBlob(A, NEXT);
       await commit(log, [TOKENS[1]!]);
       await (await log.stage()).append(NEXT, DURABLE);
@@ -295,7 +296,7 @@ function describeSteps(name: string, setUp: Setup): void {
       for (const seen of [async () => log, reopen]) {
         const one = await seen();
         assert.deepEqual([one.exists, await one.files.list('', '')], [false, []]);
-        assert.deepEqual(answersOf(one), Array(3).fill('vault-deleted'));
+        assert.deepEqual(answersOf(one), ['vault-deleted', 'vault-deleted', 'wrong-token']);
       }
     });
 

@@ -117,7 +117,7 @@ async function killAtEachStep(t: TestContext, kind: Place, hasLog: boolean): Pro
 const ACCESS = {
   before: [[undefined, 'wrong-token'], 1, 1],
   changed: [['secret-changed', undefined], 1, 1],
-  deleted: [['vault-deleted', 'vault-deleted'], 0, 0],
+  deleted: [['vault-deleted', 'wrong-token'], 0, 0],
 };
 
 async function killEachChange(
