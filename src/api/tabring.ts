@@ -371,8 +371,9 @@ export class Tabring extends RingMessaging {
    * secret end with `secret-changed`, and their browsers keep their data and pending edits for the new one. Needs a vault.
    *
    * @throws TabringError `outcome-unknown`: see `onSecret`. After any other error nothing has changed: `invalid-argument`
-   *   without a vault; `secret-changed` if another tab was first; `signaling-unreachable`, `vault-unusable`,
-   *   `vault-refused`, `busy`, `timeout` (by default after 60 s without progress), `aborted`, `left`, or what `onSecret` throws.
+   *   without a vault; `secret-changed` if another tab was first; `busy` during another call in this browser;
+   *   `signaling-unreachable`, `vault-unusable`, `vault-refused`, `timeout` (by default after 60 s without progress),
+   *   `aborted`, `left`, or what `onSecret` throws.
    */
   changeSecret(options: ChangeSecretOptions): Promise<string> {
     return changeSecret(this.#parts, options);

@@ -85,6 +85,11 @@ export const STATES: readonly (readonly [shown: string, ...steps: Story[]])[] = 
     pressForGood,
     vault('starting', { progress: 0.7 }),
   ],
+  [
+    'Not connected | This link no longer works, so export your data and get a new link.',
+    vault('unusable', { cause: 'somebody has changed or deleted it', hasRival: true }),
+    miss('Vault'),
+  ],
   ['Disconnected | This link is no longer valid.', ...LOST, problem('secret-changed'), leave],
   [
     'Disconnected | This link is no longer valid.',

@@ -25,15 +25,19 @@ export async function changeSecret(
   const { givenUp, renew, dispose } = giveUpAfter(timeoutMs, options.signal, environment);
   try {
     const code = await Promise.race([environment.external(secretsPart.load()), givenUp]);
-    const { vault } = await Promise.race([supervisor.ready, givenUp]);
-    if (!vault || !tab.keys) throw invalid('the network has no vault');
-    const onProgress = options.timeoutMs === undefined ? renew : () => {};
-    const job = { onProgress, name, keys: tab.keys, givenUp, onSecret: options.onSecret };
-    const secret = await code.changeSecret(vault, job);
-    supervisor.restart('the secret has been changed');
-    // The change has taken effect, even if the tab is slow to rejoin.
-    await Promise.race([supervisor.ready, givenUp]).catch(() => {});
-    return secret;
+    const { keys } = tab;
+    if (!keys) throw invalid('the network has no vault');
+    return await code.asOnlyChange(keys, async () => {
+      const { vault } = await Promise.race([supervisor.ready, givenUp]);
+      if (!vault) throw invalid('the network has no vault');
+      const onProgress = options.timeoutMs === undefined ? renew : () => {};
+      const job = { onProgress, name, keys, givenUp, onSecret: options.onSecret };
+      const secret = await code.changeSecret(vault, job);
+      supervisor.restart('the secret has been changed');
+      // The change has taken effect, even if the tab is slow to rejoin.
+      await Promise.race([supervisor.ready, givenUp]).catch(() => {});
+      return secret;
+    });
   } catch (error) {
     const isUnknown = error instanceof TabringError && error.code === 'outcome-unknown';
     if (!isUnknown) supervisor.checkNotLeft();

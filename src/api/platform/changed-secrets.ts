@@ -9,7 +9,7 @@ import { connectorOf } from '../../runtime/vault/page-vault.ts';
 import { aborted, untilAborted } from '../../runtime/wait.ts';
 import { tryStorage } from '../../runtime/web-storage.ts';
 
-export { changeSecret } from '../../runtime/secrets/change-secret.ts';
+export { asOnlyChange, changeSecret } from '../../runtime/secrets/change-secret.ts';
 
 /** See `unlock`. `signal` is that of `join`, with its deadline. */
 export function unlockInPage(

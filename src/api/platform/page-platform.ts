@@ -102,7 +102,7 @@ async function keysOf(
 ): Promise<TabKeys> {
   const memory = pageKeyMemory(closed.network);
   const mayRemember = options.store !== 'memory' && pageLocks() !== null;
-  const keys = { closed, memory, mayRemember, environment: PAGE_ENVIRONMENT };
+  const keys = { closed, memory, mayRemember, environment: PAGE_ENVIRONMENT, locks: pageLocks() };
   if (standingOf(closed, memory) === 'superseded') throw secretChanged();
   if (!closed.isChanged) return keys;
   const { unlockInPage } = await secretsPart.load();

@@ -67,7 +67,7 @@ export class CodedError<Code extends string = string> extends Error {
  *   confirmed writes. No call rejects with it.
  * - `vault-refused`: thrown by `join` when it should create a vault, and the server offers none or has no room. Reported
  *   as a `problem` when no vault is created beside an always-on peer, or when the server cannot write or needs an upgrade.
- * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated or gone. Keys wait then. Thrown by
+ * - `vault-unusable`: reported as a `problem` when the vault's log is damaged, outdated, gone or a rival's. Keys wait then. Thrown by
  *   `join` in a browser that has no data, and finds no other tab.
  * - `vault-deleted`: thrown by `join`, and reported as a `problem`, after `deleteVault`. The browser's data stays.
  * - `secret-changed`: thrown by `join`, and reported as a `problem`, when the network has a newer secret. The ring

@@ -31,7 +31,7 @@ import type { Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, isSameNetwork, type RingTerms } from '../ring/ring-message.ts';
 import { latestItems, ownAll, withoutUndecidedMerges } from './continuation.ts';
 import { PLACE_KEY, type PeerPlace } from './place.ts';
-import { placeIn, readRecords } from './records.ts';
+import { placeIn, readInSteps, type StoredContent } from './records.ts';
 
 /*
  * A vault's log is mended without a ring. The stores that are left are merged into the store of a new peer, which founds
@@ -62,11 +62,14 @@ export type Mending = {
   readonly onConflict: OnLineageConflict | null;
 };
 
-/** Null for a store without a place. A write whose outcome is not stored counts, because it may have been confirmed. */
-export function sideOf(content: Omit<Parameters<typeof readRecords>[0], 'unread'>): Side | null {
+/**
+ * Reads a store with pauses; null if it has no place. A write whose outcome is not stored counts, because it may have been
+ * confirmed.
+ */
+export function* sideOf(content: Omit<StoredContent, 'unread'>): Generator<void, Side | null> {
   const place = placeIn(content);
   if (!place) return null;
-  const { replicas, damagedCount } = readRecords(content);
+  const { replicas, damagedCount } = yield* readInSteps(content, null);
   const open = withoutUndecidedMerges(replicas.parts);
   const stored = replicas.items;
   assert(stored.every(isInMemory), 'a side is made from records with all values');

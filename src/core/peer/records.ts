@@ -57,9 +57,11 @@ export function readRecords(content: StoredContent) {
   return readOthers({ ...content, records: others }, items, null);
 }
 
-/** The same with pauses. It also fills the table of the items, which takes most of the time. */
-export function* readInSteps(content: StoredContent): Generator<void, StoredRecords> {
-  const terms = placeIn(content)?.terms;
+/** The same with pauses. With `terms`, it also fills the table of the items, which takes most of the time. */
+export function* readInSteps(
+  content: StoredContent,
+  terms: PeerPlace['terms'] | null = placeIn(content)?.terms ?? null,
+): Generator<void, StoredRecords> {
   const table = terms ? new ItemTable(new Placement(terms)) : null;
   const items: HeldItem[] = [];
   const others: StoredContent['records'][number][] = [];

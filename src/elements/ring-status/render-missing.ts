@@ -102,8 +102,9 @@ function renderPeers({ peers }: MissingTabs, words: Words): TemplateResult {
 }
 
 /** The ways to continue, each with its risk. */
-export function renderChoices(view: MissingView): TemplateResult {
-  const { missing, continuing, isContinuation, isFinal, onContinue, texts, words } = view;
+export function renderChoices(view: MissingView, hasRival = false): TemplateResult {
+  const { missing, continuing, isContinuation, isFinal, onContinue, words } = view;
+  const texts = hasRival ? 'rival' : view.texts;
   const forNow = html`<p class="caveat" id="risk" part="risk">${words.text(`${texts}.risk`)}</p>
     <button
       type="button"
@@ -114,8 +115,10 @@ export function renderChoices(view: MissingView): TemplateResult {
     >
       ${words.text(continuing === 'for-now' ? 'continue.busy' : `${texts}.button`)}
     </button>`;
-  return html`<p class="caveat" id="age" part="risk">${describeCopy(missing.copy, words)}</p>
-    ${isFinal ? nothing : forNow} ${isContinuation ? nothing : renderForGood(view)}`;
+  const age = html`<p class="caveat" id="age" part="risk">${describeCopy(missing.copy, words)}</p>`;
+  // Nothing can be repaired, but a page's own export may need a network that answers.
+  if (hasRival) return html`${age} ${forNow}`;
+  return html`${age} ${isFinal ? nothing : forNow} ${isContinuation ? nothing : renderForGood(view)}`;
 }
 
 /** Gives a time and not an age, which would have to be rendered again as it grows. */

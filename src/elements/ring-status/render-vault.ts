@@ -6,7 +6,7 @@ import { renderChoices, type MissingView } from './render-missing.ts';
 import { renderNotice } from './render-notice.ts';
 import type { Words } from './words.ts';
 
-type State = 'starting' | 'mending' | 'waiting' | 'away' | 'full' | 'unusable';
+type State = 'starting' | 'mending' | 'waiting' | 'away' | 'full' | 'unusable' | 'rival';
 
 export type VaultView = Omit<MissingView, 'missing'> & {
   /** Null unless keys wait for the vault. */
@@ -35,8 +35,8 @@ export function renderVault(
   const title = titleOf(state, words);
   const hasChoices = missing?.canContinue && isOffered && progress === undefined;
   const isStored = missing && isOfflineEnabled && (state === 'waiting' || state === 'away');
-  const cause = state === 'unusable' || state === 'away' ? vault?.cause : null;
-  const code = state === 'unusable' ? 'vault-unusable' : 'signaling-unreachable';
+  const cause = state === 'unusable' || state === 'rival' || state === 'away' ? vault?.cause : null;
+  const code = state === 'away' ? 'signaling-unreachable' : 'vault-unusable';
   const choices =
     state === 'unusable' ? words.prefer('vault.mend', 'vault.choices') : 'vault.choices';
   return renderNotice({
@@ -46,16 +46,17 @@ export function renderVault(
       progress === undefined
         ? nothing
         : html`<progress part="progress" aria-label=${title} value=${progress}></progress>`,
-    summary: words.text(hasChoices ? choices : 'status.details'),
+    summary: words.text(hasChoices && state !== 'rival' ? choices : 'status.details'),
     details: html`<p>${isStored ? words.text('missing.offline') : adviceOf(state, words)}</p>
       ${cause ? html`<small>${words.text('problem.details', { message: cause, code })}</small>` : nothing}
-      ${hasChoices ? renderChoices({ ...view, missing }) : nothing}`,
+      ${hasChoices ? renderChoices({ ...view, missing }, state === 'rival') : nothing}`,
   });
 }
 
 /** Null if the user need not know of the vault. */
 function stateOf(vault: VaultSnapshot | undefined, view: VaultView): State | null {
   const { missing, progress, continuing } = view;
+  if (vault?.hasRival) return 'rival';
   const { status = progress === undefined ? 'running' : 'starting' } = vault ?? {};
   if (status === 'starting' && continuing === 'for-good') return 'mending';
   if (status === 'starting') return missing || progress !== undefined ? status : null;

@@ -245,7 +245,7 @@ export class RingStatusElement extends BaseElement {
     const progress = this.ring ? vault?.progress : this.#source.joinProgress;
     return html`${renderVault(vault, { ...view, missing: ofVault, progress })}
     ${ofTabs ? renderMissing({ ...view, missing: ofTabs }) : nothing}
-    ${view.isContinuation ? renderContinuation(view, canEnd) : nothing}`;
+    ${view.isContinuation && !vault?.hasRival ? renderContinuation(view, canEnd) : nothing}`;
   }
 
   async #continue(forGood: boolean): Promise<void> {

@@ -84,6 +84,9 @@ export const STATUS_TEXTS = {
   'vault.full':
     'Nothing can be added until then. The operator of this site can also give it more space.',
   'vault.unusableTitle': 'The server has lost some or all of the data',
+  'vault.rivalTitle': 'This link no longer works, so export your data and get a new link',
+  'vault.rival':
+    'The server has lost this link, and somebody has then changed or deleted the data there. This browser still has its copy, so do not clear its data. Export the copy. Then ask your group for its new link, or make a new one, and import the copy there.',
   'vault.mend': 'Repair it from this browser',
   'vault.choices': 'If you cannot wait',
   'vault.risk':
@@ -94,6 +97,8 @@ export const STATUS_TEXTS = {
   'vault.forGoodTitle': 'If the missing data will never be back',
   'vault.forGoodRisk':
     'If you continue for good, everything works again at once, with the data that this browser and the server still have. Each other person’s changes are added on that person’s next visit. This cannot be undone.',
+  'rival.risk': 'You can open the copy to read and export it. Changes stay in this browser.',
+  'rival.button': 'Open this browser’s copy',
 
   'conflicts.title': {
     one: '{count} item was changed in two places.',

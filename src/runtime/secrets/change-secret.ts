@@ -12,7 +12,20 @@ import { remember, withRoots, type Lock } from './unlock.ts';
 const CHANGE_COUNT_MAX = 400;
 
 /** The keys of a tab, which outlive its sessions. */
-export type TabKeys = Lock & { closed: ClosedNetwork };
+export type TabKeys = Lock & {
+  closed: ClosedNetwork;
+  /** The locks that the tabs of this browser share; null if it has none. */
+  readonly locks: {
+    request<T>(
+      name: string,
+      options: { ifAvailable: true },
+      work: (lock: object | null) => Promise<T>,
+    ): Promise<T>;
+  } | null;
+};
+
+/** The tabs with a change under way. */
+const changing = new WeakSet<TabKeys>();
 
 type Job = {
   /** The name that was given to `join`. */
@@ -22,6 +35,26 @@ type Job = {
   onSecret(secret: string): unknown;
   onProgress(): void;
 };
+
+/**
+ * Rejects with `busy` while a tab of this browser does such work. Its tabs store the secret in one place, so a second
+ * `onSecret` would overwrite the secret that is about to become the only valid one.
+ */
+export async function asOnlyChange<T>(keys: TabKeys, work: () => Promise<T>): Promise<T> {
+  const refuse = (): Promise<never> =>
+    Promise.reject(new TabringError('busy', 'this browser is already changing the secret'));
+  if (changing.has(keys)) return refuse();
+  changing.add(keys);
+  try {
+    if (!keys.locks) return await work();
+    const name = `tabring secret change ${keys.closed.network}`;
+    return await keys.locks.request(name, { ifAvailable: true }, lock =>
+      lock ? work() : refuse(),
+    );
+  } finally {
+    changing.delete(keys);
+  }
+}
 
 /** See `Tabring.changeSecret`. When it resolves, the tab has the new keys, and its session must end. */
 export async function changeSecret(vault: VaultClient, job: Job): Promise<string> {

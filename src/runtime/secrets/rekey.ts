@@ -2,8 +2,10 @@ import { unusable } from '../vault/log-content.ts';
 import { judgeLog } from '../vault/log-verdict.ts';
 import { mendLog } from '../vault/mend-log.ts';
 import { asRunner, asVisitor, isRefusal } from '../vault/own-connection.ts';
+import { lastTagOf } from '../vault/read-log.ts';
 import type { Ask } from '../vault/vault-connection.ts';
 import type { VaultSite } from '../vault/vault-contract.ts';
+import { RivalVault } from '../vault/vault-errors.ts';
 import { untilAborted } from '../wait.ts';
 import { earlierKeys, type VaultKeys } from './keys.ts';
 
@@ -25,6 +27,8 @@ type Change = {
 export function rekey(site: VaultSite, change: Change): Promise<boolean> {
   const { from, to, givenUp, onProgress = () => {}, onCommitting } = change;
   return asRunner({ ...site, keys: from }, givenUp, async ask => {
+    // The server is patient with a runner that stages, and a slow device needs that from its first read on.
+    if (ask.hasBlobs) await lastTagOf(ask).then(() => ask({ type: 'stage' }));
     const order = { type: 'rekey', ...(to === site.keys && { revived: from }) } as const;
     const job = { order, hasLog: true, onProgress };
     const plan = await judgeLog(site, ask, job);
@@ -46,7 +50,8 @@ export function rekey(site: VaultSite, change: Change): Promise<boolean> {
 
 /**
  * The server does not know the site's token, because a folder from before the change was put back. Resolves when it does
- * again. Otherwise rejects with the server's refusal, or with `vault-unusable`.
+ * again. Otherwise rejects with the server's refusal, or with `vault-unusable`. A vault that somebody else has changed or
+ * deleted since refuses all these tokens, so it gets nothing.
  */
 export async function repeatChange(site: VaultSite): Promise<void> {
   const givenUp = untilAborted(site.ended);
@@ -59,12 +64,12 @@ export async function repeatChange(site: VaultSite): Promise<void> {
       throw unusable("the server has a log from before the secret's change");
     } catch (error) {
       if (isRefusal(error, 'wrong-token')) continue;
-      if (!isRefusal(error, 'secret-changed')) throw error;
-      // Another browser has been faster, with these keys or with later ones.
-      return void (await greet(site.keys).catch((own: unknown) => {
-        throw isRefusal(own, 'wrong-token') ? error : own;
-      }));
+      if (isRefusal(error, 'secret-changed') || isRefusal(error, 'vault-deleted')) break;
+      throw error;
     }
   }
-  await greet(site.keys);
+  // Another browser may have been faster, with these keys or with later ones.
+  await greet(site.keys).catch((error: unknown) => {
+    throw isRefusal(error, 'wrong-token') ? new RivalVault() : error;
+  });
 }

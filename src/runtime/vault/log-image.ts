@@ -11,9 +11,7 @@ import type { Log } from './read-log.ts';
 
 /** What the peer's store has, as of now. Later writes do not change it. */
 export function imageOf({ content }: Log): Pick<LazyImage, 'records' | 'unread'> {
-  const records: StoreRecord[] = STORE_TABLES.flatMap(table =>
-    content.entriesOf(table).map(entry => ({ table, key: entry.key, value: valueOf(entry) })),
-  );
+  const records = recordsIn(content, STORE_TABLES);
   const unread = groupsOf(content);
   if (unread.length > 0 && hasFittingSlots(content)) return { records, unread };
   for (const value of unread.flatMap(group => group.decode())) {
@@ -22,11 +20,23 @@ export function imageOf({ content }: Log): Pick<LazyImage, 'records' | 'unread'>
   return { records };
 }
 
+/** The records of the peer's store that are no items. */
+export function bookkeepingOf({ content }: Log): StoreRecord[] {
+  const tables = STORE_TABLES.filter(table => table !== 'items');
+  return recordsIn(content, tables);
+}
+
 /** All items, with the deletions that are not forgotten yet. It unpacks one slot at a time. */
 export function* itemsOf({ content }: Log): Iterable<Item> {
   const [entries, groups] = [content.entriesOf('items'), groupsOf(content)];
   for (const entry of entries) yield valueOf(entry) as Item;
   for (const group of groups) yield* group.decode();
+}
+
+function recordsIn(content: LogContent, tables: readonly StoreRecord['table'][]): StoreRecord[] {
+  return tables.flatMap(table =>
+    content.entriesOf(table).map(entry => ({ table, key: entry.key, value: valueOf(entry) })),
+  );
 }
 
 /** Whether all keys of a block are in one slot of the peer's ring. */

@@ -6,6 +6,7 @@ import type { Upkeep } from '../../core/peer/contract.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
 import type { VaultKeys } from '../secrets/keys.ts';
 import type { StoreImage } from '../store/peer-store.ts';
+import { pause } from '../wait.ts';
 import type { Mark } from './frames.ts';
 import { unusable } from './log-content.ts';
 import {
@@ -15,7 +16,7 @@ import {
   lastCommonRecord,
   type History,
 } from './log-history.ts';
-import { imageOf, itemsOf } from './log-image.ts';
+import { bookkeepingOf, itemsOf } from './log-image.ts';
 import { LogMemory } from './log-memory.ts';
 import { GONE, isUnusable, keepLog, reaches, readCopy, readLog, type Log } from './read-log.ts';
 import { EmptyShelf } from './shelf.ts';
@@ -23,6 +24,9 @@ import type { Ask } from './vault-connection.ts';
 import type { LogSite, VaultSite } from './vault-contract.ts';
 
 const OLDER = 'the server has an older log than this browser has seen';
+
+/** The number of records that are unpacked in one task. */
+const STEP_COUNT = 128;
 
 /** Why a runner makes a new generation although it could serve the log, or would have to wait for a person. */
 export type Order =
@@ -116,12 +120,13 @@ class Judge {
   ): Promise<Verdict | null> {
     const site = this.#site;
     if (!this.#ask.hasBlobs || (!log && !order)) return withoutCopy(log, mark);
-    const server = this.#sourceOf(log, last =>
+    const server = await this.#sourceOf(log, last =>
       readLog(reader, this.#ask, { checksMark: false, last }),
     );
-    const copy = this.#sourceOf(await this.#readCopy(), last => readCopy(site, { last }));
+    const copy = await this.#sourceOf(await this.#readCopy(), last => readCopy(site, { last }));
     const sources = [server, copy].filter(source => source !== null);
-    const restored = order?.type === 'restore' && this.#core.sideOf(await order.read());
+    const restored =
+      order?.type === 'restore' && (await this.#finish(this.#core.sideOf(await order.read())));
     if (restored && restored.isWhole && !(server && this.#isPast(restored, server.side))) {
       return this.#plan([{ side: restored, log: null, replay: async () => null }, ...sources], log);
     }
@@ -233,7 +238,7 @@ class Judge {
     ];
     for (const { source, last } of tries) {
       const base = last === null ? null : await orNull(source.replay(last));
-      const side = base && isLatestCommon(base, [ours, theirs]) ? this.#sideOf(base) : null;
+      const side = base && isLatestCommon(base, [ours, theirs]) ? await this.#sideOf(base) : null;
       if (side?.isWhole) return side;
     }
     return apart;
@@ -248,19 +253,30 @@ class Judge {
   }
 
   /** Null for a log whose peer has no place. */
-  #sourceOf(log: Log | null, replay: Source['replay']): Source | null {
-    const side = log && this.#sideOf(log);
+  async #sourceOf(log: Log | null, replay: Source['replay']): Promise<Source | null> {
+    const side = log && (await this.#sideOf(log));
     return side && { side, log, replay };
   }
 
-  #sideOf(log: Log): Side | null {
-    const others = imageOf(log).records.filter(({ table }) => table !== 'items');
-    const items = Array.from(itemsOf(log), value => ({
-      table: 'items' as const,
-      key: value.key,
-      value,
-    }));
-    return this.#core.sideOf({ records: [...others, ...items] });
+  async #sideOf(log: Log): Promise<Side | null> {
+    const records = bookkeepingOf(log);
+    for (const value of itemsOf(log)) {
+      records.push({ table: 'items', key: value.key, value });
+      if (records.length % STEP_COUNT === 0) await this.#nextTask();
+    }
+    return this.#finish(this.#core.sideOf({ records }));
+  }
+
+  async #finish<T>(steps: Generator<void, T>): Promise<T> {
+    for (; ; await this.#nextTask()) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
+  }
+
+  /** A phone takes many seconds for a large log. In one task it would not renew its claim, and would lose the term. */
+  #nextTask(): Promise<void> {
+    return pause(this.#site.environment, 0);
   }
 }
 

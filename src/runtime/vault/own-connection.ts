@@ -33,6 +33,9 @@ export async function asVisitor<T>(
   const { connection, lost, close } = open(site, { renewal: null, onState: () => {} });
   try {
     return await Promise.race([lost, givenUp, work(connection.askerOf(null))]);
+  } catch (error) {
+    // The requests of a refused connection fail first, and do not have the cause.
+    return await Promise.race([lost, Promise.reject(error)]);
   } finally {
     close();
   }

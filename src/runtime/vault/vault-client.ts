@@ -15,7 +15,7 @@ import { isRefusal } from './own-connection.ts';
 import { GONE } from './read-log.ts';
 import { TICK_MS, VaultConnection, type Renewal } from './vault-connection.ts';
 import type { VaultPeer, VaultSite, VaultSnapshot } from './vault-contract.ts';
-import { failureOf, notCreated } from './vault-errors.ts';
+import { failureOf, notCreated, RivalVault } from './vault-errors.ts';
 import { knowsAlwaysOn, namesVault, VaultRunner } from './vault-runner.ts';
 
 const PROBE_TICKS = 5;
@@ -61,6 +61,7 @@ export class VaultClient {
   #isRemoved = false;
   /** While another connection of this tab changes the token, this client has none, and ignores refusals. */
   #isAside = false;
+  #afterAside = (): void => {};
   #wasTokenUnknown = false;
   #hasTriedCopy = false;
   /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
@@ -95,7 +96,8 @@ export class VaultClient {
     const error = this.#unusable ?? this.#failure;
     if (error) {
       const kind = error.code === 'vault-unusable' ? 'unusable' : 'away';
-      return { status: kind, peer: null, runner: null, cause: error.message };
+      const rival = this.#rival && ({ hasRival: true } as const);
+      return { status: kind, peer: null, runner: null, cause: error.message, ...rival };
     }
     if (this.#isRemoved || status === 'removed' || status === 'needless') return null;
     return {
@@ -174,7 +176,7 @@ export class VaultClient {
       this.#order({ type: 'mend' });
     }
     if (this.#job) return true;
-    const error = this.#unusable ?? this.#creationError;
+    const error = this.#unusable ?? this.#rival ?? this.#creationError;
     if (error) throw error;
     return !this.#isRemoved && (this.#server?.hasLog ?? true);
   }
@@ -239,14 +241,22 @@ export class VaultClient {
   async aside<T>(work: (site: VaultSite) => Promise<T>): Promise<T> {
     if (this.#isAside) throw new TabringError('busy', 'this tab is already changing the vault');
     this.#isAside = true;
+    this.#afterAside = () => {};
     this.#disconnect();
     try {
       return await work(this.#site);
     } catch (error) {
       this.#isAside = false;
       this.#reconnect();
+      this.#afterAside();
       throw error;
     }
+  }
+
+  /** A busy page loses its neighbours, and restarts its session to find them. That waits until the work aside has failed. */
+  unlessAside(restart: () => void): void {
+    if (this.#isAside) this.#afterAside = restart;
+    else restart();
   }
 
   /** The server has refused this tab for good. */
@@ -274,6 +284,10 @@ export class VaultClient {
     const status = this.snapshot?.status;
     const isUnderWay = status === 'starting' || (status === 'away' && isWanted);
     return (this.#isNew ?? !memory.mark) && isUnderWay;
+  }
+
+  get #rival(): TabringError | null {
+    return this.#failure instanceof RivalVault ? this.#failure : null;
   }
 
   get #creationError(): TabringError | null {
@@ -327,8 +341,8 @@ export class VaultClient {
   }
 
   #onLost(error: Error): void {
-    const isRevived = isRefusal(error, 'wrong-token') && (this.#site.keys.roots?.length ?? 0) > 1;
-    if (!isRevived) return this.#reconnect(error);
+    const wasAccepted = this.isKnown || (this.#site.keys.roots?.length ?? 0) > 1;
+    if (!wasAccepted || !isRefusal(error, 'wrong-token')) return this.#reconnect(error);
     this.#wasTokenUnknown = true;
     this.#disconnect();
     repeatChange(this.#site).then(

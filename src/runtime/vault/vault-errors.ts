@@ -5,6 +5,15 @@ export function notCreated(cause: string): TabringError {
   return new TabringError('vault-refused', `no vault is created: ${cause}`);
 }
 
+/** The server's vault has gone on without this browser's key. That may be the honest group's doing, so it is left alone. */
+export class RivalVault extends TabringError {
+  constructor() {
+    const cause = "somebody has changed or deleted it without this browser's secret";
+    const advice = "Export this browser's copy, and go on under a new secret";
+    super('vault-unusable', `the vault is unusable: ${cause}. ${advice}`);
+  }
+}
+
 /** A store wraps the error of its request. */
 export function causeOf(error: unknown): unknown {
   return error instanceof TabringError && error.code === 'store-failed' ? error.cause : error;

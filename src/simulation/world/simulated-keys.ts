@@ -26,7 +26,8 @@ export async function keysOf(
     },
   };
   const { environment } = page;
-  const keys = { closed: FIRST, memory, mayRemember: store !== 'memory', environment };
+  const locks = locksOf(disk, page);
+  const keys = { closed: FIRST, memory, mayRemember: store !== 'memory', environment, locks };
   if (secret === null || !parseSecret(network, secret)?.name) {
     if (standingOf(FIRST, memory) === 'superseded') throw secretChanged();
     return keys;
@@ -34,4 +35,15 @@ export async function keysOf(
   const { connect } = world.vaultSite(page, { config: {}, hasDisk: false, ownRun: () => null });
   const closed = await closedNetwork(network, secret);
   return { ...keys, closed: await unlock(closed, { ...keys, connect }, never()) };
+}
+
+/** A page holds a lock of its browser until its work ends, or the page itself. */
+function locksOf(disk: Map<string, unknown>, page: Page): TabKeys['locks'] {
+  return {
+    async request(name, _, work) {
+      if ((disk.get(name) as Page | undefined)?.isOver === false) return work(null);
+      disk.set(name, page);
+      return work({ name }).finally(() => disk.get(name) === page && disk.delete(name));
+    },
+  };
 }
