@@ -38,6 +38,7 @@ export class Ledger {
   readonly edits: Edit[] = [];
   rejectedCount = 0;
   readonly #group: Group;
+  readonly #progressMs = new Map<string, number>();
   readonly #rejections = new Set<string>();
 
   constructor(group: Group) {
@@ -51,6 +52,11 @@ export class Ledger {
   /** The edits that may have taken effect. */
   get possible(): Edit[] {
     return this.edits.filter(({ state }) => state !== 'rejected' && state !== 'refused');
+  }
+
+  /** When the outbox of the tab's browser has last decided an edit. */
+  progressMs({ browser }: Tab): number {
+    return this.#progressMs.get(browser) ?? 0;
   }
 
   /** Resolves when the edit is saved or refused. */
@@ -90,6 +96,7 @@ export class Ledger {
     for (const action of rejected.filter(({ id }) => !this.#rejections.has(id))) {
       this.#rejections.add(action.id);
       this.rejectedCount += 1;
+      this.#progressMs.set(tab.browser, nowMs);
       const why = codeOf(action.error);
       this.#group.say(tab.name, 'sees rejected', action.name, why, action.error.message);
       // A rejected batch of text does not say which words it has.
@@ -102,6 +109,7 @@ export class Ledger {
       const isKnown = edit.state === 'saved' && edit.savedMs! + ANNOUNCED_MS < nowMs;
       if (!isKnown || pending.some(action => isOf(action, edit))) continue;
       Object.assign(edit, { state: 'done', doneMs: nowMs });
+      this.#progressMs.set(tab.browser, nowMs);
     }
   }
 }

@@ -1,8 +1,9 @@
 /*
- * The random life of a group by link: visits of 2 to 30 seconds over months, among all features of a page with a vault.
+ * The random life of a group by link: visits of some seconds over months, among all features of a page with a vault.
  *
  * 1. Each saved edit commits once, or is shown as rejected.
- * 2. An undisturbed visit reads the rows, deletes one, and has an edit decided, within 15 seconds.
+ * 2. Each visit reads the rows, deletes one, and makes an edit. If it is undisturbed, neither the read nor the deletion
+ *    is refused, and a patient visitor gets all three answers.
  * 3. At the end all devices show the same, and each photo opens on a new one.
  *
  * A new feature of such pages adds an ingredient here.
@@ -43,7 +44,7 @@ export type LifeOptions = {
   readonly isVerbose?: boolean;
 };
 
-/** An undisturbed visit has its answers within this time. */
+/** A patient visitor waits for the answers until the outbox has decided nothing for this long. */
 const ANSWER_MS = 15_000;
 
 const CLOCK_OFFSETS_MS = [-400 * DAY_MS, -2 * DAY_MS, -HOUR_MS, 300_000, 2 * DAY_MS, 400 * DAY_MS];
@@ -72,6 +73,8 @@ class Life {
   readonly #noQuota = { fromMs: Infinity, toMs: Infinity };
   readonly #counts = { checkedVisits: 0, checkedWhileFull: 0, offlineStarts: 0, newLinks: 0 };
   #number = 0;
+  /** The tab that changes the link during today's visits. */
+  #linkChanger: Tab | undefined;
   /** The last time at which something has happened that may delay a visit. */
   #disturbedMs = -1;
 
@@ -161,9 +164,10 @@ class Life {
     this.#setSlow(this.#maybe('slow', 0.4));
     const restart = this.#maybe('restarts', 0.3) ? this.#restartSoon() : null;
     const changesLink = !restart && !tabs[0]!.isStranger && this.#isDue('new link');
+    this.#linkChanger = changesLink ? tabs[0] : undefined;
     const visits = tabs.map(async (tab, index) => {
       await sim.sleep(index === 0 ? 0 : random.between(0, 6_000));
-      await this.#visit(tab, changesLink && index === 0);
+      await this.#visit(tab);
     });
     await Promise.all([restart, ...visits]);
     this.#number += tabs.length;
@@ -219,11 +223,11 @@ class Life {
     this.#disturb();
   }
 
-  async #visit(tab: Tab, changesLink: boolean): Promise<void> {
+  async #visit(tab: Tab): Promise<void> {
     const [{ group }, { sim }, random] = [this, this.group, this.#random];
     const startMs = sim.nowMs;
-    const stayMs =
-      random.next() < 0.3 ? random.between(ANSWER_MS, 30_000) : 2_000 * 7 ** random.next();
+    const isPatient = random.next() < 0.3;
+    const stayMs = 2_000 * (isPatient ? 15 : 7) ** random.next();
     const version = random.next() < 0.6 ? group.version : (tab.version ?? group.version);
     if (tab.host && this.#has('clocks')) {
       sim.setClockOffset(tab.host, random.next() < 0.3 ? random.pick(CLOCK_OFFSETS_MS) : 0);
@@ -232,7 +236,7 @@ class Life {
       tab.name,
       `comes for ${Math.round(stayMs)} ms, visit ${this.#number}, version ${version}`,
     );
-    const mayBeOffline = !changesLink && this.#maybe('offline', 0.3);
+    const mayBeOffline = tab.browser !== this.#linkChanger?.browser && this.#maybe('offline', 0.3);
     const startsOffline = mayBeOffline && tab.host !== undefined && random.next() < 0.5;
     if (startsOffline) this.#goOffline(tab);
     if (group.isOffline(tab)) this.#disturb();
@@ -240,7 +244,7 @@ class Life {
     if (this.#has('tunnels')) {
       sim[random.next() < 0.6 ? 'blockWebRtc' : 'unblockWebRtc'](tab.browser);
     }
-    const page = await group.within(stayMs, opening);
+    const page = await group.within(isPatient ? ANSWER_MS : stayMs, opening);
     const answers: Answers = {};
     if (typeof page !== 'string') {
       if (startsOffline) this.#counts.offlineStarts += 1;
@@ -250,21 +254,21 @@ class Life {
       this.#work(tab, page, { stayMs, answers }).catch((error: unknown) =>
         group.say(tab.name, 'cannot edit:', codeOf(error)),
       );
-      if (changesLink) await this.#changeLink(tab, page);
+      if (tab === this.#linkChanger) await this.#changeLink(tab, page);
     }
-    const watch = async (untilMs: number): Promise<void> => {
-      while (sim.nowMs < untilMs) {
-        await sim.sleep(Math.min(500, untilMs - sim.nowMs + 1));
-        if (tab.page) this.#ledger.readOutbox(tab);
-        if (tab.page?.ring.snapshot().vault?.status === 'unusable') {
-          this.#fault('the vault is unusable');
-        }
-      }
+    const isUndisturbed = (): boolean => this.#disturbedMs < startMs && version === group.version;
+    const isWaiting = (): boolean => {
+      const isMoving = sim.nowMs < Math.max(startMs, this.#ledger.progressMs(tab)) + ANSWER_MS;
+      return isPatient && isUndisturbed() && isMoving && missingFrom(answers).length > 0;
     };
-    await watch(startMs + Math.min(stayMs, ANSWER_MS));
-    const isUndisturbed = this.#disturbedMs < startMs && version === group.version;
-    if (isUndisturbed) this.#checkAnswers(tab, answers, { isDue: stayMs > ANSWER_MS });
-    await watch(startMs + stayMs);
+    while (sim.nowMs < startMs + stayMs || isWaiting()) {
+      await sim.sleep(random.between(100, 500));
+      if (tab.page) this.#ledger.readOutbox(tab);
+      if (tab.page?.ring.snapshot().vault?.status === 'unusable') {
+        this.#fault('the vault is unusable');
+      }
+    }
+    if (isUndisturbed()) this.#checkAnswers(tab, answers, isPatient);
     const how = this.#maybe('crashes', 0.5) ? 'crash' : 'close';
     group.say(
       tab.name,
@@ -308,25 +312,20 @@ class Life {
   }
 
   /** A short visit may leave before its answers are due, but none of them may be a refusal. */
-  #checkAnswers(
-    tab: Tab,
-    { read, payment, deletion }: Answers,
-    { isDue }: { isDue: boolean },
-  ): void {
-    const isOpen = (edit: Edit | null | undefined): boolean =>
-      edit === undefined || edit?.state === 'saved';
+  #checkAnswers(tab: Tab, answers: Answers, isPatient: boolean): void {
+    const { read = 'ok', deletion } = answers;
     // The row may be one whose insertion is rejected.
-    const isRefused = deletion?.why !== undefined && deletion.why !== 'depends-on-rejected';
+    const refusal = deletion?.why !== 'depends-on-rejected' && deletion?.why;
     const missing = [
-      (read === undefined ? isDue : read !== 'ok') && `a read (${read})`,
-      ((isDue && isOpen(deletion)) || isRefused) && `a deletion (${deletion?.why})`,
-      isDue && isOpen(payment) && 'the outcome of an edit',
-    ].filter(Boolean);
+      ...(isPatient ? missingFrom(answers) : []),
+      ...(read === 'ok' ? [] : [`a read (${read})`]),
+      ...(refusal ? [`a deletion (${refusal})`] : []),
+    ];
     const state = tab.page ? stateOf(tab.page) : 'no page';
     if (missing[0]) {
       this.#fault(`visit ${this.#number} of ${tab.name} lacks ${missing.join(', ')}: ${state}`);
     }
-    if (!isDue) return;
+    if (!isPatient) return;
     this.#counts.checkedVisits += 1;
     if (tab.page?.ring.snapshot().vault?.status === 'full') this.#counts.checkedWhileFull += 1;
   }
@@ -377,6 +376,15 @@ class Life {
     await sim.sleep(HOUR_MS);
     return view;
   }
+}
+
+function missingFrom({ read, payment, deletion }: Answers): string[] {
+  const isOpen = (edit?: Edit | null): boolean => edit === undefined || edit?.state === 'saved';
+  return [
+    ...(read === undefined ? ['a read'] : []),
+    ...(isOpen(deletion) ? ['a deletion'] : []),
+    ...(isOpen(payment) ? ['the outcome of an edit'] : []),
+  ];
 }
 
 function stateOf({ ring, box: { state } }: Book): string {

@@ -15,6 +15,9 @@ const TIMEOUT_MS = 30_000;
 /** A transaction that takes longer conflicts too often, so it begins no further action. */
 export const SLOW_MS = 3_000;
 
+/** More than a receipt grows by with a new writer. `sizeOf` is not exact, so a quarter of it stays unused. */
+const PADDING_BYTES = 512;
+
 /** Where the receipts of an outbox are. */
 export interface ReceiptsPlace {
   /** Their partition. */
@@ -77,9 +80,9 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   /** The actions that have returned in the last attempt; null if it has run none. */
   let doneCount = null as number | null;
   let attemptCount = 0;
-  /** In a full vault a receipt may not grow. So it is padded first, and an action that adds no data then commits. */
-  let vault: 'has room' | 'padding' | 'padded' = 'has room';
-  let receiptBytes = 0;
+  let vault: 'has room' | 'full' | 'padding' | 'padded' = 'has room';
+  /** By how much the last attempt would have grown the receipt. */
+  let growthBytes = 0;
   const clock = environmentOf(ports.store);
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
@@ -101,14 +104,17 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     if (isDenied || open.length === 0) return { caller, isDenied, results, receipts: entries };
     // First, so that the receipt has room in the transaction.
     if (isFirst) await ports.receipts.enroll?.(tx);
-    // A full vault admits a transaction that deletes a key. No lineage has this id.
-    if (vault === 'padding' || (vault === 'padded' && failure)) partition.delete('-');
-    if (vault === 'padding') {
-      const same = receipts.after(lineage, [], null, { settled });
-      partition.put(lineage, { ...same, padding: new Uint8Array(2 * receiptBytes) });
-      return { caller, isDenied, results, receipts: entries };
-    }
-    partition.put(lineage, receipts.after(lineage, open, failure));
+    const isPadding = vault === 'padding';
+    const first = isPadding
+      ? receipts.after(lineage, [], null, { settled })
+      : receipts.after(lineage, open, failure);
+    // In a full vault a receipt may not grow. With padding it need not, so an action that adds no data commits.
+    if (isPadding || (failure && vault !== 'has room')) {
+      const padding = new Uint8Array(Math.max(0, growthBytes) + PADDING_BYTES);
+      partition.put(lineage, { ...first, padding });
+      partition.delete('-'); // Only a transaction that deletes a key may grow. No lineage has this id.
+    } else partition.put(lineage, first);
+    if (isPadding) return { caller, isDenied, results, receipts: entries };
     const endMs = clock.now() + SLOW_MS;
     const returned: Returned[] = [];
     for (const action of failure ? [] : open) {
@@ -121,7 +127,7 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
     const decided = failure ? open : open.slice(0, results.length);
     const receipt = receipts.after(lineage, decided, failure, { results: returned, settled });
     if (decided.length < open.length || receipt.results) partition.put(lineage, receipt);
-    receiptBytes = sizeOf(receipt);
+    growthBytes = sizeOf(receipt) - sizeOf(entries.find(([key]) => key === lineage)?.[1] ?? null);
     await ports.end?.(decided);
     const others = entries.filter(([key]) => key !== lineage);
     return { caller, isDenied, results, receipts: [...others, [lineage, receipt]] };
@@ -138,9 +144,11 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
       vault = 'padded';
     } catch (error) {
       // If the action waited for room, so would the deletions behind it.
-      if (isVaultFull(error) && vault !== 'padding' && !(vault === 'padded' && failure)) {
-        if (vault === 'padded') failure = ports.failureOf(error);
-        vault = failure ? 'padded' : 'padding';
+      if (isVaultFull(error) && vault !== 'padding' && (vault === 'has room' || !failure)) {
+        const lacksPadding: boolean =
+          !failure && vault !== 'padded' && growthBytes > -PADDING_BYTES / 4;
+        if (!lacksPadding && actions.length === 1) failure ??= ports.failureOf(error);
+        vault = lacksPadding ? 'padding' : 'full';
         actions = actions.slice(0, 1);
         continue;
       }
