@@ -130,8 +130,8 @@ export class Synchronizer {
     const { environment } = this.#ports;
     this.#isRunning = true;
     while (this.#isDue && !this.#isSuspended) {
-      await this.#runRound();
-      if (this.status === 'online' && this.error === null) continue;
+      const hasMoved = (await this.#runRound()) === 'moved';
+      if (hasMoved || (this.status === 'online' && this.error === null)) continue;
       this.#isDue = true;
       this.#pause = new AbortController();
       if (!this.#isSuspended) await sleep(environment, RETRY_MS, this.#pause.signal);
@@ -139,7 +139,8 @@ export class Synchronizer {
     this.#isRunning = false;
   }
 
-  async #runRound(): Promise<void> {
+  async #runRound(): Promise<'ended' | 'moved'> {
+    const lineage = lineageOf(this.#ports.store);
     const round = (this.#round = new AbortController());
     const { signal } = round;
     let waiters: (() => void)[] = [];
@@ -152,10 +153,20 @@ export class Synchronizer {
       });
       if (this.hasWork) this.#isDue = true;
     } catch (error) {
+      // A page can begin in the lineage of its last visit, as after a changed secret. The move is no failure, and
+      // readers without a copy must not get it as one.
+      const hasMoved = codeOf(error) === 'aborted' && lineageOf(this.#ports.store) !== lineage;
+      if (hasMoved && !signal.aborted) {
+        this.#waiters.push(...waiters);
+        this.#isDue = true;
+        return 'moved';
+      }
       this.#setStatus('offline', error);
+    } finally {
+      round.abort(); // If the lock was taken away, the rest of the round must not write.
     }
-    round.abort(); // If the lock was taken away, the rest of the round must not write.
     for (const resolve of waiters) resolve();
+    return 'ended';
   }
 
   async #exchange(signal: AbortSignal): Promise<void> {
