@@ -19,13 +19,19 @@ export interface ReleasedServerOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
+/** The path of a temporary copy of that release's `tabring-signaling`. */
+export function releasedSignaling(name: ReleasedServer): string {
+  const packed = readFileSync(new URL(`${name}-signaling.js.gz`, import.meta.url));
+  const script = join(temporaryFolder(), 'tabring-signaling.mjs');
+  writeFileSync(script, gunzipSync(packed));
+  return script;
+}
+
 /** Starts that release's `tabring-signaling` on 127.0.0.1. The caller must stop it. */
 export function startReleasedSignaling(
   name: ReleasedServer,
   { port = 0, args = [], env = process.env }: ReleasedServerOptions = {},
 ): Promise<SignalingProcess> {
-  const packed = readFileSync(new URL(`${name}-signaling.js.gz`, import.meta.url));
-  const script = join(temporaryFolder(), 'tabring-signaling.mjs');
-  writeFileSync(script, gunzipSync(packed));
+  const script = releasedSignaling(name);
   return startSignalingProcess({ script, host: '127.0.0.1', port, args, env });
 }

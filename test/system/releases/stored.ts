@@ -1,12 +1,16 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import type { BrowserContext } from 'playwright-core';
+import { sql } from '../../../scripts/lab/postgres.ts';
 import type { TabBrowser } from '../tabs/harness.ts';
+import { FIRST_SECRET } from './home.ts';
+import type { ReleasedServer } from './signaling.ts';
 
 /*
- * Saves a server's folder and a browser's stores in one file of JSON, and restores them. Both contain the vault's sealed
- * log. With bytes in hexadecimal, Brotli stores it only once.
+ * Saves a server's folder, its database and a browser's stores in one file of JSON, and restores them. All contain the
+ * vault's sealed log. With bytes in hexadecimal, Brotli stores it only once.
  */
 
 /** A page of the lab's origin that does not load the library. */
@@ -16,27 +20,51 @@ const PLAIN = '/test/system/tabs/pages/plain.html';
 interface StoredDatabase {
   readonly name: string;
   readonly version: number;
-  readonly tables: { name: string; records: [key: IDBValidKey, value: unknown][] }[];
+  readonly tables: {
+    name: string;
+    indexes?: [name: string, keyPath: string | string[]][];
+    records: [key: IDBValidKey, value: unknown][];
+  }[];
 }
 
 interface StoredBrowser {
   readonly localStorage: [key: string, value: string][];
   readonly databases: StoredDatabase[];
+  /** The origin's private file system. A folder has no bytes, and comes before its content. */
+  readonly files?: [path: string[], bytes: Uint8Array<ArrayBuffer> | null][];
 }
 
 interface Stored {
   /** The contents of the files, by their relative paths. */
   readonly folder: Record<string, string>;
   readonly browser: StoredBrowser;
+  /** The output of `pg_dump`. */
+  readonly dump?: string;
+  /** The network's secret, if it has been changed. */
+  readonly secret?: string;
 }
 
-const load = (file: URL) =>
-  JSON.parse(brotliDecompressSync(readFileSync(file)).toString()) as Stored;
+interface Sources {
+  readonly folder: string;
+  readonly browser: TabBrowser;
+  readonly context: BrowserContext;
+  /** The address of a database. */
+  readonly database: string | undefined;
+  readonly secret: string;
+}
 
-/** Saves a folder, and a context's IndexedDB and local storage. No server or tab may be using them. */
+const fileOf = (release: ReleasedServer) => new URL(`${release}/stores.json.br`, import.meta.url);
+
+const load = (release: ReleasedServer) =>
+  JSON.parse(brotliDecompressSync(readFileSync(fileOf(release))).toString()) as Stored;
+
+/** The secret that opens the stores of a release. */
+export const secretOf = (release: ReleasedServer): string => load(release).secret ?? FIRST_SECRET;
+
+/** Saves a folder, a database, and all that a context has stored. No server or tab may be using them. */
 export async function saveStores(
-  file: URL,
-  { folder, browser, context }: { folder: string; browser: TabBrowser; context: BrowserContext },
+  release: ReleasedServer,
+  { folder, browser, context, database, secret }: Sources,
 ): Promise<void> {
   const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter(name => statSync(join(folder, name)).isFile())
@@ -45,14 +73,29 @@ export async function saveStores(
   const stored: Stored = {
     folder: Object.fromEntries(files),
     browser: JSON.parse(await tab.evaluate(readStores)) as StoredBrowser,
+    ...(database !== undefined && { dump: dumpOf(database) }),
+    ...(secret !== FIRST_SECRET && { secret }),
   };
   await tab.close();
-  writeFileSync(file, brotliCompressSync(JSON.stringify(stored)));
+  writeFileSync(fileOf(release), brotliCompressSync(JSON.stringify(stored)));
+}
+
+/** Plain SQL, without the commands that only `psql` knows. */
+function dumpOf(url: string): string {
+  const options = { encoding: 'utf8', maxBuffer: Infinity } as const;
+  return execFileSync('pg_dump', ['--inserts', '--no-owner', url], options).replace(/^\\.*/gm, '');
+}
+
+/** Loads the saved dump into an empty database. */
+export async function restoreDatabase(release: ReleasedServer, url: string): Promise<void> {
+  const { dump } = load(release);
+  if (dump === undefined) throw new Error(`the stores of ${release} have no database`);
+  await sql(url, dump);
 }
 
 /** Writes the saved files below `folder`, and creates it if necessary. */
-export function restoreFolder(file: URL, folder: string): void {
-  for (const [name, bytes] of Object.entries(load(file).folder)) {
+export function restoreFolder(release: ReleasedServer, folder: string): void {
+  for (const [name, bytes] of Object.entries(load(release).folder)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), bytes, 'hex');
   }
@@ -60,13 +103,13 @@ export function restoreFolder(file: URL, folder: string): void {
 
 /** Puts the saved stores into a context that has none. Default: a new context. */
 export async function restoreBrowser(
-  file: URL,
+  release: ReleasedServer,
   browser: TabBrowser,
   context?: BrowserContext,
 ): Promise<BrowserContext> {
   const device = context ?? (await browser.newContext());
   const tab = await browser.openTab(PLAIN, device);
-  await tab.evaluate(writeStores, JSON.stringify(load(file).browser));
+  await tab.evaluate(writeStores, JSON.stringify(load(release).browser));
   await tab.close();
   return device;
 }
@@ -84,8 +127,12 @@ async function readStores(): Promise<string> {
     const tables: StoredDatabase['tables'] = [];
     for (const table of Array.from(database.objectStoreNames)) {
       const store = database.transaction(table).objectStore(table);
-      if (store.keyPath !== null || store.autoIncrement || store.indexNames.length > 0) {
-        throw new Error(`the table ${table} has a key path, a key generator or an index`);
+      const indexes = Array.from(store.indexNames, index => store.index(index));
+      const isSpecial = indexes.some(index => index.unique || index.multiEntry);
+      if (store.keyPath !== null || store.autoIncrement || isSpecial) {
+        throw new Error(
+          `the table ${table} has a key path, a key generator or an index with options`,
+        );
       }
       const [keys, values] = await Promise.all([
         result(store.getAllKeys()),
@@ -93,12 +140,26 @@ async function readStores(): Promise<string> {
       ]);
       // A store's reserve is 256 KiB of random filler. Zeros of the same length compress.
       if (table === 'self') (values[keys.indexOf('reserve')] as Uint8Array | undefined)?.fill(0);
-      tables.push({ name: table, records: keys.map((key, at) => [key, values[at]]) });
+      tables.push({
+        name: table,
+        indexes: indexes.map(index => [index.name, index.keyPath]),
+        records: keys.map((key, at) => [key, values[at]]),
+      });
     }
     databases.push({ name, version: database.version, tables });
     database.close();
   }
-  const stored: StoredBrowser = { localStorage: Object.entries(localStorage), databases };
+  const files: StoredBrowser['files'] = [];
+  const walk = async (folder: FileSystemDirectoryHandle, above: string[]): Promise<void> => {
+    for await (const entry of folder.values()) {
+      const path = [...above, entry.name];
+      const file = entry instanceof FileSystemFileHandle ? await entry.getFile() : null;
+      files.push([path, file && new Uint8Array(await file.arrayBuffer())]);
+      if (entry instanceof FileSystemDirectoryHandle) await walk(entry, path);
+    }
+  };
+  await walk(await navigator.storage.getDirectory(), []);
+  const stored: StoredBrowser = { localStorage: Object.entries(localStorage), databases, files };
   return JSON.stringify(stored, function (this: Record<string, unknown>, key) {
     const value = this[key]; // The second argument is already the result of `toJSON`.
     if (value instanceof Uint8Array) {
@@ -130,11 +191,21 @@ async function writeStores(json: string): Promise<void> {
       request.onupgradeneeded = () => {
         for (const table of tables) {
           const store = request.result.createObjectStore(table.name);
+          for (const [index, keyPath] of table.indexes ?? []) store.createIndex(index, keyPath);
           for (const [key, value] of table.records) store.put(value, key);
         }
       };
       request.onsuccess = () => resolve(request.result.close());
       request.onerror = () => reject(request.error);
     });
+  }
+  for (const [path, bytes] of stored.files ?? []) {
+    let folder = await navigator.storage.getDirectory();
+    for (const name of bytes ? path.slice(0, -1) : path) {
+      folder = await folder.getDirectoryHandle(name, { create: true });
+    }
+    if (!bytes) continue;
+    const file = await folder.getFileHandle(path.at(-1)!, { create: true });
+    await new Blob([bytes]).stream().pipeTo(await file.createWritable());
   }
 }

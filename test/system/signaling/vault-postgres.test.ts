@@ -23,7 +23,6 @@ import { Database } from '../../../signaling/vaults/postgres/database.ts';
 import { Vaults } from '../../../signaling/vaults/vaults.ts';
 import { BLOB_BYTES_MAX } from '../../../src/runtime/vault/frames.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
-import { STORES } from '../releases/68aefb55/home.ts';
 import { restoreFolder } from '../releases/stored.ts';
 import { changeToken, describeAccess, NEW, OLD, runnerAt, serverAt } from './vault-access.ts';
 import {
@@ -425,7 +424,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
 
     it('gives back the label and the bytes of a folder of release 68aefb55', async () => {
       const [from, url, back] = [temporaryFolder(), await emptyDatabase(), temporaryFolder()];
-      restoreFolder(STORES, from);
+      restoreFolder('68aefb55', from);
       const id = readdirSync(from).find(name => name.length === 64)!;
       const filesOf = (folder: string) => {
         const names = readdirSync(join(folder, id)).sort();

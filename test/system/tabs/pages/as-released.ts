@@ -1,7 +1,10 @@
+import * as Y from 'yjs';
+import * as yjs from '../../../../src/apps/yjs/index.ts';
 import { Tabring } from '../../../../src/index.ts';
 import * as client from '../../../../src/services/access/client/index.ts';
 import * as gateway from '../../../../src/services/access/gateway/index.ts';
 import * as collections from '../../../../src/services/collections/index.ts';
+import * as files from '../../../../src/services/files/index.ts';
 
 // The names are those of a page of `releasedPage`.
-Object.assign(window, { Tabring, collections, gateway, client });
+Object.assign(window, { Tabring, collections, gateway, client, files, yjs, Y });

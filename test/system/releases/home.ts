@@ -1,18 +1,16 @@
-import type {} from '../../tabs/pages/collections.ts';
+import type {} from '../tabs/pages/collections.ts';
 
-/* The application whose data release 68aefb55 has stored in this folder, and that data. */
+/* The application whose data the releases from 68aefb55 on have stored, and that data. */
 
-/** The server's folder and Bob's browser, for `restoreFolder` and `restoreBrowser`. */
-export const STORES = new URL('stores.json.br', import.meta.url);
+export const FIRST_SECRET = 'a made-up secret for a test';
 
 type Task = { id: number; owner: string; due: number };
 type Note = { id: string; likes: number };
 
-/** Joins, and sets the page's `home`. Runs in pages of both releases. */
-export async function openHome(signaling: string) {
+/** Joins, and sets the page's `home`. Runs in pages of all those releases. */
+export async function openHome(place: { signaling: string; secret: string }) {
   const { actions, collection, outbox } = window.collections;
-  const secret = 'a made-up secret for a test';
-  const ring = await window.Tabring.join({ network: 'home', secret, signaling, vault: true });
+  const ring = await window.Tabring.join({ network: 'home', ...place, vault: true });
   const tasks = collection<Task>(ring, 'tasks', { indexes: { agenda: ['owner', 'due'] } });
   const notes = collection<Note>(ring, 'notes', { offline: true });
   // A second commit of this action would show in the count.

@@ -5,7 +5,7 @@ import { OLD, withRelease } from '../../releases/page.ts';
 import type { Tab } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 
-/* Goal: a tab of release 68aefb55, which cannot read packed rows, shares an offline copy and an outbox with today's. */
+/* Goal: a tab of a release shares an offline copy and an outbox with today's. Release 68aefb55 cannot read packed rows. */
 
 const TODAY = '/test/system/tabs/pages/as-released.html';
 
@@ -53,38 +53,43 @@ async function formsOnDisk(): Promise<string[]> {
   return ['pack', 'row'].filter(form => keys.some(key => (key as string).startsWith(`${form}/`)));
 }
 
-describe('an open tab of release 68aefb55', () => {
-  it('misses no row and loses no edit beside today’s, which keeps their copy readable when it is alone', () =>
-    withRelease('68aefb55', { profile: true }, async browser => {
-      const open = async (path: string): Promise<Tab> => {
-        const tab = await browser.openTab(path);
-        await tab.evaluate(openNotes);
-        return tab;
-      };
-      const old = await open(`${OLD}?wait`);
-      await add(old, 'a');
-      assert.deepEqual(await old.evaluate(formsOnDisk), ['row']);
+for (const release of ['68aefb55', 'd788d354'] as const) {
+  describe(`an open tab of release ${release}`, () => {
+    it('misses no row and loses no edit beside today’s, which keeps their copy readable when it is alone', () =>
+      withRelease(release, { profile: true }, async browser => {
+        const open = async (path: string): Promise<Tab> => {
+          const tab = await browser.openTab(path);
+          await tab.evaluate(openNotes);
+          return tab;
+        };
+        const assertReadable = async (tab: Tab): Promise<void> => {
+          if (release === '68aefb55') assert.deepEqual(await tab.evaluate(formsOnDisk), ['row']);
+        };
+        const old = await open(`${OLD}?wait`);
+        await add(old, 'a');
+        await assertReadable(old);
 
-      const today = await open(TODAY);
-      await add(today, 'b');
-      await old.evaluate(addByAction, 'c');
-      await add(today, 'd');
-      for (const tab of [old, today]) {
-        await untilShown(tab, 'abcd');
-        const shown = await tab.evaluate(() => drawings);
-        const isGrowing = shown.every((ids, at) => ids.length >= (shown[at - 1]?.length ?? 0));
-        assert.ok(isGrowing, `rows have vanished for a moment: ${shown.join()}`);
-      }
-      assert.deepEqual(await today.evaluate(formsOnDisk), ['row']);
+        const today = await open(TODAY);
+        await add(today, 'b');
+        await old.evaluate(addByAction, 'c');
+        await add(today, 'd');
+        for (const tab of [old, today]) {
+          await untilShown(tab, 'abcd');
+          const shown = await tab.evaluate(() => drawings);
+          const isGrowing = shown.every((ids, at) => ids.length >= (shown[at - 1]?.length ?? 0));
+          assert.ok(isGrowing, `rows have vanished for a moment: ${shown.join()}`);
+        }
+        await assertReadable(today);
 
-      await Promise.all([old.close(), today.close()]);
-      const alone = await open(TODAY);
-      await add(alone, 'e');
-      await untilShown(alone, 'abcde');
-      assert.deepEqual(await alone.evaluate(formsOnDisk), ['row']);
+        await Promise.all([old.close(), today.close()]);
+        const alone = await open(TODAY);
+        await add(alone, 'e');
+        await untilShown(alone, 'abcde');
+        await assertReadable(alone);
 
-      const late = await open(`${OLD}?wait`);
-      await untilShown(late, 'abcde');
-      assert.deepEqual([...new Set(await late.evaluate(() => drawings))], ['abcde']);
-    }));
-});
+        const late = await open(`${OLD}?wait`);
+        await untilShown(late, 'abcde');
+        assert.deepEqual([...new Set(await late.evaluate(() => drawings))], ['abcde']);
+      }));
+  });
+}

@@ -2,13 +2,17 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type * as clients from '../../../../src/services/access/client/index.ts';
 import type * as gateways from '../../../../src/services/access/gateway/index.ts';
+import { temporaryFolder } from '../../../support/runner/built.ts';
+import { long } from '../../../support/scale.ts';
 import { Lab, NO_GRACE, type Tab, type TabBrowser } from '../harness.ts';
 import type {} from '../pages/collections.ts';
 import { get, put, untilCells } from '../rings.ts';
+import { openAlbum, type Album } from '../../releases/album.ts';
+import { openHome, type Home } from '../../releases/home.ts';
 import { OLD, releasedPage } from '../../releases/page.ts';
-import { startReleasedSignaling } from '../../releases/signaling.ts';
+import { startReleasedSignaling, type ReleasedServer } from '../../releases/signaling.ts';
 
-/* Goal: pages and servers of release 68aefb55 work with today's. Each tab has a context of its own, as a device has. */
+/* Goal: pages and servers of a release work with today's. Each tab has a context of its own, as a device has. */
 
 const RELEASED = `${OLD}?wait`;
 const TODAY = '/test/system/tabs/pages/as-released.html';
@@ -20,6 +24,9 @@ const ADDITION_COUNT = 5;
 
 type Network = { network: string; signaling: string; secret: string };
 type Note = { id: string };
+
+declare const home: Home;
+declare const album: Album;
 
 async function join(network: Network): Promise<void> {
   window.ring = await window.Tabring.join(network);
@@ -56,11 +63,18 @@ async function useNotes(given: Omit<Network, 'secret'> & Awaited<ReturnType<type
   };
 }
 
-describe('release 68aefb55 and today’s', () => {
+/** Adds a photo and a word, both with this name. */
+async function contribute(name: string): Promise<void> {
+  await album.add(name, 3_000);
+  await album.type(() => album.text.insert(album.text.length, name));
+  await home.outbox.flush();
+}
+
+function testWith(release: ReleasedServer): void {
   let lab: Lab;
   let browser: TabBrowser;
   before(async () => {
-    lab = await Lab.start({ ...NO_GRACE, pages: { [OLD]: releasedPage('68aefb55') } });
+    lab = await Lab.start({ ...NO_GRACE, pages: { [OLD]: releasedPage(release) } });
     browser = await lab.launch();
   });
   after(() => lab.close());
@@ -87,10 +101,51 @@ describe('release 68aefb55 and today’s', () => {
     shareRing(lab.signaling.url, [RELEASED, TODAY]));
 
   it('share a ring and write, through the server of that release', async t => {
-    const server = await startReleasedSignaling('68aefb55', { args: NO_GRACE.signaling });
+    const server = await startReleasedSignaling(release, { args: NO_GRACE.signaling });
     t.after(() => server.stop());
     await shareRing(server.url, [TODAY, RELEASED]);
   });
+
+  /** The founder runs the vault, and the joiner takes over. Then a new device of the founder's release is alone. */
+  async function shareVault(signaling: string, paths: readonly [string, string]): Promise<void> {
+    const open = async (path: string): Promise<Tab> => {
+      const tab = await load(path);
+      await tab.evaluate(openHome, { signaling, secret: SECRET });
+      await tab.evaluate(openAlbum);
+      return tab;
+    };
+    const assertHas = async (tab: Tab, ...ids: string[]): Promise<void> => {
+      const text = ids.join('');
+      await tab.waitFor(whole => album.text.toJSON() === whole, { arg: text });
+      const pictures = ids.map(id => ({ id, title: 'untitled', photo: 3_000 }));
+      assert.deepEqual(await tab.evaluate(() => album.read()), { pictures, chapters: [], text });
+    };
+    const founder = await open(paths[0]);
+    const joiner = await open(paths[1]);
+    await founder.evaluate(contribute, 'a');
+    await assertHas(joiner, 'a');
+    await joiner.evaluate(contribute, 'b');
+    await assertHas(founder, 'a', 'b');
+    await founder.close();
+    await joiner.evaluate(contribute, 'c');
+    await joiner.close();
+    const later = await open(paths[0]);
+    await assertHas(later, 'a', 'b', 'c');
+    await later.close();
+  }
+
+  // `68aefb55-vault.test.ts` has the vault of that release, which had neither files nor Yjs.
+  if (release !== '68aefb55') {
+    it('share a vault with photos and a text, at today’s server', () =>
+      shareVault(lab.signaling.url, [RELEASED, TODAY]));
+
+    it('share a vault with photos and a text, at the server of that release', async t => {
+      const args = [...NO_GRACE.signaling, '--vaults', temporaryFolder()];
+      const server = await startReleasedSignaling(release, { args });
+      t.after(() => server.stop());
+      await shareVault(server.url, [TODAY, RELEASED]);
+    });
+  }
 
   for (const [title, gatewayPath, clientPath] of [
     ['its client works with today’s gateway', TODAY, RELEASED],
@@ -108,4 +163,8 @@ describe('release 68aefb55 and today’s', () => {
       await Promise.all([client.close(), gateway.close()]);
     });
   }
-});
+}
+
+describe('release d788d354 and today’s', () => testWith('d788d354'));
+
+long(describe)('release 68aefb55 and today’s', () => testWith('68aefb55'));

@@ -1,0 +1,193 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BrowserContext } from 'playwright-core';
+import { withLab, type Tab } from '../../../scripts/lab/lab.ts';
+import { Postgres } from '../../../scripts/lab/postgres.ts';
+import { ROOT } from '../../../scripts/root.ts';
+import { PHOTO_BYTES, type Album } from './album.ts';
+import { FIRST_SECRET, type Home } from './home.ts';
+import { KeptHome } from './kept-home.ts';
+import { OLD, releasedPage } from './page.ts';
+import { releasedSignaling, startReleasedSignaling } from './signaling.ts';
+import { saveStores } from './stored.ts';
+
+/*
+ * Writes `RELEASE/stores.json.br`, with the kept page and the kept server of that release:
+ *
+ *   .ci/netns node --import tsx test/system/releases/write.ts RELEASE
+ */
+
+declare const home: Home;
+declare const album: Album;
+
+const release = process.argv[2];
+if (release !== '68aefb55' && release !== 'd788d354') {
+  throw new Error(`the release must be 68aefb55 or d788d354, got ${release}`);
+}
+const kept = new KeptHome(release);
+
+const WAIT_MS = 90_000;
+
+async function fill(): Promise<void> {
+  const { ring, tasks, notes } = home;
+  await ring.put('value', { text: 'één', list: [1.5, null, true], bytes: Uint8Array.of(0, 255) });
+  for (const key of ['deleted', 'both']) await ring.put(key, 'old');
+  await ring.delete('deleted');
+  for (const tag of ['a', 'b', 'c']) await ring.set('tags').add(tag);
+  await ring.set('tags').remove('b');
+  for (let id = 0; id < 8; id++) {
+    await tasks.insert({ id, owner: id % 2 ? 'ann' : 'bob', due: 10 - id });
+  }
+  await tasks.delete(3);
+  for (const id of ['bread', 'milk']) await notes.insert({ id, likes: 0 });
+  await home.outbox.flush();
+}
+
+/** Both people change one key and one field, which gives two conflicts. */
+async function edit({ name, due }: { name: string; due: number }): Promise<void> {
+  await home.ring.put(`of ${name}`, name);
+  await home.ring.put('both', name);
+  await home.tasks.update(1, { due });
+}
+
+/** Waits until the browser has all data: as a replica of every slot, or as a standby copy. */
+async function untilCopied(tab: Tab): Promise<void> {
+  await tab.waitFor(
+    sinceMs => {
+      const { replicas, standby } = home.ring.snapshot();
+      const ageMs = standby?.ageMs ?? Infinity;
+      return replicas.activeCells === 1_024 || ageMs < performance.now() - sinceMs;
+    },
+    { arg: await tab.evaluate(() => performance.now()), timeoutMs: WAIT_MS },
+  );
+}
+
+/** Enough for a compaction, also of the log that a changed secret begins. */
+async function fillAlbum(photoBytes: number): Promise<void> {
+  for (let id = 0; id < 8; id++) await album.addChapter(id);
+  await album.add('beach', photoBytes);
+  await album.type(() => album.text.insert(0, 'Bob was not here.'));
+  await home.outbox.flush();
+}
+
+/** The tail has new items, and deletes one that a block has. */
+async function addTail(photoBytes: number): Promise<void> {
+  await album.read();
+  await album.addChapter(8);
+  await album.deleteChapter(2);
+  await album.add('cake', photoBytes);
+  await album.type(() => {
+    album.text.delete('Bob was '.length, 'not '.length);
+    album.text.insert(album.text.length, ' Ann too.');
+  });
+  await home.outbox.flush();
+}
+
+async function editOffline(photoBytes: number): Promise<void> {
+  await album.pictures.update('beach', { title: 'At the sea' });
+  await album.add('dune', photoBytes);
+  await album.type(() => album.text.insert(album.text.length, ' Offline.'));
+}
+
+/** The outbox's database is busy until the page has ended, so these words stay in local storage. */
+async function typeAtUnload(): Promise<void> {
+  const request = indexedDB.open(`${home.ring.storagePrefix}offline`);
+  await new Promise(resolve => (request.onsuccess = resolve));
+  const store = request.result.transaction('records', 'readwrite').objectStore('records');
+  const hold = (): void => void (store.count().onsuccess = hold);
+  hold();
+  addEventListener('pagehide', () => {
+    album.text.insert(album.text.length, ' Last words.');
+    void album.documents.close();
+  });
+}
+
+const segmentsIn = (folder: string): string[] =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(name => name.endsWith('.log'));
+
+/** Waits until a compaction has removed the first segment, and returns the remaining ones. */
+async function untilCompacted(folder: string): Promise<string[]> {
+  for (let waitedMs = 0; waitedMs < WAIT_MS; waitedMs += 100) {
+    const segments = segmentsIn(folder);
+    if (segments.length === 1 && !segments[0]!.endsWith('-000000000001.log')) return segments;
+    await sleep(100);
+  }
+  throw new Error('the log has not been compacted');
+}
+
+await withLab({ folder: ROOT, pages: { [OLD]: releasedPage(release) } }, async lab => {
+  const args = [`--vaults=${lab.vaultsFolder}`, '--grace-ms=0'];
+  const postgres = kept.hasAlbum ? await Postgres.start() : undefined;
+  let server = await startReleasedSignaling(release, { args });
+  let secret = FIRST_SECRET;
+  try {
+    const browser = await lab.launch();
+    const [anns, bobs] = [await browser.newContext(), await browser.newContext()];
+    const open = async (device: BrowserContext): Promise<Tab> =>
+      kept.open(await browser.openTab(`${OLD}?wait`, device), { signaling: server.url, secret });
+
+    let bob = await open(bobs);
+    await bob.evaluate(fill);
+    await untilCopied(bob);
+    await bob.close();
+
+    let ann = await open(anns);
+    await ann.evaluate(edit, { name: 'ann', due: 0 });
+    // In d788d354, a first download of a collection fails if it meets a changed secret.
+    if (kept.hasAlbum) await ann.evaluate(() => album.read());
+    await ann.close();
+
+    // Bob continues without the server, and merges when it is back.
+    await server.stop();
+    bob = await open(bobs);
+    await bob.waitFor(() => home.ring.missing?.canContinue, { timeoutMs: WAIT_MS });
+    await bob.evaluate(() => home.ring.continueWithout());
+    await bob.evaluate(edit, { name: 'bob', due: 20 });
+    server = await startReleasedSignaling(release, { port: server.port, args });
+    await bob.waitFor(() => !home.ring.lineage.isContinuation, { timeoutMs: WAIT_MS });
+    await bob.evaluate(async () => {
+      await home.tasks.conflicts(); // Resolves when the collection has applied the merged rows.
+      await home.like('bread').committed;
+    });
+
+    if (kept.hasAlbum) {
+      await bob.evaluate(fillAlbum, PHOTO_BYTES.beach);
+      secret = await bob.evaluate(() => home.ring.changeSecret({ onSecret() {} }));
+      const segments = await untilCompacted(lab.vaultsFolder);
+      ann = await open(anns);
+      await ann.evaluate(addTail, PHOTO_BYTES.cake);
+      await ann.close();
+      await bob.waitFor(() => album.text.toJSON().endsWith('Ann too.'), { timeoutMs: WAIT_MS });
+      assert.deepEqual(segmentsIn(lab.vaultsFolder), segments, 'the tail has been compacted');
+    }
+    assert.deepEqual(await kept.read(bob), kept.committed);
+    await untilCopied(bob);
+
+    await server.stop();
+    await bob.evaluate(() => home.like('bread').saved);
+    if (kept.hasAlbum) {
+      await bob.evaluate(editOffline, PHOTO_BYTES.dune);
+      await bob.evaluate(typeAtUnload);
+    }
+    await bob.close();
+
+    // The database gets the same vault, so that Bob's browser fits both. Then that release's server runs it there.
+    if (postgres) {
+      const env = { ...process.env, TABRING_VAULTS: postgres.url };
+      const copy = [releasedSignaling(release), 'copy-vaults', '--from', lab.vaultsFolder];
+      execFileSync(process.execPath, copy, { env });
+      server = await startReleasedSignaling(release, { port: server.port, env });
+      ann = await open(anns);
+      assert.deepEqual(await kept.read(ann), kept.committed);
+      await ann.close();
+      await server.stop();
+    }
+    const [folder, database] = [lab.vaultsFolder, postgres?.url];
+    await saveStores(release, { folder, database, browser, context: bobs, secret });
+  } finally {
+    await server.stop();
+    await postgres?.stop();
+  }
+});
