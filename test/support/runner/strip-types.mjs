@@ -13,7 +13,8 @@ import { isMainThread } from 'node:worker_threads';
 const ROOT = new URL('../../../', import.meta.url);
 const CACHE = new URL('node_modules/.cache/strip-types/', ROOT);
 const read = path => readFileSync(new URL(path, ROOT), 'utf8');
-const { paths } = JSON.parse(read('tsconfig.json')).compilerOptions;
+const { compilerOptions } = JSON.parse(read('tsconfig.json'));
+const { paths } = compilerOptions;
 
 /** Everything that decides the output, except the file itself. */
 const settings = createHash('sha1');
@@ -53,6 +54,17 @@ export async function load(url, context, next) {
 async function transform(text, path) {
   const { transformWithOxc } = await import('vite');
   const { code, map } = await transformWithOxc(text, path, { target: 'es2023' });
+  // Oxc imports the helpers of decorators from a package that only its bundler has. esbuild writes them into the file.
+  if (code.includes('@oxc-project/runtime/')) {
+    const esbuild = await import('esbuild');
+    const options = {
+      loader: 'ts',
+      target: 'es2023',
+      sourcemap: 'inline',
+      sourcefile: basename(path),
+    };
+    return (await esbuild.transform(text, { ...options, tsconfigRaw: { compilerOptions } })).code;
+  }
   const relative = { ...map, sources: [basename(path)], sourcesContent: undefined };
   const encoded = Buffer.from(JSON.stringify(relative)).toString('base64');
   return `${code}\n//# sourceMappingURL=data:application/json;base64,${encoded}`;
