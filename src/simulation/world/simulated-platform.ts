@@ -21,7 +21,7 @@ import { imageOf, SimulatedSession } from './simulated-session.ts';
 import { SimulatedStore } from './simulated-store.ts';
 
 /** The failures of a `join` that a real page with offline collections would not have waited for. */
-const UNREACHED: readonly string[] = new Set(['signaling-unreachable', 'unreachable', 'timeout']);
+const UNREACHED: ReadonlySet<string> = new Set(['signaling-unreachable', 'unreachable', 'timeout']);
 
 /** Loads the parts of the library that a page loads after it has joined, and that of pipes. */
 export async function loadParts(): Promise<void> {
