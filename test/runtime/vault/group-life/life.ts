@@ -44,8 +44,8 @@ export type LifeOptions = {
   readonly isVerbose?: boolean;
 };
 
-/** A patient visitor waits for the answers until the outbox has decided nothing for this long. */
-const ANSWER_MS = 15_000;
+/** A patient visitor waits for the answers until the outbox has decided nothing for this long: a call's default timeout. */
+const ANSWER_MS = 30_000;
 
 const CLOCK_OFFSETS_MS = [-400 * DAY_MS, -2 * DAY_MS, -HOUR_MS, 300_000, 2 * DAY_MS, 400 * DAY_MS];
 
@@ -70,12 +70,14 @@ class Life {
   readonly #awayUntil = new Map<Tab, number>();
   /** The number of the visit before which each change happens. */
   readonly #plan = new Map<string, number>();
+  /** When each browser was last offline. */
+  readonly #offlineMs = new Map<string, number>();
   readonly #noQuota = { fromMs: Infinity, toMs: Infinity };
   readonly #counts = { checkedVisits: 0, checkedWhileFull: 0, offlineStarts: 0, newLinks: 0 };
   #number = 0;
   /** The tab that changes the link during today's visits. */
   #linkChanger: Tab | undefined;
-  /** The last time at which something has happened that may delay a visit. */
+  /** The last time at which the server was down, or the link was being changed. */
   #disturbedMs = -1;
 
   constructor(seed: number, { visitCount = 40, without = [], isVerbose = false }: LifeOptions) {
@@ -213,14 +215,14 @@ class Life {
     this.#disturbedMs = sim.nowMs;
   }
 
-  #disturb(): void {
-    this.#disturbedMs = Math.max(this.#disturbedMs, this.group.sim.nowMs);
+  #disturb({ browser }: Tab): void {
+    this.#offlineMs.set(browser, this.group.sim.nowMs);
   }
 
   #goOffline(tab: Tab): void {
     this.group.say(tab.name, 'is offline');
     this.group.setOffline(tab, true);
-    this.#disturb();
+    this.#disturb(tab);
   }
 
   async #visit(tab: Tab): Promise<void> {
@@ -239,7 +241,7 @@ class Life {
     const mayBeOffline = tab.browser !== this.#linkChanger?.browser && this.#maybe('offline', 0.3);
     const startsOffline = mayBeOffline && tab.host !== undefined && random.next() < 0.5;
     if (startsOffline) this.#goOffline(tab);
-    if (group.isOffline(tab)) this.#disturb();
+    if (group.isOffline(tab)) this.#disturb(tab);
     const opening = tab.open(version).catch(codeOf);
     if (this.#has('tunnels')) {
       sim[random.next() < 0.6 ? 'blockWebRtc' : 'unblockWebRtc'](tab.browser);
@@ -256,7 +258,9 @@ class Life {
       );
       if (tab === this.#linkChanger) await this.#changeLink(tab, page);
     }
-    const isUndisturbed = (): boolean => this.#disturbedMs < startMs && version === group.version;
+    const isUndisturbed = (): boolean =>
+      Math.max(this.#disturbedMs, this.#offlineMs.get(tab.browser) ?? -1) < startMs &&
+      version === group.version;
     const isWaiting = (): boolean => {
       const isMoving = sim.nowMs < Math.max(startMs, this.#ledger.progressMs(tab)) + ANSWER_MS;
       return isPatient && isUndisturbed() && isMoving && missingFrom(answers).length > 0;
@@ -277,7 +281,7 @@ class Life {
       ...tab.problems.splice(0),
     );
     tab.shut(how);
-    if (group.isOffline(tab)) this.#disturb();
+    if (group.isOffline(tab)) this.#disturb(tab);
     group.setOffline(tab, false);
   }
 
