@@ -7,7 +7,7 @@ import { apiReport, REPORT_PATH } from './report.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'tabring-types-'));
 try {
-  buildDeclarations(Object.values({ ...ENTRIES, ...NODE_ENTRIES }), folder, false);
+  await buildDeclarations(Object.values({ ...ENTRIES, ...NODE_ENTRIES }), folder, false);
   writeFileSync(REPORT_PATH, apiReport(folder));
   console.log(
     `Wrote ${REPORT_PATH}. Check its diff: a removed or changed line may break a program.`,

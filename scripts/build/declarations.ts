@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -14,16 +15,16 @@ const IMPORT = /(['"])(\.{1,2}\/[^'"\n]*)\.[jt]s\1/g;
  * of the library, and users cannot reach most of them.
  * Only with `isChecked` does it check the types, and so that code for pages uses nothing of Node.
  */
-export function buildDeclarations(
+export async function buildDeclarations(
   entries: readonly string[],
   outDir: string,
   isChecked: boolean,
-): void {
+): Promise<void> {
   const emitted = mkdtempSync(join(tmpdir(), 'tabring-types-'));
   try {
     // The entries for Node first, so that the files which they share with the others have no types of Node.
-    emit('tsconfig.node.json', emitted, isChecked);
-    emit('tsconfig.json', emitted, isChecked);
+    await emit('tsconfig.node.json', emitted, isChecked);
+    await emit('tsconfig.json', emitted, isChecked);
     const modules = new Set(
       entries.map(entry => posix.relative('src', entry).replace(/\.ts$/, '')),
     );
@@ -49,14 +50,16 @@ function published(module: string): string {
   return module.replace(/^(core|services|apps)\//, '');
 }
 
-function emit(config: string, outDir: string, isChecked: boolean): void {
+async function emit(config: string, outDir: string, isChecked: boolean): Promise<void> {
   const manifest = createRequire(import.meta.url).resolve('typescript/package.json');
   const tsc = join(dirname(manifest), 'bin/tsc');
   const project = join(ROOT, 'scripts/build', config);
   const args = [tsc, '-p', project, '--outDir', outDir, '--noCheck', String(!isChecked)];
-  const { status } = spawnSync(process.execPath, args, {
+  // Each further checker infers the same large schema types again.
+  const child = spawn(process.execPath, [...args, '--checkers', '1'], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
+  const [status] = (await once(child, 'close')) as [number | null];
   if (status !== 0) {
     throw new Error('TypeScript could not emit the declarations: see its errors above');
   }
