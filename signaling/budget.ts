@@ -19,6 +19,11 @@ export class Budget {
     return amount <= this.#left;
   }
 
+  /** Whether the whole burst is left. */
+  isUnused(now: number): boolean {
+    return this.has(this.#burst, now);
+  }
+
   /** False, and nothing taken, if that much is not left. */
   take(amount: number, now: number): boolean {
     if (!this.has(amount, now)) return false;

@@ -2,12 +2,13 @@
 import { resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { messageOf } from '../src/core/kernel/errors.ts';
-import { parseCommand, USAGE, UsageError } from './command-line.ts';
+import { parseCommand, USAGE, UsageError, type Command } from './command-line.ts';
 import { BoundedLog, withoutPasswords } from './log.ts';
 import { whenParentEnds } from './parent.ts';
 import { startSignaling, type SignalingOptions, type SignalingServer } from './server.ts';
 import { openSite } from './site.ts';
-import { copyVaults } from './vaults/copy.ts';
+import { checkVaults, deleteVault, listVaults, tableOf } from './vaults/operator/commands.ts';
+import { copyVaults } from './vaults/operator/copy.ts';
 import { isDatabase } from './vaults/vaults.ts';
 
 /** Hosts often kill a process ten seconds after SIGTERM. */
@@ -15,10 +16,30 @@ const STOP_MS = 8_000;
 
 async function main(): Promise<void> {
   const command = parseCommand(process.argv.slice(2));
-  if (command.type === 'help') return console.log(USAGE);
   if (command.type === 'serve') return serve(command.options, command.site);
-  const { vaults, bytes } = await copyVaults(command.from, command.to);
-  console.log(`vaults: ${vaults} copied to ${nameOf(command.to)} and checked, ${bytes} bytes`);
+  console.log(await outputOf(command));
+}
+
+async function outputOf(command: Exclude<Command, { type: 'serve' }>): Promise<string> {
+  switch (command.type) {
+    case 'copy': {
+      const { vaults, bytes } = await copyVaults(command.from, command.to, command);
+      return `vaults: ${vaults} copied to ${nameOf(command.to)} and checked, ${bytes} bytes`;
+    }
+    case 'check': {
+      const { vaults, bytes } = await checkVaults(command.place);
+      return `vaults: ${vaults} checked in ${nameOf(command.place)}, ${bytes} bytes`;
+    }
+    case 'list': {
+      const summaries = await listVaults(command.place);
+      return command.isJson ? JSON.stringify(summaries, null, 2) : tableOf(summaries);
+    }
+    case 'delete':
+      await deleteVault(command.place, command.id);
+      return `vault ${command.id} deleted; a running server ends its connections within 10 s`;
+    default:
+      return USAGE;
+  }
 }
 
 async function serve(options: SignalingOptions, folder: string | undefined): Promise<void> {

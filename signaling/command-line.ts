@@ -5,7 +5,10 @@ import { pathOf, type SignalingOptions } from './options.ts';
 import { isDatabase } from './vaults/vaults.ts';
 
 export const USAGE = `tabring-signaling [--port 9000] [--host 127.0.0.1] [--site DIR] [--vaults DIR] …
-tabring-signaling copy-vaults [--from DIR] [--to DIR]
+tabring-signaling copy-vaults [--from DIR] [--to DIR] [--replace]
+tabring-signaling list-vaults [--vaults DIR] [--json]
+tabring-signaling check-vaults [--vaults DIR]
+tabring-signaling delete-vault ID [--vaults DIR]
 In a clone of the repository: npm run signaling -- [--port 9000] …
 
 Runs the signaling server, through which tabs of different browsers find each other.
@@ -13,6 +16,8 @@ Runs the signaling server, through which tabs of different browsers find each ot
   --host NAME    address to listen on (default 127.0.0.1, this machine only; 0.0.0.0 for all interfaces)
   --path PATH    base path of all routes (default /signaling)
   --site DIR     serves the files of an application at all other paths
+  --trust-proxy  takes a visitor's address from X-Forwarded-For, so that one address cannot use up
+                 the connections or the new vaults; only the proxy must reach the port
   --page-count N maximum number of connected pages (default 5000)
   --network-count N
                  maximum number of networks with connected pages (default 1000)
@@ -29,20 +34,23 @@ Runs the signaling server, through which tabs of different browsers find each ot
   --vault-size SIZE
                  limit of one vault's data, in bytes or with KiB, MiB or GiB (default 64MiB)
   --vaults-size SIZE
-                 limit of all vaults' logs together (default 10GiB)
+                 total of all vaults' logs, above which each may only grow to its share (default 10GiB)
   --vault-files-size SIZE
                  limit of the shared files and attachments in one vault (default 1GiB)
   --vaults-files-size SIZE
-                 limit of those in all vaults together (default 10GiB)
+                 the same total for those in all vaults (default 10GiB)
   --vault-count N
                  maximum number of vaults (default 1000)
-  --vault-rate N maximum number of new vaults in an hour (default 100)
+  --vault-rate N maximum number of new vaults in an hour (default 100; 0 refuses new vaults)
   --vault-expiry DAYS
                  deletes a vault that no tab has opened for this many days (default: never)
   --help         print this help
-copy-vaults copies all vaults between a folder and a database, and checks them. Stop the servers first.
-  --from DIR, --to DIR
-                 a folder or a postgres:// address; the one that is left out is TABRING_VAULTS
+These commands work beside a running server. DIR is a folder or a postgres:// address, by default TABRING_VAULTS.
+  copy-vaults    copies all vaults --from one place --to another, checks the copy, and overwrites nothing;
+                 with --replace it replaces an earlier backup in a folder, but never a server's storage
+  list-vaults    prints each vault's id, state, sizes and last use, as a table or with --json
+  check-vaults   verifies all that needs no key, and fails if there are no vaults
+  delete-vault   deletes a vault's data for good, and ends its connections
 Environment:
   TABRING_VAULTS                   the default of --vaults; keeps a password out of the command line
 Environment, for closed networks, whose names the server does not know:
@@ -62,13 +70,21 @@ const SIZE_UNITS = ['', 'KiB', 'MiB', 'GiB'];
 
 const HELP = { help: { type: 'boolean', short: 'h' } } as const;
 
-const COPY_FLAGS = { from: { type: 'string' }, to: { type: 'string' }, ...HELP } as const;
+const COPY_FLAGS = {
+  from: { type: 'string' },
+  to: { type: 'string' },
+  replace: { type: 'boolean' },
+  ...HELP,
+} as const;
+
+const PLACE_FLAGS = { vaults: { type: 'string' }, ...HELP } as const;
 
 const FLAGS = {
   port: { type: 'string', short: 'p' },
   host: { type: 'string' },
   path: { type: 'string' },
   site: { type: 'string' },
+  'trust-proxy': { type: 'boolean' },
   'page-count': { type: 'string' },
   'network-count': { type: 'string' },
   'grace-ms': { type: 'string' },
@@ -86,11 +102,19 @@ const FLAGS = {
   ...HELP,
 } as const;
 
-type Flags = ReturnType<typeof parse<typeof FLAGS>>;
+type Flags = ReturnType<typeof parse<typeof FLAGS>>['values'];
 
 export type Command =
   | { readonly type: 'help' }
-  | { readonly type: 'copy'; readonly from: string; readonly to: string }
+  | {
+      readonly type: 'copy';
+      readonly from: string;
+      readonly to: string;
+      readonly replaces: boolean;
+    }
+  | { readonly type: 'list'; readonly place: string; readonly isJson: boolean }
+  | { readonly type: 'check'; readonly place: string }
+  | { readonly type: 'delete'; readonly place: string; readonly id: string }
   | {
       readonly type: 'serve';
       readonly options: SignalingOptions;
@@ -102,7 +126,17 @@ export class UsageError extends Error {}
 /** Reads the arguments and the environment. Throws a `UsageError`. */
 export function parseCommand(args: readonly string[]): Command {
   if (args[0] === 'copy-vaults') return parseCopy(args.slice(1));
-  const flags = parse(args, FLAGS);
+  if (args[0] === 'list-vaults') {
+    const flags = parse(args.slice(1), { ...PLACE_FLAGS, json: { type: 'boolean' } }).values;
+    if (flags.help) return { type: 'help' };
+    return { type: 'list', place: neededPlace(flags), isJson: flags.json === true };
+  }
+  if (args[0] === 'check-vaults') {
+    const flags = parse(args.slice(1), PLACE_FLAGS).values;
+    return flags.help ? { type: 'help' } : { type: 'check', place: neededPlace(flags) };
+  }
+  if (args[0] === 'delete-vault') return parseDelete(args.slice(1));
+  const flags = parse(args, FLAGS).values;
   if (flags.help) return { type: 'help' };
   const [{ site }, options] = [flags, serverOptions(flags)];
   if (site === '') throw new UsageError('--site must be the path of a folder');
@@ -113,13 +147,30 @@ export function parseCommand(args: readonly string[]): Command {
 }
 
 function parseCopy(args: readonly string[]): Command {
-  const flags = parse(args, COPY_FLAGS);
+  const flags = parse(args, COPY_FLAGS).values;
   if (flags.help) return { type: 'help' };
   const [from, to] = [placeOf('--from', flags.from), placeOf('--to', flags.to)];
-  if (from !== undefined && to !== undefined && from !== to) return { type: 'copy', from, to };
+  if (from !== undefined && to !== undefined && from !== to) {
+    return { type: 'copy', from, to, replaces: flags.replace === true };
+  }
   throw new UsageError(
     'copy-vaults needs two different places: --from and --to, or one of them and TABRING_VAULTS',
   );
+}
+
+function parseDelete(args: readonly string[]): Command {
+  const { values: flags, positionals } = parse(args, PLACE_FLAGS, true);
+  if (flags.help) return { type: 'help' };
+  const id = positionals.join(' ');
+  if (/^[\da-f]{64}$/.test(id)) return { type: 'delete', place: neededPlace(flags), id };
+  throw new UsageError(`delete-vault needs one id of 64 hex digits from list-vaults, got "${id}"`);
+}
+
+function neededPlace({ vaults }: { readonly vaults?: string }): string {
+  const place = placeOf('--vaults', vaults);
+  if (place === undefined)
+    throw new UsageError('This command needs --vaults DIR or TABRING_VAULTS');
+  return place;
 }
 
 /** The folder or database that a flag names, or else `TABRING_VAULTS`. */
@@ -149,6 +200,7 @@ function serverOptions(flags: Flags): SignalingOptions {
     alwaysOn,
     operatorToken,
     marksFile,
+    trustsProxy: flags['trust-proxy'] === true,
     tunnels: flags['no-tunnels'] !== true,
     ...vaultOptions(flags),
     port: integer('--port', port, 65_535),
@@ -189,9 +241,10 @@ function vaultOptions(flags: Flags): Partial<SignalingOptions> {
 function parse<Options extends ParseArgsConfig['options']>(
   args: readonly string[],
   options: Options,
+  allowPositionals = false,
 ) {
   try {
-    return parseArgs({ args: [...args], options }).values;
+    return parseArgs({ args: [...args], options, allowPositionals });
   } catch (error) {
     throw new UsageError(messageOf(error));
   }

@@ -1,4 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { posix } from 'node:path';
+import type { Duplex } from 'node:stream';
 import { Refusal } from './protocol.ts';
 
 /** Open to every page: what protects a network is that its peers trust each other, not this. */
@@ -19,6 +21,12 @@ export function sendRefusal(response: ServerResponse, { status, code, message }:
   sendJson(response, status, { error: { code, message } });
 }
 
+/** Refuses a websocket. */
+export function sendTooMany(stream: Duplex): void {
+  stream.on('error', () => {}); // The visitor may have left.
+  stream.end('HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\n\r\n', () => stream.destroy());
+}
+
 /** Answers the question that a browser asks before a request of a kind that forms cannot make. */
 export function sendPreflight(response: ServerResponse, methods: string): void {
   response.writeHead(204, {
@@ -28,6 +36,20 @@ export function sendPreflight(response: ServerResponse, methods: string): void {
     'access-control-max-age': '86400',
   });
   response.end();
+}
+
+/**
+ * A request's URL in one form, however a proxy has rewritten it: with an origin, with doubled or final slashes, or with
+ * other escapes. The root's `path` is `''`. Never throws.
+ */
+export function parseUrl(url = ''): { path: string; query: URLSearchParams } {
+  const [, given = '', query] = /^(?:https?:\/\/[^/?#]*)?([^?#]*)(?:\?([^#]*))?/i.exec(url) ?? [];
+  const plain = given.replace(/%[2-7][\da-f]/gi, escape => {
+    const char = decodeURIComponent(escape);
+    return /[\w.~-]/.test(char) ? char : escape;
+  });
+  const path = posix.normalize(`/${plain}`).replace(/\/$/, '');
+  return { path, query: new URLSearchParams(query) };
 }
 
 /** Throws a `Refusal` unless the request has one of these methods. */

@@ -1,4 +1,6 @@
 import type { ServerResponse } from 'node:http';
+import { sendJson } from './http.ts';
+import type { Vaults } from './vaults/vaults.ts';
 
 /** The name in Prometheus and the help text for each figure. A name that ends in `_total` is a counter. */
 const METRICS = {
@@ -50,9 +52,21 @@ export class Incidents {
   }
 }
 
+export async function sendHealth(response: ServerResponse, vaults: Vaults | null): Promise<void> {
+  const cause = await vaults?.fault();
+  if (cause) return sendJson(response, 503, { status: 'cannot-write', cause });
+  // A full server still serves its groups, so a balancer must not drop it.
+  const limits = vaults?.reached ?? {};
+  const reached = Object.keys(limits).filter(name => limits[name]);
+  sendJson(response, 200, { status: 'ok', ...(reached.length > 0 && { reached }) });
+}
+
 /** Answers in the text format of Prometheus. */
-export function sendMetrics(response: ServerResponse, given: Figures): void {
-  const figures = { ...given, memoryBytes: process.memoryUsage.rss() };
+export function sendMetrics(response: ServerResponse, given: Figures, vaults: Vaults | null): void {
+  const limits = Object.entries(vaults?.reached ?? {});
+  const limitsReached = new Map(limits.map(([name, isReached]) => [name, Number(isReached)]));
+  const memoryBytes = process.memoryUsage.rss();
+  const figures = { ...given, ...(vaults && { limitsReached }), memoryBytes };
   const lines = Object.entries(METRICS).flatMap(([key, [suffix, help]]) => {
     const [name, figure] = [`tabring_signaling_${suffix}`, figures[key as keyof Figures]];
     if (figure === undefined) return [];

@@ -9,11 +9,20 @@ import {
   TUNNEL_PATH,
 } from '../src/runtime/tunnel/frames.ts';
 import { VAULT_PATH } from '../src/runtime/vault/frames.ts';
+import { Addresses, addressOf } from './addresses.ts';
 import { Admission } from './admission.ts';
-import { readBody, requireMethod, sendJson, sendPreflight, sendRefusal } from './http.ts';
+import {
+  parseUrl,
+  readBody,
+  requireMethod,
+  sendJson,
+  sendPreflight,
+  sendRefusal,
+  sendTooMany,
+} from './http.ts';
 import { iceIssuerFrom, type IceIssuer } from './ice.ts';
 import { Marks } from './marks.ts';
-import { Incidents, sendMetrics } from './metrics.ts';
+import { Incidents, sendHealth, sendMetrics } from './metrics.ts';
 import { DEFAULTS, hostOf, pathOf, type SignalingOptions } from './options.ts';
 import { PeerServer } from './peer-server.ts';
 import {
@@ -28,9 +37,10 @@ import {
   type RendezvousAnswer,
   type RendezvousRequest,
 } from './protocol.ts';
-import { Rendezvous } from './rendezvous.ts';
+import { Rendezvous, RENDEZVOUS_CONFIG } from './rendezvous.ts';
 import { Shards } from './shards.ts';
 import { Tunnels } from './tunnels/tunnels.ts';
+import { DEFAULT_LIMITS } from './vaults/limits.ts';
 import { VaultSockets } from './vaults/sockets.ts';
 import { Vaults } from './vaults/vaults.ts';
 
@@ -105,6 +115,7 @@ class Signaling {
   readonly #vaultSockets: VaultSockets;
   readonly #incidents: Incidents;
   readonly #admission: Admission;
+  readonly #addresses: Addresses;
   readonly #shards = new Shards();
   readonly #startedAt = performance.now();
   readonly #tidyTimer: ReturnType<typeof setInterval>;
@@ -132,6 +143,12 @@ class Signaling {
     });
     this.#pages = this.#createPages();
     const { clientCountMax = DEFAULTS.clientCountMax, tunnels = true } = options;
+    this.#addresses = new Addresses({
+      socketCount: clientCountMax,
+      networkCount: options.rendezvous?.networkCountMax ?? RENDEZVOUS_CONFIG.networkCountMax,
+      vaultRate: options.vaultRate ?? DEFAULT_LIMITS.vaultRate,
+      vaultCount: options.vaultCount ?? DEFAULT_LIMITS.vaultCount,
+    });
     this.#tunnels = tunnels
       ? new Tunnels({
           socketCountMax: clientCountMax,
@@ -182,11 +199,23 @@ class Signaling {
   }
 
   #onUpgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
-    const path = request.url?.split('?')[0];
-    if (path === this.#path + VAULT_PATH) return this.#vaultSockets.upgrade(request, stream, head);
-    this.#shards.add(request, stream);
-    const sockets = (path === this.#path + TUNNEL_PATH && this.#tunnels) || this.#pages;
-    sockets.upgrade(request, stream, head);
+    const { path, query } = parseUrl(request.url);
+    request.url = `${path}?${query}`; // PeerServer parses it again.
+    const route = [VAULT_PATH, TUNNEL_PATH].find(one => path === this.#path + one) ?? '';
+    const address = this.#addressOf(request);
+    if (!this.#addresses.connect(address, route, stream)) {
+      this.#incidents.refusal('too-many-of-address', 'an address has reached its connection limit');
+      sendTooMany(stream);
+    } else if (route === VAULT_PATH) {
+      this.#vaultSockets.upgrade(request, stream, head, this.#addresses.creationsOf(address));
+    } else {
+      this.#shards.add(request, stream);
+      ((route === TUNNEL_PATH && this.#tunnels) || this.#pages).upgrade(request, stream, head);
+    }
+  }
+
+  #addressOf(request: IncomingMessage): string | null {
+    return addressOf(request, this.#options.trustsProxy ?? false);
   }
 
   #createPages(): PeerServer {
@@ -209,6 +238,7 @@ class Signaling {
       },
       onGone: (id, isGoodbye) => {
         this.#admission.leave(id);
+        this.#addresses.leave(id);
         this.#tunnels?.names.delete(id);
         if (isGoodbye) this.#rendezvous.close(id, performance.now());
         else this.#rendezvous.lose(id, performance.now());
@@ -232,7 +262,7 @@ class Signaling {
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const path = pathOfRequest(request);
+    const { path } = parseUrl(request.url);
     const { site } = this.#options;
     if (site && !`${path}/`.startsWith(`${this.#path}/`)) return site(request, response);
     switch (path) {
@@ -241,36 +271,25 @@ class Signaling {
         return sendJson(response, 200, this.#describe());
       case this.#path + HEALTH_PATH:
         requireMethod(request, response, ['GET', 'HEAD']);
-        return this.#onHealth(response);
+        return sendHealth(response, this.#vaults);
       case this.#path + METRICS_PATH:
         requireMethod(request, response, ['GET', 'HEAD']);
-        return this.#onMetrics(response);
+        return sendMetrics(
+          response,
+          { ...this.#describe(), ...this.#incidents.counts },
+          this.#vaults,
+        );
       case this.#path + RENDEZVOUS_PATH:
         return this.#onRendezvous(request, response);
       case this.#path + TUNNEL_PATH:
         return this.#onLastFrames(request, response);
       case `${this.#path}/${PEER_SERVER_KEY}/id`:
         requireMethod(request, response, ['GET', 'HEAD']);
+        request.url = path;
         return this.#pages.handle(request, response);
       default:
         throw new Refusal(404, 'not-found', `Unknown path. The base path is ${this.#path || '/'}.`);
     }
-  }
-
-  async #onHealth(response: ServerResponse): Promise<void> {
-    const cause = await this.#vaults?.fault();
-    if (cause) return sendJson(response, 503, { status: 'cannot-write', cause });
-    // A full server still serves its groups, so a balancer must not drop it.
-    const limits = this.#vaults?.reached ?? {};
-    const reached = Object.keys(limits).filter(name => limits[name]);
-    sendJson(response, 200, { status: 'ok', ...(reached.length > 0 && { reached }) });
-  }
-
-  #onMetrics(response: ServerResponse): void {
-    const limits = Object.entries(this.#vaults?.reached ?? {});
-    const limitsReached = new Map(limits.map(([name, isReached]) => [name, Number(isReached)]));
-    const figures = { ...this.#describe(), ...this.#incidents.counts };
-    sendMetrics(response, { ...figures, ...(this.#vaults && { limitsReached }) });
   }
 
   async #onLastFrames(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -297,6 +316,10 @@ class Signaling {
       return sendJson(response, 503, { status: 'cannot-read' });
     }
     this.#authenticate(asked);
+    const enters = asked.action !== 'find' && asked.action !== 'withdraw';
+    if (enters && !this.#addresses.enter(this.#addressOf(request), asked.id, asked.network)) {
+      throw new Refusal(503, 'full', 'This address has reached its limit of networks.');
+    }
     const known = (vault !== 'unknown' && vault) || null;
     this.#admission.check(asked.id, asked, known);
     const hasVault = known?.isInUse;
@@ -374,15 +397,6 @@ function orFull<Answer extends { type: string }>(
     throw new Refusal(503, 'full', 'The server has reached its limit of networks.');
   }
   return answer as Exclude<Answer, { type: 'full' }>;
-}
-
-/** Without the slash at its end; `''` is the root. */
-function pathOfRequest(request: IncomingMessage): string {
-  try {
-    return new URL(request.url ?? '', 'http://signaling').pathname.replace(/\/$/, '');
-  } catch {
-    throw new Refusal(400, 'malformed', 'The request URL is malformed.');
-  }
 }
 
 function listen(server: Server, { port, host = DEFAULTS.host }: SignalingOptions): Promise<void> {

@@ -6,12 +6,11 @@ import compression from 'compression';
 import express, { type Request, type Response } from 'express';
 import mime from 'mime/lite';
 
-/**
- * Vite's name for a script or style: `assets/NAME-HASH.js`. The hash must not look like a word or a number. With a hyphen it
- * must not look like two words, so it needs a capital behind a small letter or a digit.
- */
-const HASHED =
-  /\/assets\/[^/]+-((?=\w*[A-Za-z])(?=\w+[A-Z\d])\w{8}|(?=[\w-]*[a-z\d][A-Z])[\w-]{8})\.(js|css)$/;
+/** Vite's name for a script or style: `assets/NAME-HASH.js`. */
+const HASHED = /\/assets\/[^/]+-([\w-]{8})\.(?:js|css)$/;
+
+/** A part of a name that a person has chosen, such as `calendar`, `API`, `v2` or `3d`. */
+const WORD = /^(?:(?:[A-Z]?[a-z]*|[A-Z]+)\d*|\d+[a-z]?)$/;
 
 const OTHER_TYPES: Partial<Record<string, string>> = { '.ico': 'image/x-icon' };
 
@@ -79,7 +78,7 @@ async function find(path: string, { folder, hidden }: SiteOptions): Promise<Entr
 function send(response: Response, { path, stats }: Entry, name: string): Promise<void> {
   response.set({
     'content-type': mime.getType(name) ?? OTHER_TYPES[extname(name)] ?? 'application/octet-stream',
-    'cache-control': HASHED.test(name) ? 'public, max-age=31536000, immutable' : 'no-cache',
+    'cache-control': isHashed(name) ? 'public, max-age=31536000, immutable' : 'no-cache',
     // Some builds give all files one modification time, and two versions of `index.html` have the same size.
     etag: `W/"${stats.size}-${stats.ctimeMs}"`,
   });
@@ -92,6 +91,13 @@ function send(response: Response, { path, stats }: Entry, name: string): Promise
       resolve();
     });
   });
+}
+
+/** A file that is wrongly kept for a year never changes, so a hash must not look like words or a number. */
+function isHashed(name: string): boolean {
+  const [, hash = ''] = HASHED.exec(name) ?? [];
+  if (!hash.includes('-')) return /[A-Za-z]/.test(hash) && /.[A-Z\d]/.test(hash);
+  return !hash.split(/[-_]/).every(part => WORD.test(part));
 }
 
 /** Whether the path can be one of the application's router. A browser asks for HTML only when it navigates. */
@@ -108,11 +114,10 @@ function refuse(response: Response, status: number): void {
 
 function decode(path: string): string | null {
   if (path.includes('%00')) return null;
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    return path; // Browsers send a stray `%` as it is.
-  }
+  // Browsers send a stray `%` as it is, also beside the escapes of other characters.
+  return path.replace(/(?:%[\da-f]{2})+/gi, run =>
+    Buffer.from(run.replaceAll('%', ''), 'hex').toString(),
+  );
 }
 
 /** The site's own `.well-known` is public by RFC 8615. */

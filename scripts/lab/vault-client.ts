@@ -16,7 +16,7 @@ import {
 
 type Request = Extract<TabFrame, { id: number }>;
 type Body<One = Request> = One extends unknown ? Omit<One, 'id' | 'term'> : never;
-type Server = { readonly url: string };
+type Server = { readonly url: string; readonly headers?: Record<string, string> };
 
 /** The hello of the network with this name. */
 export function helloOf(name: string): Hello {
@@ -52,8 +52,8 @@ export class VaultClient {
   #error: unknown;
   #id = 0;
 
-  private constructor({ url }: Server) {
-    this.socket = new WebSocket(`${url.replace('http', 'ws')}/vault`);
+  private constructor({ url, headers = {} }: Server) {
+    this.socket = new WebSocket(`${url.replace('http', 'ws')}/vault`, { headers });
     this.closed = new Promise(resolve => this.socket.on('close', resolve));
     this.socket.on('error', error => (this.#error = error));
     this.socket.on('close', () => this.#events.emit('change'));

@@ -14,6 +14,7 @@ import {
 } from '../../src/runtime/tunnel/frames.ts';
 import type { Pass, PassRefusal } from '../admission.ts';
 import { Budget } from '../budget.ts';
+import { parseUrl } from '../http.ts';
 import { ID_PATTERN } from '../protocol.ts';
 import { Names } from './names.ts';
 import { PageSocket } from './page-socket.ts';
@@ -102,7 +103,8 @@ export class Tunnels {
   }
 
   upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
-    const secret = request.url?.split('?')[1] ?? '';
+    // A proxy may give the secret an empty value, and add parameters of its own.
+    const [secret = ''] = [...parseUrl(request.url).query].find(([, value]) => value === '') ?? [];
     const isFull = this.#pages.size >= this.#options.socketCountMax;
     if (isFull || !ID_PATTERN.test(secret) || this.#pages.has(secret)) return void stream.destroy();
     this.#server.handleUpgrade(request, stream, head, socket => this.#add(socket, secret));

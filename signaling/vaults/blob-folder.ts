@@ -1,7 +1,7 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BLOB_BYTES_MAX } from '../../src/runtime/vault/frames.ts';
-import { createFolder, syncFolder, unlessMissing } from './files.ts';
+import { createFolder, namesIn, syncFolder, unlessMissing } from './files.ts';
 import { blobUsage, NO_USAGE, sum, type Usage } from './limits.ts';
 import type { FolderLock } from './lock.ts';
 import { damaged } from './records.ts';
@@ -42,9 +42,8 @@ export class BlobFolder {
     throw damaged(`blob ${name} has ${bytes.length} bytes`);
   }
 
-  async list(): Promise<string[]> {
-    const files = (await unlessMissing(readdir(this.#path))) ?? [];
-    return files.filter(file => /^[\da-f]{32}$/.test(file));
+  list(): Promise<string[]> {
+    return namesIn(this.#path);
   }
 
   delete(names: readonly string[]): Promise<void> {

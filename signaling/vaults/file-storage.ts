@@ -1,9 +1,9 @@
-import { mkdir, readdir, realpath, statfs } from 'node:fs/promises';
+import { mkdir, realpath, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
 import type { Disk } from './disk-guard.ts';
 import { FileLog } from './file-log.ts';
-import { codeOf, unlessMissing } from './files.ts';
+import { codeOf, HEALTH, unlessMissing, vaultsIn } from './files.ts';
 import { Ledger } from './ledger.ts';
 import { FolderLock } from './lock.ts';
 import { LogsInUse, needsMarker, type Storage, type StorageOptions } from './storage.ts';
@@ -35,7 +35,7 @@ export class FileStorage implements Storage {
     const lock = await FolderLock.take(path);
     const storage = new FileStorage(path, { ledger, lock, onError: options.onError }, isNew);
     try {
-      await storage.#probe();
+      if (!options.isCopy) await storage.#probe();
       // There may be a million blobs. A visit measures those of its vault, and the next survey all others.
       await storage.survey({ isQuick: true });
       return storage;
@@ -87,8 +87,7 @@ export class FileStorage implements Storage {
     await this.#disk.lock.check();
     const disk = await unlessMissing(statfs(this.#path));
     if (disk) this.#disk.ledger.freeBytes = disk.bavail * disk.bsize;
-    const names = (await unlessMissing(readdir(this.#path))) ?? [];
-    const found = names.filter(name => /^[\da-f]{64}$/.test(name));
+    const found = await vaultsIn(this.#path);
     for (const id of new Set([...this.#logs.all.keys(), ...found])) {
       await this.use(id, async log => {
         try {
@@ -119,6 +118,6 @@ export class FileStorage implements Storage {
 
   async #probe(): Promise<void> {
     await this.#disk.lock.check();
-    await this.#disk.lock.create(join(this.#path, 'health'), 'ok\n');
+    await this.#disk.lock.create(join(this.#path, HEALTH), 'ok\n');
   }
 }

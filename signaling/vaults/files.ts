@@ -39,6 +39,9 @@ export const EXPIRED = 'expired';
 /** The folder with the pieces of the network's files. */
 export const PIECES = 'files';
 
+/** A server writes this file at its start and for each health check. */
+export const HEALTH = 'health';
+
 /** The label is an empty file, so it cannot be torn. */
 export const labelOf = (format: number, network: string): string =>
   `format-${format}-network-${network}`;
@@ -120,6 +123,18 @@ async function readMarker(path: string): Promise<string[]> {
 async function readTokens(path: string): Promise<string[]> {
   const text = await readFile(path, 'utf8');
   return /^([\da-f]{64}\n)+$/.test(text) ? text.trim().split('\n') : [DAMAGED_TOKEN];
+}
+
+/** The names of the blobs, files or pieces in a folder, sorted. */
+export async function namesIn(folder: string): Promise<string[]> {
+  const names = (await unlessMissing(readdir(folder))) ?? [];
+  return names.filter(name => /^[\da-f]{32}$/.test(name)).sort();
+}
+
+/** The ids of the vaults' folders. */
+export async function vaultsIn(root: string): Promise<string[]> {
+  const names = (await unlessMissing(readdir(root))) ?? [];
+  return names.filter(name => /^[\da-f]{64}$/.test(name));
 }
 
 /** Creates a folder durably, unless it exists. Its parent must exist. */

@@ -1,4 +1,4 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
   BLOB_NAME_COUNT_MAX,
@@ -7,7 +7,7 @@ import {
 } from '../../src/runtime/vault/frames.ts';
 import type { StoredFiles } from '../../src/runtime/vault/stored-log.ts';
 import type { Disk } from './disk-guard.ts';
-import { createFolder, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
+import { createFolder, namesIn, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, sum, type Usage } from './limits.ts';
 import { noLog } from './storage.ts';
 
@@ -128,11 +128,6 @@ export class PieceFolder implements StoredFiles {
 }
 
 const isWhole = (size = 0): boolean => size > 0 && size <= FILE_PIECE_BYTES_MAX;
-
-async function namesIn(folder: string): Promise<string[]> {
-  const names = (await unlessMissing(readdir(folder))) ?? [];
-  return names.filter(name => /^[\da-f]{32}$/.test(name)).sort();
-}
 
 async function usageOf(path: string): Promise<Usage> {
   const file = await unlessMissing(stat(path));

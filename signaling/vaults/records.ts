@@ -42,6 +42,12 @@ export function parseRecords(bytes: Buffer, first: number): Buffer[] {
   return records;
 }
 
+/** Throws `damaged` unless a segment begins with the number that follows the one before it. */
+export function checkFollows(first: number, next: number): void {
+  if (first > next) throw damaged(`records ${next} to ${first - 1} are missing`);
+  if (first < next) throw damaged(`record ${first} is in two segments`);
+}
+
 export const isZero = (bytes: Uint8Array): boolean => bytes.every(byte => byte === 0);
 
 export const damaged = (cause: string): VaultRefusal => new VaultRefusal('damaged', cause);

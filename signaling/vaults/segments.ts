@@ -3,7 +3,7 @@ import { READ_BYTES } from '../../src/runtime/vault/frames.ts';
 import type { AppendOptions } from '../../src/runtime/vault/stored-log.ts';
 import { Queue, startOf, syncFolder, type SegmentName } from './files.ts';
 import type { FolderLock } from './lock.ts';
-import { damaged } from './records.ts';
+import { checkFollows } from './records.ts';
 import { Segment } from './segment.ts';
 
 /** Each record of an answer is an object in memory, so an answer of tiny records ends before `READ_BYTES`. */
@@ -53,9 +53,7 @@ export class Segments {
   async load(names: readonly SegmentName[], former: Segments | null): Promise<void> {
     const verified = new Map(former?.isUsable ? former.#segments.map(one => [one.path, one]) : []);
     for (const name of names) {
-      const next = this.last + 1;
-      if (name.first > next) throw damaged(`records ${next} to ${name.first - 1} are missing`);
-      if (name.first < next) throw damaged(`record ${name.first} is in two segments`);
+      checkFollows(name.first, this.last + 1);
       let segment = new Segment(this.#folder, name, this.#lock);
       const known = verified.get(segment.path);
       if (known && (await known.isUnchanged())) segment = known;

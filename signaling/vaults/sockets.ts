@@ -11,7 +11,7 @@ import {
   type ServerFrame,
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
-import type { Attendee, VaultServer } from '../../src/runtime/vault/vault-server.ts';
+import type { Attendee, Creations, VaultServer } from '../../src/runtime/vault/vault-server.ts';
 import type { Incidents } from '../metrics.ts';
 import type { Vaults } from './vaults.ts';
 
@@ -58,10 +58,10 @@ export class VaultSockets {
     this.#shared = { ...options, connections: new Set(), heldBytes: 0 };
   }
 
-  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer, creations?: Creations): void {
     const { connections, connectionCountMax } = this.#shared;
     this.#server.handleUpgrade(request, stream, head, socket => {
-      const connection = new Connection(socket, stream, this.#shared);
+      const connection = new Connection(socket, stream, this.#shared, creations);
       connections.add(connection);
       if (connections.size <= connectionCountMax) return;
       connection.refuse('failed', 'the server has reached its connection limit');
@@ -94,6 +94,7 @@ class Connection {
   network: string | null = null;
   readonly #socket: WebSocket;
   readonly #shared: Shared;
+  readonly #creations: Creations | undefined;
   /** Null before the hello. Later frames wait for it, in order. */
   #admitted: Promise<{ readonly server: VaultServer; readonly tab: Attendee }> | null = null;
   #leave = (): void => {};
@@ -105,7 +106,8 @@ class Connection {
   #heldBytes = 0;
   #partialBytes = 0;
 
-  constructor(socket: WebSocket, stream: Duplex, shared: Shared) {
+  constructor(socket: WebSocket, stream: Duplex, shared: Shared, creations?: Creations) {
+    this.#creations = creations;
     this.#socket = socket;
     this.#shared = shared;
     stream.prependListener('data', ({ length }: Buffer) => {
@@ -197,6 +199,7 @@ class Connection {
     }
     const tab: Attendee = {
       ...hello,
+      creations: this.#creations,
       send: frame => this.#send(frame),
       close: () => this.#close(),
     };

@@ -10,7 +10,11 @@ import {
 import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';
 
-export type StorageOptions = VaultLimits & { readonly onError: (error: unknown) => void };
+export type StorageOptions = VaultLimits & {
+  /** The storage is the target of a copy, and must not look as if a server had run on it. */
+  readonly isCopy?: boolean;
+  readonly onError: (error: unknown) => void;
+};
 
 /** How a staged generation begins. Only a copy of another log differs from `NEW_LOG`. */
 export type Origin = { readonly first: number; readonly format: number; readonly isEnd: boolean };

@@ -79,10 +79,7 @@ export class VaultFolder {
     if (staged.length > 0) state = 'new';
     if (this.tail) state = this.tail.isEnd ? 'ended' : 'used';
     this.#disk.ledger.enter(this.path, state && { network, state, access, ...sum(usages) });
-    checkFormat(format);
-    if (access.tokens.includes(DAMAGED_TOKEN)) {
-      throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
-    }
+    checkListing(listing);
     return listing;
   }
 
@@ -204,5 +201,13 @@ export class VaultFolder {
   async #remove(files: readonly string[]): Promise<void> {
     for (const file of files) await this.#disk.lock.remove(join(this.path, file));
     if (files.length > 0) await syncFolder(this.path);
+  }
+}
+
+/** Throws if this server cannot use the vault. */
+export function checkListing({ format, access }: Listing): void {
+  checkFormat(format);
+  if (access.tokens.includes(DAMAGED_TOKEN)) {
+    throw new VaultRefusal('failed', "the file with the vault's tokens is damaged");
   }
 }

@@ -34,13 +34,16 @@ type Attend = (server: VaultServer) => Promise<void>;
 
 export const isDatabase = (place: string): boolean => /^postgres(ql)?:\/\//.test(place);
 
+export function checkPlace(place: string): void {
+  if (isDatabase(place) || !place.includes('://')) return;
+  throw new Error(
+    'The place of the vaults must be a folder, or an address that begins with postgres://',
+  );
+}
+
 /** Opens a folder, or the database at a `postgres://` address. No error contains an address, which may have a password. */
 export async function openStorage(place: string, options: StorageOptions): Promise<Storage> {
-  if (!isDatabase(place) && place.includes('://')) {
-    throw new Error(
-      'The place of the vaults must be a folder, or an address that begins with postgres://',
-    );
-  }
+  checkPlace(place);
   try {
     return await (isDatabase(place) ? PgStorage : FileStorage).open(place, options);
   } catch (cause) {
@@ -157,7 +160,7 @@ export class Vaults {
     const id = (await this.#storage.vaultOf(network))?.id ?? hashOf(hello.token);
     await this.#storage.use(id, async log => {
       const server =
-        this.#servers.get(log) ?? new VaultServer(log, () => performance.now(), Date.now);
+        this.#servers.get(log) ?? new VaultServer(log, () => performance.now(), Date.now, id);
       this.#servers.set(log, server);
       const stored = await log.refresh();
       // A tab that has the token keeps its vault from expiring, whatever the flags of this process are.

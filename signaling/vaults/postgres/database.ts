@@ -68,9 +68,14 @@ export class Database {
 
   readonly query: Query = (text, ...values) => this.#use(query => query(text, ...values));
 
-  transaction<Result>(task: (query: Query) => Promise<Result>): Promise<Result> {
+  /** All statements of the task see one moment. It locks no row. */
+  snapshot<Result>(task: (query: Query) => Promise<Result>): Promise<Result> {
+    return this.transaction(task, 'begin isolation level repeatable read, read only');
+  }
+
+  transaction<Result>(task: (query: Query) => Promise<Result>, begin = BEGIN): Promise<Result> {
     return this.#use(async query => {
-      await query(BEGIN);
+      await query(begin);
       const result = await task(query).catch(async (error: unknown) => {
         if (error instanceof VaultRefusal) await query('rollback');
         throw error;

@@ -2,13 +2,19 @@ import { isDeepStrictEqual } from 'node:util';
 import { LogsInUse, type KnownVault, type Storage, type StorageOptions } from '../storage.ts';
 import { Database } from './database.ts';
 import { PgLog } from './pg-log.ts';
-import { accessOf, deleteGeneration, migrate, recount, type VaultRow } from './tables.ts';
+import {
+  accessOf,
+  deleteGeneration,
+  IS_MARKER,
+  IS_STORED,
+  migrate,
+  recount,
+  type VaultRow,
+} from './tables.ts';
 import { Totals } from './totals.ts';
 
 /** No process knows whether the others still run. A staged generation that has not grown for this long is abandoned. */
 const ABANDONED = `staged is not null and written_at < now() - interval '10 minutes'`;
-
-const IS_MARKER = `(is_deleted or tokens <> '{}')`;
 
 /** The vaults in a PostgreSQL database, which several processes may share. */
 export class PgStorage implements Storage {
@@ -58,7 +64,7 @@ export class PgStorage implements Storage {
   }
 
   async list(): Promise<string[]> {
-    const sql = `select id from tabring_vaults where generation is not null or ${IS_MARKER} order by id`;
+    const sql = `select id from tabring_vaults where ${IS_STORED} order by id`;
     return (await this.#database.query<{ id: string }>(sql)).map(row => row.id);
   }
 

@@ -87,19 +87,35 @@ export type VaultRow = {
 /** The row has no generation, so it takes no vault's place. */
 export const IS_EMPTY = 'coalesce(generation, staged) is null';
 
+export const IS_MARKER = `(is_deleted or tokens <> '{}')`;
+
+export const IS_STORED = `(generation is not null or ${IS_MARKER})`;
+
 export const accessOf = (row: VaultRow | undefined): Access =>
   row ? { tokens: row.tokens, isDeleted: row.is_deleted } : OPEN_ACCESS;
+
+/** The version of the tables, or 0. Throws for those of a later release. */
+async function versionOf(query: Query): Promise<number> {
+  const found = await query(`select where to_regclass('tabring_server') is not null`);
+  const [{ version } = { version: 0 }] =
+    found.length > 0 ? await query<{ version: number }>('select version from tabring_server') : [];
+  if (version <= MIGRATIONS.length) return version;
+  const message = `the tables have version ${version}, but this server knows up to version ${MIGRATIONS.length}`;
+  throw new VaultRefusal('failed', message);
+}
+
+/** For a reader, which upgrades nothing. Resolves with whether there are tables. */
+export async function checkTables(query: Query): Promise<boolean> {
+  const version = await versionOf(query);
+  if (version === 1)
+    throw new Error('The tables are outdated. Start the server once to upgrade them.');
+  return version > 0;
+}
 
 /** Creates or upgrades the tables, in a transaction. Resolves with whether there were none. */
 export async function migrate(query: Query): Promise<boolean> {
   await query(`select pg_advisory_xact_lock(hashtext('tabring_server'))`);
-  const found = await query(`select where to_regclass('tabring_server') is not null`);
-  const [{ version } = { version: 0 }] =
-    found.length > 0 ? await query<{ version: number }>('select version from tabring_server') : [];
-  if (version > MIGRATIONS.length) {
-    const message = `the tables have version ${version}, but this server knows up to version ${MIGRATIONS.length}`;
-    throw new VaultRefusal('failed', message);
-  }
+  const version = await versionOf(query);
   for (const migration of MIGRATIONS.slice(version)) await query(migration);
   await query('update tabring_server set version = $1', MIGRATIONS.length);
   return version === 0;

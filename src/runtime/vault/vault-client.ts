@@ -93,11 +93,12 @@ export class VaultClient {
   get snapshot(): VaultSnapshot | null {
     const { status = 'starting', runner = null, log = null, progress } = this.#note ?? {};
     if (this.#isNeedless) return null;
+    const known = this.#server?.vaultId ? { id: this.#server.vaultId } : {};
     const error = this.#unusable ?? this.#failure;
     if (error) {
       const kind = error.code === 'vault-unusable' ? 'unusable' : 'away';
       const rival = this.#rival && ({ hasRival: true } as const);
-      return { status: kind, peer: null, runner: null, cause: error.message, ...rival };
+      return { status: kind, peer: null, runner: null, cause: error.message, ...rival, ...known };
     }
     if (this.#isRemoved || status === 'removed' || status === 'needless') return null;
     return {
@@ -105,6 +106,7 @@ export class VaultClient {
       peer: log?.mark.peer ?? null,
       runner,
       cause: this.#server && !this.#server.format ? OLD_SERVER : null,
+      ...known,
       ...(progress !== undefined && { progress }),
     };
   }

@@ -186,7 +186,7 @@ export const vaultFilesArea: Area = {
     },
     'signaling/vaults/segments.ts': {
       'missing-segment-is-skipped': {
-        source: `if (name.first > next) throw damaged(\`records \${next} to \${name.first - 1} are missing\`);`,
+        source: `checkFollows(name.first, this.last + 1);`,
         replacement: ``,
         why: 'A log with a gap is served.',
       },

@@ -15,7 +15,7 @@ import { blockOf, folderFor, replaced } from './documented.ts';
 import { needs } from './loopback.ts';
 
 const GUIDE = 'docs/operate/deployment.md';
-const DATABASE = 'postgres://tabring:PASSWORD@db.example.org/tabring';
+export const DATABASE = 'postgres://tabring:PASSWORD@db.example.org/tabring';
 
 /** The application's script. Its page has the names of a `releasedPage`. */
 export const SCRIPT = '/assets/app-Bx3_k9aQ.js';
@@ -116,7 +116,7 @@ export class Deployment {
     const ports = [await freePort(), await freePort()];
     const processes = await Promise.all(
       ports.map(async (port, i) => {
-        const part = `\nnpx tabring-signaling --port 900${i}\n`;
+        const part = `\nnpx tabring-signaling --port 900${i} `;
         const start = () => this.signaling(`/tabring \\${part}`, { port, database: postgres.url });
         const one = {
           server: await start(),

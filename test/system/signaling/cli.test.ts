@@ -107,6 +107,28 @@ describe('npm run signaling', () => {
     },
   );
 
+  it('lists and deletes a vault', TEST, async () => {
+    const env = { TABRING_VAULTS: temporaryFolder() };
+    const { seen: id = '' } = await run(['--port=0'], {
+      env,
+      async visit(url) {
+        const tab = await VaultClient.join({ url });
+        await tab.replace(recordOf(1));
+        return (await tab.renew()).vaultId;
+      },
+    });
+    assert.match(
+      (await run(['list-vaults'], { env })).out,
+      new RegExp(`\n${id} +used +120 +0 +2\\S+Z\n$`),
+    );
+    assert.equal((await run(['delete-vault', id], { env })).code, 0);
+    const [listed] = JSON.parse((await run(['list-vaults', '--json'], { env })).out) as object[];
+    assert.deepEqual(
+      { ...listed, lastUsed: '' },
+      { id, state: 'deleted', bytes: 0, fileBytes: 0, lastUsed: '' },
+    );
+  });
+
   it('limits pages and networks by its flags', TEST, async () => {
     const { seen, err } = await run(['--port=0', '--page-count=2', '--network-count=1'], {
       async visit(url) {
@@ -159,6 +181,8 @@ describe('npm run signaling', () => {
       [['--site='], /--site must be the path of a folder/],
       [['--site=dist', '--path=/'], /--site needs a --path other than/],
       [['copy-vaults', '--from=a'], /copy-vaults needs two different places/],
+      [['list-vaults'], /needs --vaults DIR or TABRING_VAULTS/],
+      [['delete-vault', '../x', '--vaults=a'], /needs one id of 64 hex digits/],
       [['--bogus'], /--bogus/],
       [['extra'], /extra/],
       [['--grace-ms', '-1'], /--grace-ms/],

@@ -20,6 +20,8 @@ const FILES = {
   'one/index.html': 'the page',
   'one/assets/app-Bx3_k9aQ.js': SCRIPT,
   'one/assets/app-Bx3-k9aQ.js': SCRIPT,
+  'one/assets/app-D-3kfa_x.js': SCRIPT,
+  'one/é 5%.js': SCRIPT,
   'one/assets/my-calendar.js': SCRIPT,
   'one/assets/lib-v2-Final.js': SCRIPT,
   'one/guide/index.html': 'the guide',
@@ -95,6 +97,7 @@ describe('--site', () => {
     assert.deepEqual([status, headers['cache-control']], [404, 'no-store']);
     assert.equal((await get('/module', { 'sec-fetch-dest': 'script' })).status, 404);
     assert.equal((await get('/sale/100%')).status, 200);
+    assert.equal((await get('/%C3%A9%205%.js')).status, 200);
     assert.equal((await get('/%E0%A4%A.js')).status, 404);
     assert.equal((await get('/a%00')).status, 400);
     assert.equal((await get('/', {}, 'POST')).status, 405);
@@ -134,6 +137,7 @@ describe('--site', () => {
     const cacheOf = async (path: string) => (await get(path)).headers['cache-control'];
     assert.match((await cacheOf('/assets/app-Bx3_k9aQ.js'))!, /immutable/);
     assert.match((await cacheOf('/assets/app-Bx3-k9aQ.js'))!, /immutable/);
+    assert.match((await cacheOf('/assets/app-D-3kfa_x.js'))!, /immutable/);
     for (const path of [
       '/',
       '/rows/7',

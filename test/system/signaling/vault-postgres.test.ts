@@ -17,7 +17,7 @@ import {
   VaultClient,
 } from '../../../scripts/lab/vault-client.ts';
 import { startSignaling } from '../../../signaling/server.ts';
-import { copyVaults } from '../../../signaling/vaults/copy.ts';
+import { copyVaults } from '../../../signaling/vaults/operator/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
 import { Database } from '../../../signaling/vaults/postgres/database.ts';
 import { Vaults } from '../../../signaling/vaults/vaults.ts';
@@ -41,6 +41,7 @@ import {
   storageAt,
   TOKENS,
 } from './vault-conformance.ts';
+import { describeOperator } from './vault-operator.ts';
 
 const TAKEN = { code: 'failed', message: /another server has opened/ };
 
@@ -68,6 +69,7 @@ describe('PostgreSQL', { skip: postgresSkipReason }, () => {
   describeStoredLog('PostgreSQL', setupOf(emptyDatabase));
   describeStorage('PostgreSQL', emptyDatabase);
   describeAccess('PostgreSQL', emptyDatabase);
+  describeOperator('PostgreSQL', emptyDatabase);
 
   it('fails the health check while a trial write hangs', async t => {
     const url = await emptyDatabase();

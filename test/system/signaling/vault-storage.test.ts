@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { blobNameOf } from '../../../scripts/lab/vault-client.ts';
-import { copyVaults } from '../../../signaling/vaults/copy.ts';
+import { copyVaults } from '../../../signaling/vaults/operator/copy.ts';
 import { hashOf } from '../../../signaling/vaults/files.ts';
 import { SimulatedLog, unopened } from '../../../src/simulation/world/simulated-vault.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -24,6 +24,7 @@ import {
   storageAt,
   TOKENS,
 } from './vault-conformance.ts';
+import { describeOperator } from './vault-operator.ts';
 
 const ROOT = temporaryFolder();
 const newFolder = (): string => join(fs.mkdtempSync(join(ROOT, 'place-')), 'vaults');
@@ -38,6 +39,7 @@ describeStoredLog('memory', async () => {
 describeStoredLog('files', setupOf(newFolder));
 describeStorage('files', newFolder);
 describeAccess('files', newFolder);
+describeOperator('files', newFolder);
 
 async function setUp(t: TestContext, options: Parameters<typeof storageAt>[2] = {}) {
   const place = newFolder();
@@ -189,9 +191,12 @@ describe("a vault's folder", () => {
 });
 
 describe('copyVaults', () => {
-  it('refuses a source that is in use or does not exist', async t => {
-    await assert.rejects(copyVaults((await setUp(t)).place, newFolder()), /another signaling/);
+  it('refuses a source that does not exist, and a target that is in use', async t => {
     await assert.rejects(copyVaults(newFolder(), newFolder()), /does not exist/);
+    await assert.rejects(
+      copyVaults((await setUp(t)).place, (await setUp(t)).place),
+      /another signaling/,
+    );
   });
 
   it('overwrites nothing, and copies the other vaults beside a damaged one', async t => {

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, it, type TestContext } from 'node:test';
+import fc from 'fast-check';
+import { WebSocket } from 'ws';
+import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
+import { addressOf } from '../../../signaling/addresses.ts';
+import { parseUrl } from '../../../signaling/http.ts';
+import { startSignaling, type SignalingOptions } from '../../../signaling/server.ts';
+import { temporaryFolder } from '../../support/runner/built.ts';
+import { Page, until } from './clients.ts';
+
+const SEED = { seed: 1 };
+const [ANN, BOB] = ['203.0.113.1', '203.0.113.2'];
+const from = (address: string) => ({ 'x-forwarded-for': address });
+
+async function start(t: TestContext, options: Partial<SignalingOptions>) {
+  const server = await startSignaling({ port: 0, vaults: temporaryFolder(), ...options });
+  t.after(() => server.close());
+  /** Null if the websocket is refused. */
+  const open = (path: string, address = ANN): Promise<WebSocket | null> => {
+    const socket = new WebSocket(`ws://127.0.0.1:${server.port}${path}`, {
+      headers: from(address),
+    });
+    return once(socket, 'open').then(
+      () => socket,
+      () => null,
+    );
+  };
+  return { server, open };
+}
+
+describe('one address', () => {
+  it('is the last forwarded one, and without trust only a public one of its own', () => {
+    const of = (remoteAddress: string, headers: Record<string, string>, isTrusted: boolean) =>
+      addressOf({ headers, socket: { remoteAddress } }, isTrusted);
+    assert.equal(of('127.0.0.1', from(`${BOB}, ${ANN}:5000`), true), ANN);
+    assert.equal(of(`::ffff:${ANN}`, {}, false), ANN);
+    assert.equal(of('::1', from('[2001:DB8:0:1::7]:80'), true), of('2001:db8::1', {}, false));
+    assert.notEqual(of('2001:db8:0:100::1', {}, false), of('2001:db8::1', {}, false));
+    for (const proxy of ['127.0.0.1', '::1', '::ffff:10.0.0.1'])
+      assert.equal(of(proxy, {}, true), null);
+    assert.equal(of(BOB, from(ANN), false), null);
+    const texts = fc.oneof(fc.string(), fc.ipV4(), fc.ipV6());
+    fc.assert(
+      fc.property(texts, text => (of(text, from(text), true) ?? '').length <= 15),
+      SEED,
+    );
+    fc.assert(
+      fc.property(fc.ipV6(), text => of('::1', from(text), true) !== null),
+      SEED,
+    );
+  });
+
+  for (const trustsProxy of [true, false]) {
+    const [verb, count] = trustsProxy ? ['leaves', 4] : ['without trust may take all', 10];
+
+    it(`${verb} new vaults`, async t => {
+      const { server } = await start(t, { trustsProxy, vaultRate: 10 });
+      const join = (address: string, name: string) =>
+        VaultClient.join({ url: server.url, headers: from(address) }, helloOf(name));
+      const tabs = await Promise.all(Array.from({ length: 12 }, (_, i) => join(ANN, `${i}`)));
+      const results = await Promise.allSettled(tabs.map(tab => tab.replace(recordOf(1))));
+      const created = tabs.filter((_, i) => results[i]!.status === 'fulfilled');
+      assert.equal(created.length, count);
+      await created[0]!.replace(recordOf(2));
+      const late = await join(ANN, 'late');
+      assert.match((await late.renew()).noRoom!, /--vault-rate/);
+      await assert.rejects(late.ask({ type: 'deleteVault' }), { code: 'full' });
+      if (trustsProxy) await (await join(BOB, 'bob')).replace(recordOf(1));
+    });
+
+    it(`${verb} websockets`, async t => {
+      const { open } = await start(t, { trustsProxy, clientCountMax: 10 });
+      for (const route of ['peerjs?key=peerjs&token=t&id=', 'tunnel?', 'vault?shard=']) {
+        const sockets: (WebSocket | null)[] = [];
+        for (let i = 0; i < 10; i++) sockets.push(await open(`/signaling/${route}a${i}`));
+        assert.equal(sockets.filter(Boolean).length, count);
+        if (trustsProxy) assert.ok(await open(`/signaling/${route}b`, BOB));
+        sockets[0]!.close();
+        await until(() => open(`/signaling/${route}again`), Boolean);
+      }
+    });
+  }
+
+  it('leaves networks', async t => {
+    const { server } = await start(t, { trustsProxy: true, rendezvous: { networkCountMax: 5 } });
+    const statuses: number[] = [];
+    for (const [i, [address, network]] of [
+      [ANN, 'a'],
+      [ANN, 'b'],
+      [ANN, 'c'],
+      [ANN, 'a'],
+      [BOB, 'c'],
+    ].entries()) {
+      const { id, token } = await Page.open(server, `page${i}`);
+      const body = JSON.stringify({ action: 'register', id, token, network });
+      const asked = { method: 'POST', headers: from(address!), body };
+      statuses.push((await fetch(`${server.url}/rendezvous`, asked)).status);
+    }
+    assert.deepEqual(statuses, [200, 200, 503, 200, 200]);
+  });
+});
+
+describe('a URL that a proxy has rewritten', () => {
+  it('opens each kind of websocket', async t => {
+    const { server, open } = await start(t, {});
+    const tunnels = ['?a=', '?path=tunnel&b', '/?shard%2D1%2Dc=&x=1'].map(
+      query => `/signaling/tunnel${query}`,
+    );
+    for (const path of [...tunnels, '//signaling//peerjs/?id=a%2Db&token=t&key=peerjs']) {
+      assert.ok(await open(path), path);
+    }
+    await VaultClient.join({ url: `${server.url}/` });
+    assert.equal((await fetch(`${server.url}//peerjs/id/`)).status, 200);
+  });
+
+  it('has one form', () => {
+    assert.equal(parseUrl('http://example.org:80/a%2Db//c/?d').path, '/a-b/c');
+    const urls = fc.string({ unit: fc.constantFrom(...'/ . % 2 e F ? # a http://'.split(' ')) });
+    fc.assert(
+      fc.property(urls, url => /^(\/[^/?#]+)*$/.test(parseUrl(url).path)),
+      SEED,
+    );
+  });
+});
