@@ -60,12 +60,12 @@ export class Admission {
   }
 
   /** Expels the network's pages that its vault refuses by now. Resolves with the test for such a pass. Never rejects. */
-  async review(network: string): Promise<(pass: Pass) => boolean> {
+  async review(network: string): Promise<(pass: Pass) => PassRefusal | null> {
     const access = await this.#accessOf(network);
-    const isRefused = (pass: Pass): boolean =>
-      pass.network === network && refusalOfPass(access, pass) !== null;
-    for (const [page, pass] of this.#passes) if (isRefused(pass)) this.#expel(page);
-    return isRefused;
+    const refusalFor = (pass: Pass): PassRefusal | null =>
+      pass.network === network ? refusalOfPass(access, pass) : null;
+    for (const [page, pass] of this.#passes) if (refusalFor(pass)) this.#expel(page);
+    return refusalFor;
   }
 
   #enter(page: string, { network, vaultToken }: Pass): void {

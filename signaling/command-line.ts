@@ -168,8 +168,9 @@ function parseDelete(args: readonly string[]): Command {
 
 function neededPlace({ vaults }: { readonly vaults?: string }): string {
   const place = placeOf('--vaults', vaults);
-  if (place === undefined)
+  if (place === undefined) {
     throw new UsageError('This command needs --vaults DIR or TABRING_VAULTS');
+  }
   return place;
 }
 

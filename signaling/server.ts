@@ -194,8 +194,8 @@ class Signaling {
 
   /** Forgets the members, names and tunnels of a network whose token its vault now refuses. */
   async revoke(network: string): Promise<void> {
-    const isRefused = await this.#admission.review(network);
-    this.#tunnels?.breakAll(isRefused);
+    const refusalOf = await this.#admission.review(network);
+    this.#tunnels?.breakAll(refusalOf);
   }
 
   #onUpgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {

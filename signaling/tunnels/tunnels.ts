@@ -134,10 +134,14 @@ export class Tunnels {
     }
   }
 
-  /** Ends the tunnels and calls whose caller has such a pass. */
-  breakAll(isRefused: (pass: Pass) => boolean): void {
+  /** Ends the tunnels and calls whose caller's pass is refused. */
+  breakAll(refusalOf: (pass: Pass) => PassRefusal | null): void {
     for (const page of this.#pages.values()) {
-      for (const end of page.ends.values()) if (isRefused(end)) this.#break(end);
+      for (const end of page.ends.values()) {
+        const refusal = refusalOf(end);
+        // A call may still be waiting for its own check, and its page must learn the cause either way.
+        if (refusal) this.#break(end, typeof end.other === 'string' ? { refusal } : {});
+      }
     }
   }
 
@@ -252,9 +256,9 @@ export class Tunnels {
   }
 
   /** Ends a tunnel or a call, and tells both ends. */
-  #break(end: End): void {
+  #break(end: End, cause: { refusal?: PassRefusal } = {}): void {
     this.#end(end, true);
-    end.page.socket.say({ type: 'end', id: end.id, isBroken: true });
+    end.page.socket.say({ type: 'end', id: end.id, isBroken: true, ...cause });
   }
 
   #budgetOf(network: string): Budget {

@@ -33,8 +33,9 @@ export function tableOf(summaries: readonly VaultSummary[]): string {
 
 export function deleteVault(place: string, id: string): Promise<void> {
   return withSource(place, async source => {
-    if (!(await source.list()).includes(id))
+    if (!(await source.list()).includes(id)) {
       throw new Error(`There is no vault with the id ${id}.`);
+    }
     await source.delete(id);
   });
 }

@@ -78,8 +78,9 @@ async function write({ access, origin, records, blobs }: VaultImage, to: VaultLo
   await to.open(1);
   const staged = await to.stage(origin);
   try {
-    for (const record of records)
+    for (const record of records) {
       await staged.append(record, { beginsSegment: false, isDurable: false });
+    }
     for (const [name, bytes] of blobs) {
       checkSize(`blob ${name}`, bytes, BLOB_BYTES_MAX);
       await staged.putBlob(name, bytes);

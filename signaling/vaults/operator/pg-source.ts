@@ -61,8 +61,9 @@ export class PgSource implements VaultSource {
         if (Number(number) !== next) throw damaged(`record ${next} is missing`);
         records.push(bytes);
       }
-      for await (const blob of rowsOf(query, `tabring_blobs ${own}`, 'name', values))
+      for await (const blob of rowsOf(query, `tabring_blobs ${own}`, 'name', values)) {
         blobs.set(...blob);
+      }
       if (row.generation && first === 0) throw damaged('its records are missing');
       const origin = row.generation ? { first, format: row.format, isEnd: row.is_ended } : null;
       return { network: row.network, access: accessOf(row), origin, records, blobs };

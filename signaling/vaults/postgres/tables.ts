@@ -107,8 +107,9 @@ async function versionOf(query: Query): Promise<number> {
 /** For a reader, which upgrades nothing. Resolves with whether there are tables. */
 export async function checkTables(query: Query): Promise<boolean> {
   const version = await versionOf(query);
-  if (version === 1)
+  if (version === 1) {
     throw new Error('The tables are outdated. Start the server once to upgrade them.');
+  }
   return version > 0;
 }
 

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { chownSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { postgresSkipReason } from '../../../scripts/lab/postgres.ts';
 import { startSignaling } from '../../../signaling/server.ts';
 import { checkVaults, listVaults } from '../../../signaling/vaults/operator/commands.ts';
-import type * as fileService from '../../../src/services/files/index.ts';
 import { builtSignaling, temporaryFolder } from '../../support/runner/built.ts';
-import { isLong } from '../../support/scale.ts';
-import type {} from '../tabs/pages/ring.ts';
+import { isLong, long } from '../../support/scale.ts';
+import { found, readBack, type InPage } from './club.ts';
 import { DATABASE, Deployment } from './deployment.ts';
 import { blockOf, replaced } from './documented.ts';
 
@@ -19,15 +18,9 @@ import { blockOf, replaced } from './documented.ts';
  * commands while groups write, compact, upload and change their links, and open each restored backup on a new device.
  */
 
-const [BACKUP_COUNT, GROUP_COUNT] = isLong ? [10, 2] : [2, 1];
+const [BACKUP_COUNT, GROUP_COUNT] = isLong ? [10, 2] : [1, 1];
 const NOBODY = 65_534;
-
-type Group = { count: number; fileIds: fileService.FileId[]; secrets: string[] };
-type InPage = Window & {
-  files: typeof fileService;
-  group: Group;
-  work: (count: number) => Promise<void>;
-};
+const ROOT = temporaryFolder();
 
 /** Runs the guide's block that has this part. Only its places differ, and it has no systemd. */
 async function runGuide(part: string, place: string, backup: string): Promise<void> {
@@ -40,7 +33,7 @@ async function runGuide(part: string, place: string, backup: string): Promise<vo
 
 /** A state directory as systemd makes it for a `DynamicUser`. */
 function linkedFolder(): string {
-  const root = temporaryFolder();
+  const root = mkdtempSync(join(ROOT, 'state-'));
   mkdirSync(join(root, 'private'));
   if (process.getuid?.() === 0) chownSync(join(root, 'private'), NOBODY, NOBODY);
   symlinkSync('private', join(root, 'vaults'));
@@ -124,7 +117,7 @@ describe("the guide's backup of a running server", () => {
       }),
     ));
 
-  it('restores a database', { skip: postgresSkipReason }, () =>
+  long(it)('restores a database', { skip: postgresSkipReason }, () =>
     Deployment.run(async deployment => {
       const postgres = await deployment.postgres();
       await assertBackups(deployment, {
@@ -135,46 +128,3 @@ describe("the guide's backup of a running server", () => {
     }),
   );
 });
-
-/** Founds a group that has done each kind of work. Resolves with its vault's id. */
-async function found(signaling: string): Promise<string | undefined> {
-  const page = window as unknown as InPage;
-  const secret = window.Tabring.newSecret();
-  const ring = await window.Tabring.join({ network: 'club', secret, vault: true, signaling });
-  const files = await page.files.openFiles(ring);
-  const group: Group = (page.group = { count: 0, fileIds: [], secrets: [secret] });
-  page.work = async count => {
-    for (let i = 0; i < count; i++) {
-      const noise = crypto.getRandomValues(new Uint8Array(60_000));
-      const hasFile = group.count % 7 === 0;
-      const file = hasFile ? await files.add(new Blob(Array(5).fill(noise))) : null;
-      await ring.transaction(async tx => {
-        tx.put(`row ${group.count}`, true);
-        tx.put(`sketch ${group.count % 5}`, noise); // The log is soon compacted.
-        if (file) await files.in(tx).pin(file.id, 'club');
-      });
-      group.count += 1;
-      if (file) await files.kept(file.id).then(() => group.fileIds.push(file.id));
-      if (group.count % 11 === 0) group.secrets.push(await ring.changeSecret({ onSecret() {} }));
-    }
-  };
-  await page.work(10);
-  return ring.snapshot().vault?.id;
-}
-
-/** The backup has one of the links that the group has had since it began. */
-async function readBack({ count, fileIds, secrets, signaling }: Group & { signaling: string }) {
-  for (const secret of secrets) {
-    const options = { network: 'club', secret, vault: true, mayFound: false, signaling };
-    const ring = await window.Tabring.join(options).catch((error: { code: string }) => {
-      if (error.code !== 'secret-changed') throw error;
-    });
-    if (!ring) continue;
-    const files = await (window as unknown as InPage).files.openFiles(ring);
-    const seen = { rows: 0, fileBytes: 0 };
-    for (let i = 0; i < count; i++) seen.rows += Number((await ring.get(`row ${i}`)) === true);
-    for (const id of fileIds) seen.fileBytes += (await files.blob(id)).size;
-    return seen;
-  }
-  return null;
-}

@@ -38,8 +38,9 @@ describe('one address', () => {
     assert.equal(of(`::ffff:${ANN}`, {}, false), ANN);
     assert.equal(of('::1', from('[2001:DB8:0:1::7]:80'), true), of('2001:db8::1', {}, false));
     assert.notEqual(of('2001:db8:0:100::1', {}, false), of('2001:db8::1', {}, false));
-    for (const proxy of ['127.0.0.1', '::1', '::ffff:10.0.0.1'])
+    for (const proxy of ['127.0.0.1', '::1', '::ffff:10.0.0.1']) {
       assert.equal(of(proxy, {}, true), null);
+    }
     assert.equal(of(BOB, from(ANN), false), null);
     const texts = fc.oneof(fc.string(), fc.ipV4(), fc.ipV6());
     fc.assert(

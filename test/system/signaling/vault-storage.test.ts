@@ -105,8 +105,9 @@ describe("a vault's folder", () => {
     const backUp = () => fs.cpSync(folder, join(copy, hashOf('home')), { recursive: true });
     for (const first of [6, 8]) {
       backUp();
-      for (const beginsSegment of [false, true])
+      for (const beginsSegment of [false, true]) {
         await log.append(NEXT, { ...DURABLE, beginsSegment });
+      }
       await log.trim(first);
     }
     for (let i = 0; i < 2; i++) await log.append(NEXT, { ...DURABLE, beginsSegment: true });
