@@ -45,6 +45,8 @@ const PUBLIC = new Set([
   'src/services/collections/remote/client-side.ts',
   'src/services/collections/remote/copy-side.ts',
   'src/services/collections/remote/gateway-side.ts',
+  // The port through which shared text rewrites its edits in the outbox.
+  'src/services/collections/remote/text-side.ts',
   // The ports of attachments, which load on demand.
   'src/services/collections/remote/file-side.ts',
   'src/services/collections/remote/ledger-side.ts',

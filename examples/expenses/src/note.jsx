@@ -9,11 +9,16 @@ const look = [label, EditorView.lineWrapping, placeholder('Everybody can write h
 
 export default function Note({ db }) {
   function mount(parent) {
-    const { doc } = new TabringProvider(db.notes, 'note', new Y.Doc());
-    const text = doc.getText();
+    const provider = new TabringProvider(db.notes, 'note', new Y.Doc());
+    const text = provider.doc.getText();
     const extensions = [look, yCollab(text)];
     const view = new EditorView({ parent, doc: text.toString(), extensions });
-    return () => [view, doc].forEach(each => each.destroy());
+    let close = () => [view, provider.doc].forEach(each => each.destroy());
+    provider.on('ended', reason => {
+      close();
+      if (reason === 'restored') close = mount(parent);
+    });
+    return () => close();
   }
   return <div ref={useCallback(mount, [db])} />;
 }

@@ -21,6 +21,8 @@ export interface OpenWrites {
   readonly parent?: OpenWrites | undefined;
   /** When the latest write ended, by `performance.now`. */
   endedMs?: number;
+  /** Set once the application has asked the ring to end. */
+  isClosed?: boolean;
   /** Set once the owner has an outbox. */
   unsent?: Unsent;
   /** Set once the owner has files. `count` is the number of those that have not left this browser. */

@@ -9,11 +9,14 @@ import { hasEnded, type Space } from './space.ts';
 
 export type Batch = Pick<DocumentRow, 'document' | 'keepsDeleted'> & {
   readonly update: Uint8Array;
+  readonly erasedBytes?: number;
 };
 
 /** Resolves when the outbox has the batch. */
-export async function insertBatch(space: Space, { update, ...fields }: Batch): Promise<void> {
-  const parts = rowsOf(space.environment, update, { ...fields, waste: wasteOf(update) });
+export async function insertBatch(space: Space, batch: Batch): Promise<void> {
+  const { update, erasedBytes, ...fields } = batch;
+  const waste = wasteOf(update, erasedBytes);
+  const parts = rowsOf(space.environment, update, { ...fields, waste });
   await Promise.all(parts.map(row => space.rows.insert(row)));
 }
 

@@ -1,15 +1,18 @@
 import { Awareness } from 'y-protocols/awareness';
 import * as Y from 'yjs';
 import { closing, Handle, type Closing } from '../../kit/closing.ts';
-import { hasLeft, isRetryable } from '../../kit/errors.ts';
 import { guarded } from '../../kit/listeners.ts';
-import { Deferred, withTimeout, type WaitOptions } from '../../kit/waiting.ts';
-import { CollectionError, live, type LiveState } from '../../services/collections/index.ts';
+import { Deferred, onAbort, withTimeout, type WaitOptions } from '../../kit/waiting.ts';
+import { CollectionError } from '../../services/collections/index.ts';
 import { shareAwareness } from './cursors.ts';
 import { spaceOf, type Documents } from './documents.ts';
-import { StoredDocument, type StoredUpdate } from './rows.ts';
+import { keepEnded, reportEnd, type EndReason } from './ending.ts';
+import { Follower } from './follower.ts';
 import { Saver } from './saver.ts';
-import { checkDocumentName, checks, type Space } from './space.ts';
+import { checkDocumentName, checks, hasEnded, type Space } from './space.ts';
+import { erasedBytesOf } from './updates.ts';
+
+export type { EndReason };
 
 /** Options of `TabringProvider`. */
 export interface ProviderOptions {
@@ -17,13 +20,19 @@ export interface ProviderOptions {
   readonly awareness?: Awareness;
   /** The name of the presence that carries the awareness. Default: `yjs/` and the name of the collection. */
   readonly presence?: string;
+  /** Writes the initial content into the `Y.Doc` that it gets. It is called only if nothing was ever stored under this name. */
+  readonly initial?: (doc: Y.Doc) => void;
 }
 
 /** The listeners of a provider, by the type of their event. */
 export interface ProviderEvents {
+  /** `loaded` has become true. */
+  loaded: () => void;
   /** `synced` has changed. */
   synced: (isSynced: boolean) => void;
-  /** The document is deleted, and the provider has destroyed itself. */
+  /** The provider cannot go on, and has destroyed itself. Later edits of its `Y.Doc` are not saved. */
+  ended: (reason: EndReason) => void;
+  /** Follows `ended` if its reason is `'deleted'`. */
   deleted: () => void;
 }
 
@@ -37,11 +46,17 @@ export class TabringProvider extends Handle {
   readonly #name: string;
   readonly #saver: Saver;
   readonly #stops: (() => unknown)[];
-  readonly #listeners = { synced: new Set<unknown>(), deleted: new Set<unknown>() };
+  readonly #listeners = {
+    loaded: new Set<unknown>(),
+    synced: new Set<unknown>(),
+    ended: new Set<unknown>(),
+    deleted: new Set<unknown>(),
+  };
   /** Resolves to null at the first `synced`, or to the reason why that will not come. */
   readonly #ready = new Deferred<unknown>();
-  /** The stored updates by their ids, with null for those that Yjs cannot read. Undefined until rows have arrived. */
-  #applied: Map<string, StoredUpdate | null> | undefined;
+  /** The same for `loaded`. */
+  readonly #loaded = new Deferred<unknown>();
+  #isLoaded = false;
   #isSynced = false;
   #closing: Closing | undefined;
 
@@ -49,10 +64,14 @@ export class TabringProvider extends Handle {
   constructor(documents: Documents, name: string, doc: Y.Doc, options: ProviderOptions = {}) {
     super();
     const space = spaceOf(documents);
-    const { store, rows } = space;
-    const { awareness, presence = `yjs/${rows.name}` } = checks.object('options', options);
+    const {
+      awareness,
+      initial,
+      presence = `yjs/${space.rows.name}`,
+    } = checks.object('options', options);
     checkDocumentName(name);
     checks.text('presence', presence, 50);
+    checks.optional('function', { initial });
     if (!(doc instanceof Y.Doc)) {
       throw checks.refusal('doc', 'a Y.Doc of the copy of Yjs that tabring imports', doc);
     }
@@ -61,29 +80,40 @@ export class TabringProvider extends Handle {
     }
     [this.#space, this.#name, this.doc] = [space, name, doc];
     this.awareness = awareness ?? new Awareness(doc);
-    this.#saver = new Saver(space, name, doc, () =>
-      [...(this.#applied?.values() ?? [])].flatMap(update => update?.bytes() ?? []),
-    );
+    this.#saver = new Saver(space, name, doc, () => follower.updates());
+    const follower: Follower = new Follower(space, name, {
+      ...{ doc, initial, origin: this, saver: this.#saver },
+      onRows: isCurrent => this.#onRows(isCurrent),
+      onBehind: () => this.#setSynced(false),
+      onRefused: error => this.#refuse(error),
+      onEnd: reason => this.#end(reason),
+    });
+    const onChange = (transaction: Y.Transaction): void => {
+      if (transaction.origin !== this) this.#saver.countErased(erasedBytesOf(transaction));
+    };
     const onUpdate = (update: Uint8Array, origin: unknown): void => {
       if (origin !== this) this.#saver.add(update);
     };
     const destroy = (): void => void this.destroy();
     doc.on('update', onUpdate);
+    doc.on('afterTransaction', onChange);
     doc.on('destroy', destroy);
     space.providers.add(this);
-    const stored = live(
-      store,
-      async tx => new StoredDocument(await rows.in(tx).where({ document: name }).all()),
-      { localFirst: true },
-    );
     this.#stops = [
       () => doc.off('update', onUpdate),
+      () => doc.off('afterTransaction', onChange),
       () => doc.off('destroy', destroy),
       () => this.#saver.stop().then(() => space.providers.delete(this)),
-      stored.listen(() => this.#take(stored.state)),
+      () => follower.stop(),
+      onAbort(space.closed, () => hasEnded(space.store) && this.#end('left')),
       shareAwareness(space, { presence, document: name }, this.awareness),
       () => awareness ?? this.awareness.destroy(),
     ];
+  }
+
+  /** Whether the document has what this browser has stored, and its initial content. That needs no connection. */
+  get loaded(): boolean {
+    return this.#isLoaded;
   }
 
   /** Whether the document has what the network has stored, and follows its changes. False while offline. */
@@ -95,15 +125,13 @@ export class TabringProvider extends Handle {
    * Resolves once `synced` has been true. Rejects with `not-found` if the document is deleted before that, with
    * `aborted` if the provider is destroyed, and with the error of a read that is refused.
    */
-  async ready(options: WaitOptions = {}): Promise<void> {
-    const wait = (): Promise<unknown> => this.#ready.reached;
-    const error = await withTimeout(
-      this.#space.environment,
-      checks.wait(options),
-      CollectionError,
-      wait,
-    );
-    if (error !== null) throw error;
+  ready(options: WaitOptions = {}): Promise<void> {
+    return this.#until(this.#ready, options);
+  }
+
+  /** Resolves once `loaded` is true. A browser that has no copy yet waits for the network. Rejects as `ready` does. */
+  whenLoaded(options: WaitOptions = {}): Promise<void> {
+    return this.#until(this.#loaded, options);
   }
 
   /** Adds a listener, and returns an unsubscribe function. */
@@ -120,53 +148,53 @@ export class TabringProvider extends Handle {
   /** Stops following the document, and resolves when its last edits are in the outbox. The `Y.Doc` stays usable. */
   destroy(): Closing {
     if (this.#closing) return this.#closing;
-    this.#ready.reach(new CollectionError('aborted', 'the provider is destroyed'));
+    this.#refuse(new CollectionError('aborted', 'the provider is destroyed'));
     const stopped = Promise.all(this.#stops.splice(0).map(stop => stop()));
     this.#closing = closing(this.#space.environment, stopped);
     this.#setSynced(false);
     return this.#closing;
   }
 
-  #take({ value, error, isLocal }: LiveState<StoredDocument>): void {
-    if (value?.isDeleted) {
-      this.#ready.reach(new CollectionError('not-found', `the document ${this.#name} is deleted`));
-      void this.destroy();
-      return this.#emit('deleted');
-    }
-    if (value) this.#apply(value.updates);
-    if (error !== null && !isRetryable(error) && !hasLeft(error)) {
-      this.#ready.reach(error);
-      this.#space.environment.reportError(error);
-    }
-    // An observer of the document may have destroyed the provider.
-    this.#setSynced(!!value && error === null && !isLocal && !this.#closing);
+  async #until({ reached }: Deferred<unknown>, options: WaitOptions): Promise<void> {
+    const { environment } = this.#space;
+    const error = await withTimeout(
+      environment,
+      checks.wait(options),
+      CollectionError,
+      () => reached,
+    );
+    if (error !== null) throw error;
   }
 
-  #apply(updates: readonly StoredUpdate[]): void {
-    const former = this.#applied;
-    const applied = new Map<string, StoredUpdate | null>();
-    const applyAll = (): void => {
-      for (const update of updates) {
-        const known = former?.get(update.id);
-        applied.set(update.id, known === undefined ? this.#applyOne(update) : known);
-      }
-      this.#applied = applied;
-      if ([...(former?.keys() ?? [])].some(id => !applied.has(id))) this.#saver.doubt();
-    };
-    // In one transaction, so that an editor draws once. Yjs throws the errors of observers at its end.
-    guarded(this.#space.environment, () => Y.transact(this.doc, applyAll, this, false))();
-    if (!former) this.#saver.flush(); // Content from before the provider has waited for these rows.
+  #refuse(error: unknown): void {
+    for (const waiting of [this.#ready, this.#loaded]) waiting.reach(error);
   }
 
-  #applyOne(update: StoredUpdate): StoredUpdate | null {
-    try {
-      Y.applyUpdate(this.doc, update.bytes(), this);
-      return update;
-    } catch (cause) {
-      const text = `the row ${update.id}/0 of the document ${this.#name} is not a valid Yjs update, and is skipped`;
-      this.#space.environment.reportError(new CollectionError('invalid-row', text, { cause }));
-      return null;
+  /** An observer of the document, or a listener, may have destroyed the provider. */
+  #onRows(isCurrent: boolean): void {
+    if (!this.#isLoaded && !this.#closing) {
+      this.#isLoaded = true;
+      this.#loaded.reach(null);
+      this.#emit('loaded');
     }
+    this.#setSynced(isCurrent && !this.#closing);
+  }
+
+  #end(reason: EndReason): void {
+    if (this.#closing) return;
+    const [space, name, { ended, deleted }] = [this.#space, this.#name, this.#listeners];
+    if (reason === 'deleted') {
+      this.#refuse(new CollectionError('not-found', `the document ${name} is deleted`));
+    }
+    if (reason !== 'left') {
+      this.#stops.push(() => keepEnded(space, name, this.doc, this.#saver.stop()));
+    }
+    void this.destroy();
+    if (ended.size + (reason === 'deleted' ? deleted.size : 0) === 0) {
+      reportEnd(space, name, reason);
+    }
+    this.#emit('ended', reason);
+    if (reason === 'deleted') this.#emit('deleted');
   }
 
   #setSynced(isSynced: boolean): void {
@@ -184,6 +212,6 @@ export class TabringProvider extends Handle {
 
   #listenersOf(type: keyof ProviderEvents): Set<unknown> {
     if (Object.hasOwn(this.#listeners, type)) return this.#listeners[type];
-    throw checks.refusal('the event type', "'synced' or 'deleted'", type);
+    throw checks.refusal('the event type', "'loaded', 'synced', 'ended' or 'deleted'", type);
   }
 }

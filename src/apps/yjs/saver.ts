@@ -3,11 +3,12 @@ import { beginWrite } from '../../kit/writes.ts';
 import { outbox } from '../../services/collections/index.ts';
 import { insertBatch, keepBatch, type Batch } from './backlog.ts';
 import type { Space } from './space.ts';
+import { merge } from './updates.ts';
 
 /** The edits of this time become one row. */
 const BATCH_MS = 200;
 
-/** The outbox holds 10,000 actions. Batches get longer as it fills, so that it has room for 12 hours of typing without a pause. */
+/** Batches get longer as the outbox fills, so that a slow line catches up. */
 const [BATCH_MS_PER_ACTION, BATCH_MS_MAX] = [2, 5_000];
 
 /** A hidden page may be discarded without another event. */
@@ -22,6 +23,7 @@ export class Saver {
   /** Each removes a failed batch from local storage, once the next batch has its content. */
   readonly #failed: (() => void)[] = [];
   #edits: Uint8Array[] = [];
+  #erasedBytes = 0;
   /** Whether the document may have content that is neither stored nor among the edits. */
   #isInDoubt = false;
   #isStopped = false;
@@ -41,8 +43,13 @@ export class Saver {
     this.#open(Math.min(BATCH_MS + length * BATCH_MS_PER_ACTION, BATCH_MS_MAX));
   }
 
+  /** The next edit erases content of this size. */
+  countErased(byteCount: number): void {
+    this.#erasedBytes += byteCount;
+  }
+
   /**
-   * Called when rows have vanished. After a rejection or a restore, other tabs could apply no edit that builds on them.
+   * Called when rows have vanished. After a rejection or a merge of networks, other tabs could apply no edit that builds on them.
    * So the next batch also has what the remaining rows lack.
    */
   doubt(): void {
@@ -78,8 +85,10 @@ export class Saver {
     if (this.#batch) return;
     const cancelTimer = this.#space.environment.after(delayMs, this.flush);
     for (const type of LAST_EVENTS) globalThis.addEventListener?.(type, this.flush);
+    this.#space.batches.set(this.flush, this.#name);
     const cancel = (): void => {
       cancelTimer();
+      this.#space.batches.delete(this.flush);
       for (const type of LAST_EVENTS) globalThis.removeEventListener?.(type, this.flush);
     };
     this.#batch = { cancel, endWrite: beginWrite(this.#space.store) };
@@ -87,12 +96,14 @@ export class Saver {
 
   async #save(): Promise<void> {
     const updates = this.#isInDoubt ? lackedBy(this.#stored(), this.#doc) : this.#edits;
-    [this.#edits, this.#isInDoubt] = [[], false];
+    const erasedBytes = this.#erasedBytes;
+    [this.#edits, this.#erasedBytes, this.#isInDoubt] = [[], 0, false];
     for (const remove of this.#failed.splice(0)) remove();
     if (updates.length === 0) return;
     const batch: Batch = {
       document: this.#name,
       update: merge(updates),
+      erasedBytes,
       ...(!this.#doc.gc && { keepsDeleted: true }),
     };
     const remove = keepBatch(this.#space, batch);
@@ -114,11 +125,4 @@ function lackedBy(stored: readonly Uint8Array[], doc: Y.Doc): Uint8Array[] {
   copy.on('update', update => lacked.push(update));
   Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(copy)));
   return lacked;
-}
-
-/** `Y.mergeUpdates` takes quadratic time in the number of its arguments, so this merges halves. */
-function merge(updates: Uint8Array[]): Uint8Array {
-  if (updates.length <= 32) return Y.mergeUpdates(updates);
-  const half = updates.length >> 1;
-  return Y.mergeUpdates([merge(updates.slice(0, half)), merge(updates.slice(half))]);
 }

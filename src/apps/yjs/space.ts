@@ -14,6 +14,8 @@ export interface DocumentStore extends PartitionStore {
   readonly storagePrefix: string | null;
   /** The id of a client's device. */
   readonly device?: string;
+  /** A ring has it. */
+  snapshot?(): { readonly vault?: { readonly status: string } | null | undefined };
   on(type: 'statuschange', listener: () => void): () => void;
 }
 
@@ -25,6 +27,10 @@ export interface Space {
   readonly environment: Environment;
   /** The providers that are open, or are saving their last edits. */
   readonly providers: Set<{ destroy(): Promise<void> }>;
+  /** What ends each open batch, with the name of its document. */
+  readonly batches: Map<() => void, string>;
+  /** The ids of the pending updates that this tab has merged last. */
+  readonly merged: Set<string>;
   /** Fires when the documents are closed. */
   readonly closed: AbortSignal;
 }

@@ -52,10 +52,10 @@ export class Query<Row> extends Handle {
     return isOneCollection && isSameValue(plain(this.#options), plain(other.#options));
   }
 
-  /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
+  /** Returns a query that sorts by these fields: ascending, or descending with `reverse` or `'desc'`. */
   orderBy(
     fields: IndexField<Row> | readonly IndexField<Row>[],
-    options: { readonly reverse?: boolean } = {},
+    options: { readonly reverse?: boolean } | 'asc' | 'desc' = {},
   ): Query<Row> {
     const order = readOrder(this.#ports.context, fields, options);
     return new Query(this.#ports, { ...this.#options, ...order });

@@ -23,10 +23,10 @@ export class TransactionQuery<Row> {
     this.#options = options;
   }
 
-  /** Returns a query that sorts by these fields: ascending, or descending with `reverse`. */
+  /** Returns a query that sorts by these fields: ascending, or descending with `reverse` or `'desc'`. */
   orderBy(
     fields: IndexField<Row> | readonly IndexField<Row>[],
-    options: { readonly reverse?: boolean } = {},
+    options: { readonly reverse?: boolean } | 'asc' | 'desc' = {},
   ): TransactionQuery<Row> {
     const order = readOrder(this.#context, fields, options);
     return new TransactionQuery(this.#context, this.#tx, { ...this.#options, ...order });

@@ -7,6 +7,6 @@ describeService<Documents>('Yjs documents', {
   write: (documents, { ring }) => documents.delete(String(ring.environment.random())),
   read: documents => documents.collection.where({}).all(),
   calls: documents => ({ delete: wait => documents.delete('a', wait) }),
-  immediate: [],
+  immediate: ['recover'],
   misuse: documents => documents.delete(''),
 });

@@ -180,7 +180,7 @@ describe('a Yjs provider', () => {
   );
 
   it(
-    'ends when its document is deleted, and later edits are discarded',
+    'ends when its document is deleted, and later edits are rejected',
     withWriters(async (writers, home) => {
       const ring = await writers.sim.join(JOIN);
       const [bob, other] = [await writers.synced(ring), await writers.synced(ring, 'b')];
@@ -195,6 +195,7 @@ describe('a Yjs provider', () => {
       writers.sim.heal();
       await outbox(ring).flush();
       await writers.sim.sleep(SETTLE_MS);
+      expect(outbox(ring).state.rejected.map(({ error }) => error.code)).to.eql(['not-found']);
       expect([deletedCount, bob.synced]).to.deep.equal([1, false]);
       expect((await writers.rows(home)).map(row => row.bytes.length)).to.deep.equal([0]);
       expect(await codeOf(writers.open(home).ready())).to.equal('not-found');
@@ -252,7 +253,7 @@ describe('a Yjs provider', () => {
         [() => new TabringProvider(documents, '', doc), 'the name of a document'],
         [() => new TabringProvider(documents, 'a', new Y.Text() as never), 'a Y.Doc'],
         [() => new TabringProvider(documents, 'a', doc, { awareness }), 'the same Y.Doc'],
-        [() => writers.open(home).on('sync' as never, (() => {}) as never), "'synced' or"],
+        [() => writers.open(home).on('sync' as never, (() => {}) as never), "'synced', "],
       ];
       for (const [call, text] of calls) {
         expect(call).to.throw(text).with.property('code', 'invalid-argument');

@@ -144,7 +144,7 @@ export async function use(ring: Tabring, task: Task, dated: Dated): Promise<void
 /** Collections know the fields of their rows from the validator. */
 export const COLLECTIONS = `
 import * as v from 'valibot';
-import { collection, importFile, sql, type PartitionStore } from 'tabring/collections';
+import { collection, exportFile, importFile, sql, type PartitionStore } from 'tabring/collections';
 import { testNetwork } from 'tabring/testing/page';
 
 export async function use(ring: PartitionStore, file: File): Promise<void> {
@@ -158,6 +158,11 @@ export async function use(ring: PartitionStore, file: File): Promise<void> {
   await ring.transaction(async tx => void (await tasks.in(tx).delete('a')));
   const { rows, end } = await tasks.where({ done, due: { from: '2027' } }).orderBy('due').page();
   const due: string | undefined = rows[0]?.due;
+  await ring.transaction(tx => tasks.in(tx).where({ done }).orderBy('due', 'asc').all());
+  await tasks.where({ done }).orderBy('due', 'desc').all();
+  for (const one of [tasks, collection<{ id: number; name: string }>(ring, 'people')]) {
+    await exportFile(one, { format: 'csv' });
+  }
   tasks.where({ done }).observe(([first]) => first?.due === due, { size: 1 });
   await importFile(tasks, file, { columns: { Due: 'due', Total: null } });
   const [counted] = await sql<{ n: number }>\`SELECT count(*) AS n FROM \${tasks}\`;

@@ -1,4 +1,5 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
+import { isRetired } from '../../../kit/restores.ts';
 import {
   isFileCall,
   type Answer,
@@ -12,7 +13,6 @@ import type { FileCalls } from './attachments/file-calls.ts';
 import { loadFileCalls } from './attachments/on-demand.ts';
 import { DeviceReceipts } from './device-receipts.ts';
 import { denied } from './failures.ts';
-import { isRetired } from './records.ts';
 import { mayAsk } from './registry.ts';
 import { RowCalls } from './row-calls.ts';
 import type { Caller, Services } from './services.ts';

@@ -1,5 +1,4 @@
 import type { Tabring, Transaction } from '../../../index.ts';
-import { RECOVERIES, RETIREMENTS } from '../../../kit/recoveries.ts';
 import type { Invitation } from '../people.ts';
 import { VISITOR, type Level, type User } from '../protocol/levels.ts';
 import { hashOf } from '../protocol/proof.ts';
@@ -125,17 +124,6 @@ export async function noteChange(tx: Transaction, id: string): Promise<void> {
 
 export async function isRemoved(from: Reader, root: Root, id: string): Promise<boolean> {
   return (await (from as Reads).partition<true>(namesOf(root).removals(id)).get(id)) === true;
-}
-
-/** Whether a restore has replaced the lineage, so that its writes since the backup are gone. */
-export async function isRetired(ring: Tabring, lineage: string): Promise<boolean> {
-  const all = await readAll<{ reason: string; former?: readonly string[] }>(ring, RECOVERIES);
-  const restores = [...all.values()].filter(({ reason }) => reason === 'restored');
-  if (restores.length === 0) return false;
-  if (restores.some(({ former }) => former?.includes(lineage))) return true;
-  // The server of an earlier restore may never return, and then only its clients know of that lineage.
-  if (!ring.lineage.isContinuation && !(await ring.lineage.hasMerged(lineage))) return true;
-  return (await ring.partition(RETIREMENTS).get(lineage)) !== undefined;
 }
 
 /** Undefined if the person is unknown or removed. */

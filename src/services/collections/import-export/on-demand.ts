@@ -25,6 +25,13 @@ export async function importFile<Row, Input>(
  * Returns all rows, in key order, as CSV for spreadsheets or as JSON Lines. `importFile` restores the same rows from
  * either. The code loads with the first call.
  */
+export function exportFile<Row, Input>(
+  collection: Collection<Row, Input>,
+  options: ExportFileOptions,
+): Promise<Blob>;
+/** The same for one of several collections with different rows. */
+// oxlint-disable-next-line typescript/no-explicit-any -- A collection both takes and returns its rows, so only `any` fits all.
+export function exportFile(collection: Collection<any>, options: ExportFileOptions): Promise<Blob>;
 export async function exportFile<Row, Input>(
   collection: Collection<Row, Input>,
   options: ExportFileOptions,

@@ -44,7 +44,7 @@ export function queryOf(
   return query;
 }
 
-/** Reads the arguments of `orderBy`. In JavaScript, `options` may be a direction as in SQL. */
+/** Reads the arguments of `orderBy`. `options` may be a direction as in SQL. */
 export function readOrder(
   context: RowContext,
   fields: unknown,

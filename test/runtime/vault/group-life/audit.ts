@@ -2,6 +2,7 @@
 import type { Book, Entry } from './book.ts';
 import { codeOf, DAY_MS, type Group } from './group.ts';
 import { ofKind, type Edit, type Ledger } from './ledger.ts';
+import { auditNotes } from './notes.ts';
 
 /** Others may collect the file of an edit that has been pending for this long. */
 const COLLECTED_MS = 30 * DAY_MS;
@@ -16,9 +17,9 @@ export type AuditParts = {
 };
 
 /** All that the people of a page see. */
-export async function viewOf({ entries, info, field, text }: Book): Promise<string> {
+export async function viewOf({ entries, info, field, editor }: Book): Promise<string> {
   const rows = (await entries.localRows()).map(row => `${row.id} ${row[field]} ${row.photo?.id}`);
-  return JSON.stringify([rows.sort(), await info.localRows(), text.toJSON()]);
+  return JSON.stringify([rows.sort(), await info.localRows(), editor.text.toJSON()]);
 }
 
 export async function audit(parts: AuditParts): Promise<void> {
@@ -39,7 +40,7 @@ export async function audit(parts: AuditParts): Promise<void> {
     if (length !== 1) onFault(`${pair} has ${length} payments`);
   }
   await auditKitty(parts);
-  auditNote(parts);
+  await auditNotes(parts);
   const conflicts = [...(await page.ring.conflicts()), ...(await page.entries.conflicts())];
   if (conflicts[0]) {
     onFault(`conflicts without a mishap: ${JSON.stringify(conflicts).slice(0, 200)}`);
@@ -96,17 +97,5 @@ async function auditKitty({ page, ledger, onFault }: AuditParts): Promise<void> 
   }
   if (restCents < 0 || !((sums >> BigInt(restCents)) & 1n)) {
     onFault(`the kitty is off by ${restCents}`);
-  }
-}
-
-function auditNote({ page, ledger: { done, possible }, onFault }: AuditParts): void {
-  const countOf = (number: Edit['id']): number =>
-    page.text.toJSON().split(`<${number}>`).length - 1;
-  for (const { number } of ofKind(done, 'type')) {
-    const isRight = countOf(number) === 1 || ofKind(possible, 'erase', number).length > 0;
-    if (!isRight) onFault(`the word ${number} stands ${countOf(number)} times`);
-  }
-  for (const { id } of ofKind(done, 'erase')) {
-    if (countOf(id) > 0) onFault(`the erased word ${id} is back`);
   }
 }

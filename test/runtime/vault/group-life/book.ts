@@ -1,11 +1,10 @@
 // The application of the group: an expense book with offline collections, actions, photos and a shared note.
 import * as v from 'valibot';
-import * as Y from 'yjs';
-import { openDocuments, TabringProvider } from '../../../../src/apps/yjs/index.ts';
 import type { Tabring } from '../../../../src/index.ts';
 import { actions, collection, outbox } from '../../../../src/services/collections/index.ts';
 import { openFiles } from '../../../../src/services/files/index.ts';
 import { Random } from '../../../../src/simulation/index.ts';
+import { Editor, type Scene } from './editor.ts';
 
 export type Photo = { readonly id: string; readonly size: number };
 
@@ -29,7 +28,12 @@ export function noise(number: number, length: number): Uint8Array<ArrayBuffer> {
 }
 
 /** Each action gets the number of its edit in the ledger, by which the outbox's lists are read. */
-export function openBook(ring: Tabring, version: number, onError: (error: unknown) => void) {
+export function openBook(
+  group: Scene,
+  ring: Tabring,
+  version: number,
+  onError: (error: unknown) => void,
+) {
   const field = version > 0 ? 'what' : 'title';
   const row = v.object({
     id: v.string(),
@@ -62,12 +66,9 @@ export function openBook(ring: Tabring, version: number, onError: (error: unknow
       await entries.in(tx).insert({ id: tx.id('payment'), atMs: 0, [field]: String(edit), pair });
     },
   });
-  const notes = openDocuments(ring, 'notes', { onError });
-  const provider = new TabringProvider(notes, 'note', new Y.Doc());
-  provider.awareness.destroy(); // Its timer runs in real time, and would keep the process alive.
   return {
-    ...{ ring, field, entries, info, money, notes, provider },
-    text: provider.doc.getText(),
+    ...{ ring, field, entries, info, money },
+    editor: new Editor(group, ring, onError),
     box: outbox(ring),
     add: (id: string, photo?: Photo) =>
       entries.insert({

@@ -1,20 +1,12 @@
 // The edits that people make during a visit.
-import type { Random } from '../../../../src/simulation/index.ts';
-import type { Book, Photo } from './book.ts';
-import type { Tab } from './group.ts';
-import type { Edit, Ledger } from './ledger.ts';
+import type { Photo } from './book.ts';
+import type { Edit } from './ledger.ts';
+import { editNote, type NoteParts } from './notes.ts';
 
 /** The book has about this many expenses. */
 export const LIVE_COUNT = 30;
 
-/** The provider saves typed text within this time. */
-const BATCH_MS = 600;
-
-export type EditorParts = {
-  readonly ledger: Ledger;
-  readonly random: Random;
-  readonly tab: Tab;
-  readonly page: Book;
+export type EditorParts = NoteParts & {
   readonly hasNote: boolean;
   /** Zero for a book without photos. */
   readonly photoBytes: number;
@@ -70,24 +62,6 @@ export async function editOnce(parts: EditorParts): Promise<unknown> {
   return ledger.save(tab, { kind: 'insert', id: newId }, async edit =>
     page.add(newId, photoBytes > 0 && random.next() < 0.5 ? await photoFor(edit) : undefined),
   );
-}
-
-/** Each word is the number of its edit. */
-function editNote({ ledger, random, tab, page: { ring, text } }: EditorParts): Promise<Edit> {
-  const words = [...text.toJSON().matchAll(/<(\d+)>/g)];
-  const word = words[0] && random.pick(words);
-  const saved = (): Promise<void> =>
-    new Promise(resolve => ring.environment.after(BATCH_MS, resolve));
-  if (word && words.length > 8) {
-    return ledger.save(tab, { kind: 'erase', id: Number(word[1]) }, () => {
-      text.delete(word.index, word[0].length);
-      return saved();
-    });
-  }
-  return ledger.save(tab, { kind: 'type' }, ({ number }) => {
-    text.insert(word?.index ?? 0, `<${number}>`);
-    return saved();
-  });
 }
 
 async function pickExpense({ page, random }: EditorParts): Promise<{ id?: string; count: number }> {

@@ -2,6 +2,7 @@
 import { Simulation, type SimulatedPeer } from '../../../../src/simulation/index.ts';
 import type { SimulatedLog } from '../../../../src/simulation/world/simulated-vault.ts';
 import { openBook, type Book } from './book.ts';
+import { Words } from './editor.ts';
 
 export const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000];
 
@@ -15,6 +16,7 @@ export class Group {
   readonly tabs: Tab[] = [];
   /** The errors that pages have reported as uncaught. */
   readonly uncaught: string[] = [];
+  readonly words = new Words();
   secret = 'the secret of this group';
   /** The version of the page that is deployed. */
   version = 0;
@@ -123,7 +125,7 @@ export class Tab {
     Reflect.set(ring.environment, 'reportError', onUncaught);
     ring.on('problem', ({ error }) => this.problems.push(error.code));
     const onError = (error: unknown): void => group.say(this.name, 'onError', String(error));
-    return (this.page = openBook(ring, version, onError));
+    return (this.page = openBook(group, ring, version, onError));
   }
 
   shut(how: 'close' | 'crash' = 'close'): void {

@@ -11,7 +11,8 @@ export type EditKind =
   | 'payIn'
   | 'settle'
   | 'type'
-  | 'erase';
+  | 'erase'
+  | 'deleteNote';
 
 export type Edit = {
   readonly number: number;
@@ -87,7 +88,7 @@ export class Ledger {
 
   /** Takes the outcomes of a browser's edits from the outbox of one of its tabs, and dismisses the rejections. */
   readOutbox(tab: Tab): void {
-    const [{ box }, { nowMs }] = [tab.page!, this.#group.sim];
+    const [{ box, editor }, { nowMs }] = [tab.page!, this.#group.sim];
     const { pending, rejected, status } = box.state;
     const open = this.edits.filter(
       ({ tab: { browser }, state }) =>
@@ -99,8 +100,17 @@ export class Ledger {
       this.#progressMs.set(tab.browser, nowMs);
       const why = codeOf(action.error);
       this.#group.say(tab.name, 'sees rejected', action.name, why, action.error.message);
-      // A rejected batch of text does not say which words it has.
-      const state = isText(action) || why === 'outcome-unknown' ? 'unsure' : 'rejected';
+      if (isText(action)) {
+        // Typed words have an audit of their own. A full vault must take what erases.
+        const doubted =
+          why === 'store-full'
+            ? []
+            : open.filter(({ kind }) => kind === 'erase' || kind === 'deleteNote');
+        for (const edit of doubted) edit.state = 'unsure';
+        editor.onRejected(box, action);
+        continue;
+      }
+      const state = why === 'outcome-unknown' ? 'unsure' : 'rejected';
       for (const edit of open.filter(one => isOf(action, one))) Object.assign(edit, { state, why });
       box.dismiss(action.id).catch((error: unknown) => this.#group.say('dismiss', codeOf(error)));
     }
@@ -123,7 +133,7 @@ function isText({ name }: PendingAction): boolean {
 }
 
 function isOf(action: PendingAction, { kind, id, number }: Edit): boolean {
-  if (isText(action)) return kind === 'type' || kind === 'erase';
+  if (isText(action)) return ['type', 'erase', 'deleteNote'].includes(kind);
   const args = action.args as { edit?: number; id?: string };
   return args.edit === undefined
     ? action.name.endsWith(kind) && args.id === id

@@ -15,10 +15,14 @@ import type { Book } from './book.ts';
 import { deleteOne, editOnce, LIVE_COUNT, payIn, type EditorParts } from './edits.ts';
 import { codeOf, DAY_MS, Group, HOUR_MS, type Tab } from './group.ts';
 import { Ledger, type Edit } from './ledger.ts';
+import { editNote } from './notes.ts';
+import { restoreBackup, takeBackup, type Backup } from './restores.ts';
 
 export const INGREDIENTS = {
   photos: 'expenses have photos',
   note: 'people type in a shared note',
+  deletions: 'people delete the note, and begin another',
+  restore: 'a backup is restored',
   together: 'several people are online at once',
   tabs: 'a browser has two tabs',
   crashes: 'pages end without a goodbye',
@@ -74,6 +78,7 @@ class Life {
   readonly #offlineMs = new Map<string, number>();
   readonly #noQuota = { fromMs: Infinity, toMs: Infinity };
   readonly #counts = { checkedVisits: 0, checkedWhileFull: 0, offlineStarts: 0, newLinks: 0 };
+  #backup: Backup | undefined;
   #number = 0;
   /** The tab that changes the link during today's visits. */
   #linkChanger: Tab | undefined;
@@ -100,6 +105,8 @@ class Life {
     plan('room', 'full', 0.6, 0.8);
     plan('no quota', 'quota', 0.2, 0.5);
     plan('quota', 'quota', 0.6, 0.8);
+    plan('backup', 'restore', 0.1, 0.4);
+    plan('restore', 'restore', 0.5, 0.9);
   }
 
   async run(): Promise<StormReport> {
@@ -109,7 +116,13 @@ class Life {
     await this.#calmDown();
     for (const text of group.uncaught) this.#fault(`uncaught in ${text}`);
     const { edits, done, rejectedCount: rejected } = ledger;
-    const counts = { ...this.#counts, edits: edits.length, committed: done.length, rejected };
+    const counts = {
+      ...this.#counts,
+      ...group.words.counts,
+      edits: edits.length,
+      committed: done.length,
+      rejected,
+    };
     return { violations: this.#violations, counts, traceHash: group.sim.traceHash };
   }
 
@@ -162,6 +175,8 @@ class Life {
   async #meet(): Promise<void> {
     const [{ sim }, random] = [this.group, this.#random];
     this.#applyPlan();
+    if (this.#isDue('backup')) this.#backup = await takeBackup(this.group);
+    if (this.#isDue('restore')) await restoreBackup(this.group, this.#ledger, this.#backup!);
     const tabs = this.#chooseVisitors();
     this.#setSlow(this.#maybe('slow', 0.4));
     const restart = this.#maybe('restarts', 0.3) ? this.#restartSoon() : null;
@@ -289,6 +304,7 @@ class Life {
     const [{ stayMs, answers }, random] = [visit, this.#random];
     const parts: EditorParts = {
       ...{ ledger: this.#ledger, random, tab, page, hasNote: this.#has('note') },
+      ...{ words: this.group.words, deletesNotes: this.#has('deletions') },
       photoBytes: this.#has('photos') ? random.pick([6_000, 100_000]) : 0,
       debt: `debt ${this.#number >> 3}`,
     };
@@ -296,6 +312,7 @@ class Life {
     void byTime.then(() => 'ok', codeOf).then(outcome => (answers.read = outcome));
     answers.payment = await payIn(parts);
     answers.deletion = await deleteOne(parts);
+    if (parts.hasNote) void editNote(parts);
     for (let i = 0; i < 4; i++) {
       await this.group.sim.sleep(random.between(0, stayMs / 2.5));
       if (tab.page === page) await editOnce(parts);

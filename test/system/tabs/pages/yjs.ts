@@ -6,15 +6,22 @@ import { Tabring } from '../../../../src/index.ts';
 
 /* A note in CodeMirror, in a network with a vault. `?name=` is the user's name. The test replaces the server. */
 
-function showNote(notes: Documents, name: string, userName: string | null, parent: Element) {
+function showNote(
+  notes: Documents,
+  name: string,
+  userName: string | null,
+  parent: Element,
+): () => void {
   const doc = new Y.Doc();
-  const { awareness } = new TabringProvider(notes, name, doc);
-  awareness.setLocalStateField('user', { name: userName });
-  const view = new EditorView({ parent, extensions: yCollab(doc.getText(), awareness) });
-  return () => {
-    view.destroy();
-    doc.destroy();
-  };
+  const provider = new TabringProvider(notes, name, doc);
+  provider.awareness.setLocalStateField('user', { name: userName });
+  const view = new EditorView({ parent, extensions: yCollab(doc.getText(), provider.awareness) });
+  let close = () => [view, doc].forEach(each => each.destroy());
+  provider.on('ended', reason => {
+    close();
+    if (reason === 'restored') close = showNote(notes, name, userName, parent);
+  });
+  return () => close();
 }
 
 /** The text of the editor, with each remote cursor as `[name]`. */

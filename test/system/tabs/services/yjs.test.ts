@@ -25,7 +25,8 @@ async function type(page: Page, key: 'Home' | 'End', text: string): Promise<void
 
 it('shows text and cursors, keeps offline typing across a reload, and leaves all in the vault', () =>
   withLab(NO_GRACE, async lab => {
-    const [example = ''] = blocksOf('docs/build/shared-text.md');
+    const [example = '', tiptap = ''] = blocksOf('docs/build/shared-text.md');
+    assert.equal(tiptap.trim(), read('examples/tiptap/editor.js').trim()); // That example has its own test.
     const body = example.slice(example.indexOf('  const doc'));
     assert.ok(body.length > 100 && read('test/system/tabs/pages/yjs.ts').includes(body));
     const net = await lab.network();

@@ -26,11 +26,12 @@ import { Mirror } from './outbox/mirror.ts';
 import { OfflineCollection, TIMEOUT_MS } from './offline-collection.ts';
 import { OutboxStates } from './outbox/outbox-states.ts';
 import { PageDevice } from './disk/page-device.ts';
-import { idOf, type Intent, type Meta, type SavedAction } from './disk/records.ts';
+import { idOf, type Intent, type Meta, type Rejection, type SavedAction } from './disk/records.ts';
 import { SavedPages } from './saved-pages.ts';
 import { Synchronizer } from './synchronizer.ts';
 import { selectRows } from './copy/local-rows.ts';
 import { Table } from './copy/table.ts';
+import { reviserOf, revisers, type Review } from './outbox/revisers.ts';
 import { UndoLog } from './outbox/undo-log.ts';
 import type { PeerRoom } from './peer-room.ts';
 import type { WaitingPorts } from './waiting-room.ts';
@@ -94,6 +95,7 @@ export class Engine {
     const mirror = new Mirror({
       ...parts,
       hasUndo: () => storesWithUndo.has(ring),
+      revisers: () => revisers.get(ring),
       onChange: () => this.#onChange(),
     });
     this.listeners = new Listeners(environment);
@@ -304,16 +306,33 @@ export class Engine {
     await this.#intake.saved();
     await this.#mirror.catchUp();
     const { rejected, actions } = this.#mirror;
-    if (!rejected.some(({ action }) => idOf(action) === id)) return;
+    const isMeant = ({ action }: Rejection): boolean => idOf(action) === id;
+    const action = rejected.find(isMeant)?.action;
+    if (!action) return;
+    const reviser = reviserOf(this.#ring, action);
+    if (reviser) {
+      return this.revise(action.group, (inserts, revision) => {
+        const rejection = inserts.rejected.find(isMeant);
+        if (rejection) reviser.retry(rejection, inserts, revision);
+      });
+    }
     // Dependents that are still pending are ahead of the retry. They are rejected first, and then queued behind it.
     const group = withDependents(id, [...rejected.map(({ action }) => action), ...actions]);
     await this.#untilSettled(group.at(-1)?.position ?? 0, signal);
     await this.#intake.retry(id, signal);
   }
 
-  /** Resolves when the actions up to this position are committed or rejected. */
+  /** Rewrites the inserts of a collection, including those that this tab has called before. */
+  async revise(name: string, review: Review): Promise<void> {
+    await this.#intake.saved();
+    await this.#mirror.revise(name, review);
+  }
+
+  /** Resolves when the actions up to this position, or those that have replaced them, are committed or rejected. */
   #untilSettled(position: number, signal: AbortSignal | undefined): Promise<void> {
-    return this.#until(({ settled }) => settled >= position, signal);
+    const hasHeir = (): boolean =>
+      this.#mirror.actions.some(({ since = Infinity }) => since <= position);
+    return this.#until(({ settled }) => settled >= position && !hasHeir(), signal);
   }
 
   /** Resolves when these waiting actions have entered the outbox. */

@@ -18,13 +18,20 @@ import {
 import { OutboxError } from './errors.ts';
 import { putJoin, putReading, readJoins, type Joins, type Reading } from './joins.ts';
 import {
-  actionSchema,
+  actionKey,
+  listRejected,
+  listResults,
+  readActions,
+  readRejected,
+  rejectedKey,
+  resultKey,
+  type LastActions,
+} from './lists.ts';
+import {
   idOf,
   metaSchema,
   pagesSchema,
   parseRecord,
-  rejectionSchema,
-  resultSchema,
   type Action,
   type Meta,
   type PagesRecord,
@@ -34,6 +41,7 @@ import {
   type SavedPage,
 } from './records.ts';
 import type { Result } from './results.ts';
+import { withdrawalOf, type Revise } from './revision.ts';
 import { hasLostRights } from './rights.ts';
 import {
   NONE_WAITING,
@@ -50,10 +58,6 @@ const RESULT_AGE_MAX = 10_000;
 
 const META = 'meta';
 const RIGHTS = 'rights';
-const padded = (position: number): string => String(position).padStart(16, '0');
-const actionKey = (position: number): string => `action/${padded(position)}`;
-const rejectedKey = (position: number): string => `rejected/${padded(position)}`;
-const resultKey = (position: number): string => `result/${padded(position)}`;
 
 /** What a tab has read so far. */
 export interface Known {
@@ -65,9 +69,8 @@ export interface Known {
 }
 
 /** The difference between the disk at one moment and what a tab knows. */
-export interface News {
+export interface News extends LastActions {
   readonly meta: Meta;
-  readonly actions: readonly SavedAction[];
   /** All rejections; the known array if they have not changed. */
   readonly rejected: readonly Rejection[];
   readonly waiting: Waiting;
@@ -112,7 +115,7 @@ export class Disk {
       const tables = new Map<string, TableNews>();
       // Each request that waits for another one costs a round trip to the browser's storage.
       const [actions, rejected, results, waiting, joins] = await Promise.all([
-        meta.last === before?.last ? [] : tx.list(actionKey((before?.last ?? 0) + 1), 'action0'),
+        readActions(tx, meta, before),
         readRejected(tx, meta, { ...known, meta: before }),
         hasSettled ? listResults(tx, before.settled + 1, meta.settled + 1) : [],
         readWaiting(tx, before ? known.waiting : NONE_WAITING),
@@ -123,15 +126,7 @@ export class Disk {
           this.#latest(name, news?.latest);
         }),
       ]);
-      return {
-        meta,
-        actions: actions.map(action => parseRecord(actionSchema, action)),
-        rejected,
-        waiting,
-        results,
-        tables,
-        joins,
-      };
+      return { meta, ...actions, rejected, waiting, results, tables, joins };
     });
   }
 
@@ -221,27 +216,35 @@ export class Disk {
   }
 
   /** Writes rows and removes the actions whose commits they include, so that no tab sees one without the other. */
-  settle(known: Meta, settlement: Settlement): Promise<Meta> {
+  settle(known: Meta, settlement: Settlement, revise?: Revise): Promise<Meta> {
     const { actions, rejections, results, tables, lineage, contactMs } = settlement;
     return this.#change(async (tx, meta) => {
       checkUnchanged(meta, known);
       for (const [name, table] of tables) await writeTable(tx, name, lineage, table, this.#latest);
       await putReading(tx, settlement.reading);
       for (const { position } of actions) tx.delete(actionKey(position));
-      for (const rejection of rejections) tx.put(rejectedKey(rejection.action.position), rejection);
+      const listed = rejections.filter(one => !meta.cancelled.includes(withdrawalOf(one.action)));
+      for (const rejection of listed) tx.put(rejectedKey(rejection.action.position), rejection);
       const oldEnd = results.length > 0 ? meta.settled - RESULT_AGE_MAX : 0;
       for (const old of oldEnd > 0 ? await listResults(tx, 0, oldEnd) : []) {
         tx.delete(resultKey(old.position));
       }
       for (const result of results) tx.put(resultKey(result.position), result);
-      const ids = new Set(actions.map(idOf));
-      return {
+      const ids = new Set([...actions.map(idOf), ...actions.map(withdrawalOf)]);
+      const settled = {
+        ...meta,
         settled: actions.at(-1)?.position ?? meta.settled,
         cancelled: meta.cancelled.filter(id => !ids.has(id)),
-        rejectedRevision: meta.rejectedRevision + rejections.length,
+        rejectedRevision: meta.rejectedRevision + listed.length,
         lastContactMs: contactMs,
       };
+      return revise ? revise(tx, settled) : settled;
     });
+  }
+
+  /** Rewrites pending and rejected actions. */
+  async revise(revise: Revise): Promise<void> {
+    await this.#change(revise);
   }
 
   /** Notes that a live function reads these copies. */
@@ -377,27 +380,4 @@ function deleteRejected(
 function checkUnchanged(meta: Meta, known: Meta): void {
   const fields = ['browser', 'lineage', 'settled', 'doubted'] as const;
   if (fields.some(field => meta[field] !== known[field])) throw superseded();
-}
-
-/** Reads only the new rejections unless one was dismissed, so that a long series of them takes linear time. */
-async function readRejected(
-  tx: DiskTransaction,
-  { rejectedRevision }: Meta,
-  { meta: before, rejected }: Known,
-): Promise<readonly Rejection[]> {
-  if (!before) return listRejected(tx, 0);
-  const changeCount = rejectedRevision - before.rejectedRevision;
-  if (changeCount === 0) return rejected;
-  const added = await listRejected(tx, before.settled + 1);
-  return added.length === changeCount ? [...rejected, ...added] : listRejected(tx, 0);
-}
-
-async function listRejected(tx: DiskTransaction, from: number): Promise<Rejection[]> {
-  const records = await tx.list(rejectedKey(from), 'rejected0');
-  return records.map(record => parseRecord(rejectionSchema, record));
-}
-
-async function listResults(tx: DiskTransaction, from: number, to: number): Promise<Result[]> {
-  const records = await tx.list(resultKey(from), resultKey(to));
-  return records.map(record => parseRecord(resultSchema, record));
 }

@@ -15,11 +15,14 @@ export class MemoryRecords {
     return this.#turns.take(async () => {
       const { records } = this;
       const writes = new Map<string, unknown>();
-      const keys = (from: string, to: string): string[] =>
-        [...records.keys()].filter(key => key >= from && key < to).sort();
+      const read = (key: string): unknown => (writes.has(key) ? writes : records).get(key);
+      const keys = (from: string, to: string): string[] => {
+        const found = [...records.keys(), ...writes.keys()].filter(key => key >= from && key < to);
+        return [...new Set(found)].filter(key => read(key) !== undefined).sort();
+      };
       const result = await work({
-        get: async key => structuredClone((writes.has(key) ? writes : records).get(key)),
-        list: async (from, to) => keys(from, to).map(key => structuredClone(records.get(key))),
+        get: async key => structuredClone(read(key)),
+        list: async (from, to) => keys(from, to).map(key => structuredClone(read(key))),
         keys: async (from, to) => keys(from, to),
         put: (key, value) => void writes.set(key, structuredClone(value)),
         delete: key => void writes.set(key, undefined),

@@ -6,7 +6,8 @@ import { environmentOf } from '../../../support/environment.ts';
 import type { PartitionStore, StorePage } from '../../../support/store.ts';
 import { isDiskError, isTransient } from '../disk/failures.ts';
 import { Receipts, type Counted } from './receipts.ts';
-import { idOf, type Failure, type Meta } from '../disk/records.ts';
+import { reviserOf } from './revisers.ts';
+import { idOf, type Failure, type Meta, type SavedAction } from '../disk/records.ts';
 import { BATCH_RESULT_BYTES, type Result as Returned } from '../disk/results.ts';
 import { checkedAtEnd } from '../../../support/last-checks.ts';
 
@@ -72,7 +73,11 @@ export interface BatchOutcome<Caller, Result> {
  * receipt. It commits fewer actions if they are slow or keep conflicting.
  * Rejects only if nothing was decided, or the outcome is unknown.
  */
-export async function commitBatch<Item extends Counted, Caller, Result>(
+export async function commitBatch<
+  Item extends Counted & Partial<Pick<SavedAction, 'kind' | 'group' | 'name' | 'args'>>,
+  Caller,
+  Result,
+>(
   { lineage, doubted, settled, ...batch }: Batch<Item>,
   ports: BatchPorts<Item, Caller, Result>,
 ): Promise<BatchOutcome<Caller, Result>> {
@@ -83,6 +88,9 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
   let vault: 'has room' | 'full' | 'padding' | 'padded' = 'has room';
   /** By how much the last attempt would have grown the receipt. */
   let growthBytes = 0;
+  /** Whether the attempt needs no room: it stores a rejection, or a row that leads to a deletion. */
+  const passes = (): boolean =>
+    failure !== null || actions.every(one => reviserOf(ports.store, one)?.makesRoom(one.args));
   const clock = environmentOf(ports.store);
   const attempt = async (tx: Transaction): Promise<BatchOutcome<Caller, Result>> => {
     doneCount = null;
@@ -109,7 +117,7 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
       ? receipts.after(lineage, [], null, { settled })
       : receipts.after(lineage, open, failure);
     // In a full vault a receipt may not grow. With padding it need not, so an action that adds no data commits.
-    if (isPadding || (failure && vault !== 'has room')) {
+    if (isPadding || (vault !== 'has room' && passes())) {
       const padding = new Uint8Array(Math.max(0, growthBytes) + PADDING_BYTES);
       partition.put(lineage, { ...first, padding });
       partition.delete('-'); // Only a transaction that deletes a key may grow. No lineage has this id.
@@ -144,10 +152,10 @@ export async function commitBatch<Item extends Counted, Caller, Result>(
       vault = 'padded';
     } catch (error) {
       // If the action waited for room, so would the deletions behind it.
-      if (isVaultFull(error) && vault !== 'padding' && (vault === 'has room' || !failure)) {
+      if (isVaultFull(error) && vault !== 'padding' && (vault === 'has room' || !passes())) {
         const lacksPadding: boolean =
-          !failure && vault !== 'padded' && growthBytes > -PADDING_BYTES / 4;
-        if (!lacksPadding && actions.length === 1) failure ??= ports.failureOf(error);
+          !passes() && vault !== 'padded' && growthBytes > -PADDING_BYTES / 4;
+        if (!lacksPadding && actions.length === 1 && !passes()) failure = ports.failureOf(error);
         vault = lacksPadding ? 'padding' : 'full';
         actions = actions.slice(0, 1);
         continue;

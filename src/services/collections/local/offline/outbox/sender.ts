@@ -12,6 +12,7 @@ import { OutboxError } from '../disk/errors.ts';
 import { failureOf } from '../disk/failures.ts';
 import type { Mirror } from './mirror.ts';
 import { outgoing } from './outgoing.ts';
+import { reviserOf } from './revisers.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from '../disk/records.ts';
 import { packResult, RESULT_LIMIT, type Result } from '../disk/results.ts';
@@ -133,7 +134,7 @@ export class Sender {
     const { browser, lineage, doubted, settled, cancelled } = meta;
     const actions: SavedAction[] = [];
     for (const action of pending.slice(0, this.#countMax)) {
-      if (!this.canSend(action, meta)) break;
+      if (!this.canSend(action, meta) || this.#awaitsReview(action, lineage)) break;
       const orphaned = orphanError(action, this.#ports.mirror.isRejected);
       const failure = cancelled.includes(idOf(action))
         ? CANCELLED
@@ -145,6 +146,13 @@ export class Sender {
       actions.push(action);
     }
     return { browser, lineage, doubted, settled, actions, failure: null };
+  }
+
+  /** After a restore, a reviser must first see the new rows: they may lack what the action builds on. */
+  #awaitsReview(action: SavedAction, lineage: string): boolean {
+    const { store, catalog } = this.#ports;
+    const table = reviserOf(store, action) && catalog.tables.get(action.group);
+    return !!table?.lineage && table.lineage !== lineage && table.failure === null;
   }
 
   /** Returns how many actions this call has committed. */

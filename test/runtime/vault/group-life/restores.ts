@@ -1,0 +1,44 @@
+// The operator takes a backup, and restores it some visits later.
+import { backUp } from '../../../../src/snapshots/index.ts';
+import { bytesOf, restoredTab } from '../../../snapshots/world.ts';
+import { Stubs } from '../../../support/stubs.ts';
+import type { Group } from './group.ts';
+import type { Ledger } from './ledger.ts';
+
+export type Backup = {
+  readonly bytes: Uint8Array;
+  readonly lineage: string;
+  readonly atMs: number;
+};
+
+export function takeBackup(group: Group): Promise<Backup> {
+  const { sim } = group;
+  return group.addTab('archivist', { isStranger: true }).visit(async ({ ring }) => {
+    await sim.sleep(2_000);
+    return { bytes: await bytesOf(backUp(ring)), lineage: ring.lineage.id, atMs: sim.nowMs };
+  });
+}
+
+export async function restoreBackup(
+  group: Group,
+  ledger: Ledger,
+  { bytes, lineage, atMs }: Backup,
+): Promise<void> {
+  const { sim } = group;
+  // This page sees all words that were committed before the restore.
+  const wallMs = await group
+    .addTab('witness', { isStranger: true })
+    .visit(async ({ ring }) => ring.environment.wallMs());
+  const [tab, stubs] = [group.addTab('restorer'), new Stubs()];
+  stubs.replace(Date, 'now', () => wallMs);
+  const restoring = sim.external(restoredTab(sim, bytes, { network: 'book', replace: true }));
+  tab.host = (await restoring.finally(() => stubs.restore())).tab;
+  group.words.restore = { lineage, backupMs: atMs };
+  for (const edit of ledger.possible) {
+    if ((edit.doneMs ?? Infinity) < atMs || edit.kind === 'type') continue;
+    // An erasure that the restore has taken back must not return.
+    const isUndone = edit.kind === 'erase' && edit.state === 'done' && edit.atMs > atMs;
+    edit.state = isUndone ? 'rejected' : 'unsure';
+  }
+  await tab.visit(async () => {});
+}
