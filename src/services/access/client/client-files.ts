@@ -45,9 +45,9 @@ export class FilesOnDemand {
   }
 
   /** See `Remote`. While no edit waits, writes go on without the code. */
-  waitingRoom(isNeeded: boolean): Promise<Attachments['admit'] | undefined> | undefined {
-    if (isNeeded) return this.load().then(({ admit }) => admit);
-    return this.#loading?.then(({ admit }) => admit).catch(() => undefined);
+  waitingRoom(isNeeded: boolean): Promise<Attachments['room'] | undefined> | undefined {
+    if (isNeeded) return this.load().then(({ room }) => room);
+    return this.#loading?.then(({ room }) => room).catch(() => undefined);
   }
 
   load(): Promise<Attachments> {

@@ -5,13 +5,20 @@ import type { Batch } from './offline/outbox/batch.ts';
 import type { Caller } from './offline/disk/contract.ts';
 import type { Device } from './offline/disk/device.ts';
 import type { DraftRun } from './offline/copy/draft.ts';
-import type { Action, SavedAction } from './offline/disk/records.ts';
+import type { Action, Failure, SavedAction } from './offline/disk/records.ts';
 
 /** An action as a client sends it. */
 export type Outgoing = SavedAction & {
   /** The paths of its input that this page's validator leaves out. A gateway may leave out only these. */
   readonly ignored?: readonly string[];
 };
+
+/** What the outbox needs of a `WaitingRoom`, which documents the methods. */
+export interface FileGate {
+  readonly admit: (action: Action, run: DraftRun) => Promise<Action>;
+  confirm(action: Action, signal: AbortSignal): Promise<Failure | null>;
+  isFresh(action: Action): boolean;
+}
 
 /** What replaces partitions and transactions for a store that has none: a client. */
 export interface Remote {
@@ -44,13 +51,8 @@ export interface Remote {
   isRetired(lineage: string, signal: AbortSignal): Promise<boolean>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;
-  /**
-   * Resolves to the step that sets `files` in a new action that has to wait. Undefined unless the page uses attachments,
-   * or `isNeeded`.
-   */
-  readonly waitingRoom: (
-    isNeeded: boolean,
-  ) => Promise<((action: Action, run: DraftRun) => Promise<Action>) | undefined> | undefined;
+  /** Undefined unless the page uses attachments, or `isNeeded`. */
+  readonly waitingRoom: (isNeeded: boolean) => Promise<FileGate | undefined> | undefined;
   /** The user of an action's run on local rows. */
   caller(): Caller;
   /** The error for a call that needs a ring. */

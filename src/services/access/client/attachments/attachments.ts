@@ -18,8 +18,7 @@ import { waitForLock } from '../../../../kit/locks.ts';
 export interface Attachments {
   add(blob: Blob, options: WaitOptions): Promise<Attachment>;
   read(context: RowContext, call: FileCall): Promise<Blob>;
-  /** See `WaitingRoom`. */
-  readonly admit: WaitingRoom['admit'];
+  readonly room: WaitingRoom;
 }
 
 export async function openAttachments(
@@ -54,7 +53,7 @@ export async function openAttachments(
       (await connection.call({ type: 'abandonUploads', keeps }, { signal })).value,
   });
   return {
-    admit: (action, run) => room.admit(action, run),
+    room,
     async add(blob, options) {
       if (!(blob instanceof Blob)) throw checks.refusal('the file', 'a Blob or a File', blob);
       connection.signal.throwIfAborted();

@@ -106,13 +106,14 @@ export class Engine {
     this.#disk = parts.disk;
     this.#undoLog = parts.undoLog;
     this.#mirror = mirror;
-    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror, onError });
+    const waitingRoom: Remote['waitingRoom'] = isNeeded => this.#waitingRoom(isNeeded);
+    this.#synchronizer = new Synchronizer({ ...parts, store: ring, mirror, onError, waitingRoom });
     this.#intake = new Intake({
       owner: ring,
       device,
       mirror,
       environment,
-      waitingRoom: isNeeded => this.#waitingRoom(isNeeded),
+      waitingRoom,
       refresh: () => this.refresh(),
       onSaved: error => {
         this.#saveError = error;
@@ -430,7 +431,7 @@ export class Engine {
     const ring = this.#ring;
     if (!isRing(ring)) return remoteOf(ring)?.waitingRoom(isNeeded);
     if (!isNeeded && !offlineFiles.has(ring)) return undefined;
-    const loading = this.peerRoom().then(({ admit }) => admit);
+    const loading = this.peerRoom().then(({ room }) => room);
     return isNeeded ? loading : loading.catch(() => undefined);
   }
 

@@ -14,31 +14,30 @@ type Ports = WaitingPorts & { isOnline(): boolean };
 
 /** A peer's side of the waiting room. Where a client uploads a file to a gateway, a peer adds it to its own files. */
 export class PeerRoom implements OfflineFiles {
+  readonly room: WaitingRoom;
   readonly #ring: Tabring;
   readonly #ports: Ports;
   readonly #saved: SavedFiles;
-  readonly #room: WaitingRoom;
 
   constructor(ring: Tabring, ports: Ports) {
     const { environment, storagePrefix: prefix } = ring;
     this.#ring = ring;
     this.#ports = ports;
     this.#saved = new SavedFiles(ports.device, environment);
-    this.#room = new WaitingRoom({
+    this.room = new WaitingRoom({
       ...ports,
       environment,
       signal: leaveSignal(ring),
       saved: this.#saved,
-      upload: (id, _, signal) =>
-        prefix
-          ? waitForLock(navigator.locks, `${prefix}upload/${id}`, { signal }, () =>
-              this.#upload(id, signal),
-            )
-          : this.#upload(id, signal),
+      upload: (id, _, signal, isOnce) => {
+        const upload = (): Promise<void> =>
+          isOnce ? this.#attempt(id, signal) : this.#upload(id, signal);
+        return prefix
+          ? waitForLock(navigator.locks, `${prefix}upload/${id}`, { signal }, upload)
+          : upload();
+      },
     });
   }
-
-  readonly admit: WaitingRoom['admit'] = (action, run) => this.#room.admit(action, run);
 
   /** On a disk, it is saved also while online: the edit that names it may wait for longer than the pin of `add` lasts. */
   add(blob: Blob, addOnline: OnlineAdd, given: AbortSignal): ReturnType<OnlineAdd> {

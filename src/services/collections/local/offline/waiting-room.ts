@@ -1,6 +1,6 @@
 import type { Environment } from '../../../../index.ts';
 import { randomHex } from '../../../../kit/bytes.ts';
-import { codeOf } from '../../../../kit/errors.ts';
+import { codeOf, isVaultFull } from '../../../../kit/errors.ts';
 import type { Listeners } from '../../../../kit/listeners.ts';
 import { Semaphore } from '../../../../kit/semaphore.ts';
 import { Deferred, onAbort, sleep, unlessAborted, withSignals } from '../../../../kit/waiting.ts';
@@ -17,6 +17,8 @@ const UPLOADS_AT_ONCE = 3;
 /** Half of the writers that a receipt remembers, so that it forgets none whose action is still in the outbox. */
 const WRITER_COUNT_MAX = 16;
 const RETRY_MS = 1_000;
+/** An upload pins its file for a day. */
+const FRESH_MS = 3_600_000;
 
 /** What the waiting room needs of the outbox. */
 export interface WaitingPorts {
@@ -30,7 +32,8 @@ interface RoomPorts extends WaitingPorts {
   /** Fires when the client or the ring ends. */
   readonly signal: AbortSignal;
   readonly saved: SavedFiles;
-  upload(id: string, rows: Order['rows'], signal: AbortSignal): Promise<void>;
+  /** Outlasts outages. With `isOnce` it may reject with a transient error instead. */
+  upload(id: string, rows: Order['rows'], signal: AbortSignal, isOnce: boolean): Promise<void>;
   /** Gives up some reservations of other files than these, and resolves to their number. Only a client has a quota. */
   abandon?(keeps: string[], signal: AbortSignal): Promise<unknown>;
 }
@@ -52,6 +55,8 @@ interface Job {
 export class WaitingRoom {
   readonly #ports: RoomPorts;
   readonly #jobs = new Map<string, Job>();
+  /** When the files of each pending edit were uploaded by this tab. */
+  readonly #uploadedMs = new Map<string, number>();
   readonly #places = new Semaphore(UPLOADS_AT_ONCE);
   readonly #lines = new Map<string, { readonly turns: Semaphore; count: number }>();
   /** The lists of the mirror that the last pass has seen. */
@@ -74,7 +79,7 @@ export class WaitingRoom {
   }
 
   /** Returns the action as it is to be saved: with `files` if it has to wait. */
-  async admit(given: Action, run: DraftRun): Promise<Action> {
+  readonly admit = async (given: Action, run: DraftRun): Promise<Action> => {
     const { mirror, saved, environment } = this.#ports;
     const ids = [...new Set(fileIdsIn(given.args))];
     const headers = await Promise.all(ids.map(id => saved.header(id)));
@@ -87,6 +92,27 @@ export class WaitingRoom {
     if (files.length === 0 && !earlier.isBehind(action)) return given;
     const writer = randomHex(environment, 8);
     return { ...action, creation: action.creation ?? idOf(action), writer, number: 1, files };
+  };
+
+  /**
+   * Uploads the files of an action in the outbox again, unless that has just been done: others collect a file that no row
+   * names. Resolves to the refusal, if there is one.
+   */
+  async confirm(action: Action, signal: AbortSignal): Promise<Failure | null> {
+    if (this.isFresh(action)) return null;
+    try {
+      await this.#uploadAll(action, signal);
+      return null;
+    } catch (error) {
+      if (signal.aborted || (isTransient(error) && !isVaultFull(error))) throw error;
+      return failureOf(error);
+    }
+  }
+
+  /** Whether this tab has uploaded the files of the action lately. */
+  isFresh(action: Action): boolean {
+    const atMs = this.#uploadedMs.get(idOf(action)) ?? -Infinity;
+    return Math.abs(this.#ports.environment.wallMs() - atMs) < FRESH_MS;
   }
 
   #wake(): void {
@@ -143,25 +169,35 @@ export class WaitingRoom {
   }
 
   async #upload(action: Action, job: Job): Promise<void> {
-    const { upload } = this.#ports;
-    const rows = action.order?.rows ?? [];
     await withSignals([job.ending.signal, this.#ports.signal], async signal => {
       try {
-        for (const id of action.files ?? []) {
-          const send = (): Promise<void> =>
-            this.#inTurn(id, () => upload(id, rows, signal), signal);
-          await send().catch(async (error: unknown) => {
-            if (codeOf(error) !== 'over-quota') throw error;
-            await this.#makeRoom(action, signal);
-            await send();
-          });
-        }
+        await this.#uploadAll(action, signal, () => this.#makeRoom(action, signal));
         job.outcome = { refusal: null };
       } catch (error) {
         if (!signal.aborted) job.outcome = { refusal: failureOf(error) };
       }
     });
     this.#wake();
+  }
+
+  /** With `makeRoom` the edit waits: for the network, and for room if a file is over the quota. */
+  async #uploadAll(
+    action: Action,
+    signal: AbortSignal,
+    makeRoom?: () => Promise<void>,
+  ): Promise<void> {
+    const { upload, environment } = this.#ports;
+    const rows = action.order?.rows ?? [];
+    for (const id of action.files ?? []) {
+      const send = (): Promise<void> =>
+        this.#inTurn(id, () => upload(id, rows, signal, !makeRoom), signal);
+      await send().catch(async (error: unknown) => {
+        if (!makeRoom || codeOf(error) !== 'over-quota') throw error;
+        await makeRoom();
+        await send();
+      });
+    }
+    this.#uploadedMs.set(idOf(action), environment.wallMs());
   }
 
   /** Earlier edits may delete files, and withdrawn or rejected ones may have left reservations. */
@@ -206,6 +242,8 @@ export class WaitingRoom {
     const named = new Set(all.flatMap(({ files = [] }) => files));
     if (!this.#named || [...this.#named].some(id => !named.has(id))) await saved.sweep(named);
     this.#named = named;
+    const ids = new Set(all.map(idOf));
+    for (const id of this.#uploadedMs.keys()) if (!ids.has(id)) this.#uploadedMs.delete(id);
   }
 }
 

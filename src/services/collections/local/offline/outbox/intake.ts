@@ -196,7 +196,7 @@ export class Intake {
     if (this.#end) throw this.#end;
     const byteCount = measure(intent.args) + ('input' in intent ? measure(intent.input) : 0);
     if (!mirror.meta) await mirror.catchUp();
-    const finish = await this.#ports.waitingRoom(mirror.waiting.length > 0);
+    const finish = (await this.#ports.waitingRoom(mirror.waiting.length > 0))?.admit;
     signal?.throwIfAborted();
     this.#checkRoom(byteCount, 1);
     const called: Action = {

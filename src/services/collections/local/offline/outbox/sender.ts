@@ -3,7 +3,7 @@ import { reportOnce } from '../../../../../kit/transactions.ts';
 import { CollectionError, needsNewPage } from '../../../model/errors.ts';
 import { recordChanges } from '../../../support/row-changes.ts';
 import { lineageOf, type PartitionStore, type StorePage } from '../../../support/store.ts';
-import { remoteOf, type Outgoing } from '../../remote.ts';
+import { remoteOf, type FileGate, type Outgoing, type Remote } from '../../remote.ts';
 import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
 import type { ActionWork, Catalog, StoredChange } from './catalog.ts';
 import { guarded, orphanError } from './dependencies.ts';
@@ -35,6 +35,7 @@ export interface SenderPorts {
   readonly catalog: Catalog;
   readonly mirror: Mirror;
   readonly undoLog: UndoLog;
+  readonly waitingRoom: Remote['waitingRoom'];
 }
 
 /** Commits the first actions of the outbox, or their rejection, together with the receipt. */
@@ -78,7 +79,10 @@ export class Sender {
   /** Returns the actions that this call has committed. Rejects only with transient errors. */
   async send(pending: readonly SavedAction[], round: Round): Promise<readonly SavedAction[]> {
     const { environment, mirror } = this.#ports;
-    const batch = this.#batchOf(pending, round.meta);
+    const whole = this.#batchOf(pending, round.meta);
+    const hasFiles = !whole.failure && whole.actions.some(({ files }) => files?.[0]);
+    const room = hasFiles && (await this.#ports.waitingRoom(true));
+    const batch = room ? await withFiles(whole, room, round.signal) : whole;
     const [first] = batch.actions;
     if (!first) return [];
     const startMs = environment.now();
@@ -220,6 +224,20 @@ export class Sender {
     }
     return { ...batch, actions };
   }
+}
+
+/** The beginning of the batch whose files the network has. Earlier actions do not wait for an upload. */
+async function withFiles(
+  batch: Batch<SavedAction>,
+  room: FileGate,
+  signal: AbortSignal,
+): Promise<Batch<SavedAction>> {
+  const [first] = batch.actions;
+  const failure = first?.files?.[0] ? await room.confirm(first, signal) : null;
+  const end = failure
+    ? 1
+    : batch.actions.findIndex((one, at) => at > 0 && one.files?.[0] && !room.isFresh(one));
+  return { ...batch, failure, actions: batch.actions.slice(0, end < 0 ? undefined : end) };
 }
 
 /** Called after a read, which has waited until the tab is on a ring. */
