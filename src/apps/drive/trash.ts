@@ -1,4 +1,4 @@
-import { sharedTime } from '../../kit/time/index.ts';
+import { deletionTime } from '../../kit/time/deletion-time.ts';
 import { waitOf } from '../../kit/waiting.ts';
 import type { StoreCallOptions } from '../../services/collections/index.ts';
 import type { FileId, Files } from '../../services/files/index.ts';
@@ -25,14 +25,14 @@ export function trashed(row: Row, from: string[], files: Files): Row {
 }
 
 function startOf({ ring, diskId }: Files): { since: number; unconfirmedBy?: string } {
-  const time = sharedTime(ring);
+  const time = deletionTime(ring);
   return { since: time.now(), ...(!time.isConfirmed && { unconfirmedBy: diskId }) };
 }
 
 /** Deletes the entries that have been in the trash for 30 days. */
 export async function sweepTrash(tree: Tree, call: StoreCallOptions): Promise<void> {
   const { files } = tree;
-  const time = sharedTime(files.ring);
+  const time = deletionTime(files.ring);
   await time.ready();
   // A time of a single clock is good only for that browser, whose running time shows how long ago it was.
   const trustedStart = ({ removed }: Row): number | null => {

@@ -8,7 +8,8 @@ import { isFolder, isRow } from './rows.ts';
 import { sweepTrash } from './trash.ts';
 import type { Tree } from './tree.ts';
 
-const FIRST_SWEEP_MS = 60_000;
+/** A visit may last only some seconds. */
+const FIRST_SWEEP_MS = 4_000;
 const SWEEP_MS = 6 * 3_600_000;
 /** After a merge the collection takes rows over for some seconds, children possibly before their folder. */
 const SCAN_MS = 10_000;
@@ -114,10 +115,10 @@ export class Upkeep {
     }
   }
 
-  /** Runs `work` until it returns false. Delays vary, so that tabs do not all do the same work at once. */
+  /** Runs `work` until it returns false, after delays that grow to `laterMs`. They vary, so that tabs do not all do the same work at once. */
   async #repeat(firstMs: number, laterMs: number, work: () => Promise<boolean>): Promise<void> {
     const [{ environment }, { signal }] = [this.#ring, this.#call];
-    for (let delayMs = firstMs; ; delayMs = laterMs) {
+    for (let delayMs = firstMs; ; delayMs = Math.min(15 * delayMs, laterMs)) {
       await sleep(environment, delayMs * (1 + environment.random()), signal);
       try {
         if (signal.aborted || !(await work())) return;

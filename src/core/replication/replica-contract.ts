@@ -109,6 +109,8 @@ export type ReplicaConfig = {
   readonly drainMs: number;
   /** Interval at which replicas are compared in the background, one group's slots at a time. */
   readonly repairMs: number;
+  /** The time from the start to the first comparison. Default: a random part of the interval. */
+  readonly firstRepairMs?: number;
   /** The age at which deletions are forgotten. */
   readonly deletedMs: number;
   /** A peer refuses to add to this number of values, or to this size of the items in its memory. */

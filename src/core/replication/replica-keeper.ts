@@ -544,7 +544,8 @@ export class ReplicaKeeper {
       out.persist(deletionOf([...items, ...unread], slots), 'strict');
       this.#strange = null;
     }
-    out.setTimer('replica.repair', this.#config.repairMs * out.random());
+    const { repairMs, firstRepairMs } = this.#config;
+    out.setTimer('replica.repair', firstRepairMs ?? repairMs * out.random());
     this.upkeep.run(({ standby }) => standby?.start(out));
     out.emit({ type: 'replica.changed' });
     this.#wake(out);

@@ -19,6 +19,9 @@ import { replaceLog, VaultStore } from './vault-store.ts';
 
 /** Interval of the checks whether the network can take a new vault. */
 const LOOK_MS = 100;
+
+/** Each round of repair also forgets old deletions. A visit of a few seconds must have one. */
+const FIRST_REPAIR_MS = 3_000;
 const READ_TIMEOUT_MS = 5_000;
 
 /** The peer learns the roles of those who have just joined within this time. */
@@ -262,6 +265,7 @@ export class VaultRunner {
         messaging: { ...config.messaging, isAttended: false },
         replicas: {
           ...config.replicas,
+          firstRepairMs: FIRST_REPAIR_MS,
           reachedVaultLimit: () =>
             this.#isFull(this.#run?.peer) ? this.#ports.server().dataBytesMax : undefined,
         },

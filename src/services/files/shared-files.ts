@@ -1,6 +1,7 @@
 import type { Tabring } from '../../index.ts';
 import { closing, onLeave, type Closing } from '../../kit/closing.ts';
 import { reporterOf } from '../../kit/listeners.ts';
+import { fileTimes } from '../../kit/time/deletion-time.ts';
 import { sharedTime } from '../../kit/time/index.ts';
 import { onAbort } from '../../kit/waiting.ts';
 import { downloadTests, guardUnload, writesOf } from '../../kit/writes.ts';
@@ -108,12 +109,9 @@ export class SharedFiles {
       isGuarded: () => this.#callbacks.authorize !== undefined,
       read: (id, work) => swarm.fetch(id, ownOnly).run(work),
     });
-    const port = portOf(
-      ring,
-      environment,
-      settings.timing.pollMs,
-      vault.confirming(sharedTime(ring)),
-    );
+    const time = vault.confirming(sharedTime(ring));
+    fileTimes.set(ring, time);
+    const port = portOf(ring, environment, settings.timing.pollMs, time);
     const asks = settings.confirmClose && (writesOf(ring)?.asks() ?? false);
     const holdPage = asks ? guardUnload : undefined;
     downloadTests.add(isDownload);

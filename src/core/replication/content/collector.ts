@@ -45,11 +45,13 @@ export class Collector {
   start(out: ReplicaOut): void {
     const { slots, items, ring, config } = this.#parts;
     this.#collections.clear(); // Collections that have not ended by now have failed.
+    // A deletion from an earlier run has the time 0. It counts as old, or short visits would never forget one.
+    const dueMs = Math.max(out.now - config.deletedMs, Number.MIN_VALUE);
     for (const slot of items.slots()) {
       const known = slots.get(slot);
       if (!known || known.view.owners[0] !== ring.self.peer) continue;
       if (slots.state(slot, 0) !== 'active') continue;
-      const deleted = items.deletedBefore(slot, out.now - config.deletedMs);
+      const deleted = items.deletedBefore(slot, dueMs);
       if (deleted === 0) continue;
       // A key with a low version is deleted with a low one, perhaps below the floor of an earlier collection.
       const floor = Math.max(deleted, known.collected);

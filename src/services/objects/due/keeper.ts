@@ -15,6 +15,7 @@ import { purgeTombstones, reuniteAll } from './upkeep.ts';
 import { PING_MS, Waker } from './waker.ts';
 
 const MERGE_POLL_MS = 1_000;
+const FIRST_PURGE_MS = 3_000;
 const PURGE_INTERVAL_MS = 10 * 60_000;
 const TIMEOUT_MS = 5_000;
 
@@ -147,7 +148,11 @@ export class Keeper {
   async #purge(signal: AbortSignal): Promise<void> {
     const { environment } = this.#tab;
     // A keeper may not last long, so its first purge comes early.
-    for (let waitMs = PURGE_INTERVAL_MS / 10; !signal.aborted; waitMs = PURGE_INTERVAL_MS) {
+    for (
+      let waitMs = FIRST_PURGE_MS;
+      !signal.aborted;
+      waitMs = Math.min(20 * waitMs, PURGE_INTERVAL_MS)
+    ) {
       await sleep(environment, waitMs, signal);
       await purgeTombstones(this.#tab, this.#type, signal).catch(error => {
         if (!signal.aborted) reportUnexpected(this.#tab, error);
