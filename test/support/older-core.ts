@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { gunzipSync } from 'node:zlib';
@@ -29,10 +30,24 @@ const PASSING: Readonly<Record<OlderRelease, RegExp>> = {
   d788d354: /(disk\.takeBackVotes\([\w$]+\),upkeep:)([\w$]+\})/g,
 };
 
+/** A build has a Yjs of its own, which must not take the tests' one for a second import. */
+function textOf(release: OlderRelease): string {
+  const packed = readFileSync(new URL(`../system/releases/${release}.js.gz`, import.meta.url));
+  return gunzipSync(packed).toString().replaceAll('__ $YJS$ __', `yjs ${randomUUID()}`);
+}
+
+const builds = new Map<OlderRelease, unknown>();
+
+/** All exports of a release's build, such as its own simulator. */
+export function releasedBuild<Exports>(release: OlderRelease): Exports {
+  const run = () => runInThisContext(`(() => { ${textOf(release)}; return released; })()`);
+  builds.set(release, builds.get(release) ?? run());
+  return builds.get(release) as Exports;
+}
+
 /** A build exports neither its core nor the core's second part, so both are taken where its simulator uses them. */
 function load(release: OlderRelease): CreateCore {
-  const packed = readFileSync(new URL(`../system/releases/${release}.js.gz`, import.meta.url));
-  const text = gunzipSync(packed).toString().replace(PASSING[release], '$1secondPart=$2');
+  const text = textOf(release).replace(PASSING[release], '$1secondPart=$2');
   const { simulation, secondPartOf } = runInThisContext(
     `(() => { let secondPart; ${text}; return { ...released, secondPartOf: () => secondPart }; })()`,
   ) as {

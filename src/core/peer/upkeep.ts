@@ -4,6 +4,7 @@ export { FormerLeader } from '../transaction/former/leader.ts';
 export { continuationOf } from './continuation.ts';
 export { supersedes } from '../replication/lineage/ancestry.ts';
 export { Fork, NO_DATA } from '../replication/lineage/changes/fork.ts';
+export { inferBase } from '../replication/lineage/changes/inferred-base.ts';
 export { isRecovery } from '../replication/lineage/recovery.ts';
 export { isSameNetwork } from '../ring/ring-message.ts';
 export { compareRoots, discards, hasEnded, mendedStore, sideOf } from './mending.ts';

@@ -3,8 +3,9 @@ import { assert, countLeading, pushTo } from '../../core/kernel/machine.ts';
 import type { Item } from '../../core/replication/replica-message.ts';
 import type { BlockRef, NamedBlock } from './block-table.ts';
 import { cutIntoBlocks, itemsIn, packBlock, parseBlock, type Block } from './block.ts';
-import { valueOf, type Entry } from './log-content.ts';
+import type { LoggedEntry } from './log-content.ts';
 import { CONTENT_BYTES_MAX, tagOf, type RecordCipher } from './record-cipher.ts';
+import { applyTail } from './stamps.ts';
 
 /**
  * The blocks of a slot with its tail applied, in order: each is one that stays, or the items of a new one. A key belongs
@@ -12,9 +13,9 @@ import { CONTENT_BYTES_MAX, tagOf, type RecordCipher } from './record-cipher.ts'
  */
 export function* fold(
   blocks: readonly NamedBlock[],
-  tail: readonly Entry[],
+  tail: readonly LoggedEntry[],
 ): Iterable<NamedBlock | Item[]> {
-  const changes = new Map<number, Entry[]>();
+  const changes = new Map<number, LoggedEntry[]>();
   for (const entry of tail) {
     const count = countLeading(blocks, named => blockOf(named).key <= entry.key);
     pushTo(changes, Math.max(0, count - 1), entry);
@@ -26,13 +27,13 @@ export function* fold(
   }
 }
 
-function changed(named: NamedBlock | null, entries: readonly Entry[]): (NamedBlock | Item[])[] {
+function changed(
+  named: NamedBlock | null,
+  entries: readonly LoggedEntry[],
+): (NamedBlock | Item[])[] {
   const before = named ? itemsIn(blockOf(named)) : [];
   const items = new Map(before.map(item => [item.key, item]));
-  for (const entry of entries) {
-    if (entry.isDeletion) items.delete(entry.key);
-    else items.set(entry.key, valueOf(entry) as Item);
-  }
+  applyTail(items, entries);
   const lists = cutIntoBlocks([...items.values()].sort((a, b) => (a.key < b.key ? -1 : 1)));
   // A large value stays in its block when a neighbour is added.
   const isSame = (list: readonly Item[]): boolean =>

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { decode, encode, LARGE_BYTES_MAX } from '../../core/kernel/codec.ts';
 import { TabringError } from '../../core/kernel/errors.ts';
+import { countLeading } from '../../core/kernel/machine.ts';
 import { count, parserOf, peerId, quantity } from '../../core/kernel/schema.ts';
 import type { Value } from '../../core/kernel/value.ts';
 import { isOriginsKey } from '../../core/replication/lineage/origins-key.ts';
@@ -118,7 +119,12 @@ export function laterFormat(): TabringError {
 }
 
 /** `number` is that of the last record of its write. `slot` is null unless the entry can go into a block. */
-export type LoggedEntry = Entry & { readonly number: number; readonly slot: number | null };
+export type LoggedEntry = Entry & {
+  readonly number: number;
+  readonly slot: number | null;
+  /** The earlier entries of the item that the blocks lack, the oldest first. They show when its key got a value. */
+  readonly replaced: LoggedEntry[];
+};
 
 /** `since` is the number of the oldest entry that the slot's blocks lack, even if a later one has replaced it. */
 type Tail = { since: number; readonly names: Set<string> };
@@ -173,6 +179,10 @@ export class LogContent {
     return runs.sort((a, b) => a.first - b.first);
   }
 
+  slotOf(key: string): number {
+    return this.#placement.slotOf(key);
+  }
+
   /** With the deletions. */
   tailOf(slot: number): LoggedEntry[] {
     return [...(this.#tails.get(slot)?.names ?? [])].flatMap(name => this.#entries.get(name) ?? []);
@@ -207,9 +217,12 @@ export class LogContent {
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const isItem = entry.table === 'items' && !isOriginsKey(entry.key);
-      const slot = isItem ? this.#placement.slotOf(entry.key) : null;
+      const slot = isItem ? this.slotOf(entry.key) : null;
+      const before = slot === null ? undefined : this.#entries.get(nameOf(entry));
+      const replaced = before?.replaced ?? [];
+      if (before) replaced.push(before);
       this.#remove(nameOf(entry));
-      if (isItem || !entry.isDeletion) this.#add({ ...entry, number: this.last, slot });
+      if (isItem || !entry.isDeletion) this.#add({ ...entry, number: this.last, slot, replaced });
       if (entry.table === 'blocks') this.#applyBlocks(entry);
     }
   }
@@ -220,9 +233,9 @@ export class LogContent {
     const { records } = this.unkept;
     records.splice(0, Math.max(0, records.length - this.#ends.length));
     // Only the deletions of a log without blocks are left.
-    for (const [name, { number }] of this.#entries) {
-      if (number >= first) break;
-      this.#remove(name);
+    for (const [name, entry] of this.#entries) {
+      if (entry.number < first) this.#remove(name);
+      else dropThrough(entry, first - 1);
     }
   }
 
@@ -237,6 +250,7 @@ export class LogContent {
     for (const one of this.tailOf(slot)) {
       if (one.number <= named.through) this.#remove(nameOf(one));
       else tail.since = Math.min(tail.since, one.number);
+      dropThrough(one, named.through);
     }
     if (tail.names.size === 0) this.#tails.delete(slot);
   }
@@ -258,6 +272,13 @@ export class LogContent {
     this.liveBytes[entry.slot === null ? 'others' : 'tails'] -= entry.bytes.length;
     if (entry.slot !== null) this.#tails.get(entry.slot)?.names.delete(name);
   }
+}
+
+function dropThrough({ replaced }: LoggedEntry, last: number): void {
+  replaced.splice(
+    0,
+    countLeading(replaced, ({ number }) => number <= last),
+  );
 }
 
 function nameOf({ table, key }: Pick<Entry, 'table' | 'key'>): string {

@@ -13,6 +13,12 @@ export type History = ReadonlyMap<string, number>;
 /** The key in the table `meta` with the history of the logs from which this generation was made. */
 const SOURCES_KEY = 'sources';
 
+/** The key in the table `meta` with the earlier generations that had more runs than they listed. */
+const UNLISTED_KEY = 'unlisted';
+
+/** A browser that has missed more runs than this can only compare the numbers of records. */
+export const RUN_COUNT_MAX = 1_000;
+
 /** A copy that is older than so many runs is compared without a common state. */
 const SOURCE_COUNT_MAX = 2_000;
 
@@ -41,10 +47,31 @@ export function sourcesRecord(histories: readonly History[]): Change {
   return { table: 'meta', key: SOURCES_KEY, value: [...all] };
 }
 
+/** By the peer of a generation, the first record whose run is listed. Generations that list all their runs are left out. */
+function unlistedOf({ content, head }: Log): Map<string, number> {
+  const [unlisted, runs] = [
+    new Map(parseSources(content.get('meta', UNLISTED_KEY))),
+    content.runs(),
+  ];
+  return head.incarnation > runs.length ? unlisted.set(head.peer, runs[0]?.first ?? 0) : unlisted;
+}
+
+/** The record for a generation that continues this log. */
+export function unlistedRecord(log: Log): Change {
+  return { table: 'meta', key: UNLISTED_KEY, value: [...unlistedOf(log)].slice(-RUN_COUNT_MAX) };
+}
+
+/** Whether `log` has forgotten so many runs that nothing shows where `other` has parted from it. */
+export function isBeyond(log: Log, other: Log): boolean {
+  const known = historyOf(log);
+  return known.size >= RUN_COUNT_MAX && ![...historyOf(other).keys()].some(run => known.has(run));
+}
+
 /** Whether `log` has every write of `other`. */
 export function contains(log: Log, other: Log): boolean {
   const [run = '', last = 0] = runsOf(other).at(-1) ?? [];
-  return (historyOf(log).get(run) ?? -1) >= last;
+  const known = historyOf(log).get(run);
+  return known === undefined ? last < (unlistedOf(log).get(other.head.peer) ?? 0) : known >= last;
 }
 
 /** The number of the last record of `log` whose state `other` contains too; null if there is none. */

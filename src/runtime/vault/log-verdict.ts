@@ -8,10 +8,12 @@ import type { VaultKeys } from '../secrets/keys.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { pause } from '../wait.ts';
 import type { Mark } from './frames.ts';
+import { inTasks } from './in-tasks.ts';
 import { unusable } from './log-content.ts';
 import {
   contains,
   historyOf,
+  isBeyond,
   isLatestCommon,
   lastCommonRecord,
   type History,
@@ -20,6 +22,7 @@ import { bookkeepingOf, itemsOf } from './log-image.ts';
 import { LogMemory } from './log-memory.ts';
 import { GONE, isUnusable, keepLog, reaches, readCopy, readLog, type Log } from './read-log.ts';
 import { EmptyShelf } from './shelf.ts';
+import { dating, readStamps } from './stamps.ts';
 import type { Ask } from './vault-connection.ts';
 import type { LogSite, VaultSite } from './vault-contract.ts';
 
@@ -43,8 +46,10 @@ export type Order =
 export type Plan = {
   readonly type: 'plan';
   readonly kept: Side;
+  /** Where `kept` is from; null for a restore. */
+  readonly keptLog: Log | null;
   readonly delivered: readonly Delivered[];
-  /** The sides under a superseded key. */
+  /** The sides under a superseded key, and a copy that is too old to be compared. */
   readonly listed: readonly Delivered[];
   readonly ended: readonly RingTerms[];
   readonly histories: readonly History[];
@@ -126,7 +131,8 @@ class Judge {
     const copy = await this.#sourceOf(await this.#readCopy(), last => readCopy(site, { last }));
     const sources = [server, copy].filter(source => source !== null);
     const restored =
-      order?.type === 'restore' && (await this.#finish(this.#core.sideOf(await order.read())));
+      order?.type === 'restore' &&
+      (await inTasks(this.#site.environment, this.#core.sideOf(await order.read())));
     if (restored && restored.isWhole && !(server && this.#isPast(restored, server.side))) {
       return this.#plan([{ side: restored, log: null, replay: async () => null }, ...sources], log);
     }
@@ -168,9 +174,20 @@ class Judge {
     return isFork ? this.#plan([server, copy], server.log) : null;
   }
 
-  /** A source under a superseded key is only listed, unless nothing else is left. */
+  /**
+   * A source under a superseded key is only listed, unless nothing else is left. So is a copy from before all runs that the
+   * server's log knows, because it may have rows that were deleted long ago.
+   */
   async #plan(sources: readonly Source[], replaces: Log | null): Promise<Plan | null> {
-    const superseded = sources.some(isTrusted) ? sources.filter(one => one.log?.isSuperseded) : [];
+    const server = sources.find(one => one.log === replaces && isTrusted(one));
+    const isTooOld = ({ log, side }: Source): boolean =>
+      !!log &&
+      !!server?.log &&
+      isBeyond(server.log, log) &&
+      this.#core.compareRoots(server.side, side) === 0;
+    const superseded = sources.some(isTrusted)
+      ? sources.filter(one => one.log?.isSuperseded || isTooOld(one))
+      : [];
     const current = sources.filter(one => !superseded.includes(one));
     const merged = await this.#merge(current);
     if (!merged) return null;
@@ -183,7 +200,16 @@ class Judge {
     const histories = [...merged.histories, ...others];
     // Browsers have the other cells of a log that is not whole, and deliver them by themselves.
     const ended = sources.flatMap(({ log, side }) => (log && side.isWhole ? side.terms : []));
-    return { type: 'plan', kept: kept.side, delivered, listed, ended, histories, replaces };
+    return {
+      type: 'plan',
+      kept: kept.side,
+      keptLog: kept.log,
+      delivered,
+      listed,
+      ended,
+      histories,
+      replaces,
+    };
   }
 
   /** Null if none of the sources is whole. Otherwise the first that is stays, and the others are delivered to it. */
@@ -241,7 +267,22 @@ class Judge {
       const side = base && isLatestCommon(base, [ours, theirs]) ? await this.#sideOf(base) : null;
       if (side?.isWhole) return side;
     }
-    return apart;
+    return apart ?? this.#inferBase(server, copy);
+  }
+
+  /** A person who was removed can forge stamps, so those under a superseded key do not count. */
+  async #inferBase(one: Source, other: Source): Promise<Branch | null> {
+    if (!one.log || !other.log || !isTrusted(one) || !isTrusted(other)) return null;
+    const ours = dating(
+      one.log,
+      other.log,
+      await inTasks(this.#site.environment, readStamps(one.log)),
+    );
+    const theirs =
+      ours &&
+      dating(other.log, one.log, await inTasks(this.#site.environment, readStamps(other.log)));
+    if (!ours || !theirs) return null;
+    return this.#core.inferBase({ ...one.side, agesOf: ours }, { ...other.side, agesOf: theirs });
   }
 
   /** A copy that a failure of the disk has hidden would never be delivered, so the call then rejects. */
@@ -262,21 +303,9 @@ class Judge {
     const records = bookkeepingOf(log);
     for (const value of itemsOf(log)) {
       records.push({ table: 'items', key: value.key, value });
-      if (records.length % STEP_COUNT === 0) await this.#nextTask();
+      if (records.length % STEP_COUNT === 0) await pause(this.#site.environment, 0);
     }
-    return this.#finish(this.#core.sideOf({ records }));
-  }
-
-  async #finish<T>(steps: Generator<void, T>): Promise<T> {
-    for (; ; await this.#nextTask()) {
-      const step = steps.next();
-      if (step.done) return step.value;
-    }
-  }
-
-  /** A phone takes many seconds for a large log. In one task it would not renew its claim, and would lose the term. */
-  #nextTask(): Promise<void> {
-    return pause(this.#site.environment, 0);
+    return inTasks(this.#site.environment, this.#core.sideOf({ records }));
   }
 }
 

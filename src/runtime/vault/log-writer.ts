@@ -4,6 +4,7 @@ import { contentsOf, entryOf, type Entry, type Head, type LogContent } from './l
 import { randomName } from './new-log.ts';
 import { keepLog, type Log, type LogSite } from './read-log.ts';
 import { RecordCipher, tagOf } from './record-cipher.ts';
+import { STAMPING } from './stamps.ts';
 import type { Ask } from './vault-connection.ts';
 
 export type LogWrite = {
@@ -50,7 +51,8 @@ export class LogWriter {
     this.content = log.content;
     this.#sent = { head: log.head, last: log.content.last, lastTag: log.content.lastTag };
     this.cipher = new RecordCipher(site);
-    this.run = randomName(site);
+    // Without blobs a compaction copies the items, so their records do not tell when they were written.
+    this.run = (ask.hasBlobs ? STAMPING : '') + randomName(site);
     this.runFirst = log.content.last + 1;
   }
 

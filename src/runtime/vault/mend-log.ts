@@ -5,10 +5,12 @@ import type { Peer } from '../../core/peer/peer.ts';
 import type { Item } from '../../core/replication/replica-message.ts';
 import { earlierKeys } from '../secrets/keys.ts';
 import { TOKEN_COUNT_MAX } from './frames.ts';
-import { sourcesOf, sourcesRecord, type History } from './log-history.ts';
+import { inTasks } from './in-tasks.ts';
+import { sourcesOf, sourcesRecord, unlistedRecord, type History } from './log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
 import { stageLog } from './new-log.ts';
 import { lastTagOf, type Log } from './read-log.ts';
+import { NO_STAMP, readStamps, runNamer, type Stamps } from './stamps.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultSite } from './vault-contract.ts';
 import { VaultStore } from './vault-store.ts';
@@ -37,7 +39,8 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
   const generation = nextGeneration(site, plan.replaces?.head.generation);
   const replaces = plan.replaces?.content.lastTag ?? (await lastTagOf(ask));
   const log = await stageLog(site, ask, { generation });
-  const changes = [sourcesRecord(plan.histories), ...(await recordsOf(site, log.head.peer, job))];
+  const records = await recordsOf(site, log.head.peer, job);
+  const changes = [sourcesRecord(plan.histories), ...(await withStamps(site, plan, records))];
   const store = new VaultStore(site, ask, log);
   await store.open();
   const steps = inSteps(changes);
@@ -88,6 +91,34 @@ async function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): P
     reason: reasonOf(order),
     onConflict: site.config.onLineageConflict ?? null,
   });
+}
+
+/** The items that stay keep their stamps. The others are new writes, but a source may have had their keys for long. */
+async function withStamps(
+  site: VaultSite,
+  plan: Plan,
+  records: readonly Change[],
+): Promise<Change[]> {
+  const { kept, keptLog, delivered } = plan;
+  if (!keptLog) return [...records];
+  const stampsOf = await inTasks(site.environment, readStamps(keptLog));
+  const named = runNamer(keptLog);
+  const stampsFor = (item: Item): Partial<Stamps> => {
+    const before = kept.items.get(item.key);
+    if (!before?.value) {
+      return delivered.some(({ other }) => other.items.has(item.key)) ? { born: NO_STAMP } : {};
+    }
+    const { at, born } = stampsOf(before);
+    if (before !== item) return { born: named(born) };
+    return { at: named(at), ...(born !== at && { born: named(born) }) };
+  };
+  const stamped = records.map((record): Change => {
+    const item = record.value as Item;
+    return record.table === 'items' && item.value
+      ? { ...record, value: { ...item, ...stampsFor(item) } }
+      : record;
+  });
+  return [unlistedRecord(keptLog), ...stamped];
 }
 
 /** A repeated change of the secret starts from a browser's copy, which may lack writes, as after a lost log. */

@@ -1,56 +1,10 @@
 // The operator puts an older folder back, or loses it, and people work on both sides. The tabs are simulated.
 import { expect } from 'chai';
-import type { Tabring } from '../../../src/index.ts';
-import { collection } from '../../../src/services/collections/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
 import { long } from '../../support/scale.ts';
 import { codeOf, inHome, type Home } from './home.ts';
-
-type Work = (ring: Tabring) => Promise<unknown>;
-
-const rowsOf = (ring: Tabring) => collection(ring, 'rows');
-
-/** One browser. It continues for good if the vault is unusable, as the guide says. */
-class Person {
-  /** How often it had to. */
-  mendCount = 0;
-  readonly #home: Home;
-  #ring: Tabring | undefined;
-
-  constructor(home: Home) {
-    this.#home = home;
-  }
-
-  async come(): Promise<Tabring> {
-    const ring = (this.#ring = await this.#home.open({}, this.#ring));
-    await this.#home.sim.sleep(5_000);
-    if (ring.snapshot().vault?.status !== 'unusable') return ring;
-    this.mendCount += 1;
-    await ring.continueWithout({ forGood: true });
-    return ring;
-  }
-
-  async visit(work?: Work): Promise<void> {
-    const ring = await this.come();
-    await work?.(ring);
-    await this.#home.sim.sleep(3_000);
-    await this.#home.night(ring);
-  }
-}
-
-/** What a new device finds: the rows, the values of these keys, and each conflict as its key and its losing value. */
-async function outcome(home: Home, ...keys: string[]) {
-  const ring = await home.open();
-  await rowsOf(ring).ready();
-  const found = {
-    rows: await rowsOf(ring).where({}).all(),
-    values: await Promise.all(keys.map(key => ring.get(key))),
-    listed: Object.fromEntries((await ring.conflicts()).map(({ key, other }) => [key, other])),
-  };
-  await home.night(ring);
-  return found;
-}
+import { compacting, outcome, Person, rowsOf, type Work } from './people.ts';
 
 /** Ann and Bob have both seen four rows and two keys. */
 async function begun(home: Home): Promise<[Person, Person]> {
@@ -84,16 +38,6 @@ const countOnce: Work = async ring => {
   await rowsOf(ring).insertAll([{ id: 'today', sold: 1 }, { id: 'no number' }]);
   await Promise.all([ring.put('likes', 1), ring.put('text', 'equal')]);
 };
-
-/** Overwrites a large value until the log has dropped all that it has now. */
-const compacting =
-  (home: Home): Work =>
-  async ring => {
-    const { log } = home.sim.vault;
-    for (const { last } = log; log.first <= last; await home.sim.sleep(2_000)) {
-      await ring.put('ballast', new Uint8Array(150_000));
-    }
-  };
 
 describe('a fork of a vault', () => {
   it(
@@ -158,7 +102,7 @@ describe('a fork of a vault', () => {
   );
 
   it(
-    'lists all that differs if both sides have compacted their common state away',
+    'takes the side that has changed a key, although both have compacted their common state away',
     inHome(async home => {
       const [ann, bob] = await begun(home);
       const lastNight = home.sim.vault.log.copy();
@@ -167,14 +111,9 @@ describe('a fork of a vault', () => {
       await bob.visit(ring => workOf('Bob')(ring).then(() => compacting(home)(ring)));
       await ann.visit();
       expect(await outcome(home, 'both', 'one')).to.eql({
-        rows: [
-          { id: 'both', Bob: true },
-          { id: 'of Ann' },
-          { id: 'of Bob' },
-          ...MERGED.rows.slice(1),
-        ],
-        values: ['Bob', 'first'],
-        listed: { ...MERGED.listed, one: 'Ann', 'of Ann': undefined, 'of Bob': undefined },
+        rows: [{ id: 'both', Bob: true }, ...MERGED.rows.slice(1)],
+        values: ['Bob', 'Ann'],
+        listed: MERGED.listed,
       });
     }),
   );

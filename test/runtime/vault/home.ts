@@ -21,6 +21,8 @@ export const DELAY_MS = 30;
 export class Home {
   readonly sim: Simulation;
   readonly problems: TabringError[] = [];
+  /** The secret with which pages open. */
+  secret = HOME.secret;
 
   constructor(options: Partial<SimulationOptions> = {}) {
     const network = { latency: { type: 'uniform', minMs: DELAY_MS, maxMs: DELAY_MS } } as const;
@@ -40,7 +42,7 @@ export class Home {
 
   /** Opens the page on a new device, or again in the tab of `ring`. */
   async open(options: Partial<JoinOptions> = {}, tab?: Tabring | SimulatedPeer): Promise<Tabring> {
-    const ring = await this.sim.join({ ...HOME, ...options }, tab && { tab });
+    const ring = await this.sim.join({ ...HOME, secret: this.secret, ...options }, tab && { tab });
     ring.on('problem', ({ error }) => this.problems.push(error));
     return ring;
   }
@@ -80,7 +82,7 @@ export class Home {
 export function inHome(work: (home: Home) => Promise<void>, options?: Partial<SimulationOptions>) {
   return async (): Promise<void> => {
     const home = new Home(options);
-    await home.sim.drive(() => work(home), { withinMs: 100 * DAY_MS });
+    await home.sim.drive(() => work(home), { withinMs: 1_000 * DAY_MS });
   };
 }
 

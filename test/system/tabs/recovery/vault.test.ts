@@ -269,6 +269,46 @@ describe('a vault', () => {
   );
 
   it(
+    'takes the side that has changed a key, although both sides of a fork have compacted their logs',
+    inFamily(async family => {
+      const [folder, lastNight] = [family.lab.vaultsFolder, mkdtempSync(join(tmpdir(), 'vaults-'))];
+      const segments = (): string[] =>
+        readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(name =>
+          name.endsWith('.log'),
+        );
+      const ann = await family.browser.newContext();
+      const compactAfter = async (tab: Tab, work: string): Promise<void> => {
+        await run(tab, work);
+        const before = segments();
+        while (segments().some(name => before.includes(name))) {
+          await run(tab, `ring.put('ballast', new Uint8Array(100_000))`);
+        }
+        await tab.waitFor(
+          atMs => Date.now() - (window.ring?.snapshot().standby?.ageMs ?? Infinity) >= atMs,
+          { arg: Date.now() + 1_000 },
+        );
+        await tab.close();
+      };
+      const first = await family.open(ann);
+      await run(first, `Promise.all(['rent', 'mistake', 'title'].map(key => ring.put(key, 10)))`);
+      await first.close();
+      await family.whileStopped(() => cpSync(folder, lastNight, { recursive: true }));
+      await compactAfter(
+        await family.open(ann),
+        `Promise.all([ring.put('rent', 900), ring.delete('mistake')])`,
+      );
+      await family.whileStopped(() => {
+        rmSync(folder, { recursive: true });
+        renameSync(lastNight, folder);
+      });
+      await compactAfter(await family.open(), `ring.put('title', 'Trip')`);
+      const back = await family.open(ann);
+      const read = `Promise.all([...['rent', 'mistake', 'title'].map(key => ring.get(key)), ring.conflicts()])`;
+      assert.deepEqual(await run(back, read), [900, undefined, 'Trip', []]);
+    }),
+  );
+
+  it(
     'is backed up by the command while nobody is online, and replaced by a restore',
     inFamily(async family => {
       const device = await family.browser.newContext();

@@ -1,6 +1,8 @@
+import { partitionOf } from '../../content/partition-key.ts';
 import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { Item } from '../../replica-message.ts';
 import type { FoundItem } from '../lineage-message.ts';
+import { RESERVED_KEY_PREFIX } from '../lineage-tag.ts';
 import { isOriginsKey } from '../origins-key.ts';
 import { listingOf, mergeKey } from './key-change.ts';
 import { addLabels, headOfState, isServiceKey, kindOf, type Labels } from './key-kinds.ts';
@@ -134,7 +136,10 @@ export class Fork {
 
   #deliverKey(key: string, difference: Difference, route: Route & { author: string }): Put[] {
     const { before, after, isBlind } = difference;
-    const { author, receiver, onConflict } = route;
+    const { author, receiver } = route;
+    // The notes of lineages are no values, so no hook can read them.
+    const isNote = key.startsWith(RESERVED_KEY_PREFIX) && partitionOf(key) === null;
+    const onConflict = isNote ? null : route.onConflict;
     const head = headOfState(key);
     const heads = head && [this.#differences.get(head)?.before ?? null, valueIn(this.#other, head)];
     const theirs = valueIn(this.#kept, key);
