@@ -57,6 +57,8 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     vault: async () => (await import('./vault.ts')).measure(),
     visits: async () =>
       (await import('./visits/measure.ts')).measure(integer('ROWS', words[0], [100, 100_000])),
+    age: async () =>
+      (await import('./age.ts')).measure(integer('VISITS', words[0], [100, 100_000]) ?? undefined),
     tunnels: async () => (await import('./tunnels.ts')).measure(),
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
     'vault-storage': async () => (await import('./vault-server.ts')).measureStorages(),

@@ -27,6 +27,7 @@ const WITH_WORDS = new Set([
   'soak',
   'damages',
   'visits',
+  'age',
 ]);
 
 const SIZES = [16, 64, 256, 1_000, 4_000, 10_000];
@@ -94,6 +95,7 @@ Only by name
   damages [SEEDS]     starts it after seeded damages of its folder; also takes --seed (default 100 seeds)
   vault               a change of a vault's runner, and a lone person's put
   visits [ROWS]       short visits of phones to a vault, next to Yjs (default 2,000, 20,000 and 100,000 rows)
+  age [VISITS]        a simulated vault after 100 and after more short visits by five devices (default 1,000)
   tunnels             a join, a put beside an upload, and the server's load for a class without direct links
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
   vault-storage       appends a second and memory with 1,000 and 10,000 vaults, in a folder and in PostgreSQL

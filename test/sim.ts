@@ -49,6 +49,7 @@ and --count the number of seeds (1). The layers and their options:
   mishaps           the folder of a vault is lost or put back, snapshots are restored, and tabs close during repairs
     --log           print each arrival, mishap and write
   life              months of short visits to a group's page, among all features of a page with a vault
+    --old-folder    the operator also puts an old folder back
     --without NAMES leave these ingredients out, such as photos,slow
     --log           print each visit, edit and rejection
   management        a shop with all built-in loops on
@@ -74,6 +75,7 @@ const FLAGS = {
   restores: flag,
   current: flag,
   'no-shrink': flag,
+  'old-folder': flag,
 };
 const OPTIONS = {
   ...COMMON,
@@ -215,12 +217,12 @@ const LAYERS: Readonly<Record<string, Layer>> = {
       (await import('./runtime/vault/mishaps.ts')).runMishaps(seed, { isVerbose: log }),
   },
   life: {
-    options: ['log', 'without'],
-    async run(seed, { log = false, without }) {
+    options: ['log', 'without', 'old-folder'],
+    async run(seed, { log = false, without, 'old-folder': hasOldFolder = false }) {
       const { INGREDIENTS, runLife } = await import('./runtime/vault/group-life/life.ts');
       const names = without?.split(',') ?? [];
       for (const name of names) named('--without', INGREDIENTS, name);
-      return runLife(seed, { isVerbose: log, without: names as Ingredient[] });
+      return runLife(seed, { isVerbose: log, hasOldFolder, without: names as Ingredient[] });
     },
   },
   management: {

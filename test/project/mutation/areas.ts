@@ -46,6 +46,7 @@ import { streamsArea } from './streams.ts';
 import { commitOrdersArea, transactionsArea } from './transactions.ts';
 import { tunnelsArea } from './tunnels.ts';
 import { crowdsArea, turnsArea } from './turns.ts';
+import { vaultAgeArea } from './vault-age.ts';
 import { vaultCopyArea } from './vault-copy.ts';
 import { vaultArea, vaultFilesArea, vaultForksArea, vaultStoreArea } from './vault.ts';
 import { versionsArea } from './versions.ts';
@@ -89,6 +90,7 @@ export const AREAS: readonly Area[] = [
   vaultArea,
   vaultForksArea,
   vaultStoreArea,
+  vaultAgeArea,
   vaultCopyArea,
   vaultFilesArea,
   storeArea,

@@ -1,16 +1,16 @@
 // Compares what a new device reads at the end of a life with the ledger.
+import type { Conflict } from '../../../../src/index.ts';
 import type { Book, Entry } from './book.ts';
-import { codeOf, DAY_MS, type Group } from './group.ts';
+import { codeOf, type Group } from './group.ts';
 import { ofKind, type Edit, type Ledger } from './ledger.ts';
 import { auditNotes } from './notes.ts';
-
-/** Others may collect the file of an edit that has been pending for this long. */
-const COLLECTED_MS = 30 * DAY_MS;
+import { editsOf, type OldFolder } from './old-folder.ts';
 
 export type AuditParts = {
   readonly group: Group;
   readonly ledger: Ledger;
   readonly page: Book;
+  readonly oldFolder: OldFolder | undefined;
   /** Whether the files of the vault were at their quota at some time in this period. */
   hadNoQuota(fromMs: number, toMs: number): boolean;
   onFault(text: string): void;
@@ -23,28 +23,42 @@ export async function viewOf({ entries, info, field, editor }: Book): Promise<st
 }
 
 export async function audit(parts: AuditParts): Promise<void> {
-  const { page, ledger, onFault } = parts;
+  const { page, ledger, oldFolder, onFault } = parts;
+  const listed = await listedKeys(parts);
   const rows = await page.entries.where({}).all();
   const [{ done, possible }, ids] = [ledger, new Set(rows.map(({ id }) => id))];
-  for (const { id } of ofKind(done, 'insert')) {
+  const unlisted = done.filter(({ id }) => !listed.has(id));
+  for (const { id } of ofKind(unlisted, 'insert')) {
     if (!ids.has(id as string) && !ofKind(possible, 'delete', id)[0]) {
       onFault(`the row ${id} is lost`);
     }
   }
-  for (const { id } of ofKind(done, 'delete')) {
+  for (const { id } of ofKind(unlisted, 'delete')) {
     if (ids.has(id as string)) onFault(`the deleted row ${id} is back`);
   }
-  for (const row of rows.filter(({ pair }) => !pair)) await auditExpense(parts, row);
+  for (const row of rows.filter(({ id, pair }) => !pair && !listed.has(id))) {
+    await auditExpense(parts, row);
+  }
   for (const pair of new Set(ofKind(done, 'settle').map(({ id }) => id))) {
     const { length } = rows.filter(row => row.pair === pair);
+    // The rule against a second payment is in an action's code, which a merge does not run.
+    if (oldFolder?.isContested(ofKind(possible, 'settle', pair)) && length <= 2) continue;
     if (length !== 1) onFault(`${pair} has ${length} payments`);
   }
-  await auditKitty(parts);
+  if (!listed.has('kitty')) await auditKitty(parts);
   await auditNotes(parts);
-  const conflicts = [...(await page.ring.conflicts()), ...(await page.entries.conflicts())];
-  if (conflicts[0]) {
-    onFault(`conflicts without a mishap: ${JSON.stringify(conflicts).slice(0, 200)}`);
+}
+
+/** The rows in conflict. Only those may be listed that both sides of a fork have touched. */
+async function listedKeys({ page, ledger, oldFolder, onFault }: AuditParts): Promise<Set<unknown>> {
+  const conflicts = await page.ring.conflicts();
+  for (const conflict of [...conflicts, ...(await page.entries.conflicts())]) {
+    const { collection, key = conflict.id, kept, other } = conflict as Partial<Conflict>;
+    const { pair } = (other ?? kept ?? {}) as Partial<Entry>;
+    if (oldFolder?.isContested(editsOf(ledger, collection, pair || key))) continue;
+    onFault(`a false conflict: ${JSON.stringify(conflict).slice(0, 300)}`);
   }
+  return new Set(conflicts.map(({ key }) => key));
 }
 
 /** Each field has the value of an edit that no later one has replaced, and the photo opens. */
@@ -79,11 +93,10 @@ async function auditExpense(parts: AuditParts, row: Entry): Promise<void> {
   onFault(`the photo of edit ${source.number} does not open: ${opens}`);
 }
 
-function mayLackPhoto({ hadNoQuota, group }: AuditParts, edit: Edit): boolean {
+/** Only a stranger, who does not return, may have a file that did not fit or was in a lost folder. */
+function mayLackPhoto({ hadNoQuota, group, oldFolder }: AuditParts, edit: Edit): boolean {
   const { tab, atMs, doneMs = group.sim.nowMs } = edit;
-  // A file that does not fit stays with its keepers, and a stranger does not return.
-  if (tab.isStranger) return hadNoQuota(atMs, doneMs);
-  return doneMs - atMs > COLLECTED_MS;
+  return tab.isStranger && (hadNoQuota(atMs, doneMs) || oldFolder?.isOnLostSide(edit) === true);
 }
 
 /** The kitty has each committed payment once, and any subset of those whose outcome nobody has seen. */

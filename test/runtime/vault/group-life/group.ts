@@ -123,7 +123,11 @@ export class Tab {
       group.uncaught.push(`${this.name}: ${error.message}`);
     };
     Reflect.set(ring.environment, 'reportError', onUncaught);
-    ring.on('problem', ({ error }) => this.problems.push(error.code));
+    ring.on('problem', ({ error }) => {
+      group.say(this.name, 'has a problem:', error.message);
+      this.problems.push(error.code);
+      if (error.code === 'handler-failed') onUncaught(error);
+    });
     const onError = (error: unknown): void => group.say(this.name, 'onError', String(error));
     return (this.page = openBook(group, ring, version, onError));
   }

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { seedsTo } from '../../../support/scale.ts';
+import { isLong, seedsTo } from '../../../support/scale.ts';
 import { runLife } from './life.ts';
 
 describe('the life of a group', () => {
@@ -11,6 +11,16 @@ describe('the life of a group', () => {
       for (const name of ['committed', 'rejected', 'offlineStarts', 'checkedVisits']) {
         expect(counts[name], name).to.be.above(0);
       }
+    });
+  }
+
+  for (const seed of seedsTo(5)) {
+    it(`lists only the rows that both sides of a fork have touched (seed ${seed})`, async () => {
+      const { violations } = await runLife(seed, {
+        hasOldFolder: true,
+        visitCount: isLong ? 40 : 20,
+      });
+      expect(violations).to.eql([]);
     });
   }
 });

@@ -17,6 +17,7 @@ import { codeOf, DAY_MS, Group, HOUR_MS, type Tab } from './group.ts';
 import { Ledger, type Edit } from './ledger.ts';
 import { editNote } from './notes.ts';
 import { restoreBackup, takeBackup, type Backup } from './restores.ts';
+import { OldFolder } from './old-folder.ts';
 
 export const INGREDIENTS = {
   photos: 'expenses have photos',
@@ -45,6 +46,8 @@ export type LifeOptions = {
   readonly visitCount?: number;
   /** Ingredients to leave out, to find the cause of a violation. */
   readonly without?: readonly Ingredient[];
+  /** Whether the operator puts an old folder back. A merge then lists the rows that both sides have changed. */
+  readonly hasOldFolder?: boolean;
   readonly isVerbose?: boolean;
 };
 
@@ -79,18 +82,21 @@ class Life {
   readonly #noQuota = { fromMs: Infinity, toMs: Infinity };
   readonly #counts = { checkedVisits: 0, checkedWhileFull: 0, offlineStarts: 0, newLinks: 0 };
   #backup: Backup | undefined;
+  #oldFolder: OldFolder | undefined;
   #number = 0;
   /** The tab that changes the link during today's visits. */
   #linkChanger: Tab | undefined;
   /** The last time at which the server was down, or the link was being changed. */
   #disturbedMs = -1;
 
-  constructor(seed: number, { visitCount = 40, without = [], isVerbose = false }: LifeOptions) {
+  constructor(seed: number, options: LifeOptions) {
+    const { visitCount = 40, without = [], hasOldFolder = false, isVerbose = false } = options;
     const group = (this.group = new Group(seed, { isVerbose }));
     this.#ledger = new Ledger(group);
     this.#random = new Random(seed).fork().fork();
     this.#visitCount = visitCount;
-    this.#without = without;
+    // A restore discards the writes by which the merge of a fork is judged.
+    this.#without = hasOldFolder ? [...without, 'restore'] : without;
     this.#people = ['Ann', 'Bob', 'Cy', 'Di'].map(name => group.addTab(name));
     this.#secondTabs = new Map(
       this.#people.map(tab => [tab, group.addTab(`${tab.name}2`, { browser: tab.browser })]),
@@ -99,6 +105,10 @@ class Life {
       const number = Math.floor(this.#random.between(from, to) * visitCount);
       if (this.#has(ingredient)) this.#plan.set(change, number);
     };
+    if (hasOldFolder) {
+      const copied = Math.floor(this.#random.between(0.2, 0.5) * visitCount);
+      this.#plan.set('copy', copied).set('old folder', copied + 3 + this.#random.below(6));
+    }
     plan('deploy', 'schema', 0.2, 0.7);
     plan('new link', 'secret', 0.2, 0.8);
     plan('full', 'full', 0.2, 0.5);
@@ -177,10 +187,13 @@ class Life {
     this.#applyPlan();
     if (this.#isDue('backup')) this.#backup = await takeBackup(this.group);
     if (this.#isDue('restore')) await restoreBackup(this.group, this.#ledger, this.#backup!);
+    if (this.#isDue('old folder')) await this.#putBack();
+    if (this.#isDue('copy')) this.#oldFolder = await OldFolder.copy(this.group);
     const tabs = this.#chooseVisitors();
     this.#setSlow(this.#maybe('slow', 0.4));
     const restart = this.#maybe('restarts', 0.3) ? this.#restartSoon() : null;
-    const changesLink = !restart && !tabs[0]!.isStranger && this.#isDue('new link');
+    const changesLink =
+      !restart && !this.#oldFolder?.isOpen && !tabs[0]!.isStranger && this.#isDue('new link');
     this.#linkChanger = changesLink ? tabs[0] : undefined;
     const visits = tabs.map(async (tab, index) => {
       await sim.sleep(index === 0 ? 0 : random.between(0, 6_000));
@@ -192,6 +205,30 @@ class Life {
     else if (this.#maybe('together', 0.2)) return sim.sleep(random.between(200, 5_000));
     if (this.#maybe('restarts', 0.5)) this.group.restartServer();
     await sim.sleep(random.between(1, 48) * HOUR_MS);
+  }
+
+  /** Mostly strangers come first, on different days, and make a fork. Otherwise a member repairs the vault. */
+  async #putBack(): Promise<void> {
+    const [{ group }, random] = [this, this.#random];
+    this.#setSlow(false);
+    const witness = random.pick(this.#people);
+    if (witness.host) group.sim.setClockOffset(witness.host, 0);
+    await (this.#oldFolder ??= await OldFolder.copy(group)).putBack(witness);
+    for (let count = random.pick([0, 1, 2, 3, 3]); count > 0; count--) {
+      await group.sim.sleep(1.1 * DAY_MS);
+      await this.#visit(group.addTab(`early${count}`, { isStranger: true }));
+    }
+  }
+
+  /** Called every few hundred milliseconds while a page is open. */
+  #look(tab: Tab): void {
+    const oldFolder = this.#oldFolder;
+    if (oldFolder?.isOpen) this.#disturbedMs = Math.max(this.#disturbedMs, this.group.sim.nowMs);
+    else if (tab.page?.ring.snapshot().vault?.status === 'unusable') {
+      this.#fault('the vault is unusable');
+    }
+    oldFolder?.look(tab);
+    if (tab.page) this.#ledger.readOutbox(tab);
   }
 
   #chooseVisitors(): Tab[] {
@@ -282,10 +319,7 @@ class Life {
     };
     while (sim.nowMs < startMs + stayMs || isWaiting()) {
       await sim.sleep(random.between(100, 500));
-      if (tab.page) this.#ledger.readOutbox(tab);
-      if (tab.page?.ring.snapshot().vault?.status === 'unusable') {
-        this.#fault('the vault is unusable');
-      }
+      this.#look(tab);
     }
     if (isUndisturbed()) this.#checkAnswers(tab, answers, isPatient);
     const how = this.#maybe('crashes', 0.5) ? 'crash' : 'close';
@@ -308,8 +342,7 @@ class Life {
       photoBytes: this.#has('photos') ? random.pick([6_000, 100_000]) : 0,
       debt: `debt ${this.#number >> 3}`,
     };
-    const byTime = page.entries.where({}).orderBy('atMs').all({ consistency: 'linearizable' });
-    void byTime.then(() => 'ok', codeOf).then(outcome => (answers.read = outcome));
+    void this.#read(page).then(outcome => (answers.read = outcome));
     answers.payment = await payIn(parts);
     answers.deletion = await deleteOne(parts);
     if (parts.hasNote) void editNote(parts);
@@ -317,6 +350,20 @@ class Life {
       await this.group.sim.sleep(random.between(0, stayMs / 2.5));
       if (tab.page === page) await editOnce(parts);
     }
+  }
+
+  /** A page that goes offline may have run the vault, and calls wait for its successor. So a person then asks once more. */
+  async #read({ entries }: Book): Promise<string> {
+    const startMs = this.group.sim.nowMs;
+    const read = (): Promise<string> =>
+      entries
+        .where({})
+        .orderBy('atMs')
+        .all({ consistency: 'linearizable' })
+        .then(() => 'ok', codeOf);
+    const outcome = await read();
+    const hasOneVanished = [...this.#offlineMs.values()].some(atMs => atMs >= startMs);
+    return outcome === 'timeout' && hasOneVanished ? read() : outcome;
   }
 
   async #changeLink(tab: Tab, { ring }: Book): Promise<void> {
@@ -365,7 +412,7 @@ class Life {
       await group.sim.sleep(2_000);
       const noQuota = this.#noQuota;
       await audit({
-        ...{ group, ledger: this.#ledger, page },
+        ...{ group, ledger: this.#ledger, page, oldFolder: this.#oldFolder },
         hadNoQuota: (fromMs, toMs) => fromMs < noQuota.toMs && toMs > noQuota.fromMs,
         onFault: text => this.#fault(text),
       });
@@ -388,7 +435,7 @@ class Life {
       page.box.state.status !== 'online' || page.box.state.pending.length > 0;
     for (let second = 0; second < 60 && (second < 4 || isBusy()); second++) {
       await sim.sleep(1_000);
-      this.#ledger.readOutbox(tab);
+      this.#look(tab);
     }
     if (isBusy()) this.#fault(`${tab.name} is stuck: ${stateOf(page)}`);
     const view = await group.within(5_000, viewOf(page).catch(codeOf));

@@ -1,0 +1,98 @@
+// A group that only ever comes for some seconds.
+import { expect } from 'chai';
+import { drive, type Drive } from '../../../src/apps/drive/index.ts';
+import { openFiles } from '../../../src/services/files/index.ts';
+import { DAY_MS, Group } from './group-life/group.ts';
+import { census } from './group-life/sizes.ts';
+
+function inGroup(work: (group: Group) => Promise<void>) {
+  return (): Promise<void> => {
+    const group = new Group(1);
+    return group.drive(() => work(group));
+  };
+}
+
+describe('a vault with visits of ten seconds', () => {
+  it(
+    'forgets deleted rows, their files, and the devices that came once',
+    inGroup(async group => {
+      const ann = group.addTab('Ann');
+      const pass = async (days: readonly number[]): Promise<void> => {
+        for (const count of days) {
+          await group.sim.sleep(count * DAY_MS);
+          await ann.visit(async () => {});
+        }
+      };
+      await ann.visit(page => page.add('first'));
+      await pass([2, 2]);
+      const before = await census(group);
+      await group.addTab('guest').visit(async page => {
+        await page.add('lunch', await page.addPhoto(1, 100_000));
+        await page.box.flush();
+      });
+      await ann.visit(async page => {
+        await page.entries.insertAll(
+          Array.from({ length: 100 }, (_, i) => ({ id: `r${i}`, atMs: i, title: '', pair: '' })),
+        );
+        await page.entries.where({}).delete();
+        await page.add('first');
+      });
+      await pass([2, 2, 2, 31, 31, 60, 2, 2, 2]);
+      const after = await census(group);
+      expect(after.deletions).to.equal(0);
+      expect(after.keys.length, "only the guest's receipt is new").to.equal(before.keys.length + 1);
+      expect(group.log.files.pieces.size).to.equal(0);
+    }),
+  );
+
+  it(
+    "empties a drive's old trash, but not by one wrong clock",
+    inGroup(async group => {
+      const [{ sim }, ann] = [group, group.addTab('Ann')];
+      const visit = <T>(work: (papers: Drive) => Promise<T>): Promise<T> =>
+        ann.visit(
+          async ({ ring }) => {
+            const papers = drive(await openFiles(ring), 'papers');
+            await sim.sleep(9_000);
+            return work(papers);
+          },
+          { stayMs: 0 },
+        );
+      await visit(papers => papers.write('a.txt', 'old').then(() => papers.remove('a.txt')));
+      sim.setClockOffset(ann.host!, 400 * DAY_MS);
+      expect(await visit(papers => papers.trash())).to.have.length(1);
+      sim.setClockOffset(ann.host!, 0);
+      await sim.sleep(31 * DAY_MS);
+      expect(await visit(papers => papers.trash())).to.eql([]);
+    }),
+  );
+
+  for (const dayCount of [10, 200]) {
+    it(
+      `commits a pending edit with its photo, which others have collected in ${dayCount} days`,
+      inGroup(async group => {
+        const [{ sim, log }, ann, bob] = [group, group.addTab('Ann'), group.addTab('Bob')];
+        await ann.visit(page => page.add('first'));
+        const addAndLeave = async (page: Awaited<ReturnType<typeof bob.open>>): Promise<void> => {
+          await sim.sleep(2_000);
+          await page.add('lunch', await page.addPhoto(1, 100_000));
+          const { records } = bob.host!.serviceData.get('offline') as {
+            records: Map<string, unknown>;
+          };
+          while (![...records.keys()].some(key => key.startsWith('action/'))) await sim.sleep(5);
+        };
+        await bob.visit(addAndLeave, { stayMs: 0 });
+        expect(log.files.pieces.size).to.be.above(0);
+        for (let i = 0; i < 5; i++) {
+          await sim.sleep((dayCount / 5) * DAY_MS);
+          expect(await ann.visit(page => page.entries.get('lunch'))).to.equal(undefined);
+        }
+        expect(
+          await bob.visit(({ box }) => box.flush().then(() => box.state.rejected), { stayMs: 0 }),
+        ).to.eql([]);
+        const photo = await group.addTab('new').visit(page => page.entries.file('lunch', 'photo'));
+        expect(photo.size).to.equal(100_000);
+      }),
+    );
+  }
+});
