@@ -40,6 +40,8 @@ export class Editor {
   readonly notes: Documents;
   provider!: TabringProvider;
   number = 0;
+  /** The provider has said that the ring has ended, and that it saves nothing more. */
+  hasLeft = false;
   readonly #group: Scene;
   readonly #ring: Tabring;
 
@@ -82,7 +84,8 @@ export class Editor {
     this.provider = new TabringProvider(this.notes, this.name, doc);
     this.provider.awareness.destroy(); // Its timer runs in real time, and would keep the process alive.
     this.provider.on('ended', reason => {
-      if (reason === 'left') return;
+      this.hasLeft = reason === 'left';
+      if (this.hasLeft) return;
       this.#group.say(this.name, 'has ended:', reason);
       this.#group.words.counts[reason === 'deleted' ? 'endedDeleted' : 'endedRestored'] += 1;
       if (reason === 'deleted') this.number += 1;

@@ -42,7 +42,9 @@ export function editNote({
   const found = [...text.toJSON().matchAll(/<(\d+)>/g)];
   const word = found[0] && random.pick(found);
   const saved = (): Promise<void> =>
-    new Promise(resolve => ring.environment.after(BATCH_MS, resolve));
+    editor.hasLeft
+      ? Promise.reject(new Error('the editor has ended'))
+      : new Promise(resolve => ring.environment.after(BATCH_MS, resolve));
   if (deletesNotes && random.next() < 0.05) {
     for (const one of wordsIn(text.toJSON())) words.discarded.add(one);
     return ledger.save(tab, { kind: 'deleteNote', id: name }, () => editor.notes.delete(name));
