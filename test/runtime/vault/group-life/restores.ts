@@ -36,8 +36,12 @@ export async function restoreBackup(
   group.words.restore = { lineage, backupMs: atMs };
   for (const edit of ledger.possible) {
     if ((edit.doneMs ?? Infinity) < atMs || edit.kind === 'type') continue;
-    // An erasure that the restore has taken back must not return.
-    const isUndone = edit.kind === 'erase' && edit.state === 'done' && edit.atMs > atMs;
+    // An erasure that the restore has taken back must not return. A word that the backup lacks is gone either way.
+    const isUndone =
+      edit.kind === 'erase' &&
+      edit.state === 'done' &&
+      edit.atMs > atMs &&
+      (group.words.committed.get(edit.id as number)?.get(lineage) ?? Infinity) <= atMs;
     edit.state = isUndone ? 'rejected' : 'unsure';
   }
   await tab.visit(async () => {});
