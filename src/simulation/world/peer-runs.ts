@@ -79,6 +79,7 @@ export class PeerRuns {
       ...(layout && { onDisk: layout }),
       // The clock advances while the peer works.
       now: () => (readMs = Math.max(clocks.uptimeMs(host.id), readMs + CLOCK_STEP_MS)),
+      wallMs: () => clocks.readMs(host.id),
       random: () => random.next(),
       config: this.#configOf(owner, host),
       ...(owner?.version && { version: owner.version }),

@@ -8,7 +8,6 @@ import {
 } from '../../../../src/apps/yjs/index.ts';
 import type { Tabring } from '../../../../src/index.ts';
 import type { Outbox, RejectedAction } from '../../../../src/services/collections/index.ts';
-import { originOf } from '../../../../src/services/collections/remote/text-side.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
 
 export const wordsIn = (text: string): number[] =>
@@ -16,15 +15,16 @@ export const wordsIn = (text: string): number[] =>
 
 /** What any page has seen of the words. */
 export class Words {
-  /** For each word, the lineages in which it was committed while its document existed, with the first time. */
-  readonly committed = new Map<number, Map<string | null, number>>();
+  /** When each word was first seen committed, while its document existed. */
+  readonly committedMs = new Map<number, number>();
   readonly recovered = new Set<number>();
   /** The document of each word. */
   readonly documents = new Map<number, string>();
   /** The words that a person saw when they deleted the document. */
   readonly discarded = new Set<number>();
   readonly counts = { endedDeleted: 0, endedRestored: 0, rejectedTexts: 0 };
-  restore: { readonly lineage: string; readonly backupMs: number } | undefined;
+  /** The period whose commits the restore has taken back. */
+  undone: { readonly fromMs: number; readonly toMs: number } | undefined;
 }
 
 /** What an editor needs of its group. */
@@ -94,12 +94,11 @@ export class Editor {
   }
 
   #onCommitted(rows: readonly DocumentRow[]): void {
-    const [{ words, sim }, lineage] = [this.#group, originOf(this.#ring, 'notes')];
+    const { words, sim } = this.#group;
     const deleted = new Set(rows.flatMap(row => (row.isDeleted ? row.document : [])));
     for (const { bytes } of rows.filter(row => !deleted.has(row.document))) {
       for (const word of wordsIn(new TextDecoder().decode(bytes))) {
-        const times = words.committed.get(word) ?? new Map<string | null, number>();
-        words.committed.set(word, times.set(lineage, times.get(lineage) ?? sim.nowMs));
+        if (!words.committedMs.has(word)) words.committedMs.set(word, sim.nowMs);
       }
     }
   }

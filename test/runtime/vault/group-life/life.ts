@@ -363,7 +363,7 @@ class Life {
         .then(() => 'ok', codeOf);
     const outcome = await read();
     const hasOneVanished = [...this.#offlineMs.values()].some(atMs => atMs >= startMs);
-    return outcome === 'timeout' && hasOneVanished ? read() : outcome;
+    return ['timeout', 'no-majority'].includes(outcome) && hasOneVanished ? read() : outcome;
   }
 
   async #changeLink(tab: Tab, { ring }: Book): Promise<void> {

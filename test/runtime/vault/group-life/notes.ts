@@ -68,7 +68,7 @@ export async function auditNotes({
   ledger,
   onFault,
 }: AuditParts): Promise<void> {
-  const [{ edits, done, possible }, { restore }] = [ledger, words];
+  const [{ edits, done, possible }, { undone }] = [ledger, words];
   const texts = new Map<string, number[] | null>();
   for (const name of new Set(words.documents.values())) {
     const provider = new TabringProvider(page.editor.notes, name, new Y.Doc());
@@ -83,13 +83,13 @@ export async function auditNotes({
     edit.tab.isStranger ? edit.doneMs : edit.savedMs,
   );
   for (const { number } of saved) {
-    const [text, times] = [textOf(number), words.committed.get(number)];
+    const [text, committedMs] = [textOf(number), words.committedMs.get(number)];
     const count = text?.filter(word => word === number).length ?? 0;
     const isAccounted =
       ofKind(possible, 'erase', number).length > 0 ||
       words.recovered.has(number) ||
-      (text === null && (times !== undefined || words.discarded.has(number))) ||
-      (restore && (times?.get(restore.lineage) ?? 0) > restore.backupMs);
+      (text === null && (committedMs !== undefined || words.discarded.has(number))) ||
+      (undone && committedMs! > undone.fromMs && committedMs! <= undone.toMs);
     if (count > 1 || (count === 0 && !isAccounted)) {
       onFault(`the word ${number} stands ${count} times`);
     }

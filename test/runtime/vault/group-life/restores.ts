@@ -7,7 +7,6 @@ import type { Ledger } from './ledger.ts';
 
 export type Backup = {
   readonly bytes: Uint8Array;
-  readonly lineage: string;
   readonly atMs: number;
 };
 
@@ -15,14 +14,14 @@ export function takeBackup(group: Group): Promise<Backup> {
   const { sim } = group;
   return group.addTab('archivist', { isStranger: true }).visit(async ({ ring }) => {
     await sim.sleep(2_000);
-    return { bytes: await bytesOf(backUp(ring)), lineage: ring.lineage.id, atMs: sim.nowMs };
+    return { bytes: await bytesOf(backUp(ring)), atMs: sim.nowMs };
   });
 }
 
 export async function restoreBackup(
   group: Group,
   ledger: Ledger,
-  { bytes, lineage, atMs }: Backup,
+  { bytes, atMs }: Backup,
 ): Promise<void> {
   const { sim } = group;
   // This page sees all words that were committed before the restore.
@@ -33,7 +32,7 @@ export async function restoreBackup(
   stubs.replace(Date, 'now', () => wallMs);
   const restoring = sim.external(restoredTab(sim, bytes, { network: 'book', replace: true }));
   tab.host = (await restoring.finally(() => stubs.restore())).tab;
-  group.words.restore = { lineage, backupMs: atMs };
+  group.words.undone = { fromMs: atMs, toMs: sim.nowMs };
   for (const edit of ledger.possible) {
     if ((edit.doneMs ?? Infinity) < atMs || edit.kind === 'type') continue;
     // An erasure that the restore has taken back must not return. A word that the backup lacks is gone either way.
@@ -41,7 +40,7 @@ export async function restoreBackup(
       edit.kind === 'erase' &&
       edit.state === 'done' &&
       edit.atMs > atMs &&
-      (group.words.committed.get(edit.id as number)?.get(lineage) ?? Infinity) <= atMs;
+      (group.words.committedMs.get(edit.id as number) ?? Infinity) <= atMs;
     edit.state = isUndone ? 'rejected' : 'unsure';
   }
   await tab.visit(async () => {});
