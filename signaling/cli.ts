@@ -8,6 +8,7 @@ import { whenParentEnds } from './parent.ts';
 import { startSignaling, type SignalingOptions, type SignalingServer } from './server.ts';
 import { openSite } from './site.ts';
 import { checkVaults, deleteVault, listVaults, tableOf } from './vaults/operator/commands.ts';
+import { KEPT_DAYS } from './vaults/operator/backup-folder.ts';
 import { copyVaults } from './vaults/operator/copy.ts';
 import { isDatabase } from './vaults/vaults.ts';
 
@@ -23,8 +24,11 @@ async function main(): Promise<void> {
 async function outputOf(command: Exclude<Command, { type: 'serve' }>): Promise<string> {
   switch (command.type) {
     case 'copy': {
-      const { vaults, bytes } = await copyVaults(command.from, command.to, command);
-      return `vaults: ${vaults} copied to ${nameOf(command.to)} and checked, ${bytes} bytes`;
+      const { vaults, bytes, kept } = await copyVaults(command.from, command.to, command);
+      const copied = `vaults: ${vaults} copied to ${nameOf(command.to)} and checked, ${bytes} bytes`;
+      return kept
+        ? `${copied}\nvaults: ${kept} of the earlier backup are not in the source, and stay for ${KEPT_DAYS} days after their last copy`
+        : copied;
     }
     case 'check': {
       const { vaults, bytes } = await checkVaults(command.place);

@@ -13,6 +13,9 @@ const INCOMING = 'incoming';
 /** The next backup once it is checked. Its vaults count in place of those outside, until they are moved there. */
 export const COMPLETE = 'incoming-complete';
 
+/** A vault that the source lacks may have expired, or the storage is lost. So its last copy stays for this long. */
+export const KEPT_DAYS = 30;
+
 /** Creates the folder, also behind a link whose target is gone, and resolves with its real path. */
 export async function createTarget(path: string): Promise<string> {
   const link = await readlink(resolve(path)).catch(() => null); // Most paths are no link.
@@ -34,11 +37,14 @@ export async function markBackup(folder: string): Promise<void> {
   await syncFolder(folder);
 }
 
-/** Lets `fill` write a new backup, and puts it in the place of the folder's. Other files in the folder stay. */
+/**
+ * Lets `fill` write a new backup, and puts it in the place of the folder's. Other files in the folder stay. `kept` counts
+ * the vaults that only the earlier backup has, and that stay.
+ */
 export async function replaceBackup<Result>(
   folder: string,
   fill: (draft: string) => Promise<Result>,
-): Promise<Result> {
+): Promise<Result & { kept?: number }> {
   const check = async (): Promise<void> => {
     if (await isBackup(folder)) return;
     throw new Error(
@@ -52,13 +58,20 @@ export async function replaceBackup<Result>(
     await markBackup(folder);
     await moveIn(folder);
     await remove(draft);
-    const result = await fill(draft);
+    const result = await fill(draft).catch((cause: Error) => {
+      throw new Error(`The earlier backup is unchanged. ${cause.message}`, { cause });
+    });
     await rename(draft, join(folder, COMPLETE));
     await syncFolder(folder);
-    const kept = new Set(await vaultsIn(join(folder, COMPLETE)));
-    for (const id of await vaultsIn(folder)) if (!kept.has(id)) await discard(folder, id);
+    const copied = new Set(await vaultsIn(join(folder, COMPLETE)));
+    let kept = 0;
+    for (const id of (await vaultsIn(folder)).filter(one => !copied.has(one))) {
+      const ageMs = Date.now() - (await stat(join(folder, id))).mtimeMs;
+      if (ageMs > KEPT_DAYS * 86_400_000) await discard(folder, id);
+      else kept += 1;
+    }
     await moveIn(folder);
-    return result;
+    return { ...result, ...(kept > 0 && { kept }) };
   } finally {
     await remove(draft);
     await lock.release();

@@ -23,14 +23,18 @@ const OPTIONS = {
 const SAME = 'The source and the target must differ.';
 
 const DIFFERS =
-  'the target has this vault with other contents. Copy to an empty place, or pass --replace for an earlier backup';
+  "the target has this vault with other contents. In an earlier backup, pass --replace. In a server's storage, remove this vault first";
 
 /**
  * Copies the current log, blobs, files and access of each vault between folders or databases, and compares the copy with
  * what it has read. Servers may be using the source. It overwrites nothing, and skips a vault that was copied before. If
  * some vaults fail, it copies the others and then rejects. With `replaces`, a backup changes only if all succeed.
  */
-export function copyVaults(from: string, to: string, { replaces = false } = {}): Promise<Tally> {
+export function copyVaults(
+  from: string,
+  to: string,
+  { replaces = false } = {},
+): Promise<Tally & { kept?: number }> {
   return withSource(from, async source => {
     checkPlace(to);
     if (from === to) throw new Error(SAME);

@@ -64,7 +64,12 @@ export function describeOperator(name: string, newPlace: NewPlace): void {
       await log.append(NEXT, DURABLE);
       await log.files.put(A + A, NEXT);
       await assert.rejects(copyVaults(place, backup), /pass --replace/);
+      const copied = fs.readdirSync(backup).sort();
       for (const day of [1, 2]) await other.age(day, 0);
+      assert.equal((await copyVaults(place, backup, { replaces: true })).kept, 1);
+      assert.deepEqual(fs.readdirSync(backup).sort(), copied);
+      const longAgo = new Date(Date.now() - 31 * 86_400_000);
+      for (const name of copied) fs.utimesSync(join(backup, name), longAgo, longAgo);
       assert.deepEqual(await copyVaults(place, backup, { replaces: true }), {
         vaults: 1,
         bytes: 600,
