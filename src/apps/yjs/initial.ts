@@ -3,16 +3,18 @@ import * as Y from 'yjs';
 import { toHex } from '../../kit/bytes.ts';
 import { codeOf } from '../../kit/errors.ts';
 import { outbox } from '../../services/collections/index.ts';
+import { isSameValue } from '../../services/collections/remote/text-side.ts';
 import { insertBatch } from './backlog.ts';
 import { PART_BYTES, rowsOf, type DocumentRow } from './rows.ts';
 import { checks, type Space } from './space.ts';
 import { writtenBy } from './updates.ts';
 
 /*
- * Two rules give a document its initial content once.
+ * Three rules give a document its initial content once.
  *
  * 1. The Yjs client that writes it is a hash of the content. So equal content is the same update, wherever it is made.
  * 2. Online, its row has the same key for all, and the content is shown only when the first insert has won.
+ * 3. The winner saves it again as an ordinary batch. Both sides of a fork can have a winner, and a merge keeps one row.
  */
 
 /** After this time the content is shown although another insert may win. */
@@ -43,5 +45,8 @@ export async function saveInitial(
     await box.flush({ timeoutMs: COMMIT_MS });
   } catch (error) {
     if (codeOf(error) !== 'duplicate' && codeOf(error) !== 'timeout') throw error;
+    return;
   }
+  const stored = (await space.rows.localRows()).find(({ id }) => id === row?.id);
+  if (isSameValue(stored?.bytes, update)) await insertBatch(space, { document, update });
 }

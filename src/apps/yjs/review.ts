@@ -116,7 +116,7 @@ export class DocumentReview {
   /** Whether a rejection has text that is not saved. Otherwise it is dismissed. */
   #keeps({ action, failure: { code } }: Rejection): boolean {
     const row = rowOf(action);
-    if (idOf(action) === initialIdOf(row.document)) {
+    if (idOf(action) === initialIdOf(row.document) && code === 'duplicate') {
       // Another person's initial content has won. This one matters only if text builds on it.
       const isNeeded = this.#own.length > 1 && this.#has(addsTo, action);
       if (isNeeded) insertUpdate(this.#space, this.#revision, row, row.bytes);

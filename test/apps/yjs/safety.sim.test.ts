@@ -271,6 +271,49 @@ describe('shared text', () => {
     }),
   );
 
+  it(
+    'keeps the text of both sides of a fork that have given it different initial content',
+    inHome(async home => {
+      const write = async (page: Page, name: string): Promise<void> => {
+        append(await page.edit('a', { initial: doc => append({ doc }, name) }), ' wrote.');
+        await settle(home);
+        await home.night(page.ring);
+      };
+      const ann = await Page.open(home);
+      await ann.edit('b');
+      await settle(home);
+      const folder = home.sim.vault.log.copy();
+      await write(ann, 'Ann');
+      home.putBack(folder);
+      await write(await Page.open(home), 'Bob');
+      await Page.open(home, ann.ring);
+      await home.sim.sleep(30_000);
+      expect(await (await Page.open(home)).read()).to.be.oneOf([
+        'Ann wrote.Bob wrote.',
+        'Bob wrote.Ann wrote.',
+      ]);
+    }),
+  );
+
+  it(
+    'rejects its initial content in a full vault, and takes it later',
+    inHome(async home => {
+      home.sim.vault.log.dataBytesMax = 60_000;
+      const ann = await Page.open(home);
+      const long = await ann.edit();
+      append(long, photo(1, 200_000).image);
+      await settle(home);
+      await ann.edit('b', { initial: doc => append({ doc }, 'Title') });
+      await settle(home);
+      expect(ann.rejected).to.eql(['store-full: Title']);
+      await ann.notes.delete('a');
+      await home.sim.sleep(60_000);
+      await ann.box.retry(ann.box.state.rejected[0]!.id);
+      await settle(home);
+      expect([await ann.read('b'), ann.rejected]).to.eql(['Title', []]);
+    }),
+  );
+
   for (const how of ['erasing', 'deleting'] as const) {
     it(
       `makes room in a full vault by ${how}`,
