@@ -23,7 +23,7 @@ export async function viewOf({ entries, info, field, editor }: Book): Promise<st
 }
 
 export async function audit(parts: AuditParts): Promise<void> {
-  const { page, ledger, oldFolder, onFault } = parts;
+  const { group, page, ledger, oldFolder, onFault } = parts;
   const listed = await listedKeys(parts);
   const rows = await page.entries.where({}).all();
   const [{ done, possible }, ids] = [ledger, new Set(rows.map(({ id }) => id))];
@@ -34,7 +34,10 @@ export async function audit(parts: AuditParts): Promise<void> {
     }
   }
   for (const { id } of ofKind(unlisted, 'delete')) {
-    if (ids.has(id as string)) onFault(`the deleted row ${id} is back`);
+    // An insertion that a restore has taken back is sent again if it is still in its outbox, perhaps after the deletion.
+    const [insert] = ofKind(possible, 'insert', id);
+    const isSentAgain = group.words.undone && insert?.state === 'unsure' && !insert.doneMs;
+    if (ids.has(id as string) && !isSentAgain) onFault(`the deleted row ${id} is back`);
   }
   for (const row of rows.filter(({ id, pair }) => !pair && !listed.has(id))) {
     await auditExpense(parts, row);

@@ -1,5 +1,6 @@
 // The operator takes a backup, and restores it some visits later.
-import { backUp } from '../../../../src/snapshots/index.ts';
+import { openFiles } from '../../../../src/services/files/index.ts';
+import { backUp, restoreFiles } from '../../../../src/snapshots/index.ts';
 import { bytesOf, restoredTab } from '../../../snapshots/world.ts';
 import { Stubs } from '../../../support/stubs.ts';
 import type { Group } from './group.ts';
@@ -43,5 +44,5 @@ export async function restoreBackup(
       (group.words.committedMs.get(edit.id as number) ?? Infinity) <= atMs;
     edit.state = isUndone ? 'rejected' : 'unsure';
   }
-  await tab.visit(async () => {});
+  await tab.visit(async ({ ring }) => restoreFiles(await openFiles(ring), bytes));
 }
