@@ -2,7 +2,8 @@
 import { expect } from 'chai';
 import { drive, type Drive } from '../../../src/apps/drive/index.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
-import { DAY_MS, Group } from './group-life/group.ts';
+import type { Book } from './group-life/book.ts';
+import { DAY_MS, Group, type Tab } from './group-life/group.ts';
 import { census } from './group-life/sizes.ts';
 
 function inGroup(work: (group: Group) => Promise<void>) {
@@ -10,6 +11,17 @@ function inGroup(work: (group: Group) => Promise<void>) {
     const group = new Group(1);
     return group.drive(() => work(group));
   };
+}
+
+/** The page closes when its edit has left the waiting room for the outbox. */
+function leaveBeforeCommit({ sim }: Group, tab: Tab): Promise<void> {
+  const work = async (page: Book): Promise<void> => {
+    await sim.sleep(2_000);
+    await page.add('lunch', await page.addPhoto(1, 100_000));
+    const { records } = tab.host!.serviceData.get('offline') as { records: Map<string, unknown> };
+    while (![...records.keys()].some(key => key.startsWith('action/'))) await sim.sleep(5);
+  };
+  return tab.visit(work, { stayMs: 0 });
 }
 
 describe('a vault with visits of ten seconds', () => {
@@ -73,15 +85,7 @@ describe('a vault with visits of ten seconds', () => {
       inGroup(async group => {
         const [{ sim, log }, ann, bob] = [group, group.addTab('Ann'), group.addTab('Bob')];
         await ann.visit(page => page.add('first'));
-        const addAndLeave = async (page: Awaited<ReturnType<typeof bob.open>>): Promise<void> => {
-          await sim.sleep(2_000);
-          await page.add('lunch', await page.addPhoto(1, 100_000));
-          const { records } = bob.host!.serviceData.get('offline') as {
-            records: Map<string, unknown>;
-          };
-          while (![...records.keys()].some(key => key.startsWith('action/'))) await sim.sleep(5);
-        };
-        await bob.visit(addAndLeave, { stayMs: 0 });
+        await leaveBeforeCommit(group, bob);
         expect(log.files.pieces.size).to.be.above(0);
         for (let i = 0; i < 5; i++) {
           await sim.sleep((dayCount / 5) * DAY_MS);
@@ -95,4 +99,22 @@ describe('a vault with visits of ten seconds', () => {
       }),
     );
   }
+
+  it(
+    'uploads that photo again while later photos wait for the outbox to be online',
+    inGroup(async group => {
+      const bob = group.addTab('Bob');
+      await bob.visit(page => page.add('first'));
+      await leaveBeforeCommit(group, bob);
+      group.setOffline(bob, true);
+      const page = await bob.open();
+      for (const number of [2, 3, 4]) {
+        await page.add(`meal ${number}`, await page.addPhoto(number, 6_000));
+      }
+      await group.sim.sleep(120_000);
+      group.setOffline(bob, false);
+      await page.box.flush({ timeoutMs: 120_000 });
+      expect(await page.entries.where({}).count()).to.equal(5);
+    }),
+  );
 });

@@ -30,8 +30,8 @@ export class PeerRoom implements OfflineFiles {
       signal: leaveSignal(ring),
       saved: this.#saved,
       upload: (id, _, signal, isOnce) => {
-        const upload = (): Promise<void> =>
-          isOnce ? this.#attempt(id, signal) : this.#upload(id, signal);
+        if (isOnce) return this.#attempt(id, signal);
+        const upload = (): Promise<void> => this.#upload(id, signal);
         return prefix
           ? waitForLock(navigator.locks, `${prefix}upload/${id}`, { signal }, upload)
           : upload();

@@ -189,8 +189,11 @@ export class WaitingRoom {
     const { upload, environment } = this.#ports;
     const rows = action.order?.rows ?? [];
     for (const id of action.files ?? []) {
+      // Waiting edits keep their turn until the outbox is online. So the outbox itself must not wait for one.
       const send = (): Promise<void> =>
-        this.#inTurn(id, () => upload(id, rows, signal, !makeRoom), signal);
+        makeRoom
+          ? this.#inTurn(id, () => upload(id, rows, signal, false), signal)
+          : upload(id, rows, signal, true);
       await send().catch(async (error: unknown) => {
         if (!makeRoom || codeOf(error) !== 'over-quota') throw error;
         await makeRoom();
