@@ -44,5 +44,10 @@ export async function restoreBackup(
       (group.words.committedMs.get(edit.id as number) ?? Infinity) <= atMs;
     edit.state = isUndone ? 'rejected' : 'unsure';
   }
+  await tab.visit(async () => {});
+  // A full vault refuses files, so the operator raises its limit for them.
+  const { dataBytesMax } = group.log;
+  group.log.dataBytesMax = 2 ** 26;
   await tab.visit(async ({ ring }) => restoreFiles(await openFiles(ring), bytes));
+  group.log.dataBytesMax = dataBytesMax;
 }
