@@ -287,6 +287,13 @@ class Signaling {
         requireMethod(request, response, ['GET', 'HEAD']);
         request.url = path;
         return this.#pages.handle(request, response);
+      case this.#path + VAULT_PATH:
+      case `${this.#path}/peerjs`:
+        throw new Refusal(
+          404,
+          'not-found',
+          'This path is a websocket. A proxy must forward the header Upgrade.',
+        );
       default:
         throw new Refusal(404, 'not-found', `Unknown path. The base path is ${this.#path || '/'}.`);
     }

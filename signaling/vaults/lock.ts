@@ -18,7 +18,7 @@ const BEAT_MS = 1_000;
 /** A lock that is not touched for this many beats is taken over. */
 const STALE_BEAT_COUNT = 5;
 
-const IN_USE = 'another signaling server uses this folder';
+const IN_USE = 'another signaling server uses this folder, or a copy into it is running';
 
 export class LockLost extends VaultRefusal {
   constructor() {
