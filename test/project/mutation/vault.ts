@@ -29,8 +29,8 @@ export const vaultForksArea: Area = {
   mutants: mutantsOf({
     'src/runtime/vault/log-history.ts': {
       'every-log-contains-the-copy': {
-        source: `(historyOf(log).get(run) ?? -1) >= last;`,
-        replacement: `(historyOf(log).get(run) ?? last) >= last;`,
+        source: `const known = historyOf(log).get(run);`,
+        replacement: `const known = historyOf(log).get(run) ?? last;`,
         why: 'A log that has never had a run counts as containing it, so the writes of one side vanish.',
       },
     },

@@ -129,7 +129,7 @@ describe('a URL that a proxy has rewritten', () => {
 describe('a proxy that drops the header Upgrade', () => {
   it('is named as the cause', async t => {
     const { server } = await start(t, {});
-    for (const path of ['/vault', '/peerjs']) {
+    for (const path of ['/signaling/vault', '/signaling/peerjs']) {
       const response = await fetch(`http://127.0.0.1:${server.port}${path}`);
       assert.match(await response.text(), /must forward the header Upgrade/);
     }
