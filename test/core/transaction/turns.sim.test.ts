@@ -113,8 +113,12 @@ for (const [placement, join] of Object.entries({ compact: JOIN, spread: SPREAD }
 describe('turns', () => {
   it('serve thirty browsers that increment one key at once, in two round trips each', () =>
     withRings({ count: 30, ...FAR, settleMs: 20_000 }, async (rings, sim) => {
-      const all = Promise.all(rings.map(ring => add(ring)));
-      assert.ok((await timed(sim, all)) < 30 * 2.5 * TRIP_MS);
+      const endsMs: number[] = [];
+      const all = Promise.all(rings.map(ring => add(ring).finally(() => endsMs.push(sim.nowMs))));
+      // Up to ten of the last commits take longer, so the total is 67 to 77 round trips, depending on the seed.
+      assert.ok((await timed(sim, all)) < 30 * 2.75 * TRIP_MS);
+      const gapsMs = ascending(times(29, i => endsMs[i + 1]! - endsMs[i]!));
+      assert.ok(gapsMs[14]! < 2.25 * TRIP_MS, `the median is ${gapsMs[14]} ms`);
       assert.deepEqual(
         ascending(await all),
         times(30, i => i + 1),
