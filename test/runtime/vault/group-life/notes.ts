@@ -41,10 +41,9 @@ export function editNote({
   const { text, name } = editor;
   const found = [...text.toJSON().matchAll(/<(\d+)>/g)];
   const word = found[0] && random.pick(found);
+  // If the ring ends first, the edit may or may not be saved, as after a crash.
   const saved = (): Promise<void> =>
-    editor.hasLeft
-      ? Promise.reject(new Error('the editor has ended'))
-      : new Promise(resolve => ring.environment.after(BATCH_MS, resolve));
+    new Promise(resolve => ring.environment.after(BATCH_MS, () => editor.hasLeft || resolve()));
   if (deletesNotes && random.next() < 0.05) {
     for (const one of wordsIn(text.toJSON())) words.discarded.add(one);
     return ledger.save(tab, { kind: 'deleteNote', id: name }, () => editor.notes.delete(name));
