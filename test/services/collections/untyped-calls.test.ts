@@ -39,21 +39,12 @@ describe('a call that only the types refuse', () => {
   it("sorts in the direction 'desc' or 'asc'", async () => {
     const warnings = await warningsOf(v.object(fields), async (rows, store) => {
       const firsts = [
-        await rows
-          .where({})
-          .orderBy('day', 'desc' as never)
-          .first(),
+        await rows.where({}).orderBy('day', 'desc').first(),
         await rows
           .where({})
           .orderBy('day', 'ASC' as never)
           .first(),
-        await store.transaction(tx =>
-          rows
-            .in(tx)
-            .where({})
-            .orderBy('day', 'desc' as never)
-            .first(),
-        ),
+        await store.transaction(tx => rows.in(tx).where({}).orderBy('day', 'desc').first()),
       ];
       expect(firsts.map(row => row?.['id'])).to.deep.equal([2, 1, 2]);
     });

@@ -83,11 +83,11 @@ describe('ServerBootstrap', () => {
       // The browser prints a line for each attempt, and nothing else is printed. Eight attempts are
       // at least 5 s apart, the first four half a second.
       const startedAt = performance.now();
-      const { log } = tab.tab;
-      const linesAt = log.length;
-      const isQuiet = (): boolean => log.slice(linesAt).every(line => /ERR_CONNECTION/.test(line));
-      while (log.length < linesAt + 8) await sleep(50);
-      assert.ok(isQuiet(), log.slice(linesAt).join());
+      const lines: string[] = [];
+      tab.tab.page.on('console', message => lines.push(message.text()));
+      while (lines.length < 8) await sleep(50);
+      const others = lines.filter(line => !/ERR_CONNECTION/.test(line));
+      assert.deepEqual(others, []);
       assert.ok(performance.now() - startedAt > 4_000, 'it asks too often');
       assert.deepEqual(await tab.tab.evaluate(() => pageLab.traces), []);
       await scene.startServer();
