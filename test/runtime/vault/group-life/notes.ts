@@ -81,13 +81,18 @@ export async function auditNotes({
   const saved = ofKind(edits, 'type').filter(edit =>
     edit.tab.isStranger ? edit.doneMs : edit.savedMs,
   );
-  for (const { number } of saved) {
+  for (const { number, atMs } of saved) {
     const [text, committedMs] = [textOf(number), words.committedMs.get(number)];
     const count = text?.filter(word => word === number).length ?? 0;
     const isAccounted =
       ofKind(possible, 'erase', number).length > 0 ||
       words.recovered.has(number) ||
       (text === null && (committedMs !== undefined || words.discarded.has(number))) ||
+      // A restore brings a deleted document back, but without the words that came after the backup.
+      (undone &&
+        words.discarded.has(number) &&
+        (committedMs ?? Infinity) > undone.fromMs &&
+        atMs < undone.toMs) ||
       (undone && committedMs! > undone.fromMs && committedMs! <= undone.toMs);
     if (count > 1 || (count === 0 && !isAccounted)) {
       onFault(`the word ${number} stands ${count} times`);
