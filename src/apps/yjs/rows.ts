@@ -97,7 +97,7 @@ export function rowOf({ args }: { readonly args: unknown }): DocumentRow {
 /** Whether a compaction can free as much as this row adds. */
 export function makesRoom(row: DocumentRow): boolean {
   if (row.partCount > 1) return false;
-  const erases = erasedBy(new StoredUpdate('', [row])) >= row.bytes.length;
+  const erases = erasedByRow(row) >= row.bytes.length;
   return erases || attempt(() => addsTo(new Y.Doc(), row.bytes)) === false;
 }
 
@@ -140,6 +140,11 @@ export function wasteOf(update: Uint8Array, erasedBytes = 0): number {
 /** What a new update has erased, by its `waste`. */
 export function erasedBy({ waste, size, rows }: StoredUpdate): number {
   return Math.max(0, waste - size + (rows.length - 1) * ROW_BYTES);
+}
+
+/** The same for an update of one row. */
+export function erasedByRow(row: DocumentRow): number {
+  return erasedBy(new StoredUpdate('', [row]));
 }
 
 export function sum<T>(items: readonly T[], of: (item: T) => number): number {

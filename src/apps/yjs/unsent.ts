@@ -2,7 +2,16 @@ import { outbox, type PendingAction } from '../../services/collections/index.ts'
 import { revise } from '../../services/collections/remote/text-side.ts';
 import type { Inserts, Revision } from '../../services/collections/remote/text-side.ts';
 import { initialIdOf } from './initial.ts';
-import { groupBy, ROW_BYTES, rowOf, rowsOf, sum, updateIdOf, type DocumentRow } from './rows.ts';
+import {
+  erasedByRow,
+  groupBy,
+  ROW_BYTES,
+  rowOf,
+  rowsOf,
+  sum,
+  updateIdOf,
+  type DocumentRow,
+} from './rows.ts';
 import { hasEnded, type Space } from './space.ts';
 import { attempt, merge } from './updates.ts';
 
@@ -44,7 +53,7 @@ function mergeRuns(space: Space, { pending }: Inserts<DocumentRow>, revision: Re
     const rows = run.map(rowOf);
     const update = attempt(() => merge(rows.map(({ bytes }) => bytes)));
     if (!update) continue;
-    const erased = sum(rows, row => Math.max(0, row.waste - ROW_BYTES - row.bytes.length));
+    const erased = sum(rows, erasedByRow);
     const [merged] = rowsOf(space.environment, update, {
       document: (rows[0] as DocumentRow).document,
       waste: ROW_BYTES + update.length + erased,
