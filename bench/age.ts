@@ -1,9 +1,9 @@
 import { serialize } from 'node:v8';
 import type { Tabring } from '../src/index.ts';
 import { closedNetworkFrom } from '../src/runtime/closed-network.ts';
-import { itemsIn, packBlock, parseBlock } from '../src/runtime/vault/block.ts';
-import { LogMemory } from '../src/runtime/vault/log-memory.ts';
-import { readCopy } from '../src/runtime/vault/read-log.ts';
+import { itemsIn, packBlock, parseBlock } from '../src/runtime/vault/log/block.ts';
+import { LogMemory } from '../src/runtime/vault/copy/log-memory.ts';
+import { readCopy } from '../src/runtime/vault/log/read-log.ts';
 import { collection, outbox } from '../src/services/collections/index.ts';
 import { Simulation, type SimulatedPeer } from '../src/simulation/index.ts';
 import type { SimulatedShelf } from '../src/simulation/world/simulated-shelf.ts';

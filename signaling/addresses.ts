@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Creations } from '../src/runtime/vault/vault-server.ts';
+import type { Creations } from '../src/runtime/vault/server/vault-server.ts';
 import { Budget } from './budget.ts';
 
 /** One address may use this part of a limit. That is enough for a class, and leaves room even if two processes each grant it. */

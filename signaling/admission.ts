@@ -1,4 +1,4 @@
-import { refusalOf, type Access } from '../src/runtime/vault/stored-log.ts';
+import { refusalOf, type Access } from '../src/runtime/vault/server/stored-log.ts';
 import { Refusal } from './protocol.ts';
 import { hashOf } from './vaults/files.ts';
 import type { Vaults } from './vaults/vaults.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, open, readdir, readFile, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Access } from '../../src/runtime/vault/stored-log.ts';
+import type { Access } from '../../src/runtime/vault/server/stored-log.ts';
 
 /** What the name of a segment's file says. Each replacement of the log begins a generation. */
 export type SegmentName = {

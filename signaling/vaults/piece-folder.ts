@@ -5,7 +5,7 @@ import {
   FILE_PIECE_BYTES_MAX,
   FILE_PREFIX_CHARS,
 } from '../../src/runtime/vault/frames.ts';
-import type { StoredFiles } from '../../src/runtime/vault/stored-log.ts';
+import type { StoredFiles } from '../../src/runtime/vault/server/stored-log.ts';
 import type { Disk } from './disk-guard.ts';
 import { createFolder, namesIn, PIECES, Queue, syncFolder, unlessMissing } from './files.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, sum, type Usage } from './limits.ts';

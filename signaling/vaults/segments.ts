@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { READ_BYTES } from '../../src/runtime/vault/frames.ts';
-import type { AppendOptions } from '../../src/runtime/vault/stored-log.ts';
+import type { AppendOptions } from '../../src/runtime/vault/server/stored-log.ts';
 import { Queue, startOf, syncFolder, type SegmentName } from './files.ts';
 import type { FolderLock } from './lock.ts';
 import { checkFollows } from './records.ts';

@@ -11,7 +11,11 @@ import {
   type ServerFrame,
   type TabFrame,
 } from '../../src/runtime/vault/frames.ts';
-import type { Attendee, Creations, VaultServer } from '../../src/runtime/vault/vault-server.ts';
+import type {
+  Attendee,
+  Creations,
+  VaultServer,
+} from '../../src/runtime/vault/server/vault-server.ts';
 import type { Incidents } from '../metrics.ts';
 import type { Vaults } from './vaults.ts';
 

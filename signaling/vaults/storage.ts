@@ -6,7 +6,7 @@ import {
   type Access,
   type Generation,
   type StoredLog,
-} from '../../src/runtime/vault/stored-log.ts';
+} from '../../src/runtime/vault/server/stored-log.ts';
 import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';
 

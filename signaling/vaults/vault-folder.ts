@@ -1,7 +1,7 @@
 import { readdir, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { VaultRefusal } from '../../src/runtime/vault/frames.ts';
-import type { Access } from '../../src/runtime/vault/stored-log.ts';
+import type { Access } from '../../src/runtime/vault/server/stored-log.ts';
 import { BlobFolder } from './blob-folder.ts';
 import type { Disk } from './disk-guard.ts';
 import {

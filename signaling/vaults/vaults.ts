@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Hello } from '../../src/runtime/vault/frames.ts';
-import { wrongToken } from '../../src/runtime/vault/stored-log.ts';
-import { VaultServer, type Attendee } from '../../src/runtime/vault/vault-server.ts';
+import { wrongToken } from '../../src/runtime/vault/server/stored-log.ts';
+import { VaultServer, type Attendee } from '../../src/runtime/vault/server/vault-server.ts';
 import { FileStorage } from './file-storage.ts';
 import { hashOf } from './files.ts';
 import type { VaultLimits } from './limits.ts';

@@ -1,6 +1,6 @@
 import { isSameBytes, toHex } from '../../../src/core/kernel/bytes.ts';
-import { DAMAGE_NOTICE } from '../../../src/runtime/vault/damage.ts';
-import { previousTagOf, tagOf } from '../../../src/runtime/vault/record-cipher.ts';
+import { DAMAGE_NOTICE } from '../../../src/runtime/vault/log/damage.ts';
+import { previousTagOf, tagOf } from '../../../src/runtime/vault/log/record-cipher.ts';
 import { damaged } from '../records.ts';
 import { withSource } from './open-source.ts';
 import { forEachVault, type Tally, type VaultImage, type VaultSummary } from './source.ts';

@@ -1,4 +1,4 @@
-import type { Access } from '../../../src/runtime/vault/stored-log.ts';
+import type { Access } from '../../../src/runtime/vault/server/stored-log.ts';
 import type { Origin } from '../storage.ts';
 
 /** A vault at one moment, without its files and its replaced logs. */

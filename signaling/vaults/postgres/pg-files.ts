@@ -1,5 +1,5 @@
 import { BLOB_COST_BYTES, BLOB_NAME_COUNT_MAX } from '../../../src/runtime/vault/frames.ts';
-import type { StoredFiles } from '../../../src/runtime/vault/stored-log.ts';
+import type { StoredFiles } from '../../../src/runtime/vault/server/stored-log.ts';
 import { blobUsage, checkFileRoom, NO_USAGE, type Usage } from '../limits.ts';
 import { noLog } from '../storage.ts';
 import type { Query } from './database.ts';

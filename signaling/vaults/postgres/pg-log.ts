@@ -4,7 +4,7 @@ import type {
   Excerpt,
   Generation,
   StoredFiles,
-} from '../../../src/runtime/vault/stored-log.ts';
+} from '../../../src/runtime/vault/server/stored-log.ts';
 import { Queue } from '../files.ts';
 import { blobUsage, type Usage } from '../limits.ts';
 import { damaged } from '../records.ts';

@@ -1,6 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import { excerptOf, type Access, type Excerpt } from '../../../src/runtime/vault/stored-log.ts';
+import {
+  excerptOf,
+  type Access,
+  type Excerpt,
+} from '../../../src/runtime/vault/server/stored-log.ts';
 import { Queue } from '../files.ts';
 import type { Growth, Usage } from '../limits.ts';
 import { damaged } from '../records.ts';

@@ -1,5 +1,5 @@
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
-import type { Access } from '../../../src/runtime/vault/stored-log.ts';
+import type { Access } from '../../../src/runtime/vault/server/stored-log.ts';
 import { blobUsage } from '../limits.ts';
 import { OPEN_ACCESS, type Origin } from '../storage.ts';
 import type { Query } from './database.ts';

@@ -1,8 +1,8 @@
-import { unusable } from '../vault/log-content.ts';
-import { judgeLog } from '../vault/log-verdict.ts';
-import { mendLog } from '../vault/mend-log.ts';
+import { unusable } from '../vault/log/log-content.ts';
+import { judgeLog } from '../vault/repairs/log-verdict.ts';
+import { mendLog } from '../vault/repairs/mend-log.ts';
 import { asRunner, asVisitor, isRefusal } from '../vault/own-connection.ts';
-import { lastTagOf } from '../vault/read-log.ts';
+import { lastTagOf } from '../vault/log/read-log.ts';
 import type { Ask } from '../vault/vault-connection.ts';
 import type { VaultSite } from '../vault/vault-contract.ts';
 import { RivalVault } from '../vault/vault-errors.ts';

@@ -8,9 +8,9 @@ import type { openStore } from '../open-store.ts';
 import type { PagePeers } from '../page-peers.ts';
 import { throwIfAborted } from '../wait.ts';
 import { VAULT_PATH } from './frames.ts';
-import { LogMemory } from './log-memory.ts';
-import { PageShelf } from './page-shelf.ts';
-import { EmptyShelf } from './shelf.ts';
+import { LogMemory } from './copy/log-memory.ts';
+import { PageShelf } from './copy/page-shelf.ts';
+import { EmptyShelf } from './copy/shelf.ts';
 import { VaultClient } from './vault-client.ts';
 import type { VaultPeer, VaultPeerOptions, VaultSite, VaultSocket } from './vault-contract.ts';
 

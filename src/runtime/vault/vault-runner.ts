@@ -7,15 +7,15 @@ import type { Lineage } from '../../core/replication/views/view.ts';
 import type { RingTerms } from '../../core/ring/ring-message.ts';
 import type { Card, Profile } from '../../core/ring/traits.ts';
 import { Deferred, pause, throwIfAborted, unlessAborted } from '../wait.ts';
-import { fence } from './fence.ts';
+import { fence } from './log/fence.ts';
 import type { Note, ServerState } from './frames.ts';
-import { judgeLog, type Order, type Verdict } from './log-verdict.ts';
-import { mendLog, nextGeneration, releaseCopies } from './mend-log.ts';
-import type { Log } from './read-log.ts';
+import { judgeLog, type Order, type Verdict } from './repairs/log-verdict.ts';
+import { mendLog, nextGeneration, releaseCopies } from './repairs/mend-log.ts';
+import type { Log } from './log/read-log.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
-import { isAtLimit, tailShare, wouldFill } from './vault-size.ts';
-import { replaceLog, VaultStore } from './vault-store.ts';
+import { isAtLimit, tailShare, wouldFill } from './log/vault-size.ts';
+import { replaceLog, VaultStore } from './log/vault-store.ts';
 
 /** Interval of the checks whether the network can take a new vault. */
 const LOOK_MS = 100;

@@ -1,6 +1,6 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { Mark } from '../../runtime/vault/frames.ts';
-import { REVISION_KEY, type Shelf, type ShelfWrite } from '../../runtime/vault/shelf.ts';
+import { REVISION_KEY, type Shelf, type ShelfWrite } from '../../runtime/vault/copy/shelf.ts';
 
 /** A simulated browser's storage for a vault. A test may change its fields, as a faulty disk would. */
 export class SimulatedShelf implements Shelf {

@@ -12,7 +12,7 @@ export const vaultAgeArea: Area = {
         why: 'An edit brings a deleted row back, and nothing is listed.',
       },
     },
-    'src/runtime/vault/stamper.ts': {
+    'src/runtime/vault/log/stamper.ts': {
       'commit-is-stamped-after-its-vote': {
         source: `isOfPart && number !== undefined ? { at: number } : {}`,
         replacement: `{}`,
@@ -24,14 +24,14 @@ export const vaultAgeArea: Area = {
         why: 'A split counts as an edit of each row that it moves.',
       },
     },
-    'src/runtime/vault/mend-log.ts': {
+    'src/runtime/vault/repairs/mend-log.ts': {
       'generation-forgets-its-stamps': {
         source: `return { at: named(at), ...(born !== at && { born: named(born) }) };`,
         replacement: `return {};`,
         why: 'After a repair, all rows seem to be new.',
       },
     },
-    'src/runtime/vault/log-history.ts': {
+    'src/runtime/vault/repairs/log-history.ts': {
       'unlisted-runs-count-as-missing': {
         source: `last < (unlistedOf(log).get(other.head.peer) ?? 0)`,
         replacement: `false`,

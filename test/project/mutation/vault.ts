@@ -5,14 +5,14 @@ export const vaultArea: Area = {
   name: 'vault',
   tests: ['test/runtime/vault/storm.sim.test.ts', 'test/runtime/vault/runner.test.ts'],
   mutants: mutantsOf({
-    'src/runtime/vault/vault-server.ts': {
+    'src/runtime/vault/server/vault-server.ts': {
       'former-term-goes-on': {
         source: `++this.#term : null`,
         replacement: `++this.#term : presence.term`,
         why: 'The server confirms the answers of a replaced runner, and takes its writes.',
       },
     },
-    'src/runtime/vault/fence.ts': {
+    'src/runtime/vault/log/fence.ts': {
       'answers-without-the-server': {
         source: `if (answers.length === 0) return effects;`,
         replacement: `if (answers.length >= 0) return effects;`,
@@ -27,7 +27,7 @@ export const vaultForksArea: Area = {
   name: 'vault-forks',
   tests: ['test/runtime/vault/mishaps.sim.test.ts', 'test/runtime/vault/forks.sim.test.ts'],
   mutants: mutantsOf({
-    'src/runtime/vault/log-history.ts': {
+    'src/runtime/vault/repairs/log-history.ts': {
       'every-log-contains-the-copy': {
         source: `const known = historyOf(log).get(run);`,
         replacement: `const known = historyOf(log).get(run) ?? last;`,
@@ -56,7 +56,7 @@ export const vaultStoreArea: Area = {
     'test/runtime/vault/storm.sim.test.ts',
   ],
   mutants: mutantsOf({
-    'src/runtime/vault/vault-store.ts': {
+    'src/runtime/vault/log/vault-store.ts': {
       'runs-share-an-incarnation': {
         source: `const incarnation = head.incarnation + 1;`,
         replacement: `const incarnation = 1;`,
@@ -68,7 +68,7 @@ export const vaultStoreArea: Area = {
         why: 'The peer makes a promise before the write that it depends on is durable.',
       },
     },
-    'src/runtime/vault/log-writer.ts': {
+    'src/runtime/vault/log/log-writer.ts': {
       'log-is-never-trimmed': {
         source: `this.#ask({ type: 'trim', first, ...this.generation });`,
         replacement: `Promise.resolve();`,
@@ -85,7 +85,7 @@ export const vaultStoreArea: Area = {
         why: 'After a crash during staging, the browser takes the intact log for an older one.',
       },
     },
-    'src/runtime/vault/compaction.ts': {
+    'src/runtime/vault/log/compaction.ts': {
       'compaction-copies-nothing': {
         source: `content.entriesBefore(head.compactsFrom, 1)`,
         replacement: `content.entriesBefore(0, 1)`,
@@ -112,7 +112,7 @@ export const vaultStoreArea: Area = {
         why: 'A compaction deletes the blocks of a slot that it has not rewritten.',
       },
     },
-    'src/runtime/vault/log-content.ts': {
+    'src/runtime/vault/log/log-content.ts': {
       'block-swallows-newer-writes': {
         source: `if (one.number <= named.through)`,
         replacement: `if (one.number <= this.last)`,
@@ -124,28 +124,28 @@ export const vaultStoreArea: Area = {
         why: 'A deleted value stays in its block if its key is written during the compaction.',
       },
     },
-    'src/runtime/vault/log-image.ts': {
+    'src/runtime/vault/log/log-image.ts': {
       'digest-ignores-the-tail': {
         source: `for (const key of newer) sums.delete(partitionOf(key) ?? '');`,
         replacement: ``,
         why: 'An outdated copy of a partition passes for current.',
       },
     },
-    'src/runtime/vault/read-blocks.ts': {
+    'src/runtime/vault/log/read-blocks.ts': {
       'swapped-block-is-accepted': {
         source: `if (tag !== name)`,
         replacement: `if (!tag)`,
         why: 'The server can put any block of the vault in the place of another.',
       },
     },
-    'src/runtime/vault/read-log.ts': {
+    'src/runtime/vault/log/read-log.ts': {
       'replaced-runner-misses-a-block': {
         source: `await ask({ type: 'confirm' });`,
         replacement: ``,
         why: 'A replaced runner calls an intact log unusable.',
       },
     },
-    'src/runtime/vault/vault-server.ts': {
+    'src/runtime/vault/server/vault-server.ts': {
       'replaced-runner-stores-blobs': {
         source: `if ('forTerm' in request) this.#hearRunner(request.forTerm);`,
         replacement: ``,

@@ -1,7 +1,7 @@
 // A change of the secret takes long on a phone, and other tabs and calls come in between.
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
-import { LogContent } from '../../../src/runtime/vault/log-content.ts';
+import { LogContent } from '../../../src/runtime/vault/log/log-content.ts';
 import { Deferred } from '../../../src/runtime/wait.ts';
 import { restoredStubs } from '../../support/stubs.ts';
 import { codeOf, HOME, inHome } from '../vault/home.ts';

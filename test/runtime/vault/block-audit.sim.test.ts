@@ -1,6 +1,6 @@
 // The server loses or damages blocks that only browsers with a cache still have.
 import { expect } from 'chai';
-import { DAMAGE_NOTICE } from '../../../src/runtime/vault/damage.ts';
+import { DAMAGE_NOTICE } from '../../../src/runtime/vault/log/damage.ts';
 import { VaultRefusal } from '../../../src/runtime/vault/frames.ts';
 import { codeOf, inHome, type Home } from './home.ts';
 

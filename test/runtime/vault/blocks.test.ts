@@ -9,14 +9,14 @@ import { PARTITION_PREFIX } from '../../../src/core/replication/content/partitio
 import { WHOLE } from '../../../src/core/replication/content/sort-key.ts';
 import type { Item } from '../../../src/core/replication/replica-message.ts';
 import { deletionOf } from '../../../src/core/replication/views/slot-records.ts';
-import { itemsIn, packBlock, parseBlock } from '../../../src/runtime/vault/block.ts';
-import { followLog } from '../../../src/runtime/vault/follow-log.ts';
-import { BLOCK_TERMS } from '../../../src/runtime/vault/log-content.ts';
-import { imageOf, itemsOf } from '../../../src/runtime/vault/log-image.ts';
-import { stageLog } from '../../../src/runtime/vault/new-log.ts';
-import { lastTagOf, readCopy, readLog } from '../../../src/runtime/vault/read-log.ts';
-import { isAtLimit, wouldFill } from '../../../src/runtime/vault/vault-size.ts';
-import { VaultStore } from '../../../src/runtime/vault/vault-store.ts';
+import { itemsIn, packBlock, parseBlock } from '../../../src/runtime/vault/log/block.ts';
+import { followLog } from '../../../src/runtime/vault/log/follow-log.ts';
+import { BLOCK_TERMS } from '../../../src/runtime/vault/log/log-content.ts';
+import { imageOf, itemsOf } from '../../../src/runtime/vault/log/log-image.ts';
+import { stageLog } from '../../../src/runtime/vault/log/new-log.ts';
+import { lastTagOf, readCopy, readLog } from '../../../src/runtime/vault/log/read-log.ts';
+import { isAtLimit, wouldFill } from '../../../src/runtime/vault/log/vault-size.ts';
+import { VaultStore } from '../../../src/runtime/vault/log/vault-store.ts';
 import { byKey, LogLab, put, type Run } from './log-lab.ts';
 
 const SEEDED = { seed: 1, numRuns: 50 };

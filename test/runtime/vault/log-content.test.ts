@@ -1,8 +1,8 @@
 import { concatBytes } from '@noble/hashes/utils.js';
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { contentsOf, entriesIn, entryOf } from '../../../src/runtime/vault/log-content.ts';
-import { CONTENT_BYTES_MAX } from '../../../src/runtime/vault/record-cipher.ts';
+import { contentsOf, entriesIn, entryOf } from '../../../src/runtime/vault/log/log-content.ts';
+import { CONTENT_BYTES_MAX } from '../../../src/runtime/vault/log/record-cipher.ts';
 
 const SEEDED = { seed: 1, numRuns: 100 };
 

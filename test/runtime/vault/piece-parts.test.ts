@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { joinParts } from '../../../src/runtime/vault/piece-parts.ts';
+import { joinParts } from '../../../src/runtime/vault/server/piece-parts.ts';
 
 const put = (connection: object, name: string, at: number, ...bytes: number[]) =>
   joinParts(connection, {

@@ -2,8 +2,8 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { closedNetworkFrom } from '../../../src/runtime/closed-network.ts';
-import { RUN_COUNT_MAX } from '../../../src/runtime/vault/log-history.ts';
-import { VaultStore } from '../../../src/runtime/vault/vault-store.ts';
+import { RUN_COUNT_MAX } from '../../../src/runtime/vault/repairs/log-history.ts';
+import { VaultStore } from '../../../src/runtime/vault/log/vault-store.ts';
 import type * as collections from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';

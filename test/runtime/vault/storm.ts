@@ -4,7 +4,7 @@
 import { TabringError, type Tabring } from '../../../src/index.ts';
 import type { ListOp, ListTransaction } from '../../../src/simulation/checkers/list-history.ts';
 import { checkSerializability } from '../../../src/simulation/checkers/serializability.ts';
-import type { StoredLog } from '../../../src/runtime/vault/stored-log.ts';
+import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
 import type { StormReport } from '../../support/storm.ts';
 import { DAY_MS, Home, isRunner } from './home.ts';
 

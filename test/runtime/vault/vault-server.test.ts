@@ -7,7 +7,7 @@ import {
   type ServerFrame,
   type TabFrame,
 } from '../../../src/runtime/vault/frames.ts';
-import { VaultServer, type Attendee } from '../../../src/runtime/vault/vault-server.ts';
+import { VaultServer, type Attendee } from '../../../src/runtime/vault/server/vault-server.ts';
 import { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
 
 const recordOf = (fill: number): Uint8Array => new Uint8Array(40).fill(fill);

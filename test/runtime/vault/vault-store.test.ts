@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { LogSite } from '../../../src/runtime/vault/read-log.ts';
+import type { LogSite } from '../../../src/runtime/vault/log/read-log.ts';
 import type { Ask } from '../../../src/runtime/vault/vault-connection.ts';
-import { replaceLog, VaultStore } from '../../../src/runtime/vault/vault-store.ts';
+import { replaceLog, VaultStore } from '../../../src/runtime/vault/log/vault-store.ts';
 
 /** A browser, and a server that acknowledges every request. `appended` has the numbers of the records. */
 async function newLog() {

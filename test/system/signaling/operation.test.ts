@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { helloOf, recordOf, VaultClient } from '../../../scripts/lab/vault-client.ts';
 import { BoundedLog } from '../../../signaling/log.ts';
 import { startSignaling } from '../../../signaling/server.ts';
-import { VaultServer } from '../../../src/runtime/vault/vault-server.ts';
+import { VaultServer } from '../../../src/runtime/vault/server/vault-server.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
 import { Page, request, stopClock, until, withServer } from './clients.ts';
 import { TunnelClient } from './tunnel-clients.ts';

@@ -11,7 +11,7 @@ import {
   FILE_PIECE_BYTES_MAX,
   RECORD_BYTES_MAX,
 } from '../../../src/runtime/vault/frames.ts';
-import type { Generation, StoredLog } from '../../../src/runtime/vault/stored-log.ts';
+import type { Generation, StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
 import { restarting } from './vault-restarts.ts';
 
 /** An empty storage. Each call of the result starts the server anew, and gives its one vault. */

@@ -1,4 +1,4 @@
-import type { StoredLog } from '../../../src/runtime/vault/stored-log.ts';
+import type { StoredLog } from '../../../src/runtime/vault/server/stored-log.ts';
 
 /** The calls that a tab without a term causes. They must work on a log that nobody has opened. */
 const OF_VISITORS = new Set(['follow', 'putBlob', 'getBlob', 'listBlobs', 'delete', 'open']);

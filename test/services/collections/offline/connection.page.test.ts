@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Tabring } from '../../../../src/index.ts';
-import { PageShelf } from '../../../../src/runtime/vault/page-shelf.ts';
+import { PageShelf } from '../../../../src/runtime/vault/copy/page-shelf.ts';
 import { collection, outbox } from '../../../../src/services/collections/index.ts';
 import { Stubs } from '../../../support/stubs.ts';
 

@@ -1,0 +1,158 @@
+import { TabringError } from '../../../core/kernel/errors.ts';
+import type { StoredCopy } from './copy-write.ts';
+import { followLog } from '../log/follow-log.ts';
+import { VaultRefusal, type Mark } from '../frames.ts';
+import { isUnusable, type Log } from '../log/read-log.ts';
+import type { Ask } from '../vault-connection.ts';
+import type { VaultSite } from '../vault-contract.ts';
+
+/** A peer repeats its wish every two seconds. */
+const WANTED_MS = 5_000;
+
+/** The runner tells the server of its writes every second. */
+const NOTE_MS = 1_000;
+
+const CURRENT_MS = 5_000;
+const CUT_OFF_MS = 10_000;
+
+/** The first download lets the page's reads go first, but not for longer than this. */
+const POSTPONE_MS = 10_000;
+
+/** The pause after a failure doubles from the first value. */
+const RETRY_MS = { first: 1_000, last: 600_000 };
+
+export type FollowerPorts = {
+  /** The end of the log, as its runner tells it; null while none does. */
+  mark(): Mark | null;
+  /** Null without a connection to the server. */
+  ask(): Ask | null;
+  isRemoved(): boolean;
+  /** The log cannot be verified without a term. */
+  claim(): void;
+};
+
+/** Brings the browser's copy up to the runner's last record. The runner's own steps usually have done so already. */
+export class LogFollower {
+  readonly #site: VaultSite;
+  readonly #ports: FollowerPorts;
+  #log: Log | null = null;
+  /** The copy with this id has all records from before this time. */
+  #confirmed: { readonly id: string; readonly mark: Mark; readonly atMs: number } | null = null;
+  #wantedMs = -Infinity;
+  #firstWantedMs = Infinity;
+  #connectedMs: number;
+  #failureCount = 0;
+  #retryMs = -Infinity;
+  #trustsCache = true;
+  #hasOldServer = false;
+
+  constructor(site: VaultSite, ports: FollowerPorts) {
+    this.#site = site;
+    this.#ports = ports;
+    this.#connectedMs = site.environment.now();
+  }
+
+  /** False without the server, at one of release 0.6.0, and after repeated failures. */
+  get isAble(): boolean {
+    const isCutOff = this.#site.environment.now() > this.#connectedMs + CUT_OFF_MS;
+    return !this.#hasOldServer && this.#failureCount < 3 && !isCutOff;
+  }
+
+  confirmedMs({ id }: StoredCopy): number | null {
+    return this.#confirmed?.id === id ? this.#confirmed.atMs : null;
+  }
+
+  isCurrent(copy: StoredCopy): boolean {
+    return this.#site.environment.wallMs() - (this.confirmedMs(copy) ?? -Infinity) <= CURRENT_MS;
+  }
+
+  want(): void {
+    this.#wantedMs = this.#site.environment.now();
+    this.#firstWantedMs = Math.min(this.#firstWantedMs, this.#wantedMs);
+  }
+
+  /** The next download takes all records from the server. */
+  distrust(): void {
+    [this.#log, this.#confirmed, this.#trustsCache] = [null, null, false];
+  }
+
+  /** Rejects if the disk fails. */
+  async advance(readNewest: () => Promise<StoredCopy | undefined>): Promise<void> {
+    const { environment } = this.#site;
+    const [mark, ask, atMs] = [
+      this.#ports.mark(),
+      this.#ports.ask(),
+      environment.wallMs() - NOTE_MS,
+    ];
+    const confirm = (copy: Pick<StoredCopy, 'id' | 'mark'> | null | undefined): boolean => {
+      if (!mark || !copy || copy.mark.run !== mark.run || copy.mark.number < mark.number) {
+        return false;
+      }
+      this.#confirmed = { id: copy.id, mark: copy.mark, atMs };
+      this.#failureCount = 0;
+      return true;
+    };
+    if (ask) [this.#hasOldServer, this.#connectedMs] = [!ask.hasBlobs, environment.now()];
+    if (confirm(this.#confirmed)) return;
+    const copy = await readNewest();
+    if (confirm(copy) || !mark || !ask?.hasBlobs || !this.#isDue(copy)) return;
+    this.#connectedMs = Infinity; // A long download makes no other check.
+    const log = await this.#download(ask).finally(() => (this.#connectedMs = environment.now()));
+    if (!log) return;
+    const stored = await readNewest();
+    confirm(stored);
+    this.#trustsCache =
+      stored?.mark.peer === log.head.peer && stored.mark.number >= log.content.last;
+    if (this.#trustsCache) return this.#onVerified(stored?.mark);
+    // An unfinished write is stored with its end.
+    if (log.content.unfinished) this.#trustsCache = true;
+    else this.#onFailed();
+  }
+
+  #isDue(copy: StoredCopy | undefined): boolean {
+    const { environment, memory, own } = this.#site;
+    const nowMs = environment.now();
+    if (!memory.isOnDisk || nowMs > this.#wantedMs + WANTED_MS || nowMs < this.#retryMs) {
+      return false;
+    }
+    const isReading = Boolean(own()?.peer.calls.load('normal').reads.running);
+    return copy !== undefined || !isReading || nowMs >= this.#firstWantedMs + POSTPONE_MS;
+  }
+
+  async #download(ask: Ask): Promise<Log | null> {
+    const site = this.#site;
+    const memory = this.#trustsCache ? site.memory : site.memory.viewOf(null);
+    try {
+      this.#log = await followLog({ ...site, memory }, ask, { known: this.#log });
+      await memory.copies();
+      site.memory.failure ??= memory.failure;
+      return this.#log;
+    } catch (error) {
+      this.#onFailed();
+      if (isUnusable(error) || (error instanceof VaultRefusal && error.code === 'damaged')) {
+        this.#ports.claim();
+      } else if (!(error instanceof VaultRefusal || error instanceof TabringError)) throw error;
+      // The client reports a server that is away or refuses, and the standby copy takes over.
+      return null;
+    }
+  }
+
+  #onVerified(end: Mark | undefined): void {
+    const { memory } = this.#site;
+    const seen = memory.mark;
+    this.#failureCount = 0;
+    if (!end) return;
+    // Another tab of this browser may have moved the mark further meanwhile.
+    const isLater =
+      seen?.peer === end.peer
+        ? seen.number < end.number
+        : (seen?.generation ?? 0) <= end.generation;
+    if (isLater) memory.mark = end;
+  }
+
+  #onFailed(): void {
+    const pauseMs = Math.min(RETRY_MS.first * 2 ** this.#failureCount++, RETRY_MS.last);
+    this.#retryMs = this.#site.environment.now() + pauseMs;
+    this.#log = null;
+  }
+}

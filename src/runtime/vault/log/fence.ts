@@ -1,0 +1,41 @@
+import type { PeerId } from '../../../core/kernel/machine.ts';
+import type { PeerEffect } from '../../../core/peer/contract.ts';
+import type { PeerMessage } from '../../../core/peer/protocol.ts';
+
+/** The types of messages that say nothing about data or views. A relay's frame may contain any message. */
+const UNFENCED =
+  /^(link|detector|ring|roster|routing|linkKeeper|directory|survey|mail|broadcast|group)\./;
+
+/** These stay true however late they arrive. An idle tab would ask the server for them several times a minute. */
+const TIMELESS = new Set(['view.chosen', 'observe.subscribeOk']);
+
+/**
+ * The vault's peer has a majority by itself, so a run that was replaced without noticing could serve stale reads. This
+ * makes all that a step says about data or views wait for a write that begins after the step, if need be an empty one.
+ * The server acknowledges it only to the current run. The step's own writes become that write, so a vote still takes one
+ * round trip.
+ */
+export function fence(self: PeerId, effects: readonly PeerEffect[]): readonly PeerEffect[] {
+  const isFenced = (effect: PeerEffect): effect is Extract<PeerEffect, { type: 'send' }> =>
+    effect.type === 'send' && effect.to !== self && needsFence(effect.message);
+  const answers = effects.filter(isFenced);
+  if (answers.length === 0) return effects;
+  const writes = effects.filter(effect => effect.type === 'persist');
+  const isUrgent =
+    answers.some(({ hold }) => hold !== 'lazy') ||
+    writes.some(({ durability }) => durability === 'strict');
+  const changes = writes.flatMap(write => write.changes);
+  return [
+    { type: 'persist', changes, durability: isUrgent ? 'strict' : 'relaxed' },
+    ...effects.flatMap((effect): PeerEffect[] => {
+      if (effect.type === 'persist') return [];
+      return [isFenced(effect) && effect.hold === 'none' ? { ...effect, hold: 'durable' } : effect];
+    }),
+  ];
+}
+
+function needsFence(message: PeerMessage): boolean {
+  const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
+  const { type } = isRouted ? message.payload : message;
+  return !UNFENCED.test(type) && !TIMELESS.has(type);
+}
