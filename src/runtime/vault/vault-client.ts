@@ -394,7 +394,9 @@ export class VaultClient {
     const { status, log } = this.#note ?? {};
     const { share = 0, peers = [] } = this.#site.own()?.peer.keeper?.awaited() ?? {};
     const isStranded = status === 'running' && log && share > 0 && !peers.includes(log.mark.peer);
-    this.#strandedTicks = isStranded ? this.#strandedTicks + 1 : 0;
+    // A tab that has gone offline still has the last note, but cannot learn anything.
+    const isHeard = this.#connection?.isAnswering ?? false;
+    this.#strandedTicks = isStranded ? this.#strandedTicks + Number(isHeard) : 0;
     this.#report(this.#note);
   }
 
@@ -403,11 +405,11 @@ export class VaultClient {
       if (this.#site.isSuperseded()) this.onRefused(secretChanged());
       if (this.#isOver) return;
       this.#tickLater();
+      this.#countStranded();
       this.#connection?.tick(this.#renewal);
       this.#runner?.tick();
       // The server ignores a claim while another tab stages a generation.
       if (this.#job && !(this.#runner && this.#job.isBegun)) this.#claim();
-      this.#countStranded();
       if (this.#tickCount++ % PROBE_TICKS === 0 && this.#mayBeApart) this.#site.probe();
     });
   }

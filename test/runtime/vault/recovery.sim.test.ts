@@ -1,7 +1,7 @@
 // The server of a vault is down, or its log is not the one that was written. The tabs are simulated.
 import { expect } from 'chai';
 import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
-import { codeOf, inHome, type Home } from './home.ts';
+import { codeOf, DELAY_MS, inHome, type Home } from './home.ts';
 
 type Harm = (log: SimulatedLog, earlier: Uint8Array[]) => void;
 
@@ -177,6 +177,29 @@ describe('an intact vault', () => {
       }),
     );
   }
+
+  it(
+    'is away, and not unusable, for a tab that goes offline before it has heard of a repair',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('k', 1);
+      await sim.sleep(60_000);
+      await home.night(ann, bob);
+      home.putBack();
+      await (await home.open({}, bob)).continueWithout({ forGood: true });
+      await sim.sleep(10_000);
+      home.problems.length = 0;
+      sim.partition([[ann.id]]);
+      const opening = home.open({}, ann);
+      await sim.sleep(3 * DELAY_MS);
+      sim.vault.cutOff.add(ann.id);
+      const again = await opening;
+      await sim.sleep(120_000);
+      expect(again.snapshot().vault?.status).to.equal('away');
+      expect(home.problems.map(({ code }) => code)).to.eql(['signaling-unreachable']);
+    }),
+  );
 
   it(
     'moves to the older network if a new device has created it',
