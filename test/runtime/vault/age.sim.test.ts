@@ -1,6 +1,7 @@
 // A group that only ever comes for some seconds.
 import { expect } from 'chai';
 import { drive, type Drive } from '../../../src/apps/drive/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
 import type { Book } from './group-life/book.ts';
 import { DAY_MS, Group, type Tab } from './group-life/group.ts';
@@ -23,6 +24,46 @@ function leaveBeforeCommit({ sim }: Group, tab: Tab): Promise<void> {
   };
   return tab.visit(work, { stayMs: 0 });
 }
+
+describe('an old folder', () => {
+  it(
+    'leaves no deleted row readable in the records of its merge',
+    inGroup(async group => {
+      const [ann, bob] = [group.addTab('Ann'), group.addTab('Bob')];
+      const rowsOf = ({ ring }: Book) => collection(ring, 'rows');
+      const add = (id: string) => (page: Book) => rowsOf(page).insert({ id, text: 'confidential' });
+      await ann.visit(add('first'));
+      const folder = group.log.copy();
+      await ann.visit(page => Promise.all([add('only Ann')(page), add('both')(page)]));
+      group.restartServer(folder);
+      await bob.visit(add('both'));
+      await ann.visit(page => rowsOf(page).ready());
+      expect((await census(group)).text).to.include('confidential');
+      expect(await ann.visit(page => rowsOf(page).where({}).delete())).to.equal(3);
+      expect((await census(group)).text).not.to.include('confidential');
+    }),
+  );
+
+  it(
+    'keeps the photo of a row that stays, although the lost side has collected it',
+    inGroup(async group => {
+      const [{ sim, log }, ann] = [group, group.addTab('Ann')];
+      await ann.visit(async page => page.add('lunch', await page.addPhoto(1, 100_000)));
+      const folder = log.copy();
+      await ann.visit(page => page.entries.delete('lunch'));
+      for (const dayCount of [2, 2, 2, 31, 2]) {
+        await sim.sleep(dayCount * DAY_MS);
+        await ann.visit(async () => {});
+      }
+      expect(log.files.pieces.size).to.equal(0);
+      group.restartServer(folder);
+      await group.addTab('Bob').visit(page => page.entries.update('lunch', { title: 'dinner' }));
+      await ann.visit(async () => {});
+      const photo = await group.addTab('new').visit(page => page.entries.file('lunch', 'photo'));
+      expect(photo.size).to.equal(100_000);
+    }),
+  );
+});
 
 describe('a vault with visits of ten seconds', () => {
   it(

@@ -5,7 +5,14 @@ import type { FoundItem } from '../lineage-message.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage-tag.ts';
 import { isOriginsKey } from '../origins-key.ts';
 import { listingOf, mergeKey } from './key-change.ts';
-import { addLabels, headOfState, isServiceKey, kindOf, type Labels } from './key-kinds.ts';
+import {
+  addLabels,
+  headOfState,
+  isFileState,
+  isServiceKey,
+  kindOf,
+  type Labels,
+} from './key-kinds.ts';
 import { deliveryName, tagOfLineage } from './names.ts';
 import { deliveryNote, rowEntries, toPut, wholeRow, type Put } from './records.ts';
 import { SlotData } from './slot-data.ts';
@@ -31,6 +38,8 @@ export type Route = {
   readonly onConflict: OnLineageConflict | null;
 };
 
+const AS_COPY = { kind: 'inherited', stamp: 1 } as const;
+
 type Difference = {
   readonly before: State;
   readonly after: Uint8Array | null;
@@ -43,7 +52,7 @@ type Difference = {
  * values are compared: with their last common state, or without one with each other.
  *
  * Invariant: each key or row in which `other` differs from `kept` is applied or listed, unless `base` shows that only
- * `kept` has changed it.
+ * `kept` has changed it. Of a file that `kept` has, only the pins are compared.
  */
 export class Fork {
   readonly #kept: Branch;
@@ -60,7 +69,9 @@ export class Fork {
     for (const { items } of all) addLabels(this.#labels, items.values());
     for (const key of new Set(all.flatMap(({ items }) => [...items.keys()]))) {
       const { type } = kindOf(key, this.#labels);
-      const found = type === 'local' || type === 'trail' ? null : this.#compare(key);
+      // `other` may have collected the file of a row that `kept` still has. Otherwise the collector does that again.
+      const stays = type === 'local' || (isFileState(key) && valueIn(kept, key) !== null);
+      const found = stays || type === 'trail' ? null : this.#compare(key);
       if (found && type === 'inbox') this.#hasRecords ||= found.after !== null;
       else if (found) this.#differences.set(key, found);
     }
@@ -96,14 +107,14 @@ export class Fork {
         continue;
       }
       const [{ collection, row }, { before, after, isBlind }] = [kind, difference];
-      const part = { row, from: sender, hops: [delivery], isApplied: false, author, stamp: 1 };
+      const part = { row, from: sender, hops: [delivery], isApplied: false, author };
       const name = JSON.stringify(kind);
       const isTwin =
         this.#isInsertion(difference) &&
         keptRows.has(name) &&
         !(baseRows ??= this.#rowsOf(this.#base ?? NO_DATA)).has(name);
-      const change = { kind: isTwin ? 'own' : 'inherited', before, after } as const;
-      const entries = rowEntries(collection, key, { ...part, ...change });
+      const how = isTwin ? ({ kind: 'own', stamp: FINAL } as const) : AS_COPY;
+      const entries = rowEntries(collection, key, { ...part, ...how, before, after });
       if (isBlind && !keptRows.has(name)) {
         const deletion = { from: delivery, before: UNCERTAIN, after: null };
         entries.push(...wholeRow(collection, row, deletion));

@@ -1,6 +1,6 @@
 import { decode } from '../../../kernel/codec.ts';
 import { PARTITION_PREFIX, partitionOf } from '../../content/partition-key.ts';
-import { knownNameOf, toElement, toSortKey } from '../../content/sort-key.ts';
+import { knownNameOf, toElement, toldKey, toSortKey } from '../../content/sort-key.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage-tag.ts';
 import { isOriginsKey } from '../origins-key.ts';
 import { isReunionKey } from '../reunions.ts';
@@ -14,6 +14,7 @@ import { INBOX_PREFIX, ROW_TRAILS_PREFIX } from './names.ts';
 const BOUNDS = '~';
 const [FIRST_KEY, KEY_END] = ['0', '5'];
 const RUN = /^collection\/(.+)\/(?:(rows)(?:\/\w+)?|index\/\w+)\/[\da-f]{20}$/s;
+const FILE_STATE = /^.tabring\/partition\/tabring\/files\/[\da-f]\/[rbv]\//s;
 const OBJECT_HEAD = toElement('object/head/');
 const OBJECT_STATE = toElement('object/state/');
 
@@ -82,6 +83,11 @@ export function headOfState(key: string): string | null {
   const partition = partitionOf(key);
   if (partition === null || !key.startsWith(OBJECT_STATE, partition.length)) return null;
   return partition + OBJECT_HEAD + key.slice(partition.length + OBJECT_STATE.length);
+}
+
+/** Whether the key has the record of a file, its inline bytes, or its key in the vault. */
+export function isFileState(key: string): boolean {
+  return FILE_STATE.test(toldKey(key));
 }
 
 /** Whether the key is a service's bookkeeping, as far as this page knows the name of its partition. */

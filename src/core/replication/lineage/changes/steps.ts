@@ -249,7 +249,8 @@ export function inherit(trail: Trail, steps: readonly Step[]): void {
     for (const [cut] of undecidedBefore(id, trail)) {
       trail.receipts.set(cut, { stamp: FINAL, own: null });
     }
-    trail.receipts.set(id, { stamp, own });
+    // A receipt outlasts the row's deletion. No later part builds on a copy, so its value need not stay readable.
+    trail.receipts.set(id, { stamp, own: isCopy(id) ? digestOfState(own) : own });
   }
 }
 
