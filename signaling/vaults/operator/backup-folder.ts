@@ -5,13 +5,13 @@ import { HEALTH, syncFolder, vaultsIn, withFile } from '../files.ts';
 import { FolderLock } from '../lock.ts';
 
 /** This empty file says that only `copy-vaults` has filled the folder. It no longer counts once a server has run there. */
-const BACKUP = 'backup';
+const BACKUP = 'tabring-backup';
 
 /** The next backup while it is written. */
-const INCOMING = 'incoming';
+const INCOMING = 'tabring-incoming';
 
 /** The next backup once it is checked. Its vaults count in place of those outside, until they are moved there. */
-export const COMPLETE = 'incoming-complete';
+export const COMPLETE = 'tabring-incoming-complete';
 
 /** A vault that the source lacks may have expired, or the storage is lost. So its last copy stays for this long. */
 export const KEPT_DAYS = 30;

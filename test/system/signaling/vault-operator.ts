@@ -74,7 +74,7 @@ export function describeOperator(name: string, newPlace: NewPlace): void {
         vaults: 1,
         bytes: 600,
       });
-      assert.deepEqual(fs.readdirSync(backup).sort(), [HOME, 'backup', 'notes'].sort());
+      assert.deepEqual(fs.readdirSync(backup).sort(), [HOME, 'tabring-backup', 'notes'].sort());
       const whole = await imageAt(place);
       assert.deepEqual(await imageAt(backup), whole);
 
@@ -88,8 +88,8 @@ export function describeOperator(name: string, newPlace: NewPlace): void {
       await other.delete();
 
       // A run was killed while it moved its vaults into place.
-      fs.mkdirSync(join(backup, 'incoming-complete'));
-      fs.renameSync(join(backup, HOME), join(backup, 'incoming-complete', HOME));
+      fs.mkdirSync(join(backup, 'tabring-incoming-complete'));
+      fs.renameSync(join(backup, HOME), join(backup, 'tabring-incoming-complete', HOME));
       assert.deepEqual(await imageAt(backup), whole);
       await copyVaults(place, backup, { replaces: true });
       assert.deepEqual(await imageAt(backup), await imageAt(place));
