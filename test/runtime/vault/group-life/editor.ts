@@ -20,7 +20,7 @@ export class Words {
   readonly recovered = new Set<number>();
   /** The document of each word. */
   readonly documents = new Map<number, string>();
-  /** The words that a person saw when they deleted the document. */
+  /** The words that a person saw, or had saved before, when they deleted the document. */
   readonly discarded = new Set<number>();
   readonly counts = { endedDeleted: 0, endedRestored: 0, rejectedTexts: 0 };
   /** The period whose commits the restore has taken back. */

@@ -405,7 +405,8 @@ class Life {
     this.#applyPlan();
     this.#setSlow(false);
     const members = group.tabs.filter(({ host, isStranger }) => host && !isStranger);
-    for (const tab of members) await this.#return(tab);
+    const awaited = this.#oldFolder?.awaited;
+    for (const tab of awaited ? [awaited, ...members] : members) await this.#return(tab);
     const views = new Map<Tab, string>();
     for (const tab of members) views.set(tab, await this.#return(tab));
     const look = async (page: Book): Promise<void> => {

@@ -45,7 +45,12 @@ export function editNote({
   const saved = (): Promise<void> =>
     new Promise(resolve => ring.environment.after(BATCH_MS, () => editor.hasLeft || resolve()));
   if (deletesNotes && random.next() < 0.05) {
-    for (const one of wordsIn(text.toJSON())) words.discarded.add(one);
+    // The editor may not have loaded yet. Its browser's earlier words are ahead in the outbox all the same.
+    const own = ofKind(ledger.edits, 'type').filter(
+      edit => edit.tab.browser === tab.browser && words.documents.get(edit.number) === name,
+    );
+    const earlier = own.flatMap(({ number, savedMs }) => (savedMs ? number : []));
+    for (const one of [...wordsIn(text.toJSON()), ...earlier]) words.discarded.add(one);
     return ledger.save(tab, { kind: 'deleteNote', id: name }, () => editor.notes.delete(name));
   }
   if (word && random.next() < found.length / 16) {

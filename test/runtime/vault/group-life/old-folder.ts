@@ -37,6 +37,11 @@ export class OldFolder {
     this.#copiedMs = group.sim.nowMs;
   }
 
+  /** The tab that has yet to merge. If the folder lacks a change of the link, nobody else may be able to open it. */
+  get awaited(): Tab | undefined {
+    return this.isOpen && this.#group.secret !== this.#secret ? this.#witness : undefined;
+  }
+
   /** Whether a browser may still find the vault outdated. */
   get isOpen(): boolean {
     return this.#putBackMs < Infinity && this.#mergedMs === Infinity;
