@@ -20,7 +20,7 @@ export const ORDER: readonly string[] = [
 /** The same inside these folders. `.` stands for the files that lie directly in them, except `index.ts`. */
 const INNER_ORDERS: Readonly<Record<string, string>> = {
   'src/services/collections/':
-    'model support ring local search live . bindings sql import-export undo presence remote index.ts elements',
+    'model support ring local search live . bindings sql import-export undo history presence remote index.ts elements',
   'src/services/collections/local/offline/': 'disk copy outbox .',
 };
 
@@ -37,6 +37,7 @@ const PUBLIC = new Set([
   'src/elements/shared/follow-text.ts',
   'src/elements/shared/window-of.ts',
   'src/elements/texts/access.ts',
+  'src/elements/texts/history.ts',
   'src/elements/texts/outbox.ts',
   'src/elements/texts/translator.ts',
   // The SQL engine without the rest of collections, for the queries of management.

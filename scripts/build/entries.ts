@@ -7,6 +7,8 @@ export const ENTRIES = {
   simulation: 'src/simulation/index.ts',
   collections: 'src/services/collections/index.ts',
   'collections-elements': 'src/services/collections/elements/index.ts',
+  history: 'src/services/collections/history/index.ts',
+  'ring-history': 'src/services/collections/elements/ring-history/index.ts',
   'ring-data': 'src/data-browser/index.ts',
   react: 'src/react/index.ts',
   vue: 'src/vue/index.ts',

@@ -13,6 +13,7 @@ interface Events {
   'ring-transaction': never;
   'ring-outbox': never;
   'ring-data': never;
+  'ring-history': never;
   'ring-invitation': 'forgotten';
   'ring-people': never;
   'ring-broadcast': never;

@@ -1,3 +1,4 @@
+import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
 import type { Transaction } from './transaction-types.ts';
 
 /** What services do in a run of a transaction after its function has returned, and before it commits. */
@@ -5,3 +6,25 @@ export const lastSteps: WeakMap<Transaction, (() => Promise<void>)[]> = new Weak
 
 /** The transactions that a ring has passed to functions. Only their steps are run. */
 export const runs: WeakSet<Transaction> = new WeakSet();
+
+/** A run whose function has returned, and has written. */
+export interface ReadyRun {
+  readonly tx: Transaction;
+  /** What it uses of the limits of a transaction. */
+  readonly keyCount: number;
+  readonly byteCount: number;
+  /** Rejects when its call is aborted or times out. */
+  readonly givenUp: Promise<never>;
+  /** Commits it with these further writes. Resolves to false after a conflict. It may be called again after a refusal. */
+  commit(extra?: readonly CommitItem[]): Promise<boolean>;
+}
+
+/** Lets a service add writes to commits. Unlike those of a last step, they can be left out if the ring refuses them. */
+export interface CommitHook {
+  /** Whether it has writes for this run, which then cannot share its commit with others. */
+  hasWrites(tx: Transaction): boolean;
+  commit(run: ReadyRun): Promise<boolean>;
+}
+
+/** By the calls of a ring. */
+export const commitHooks: WeakMap<object, CommitHook> = new WeakMap();

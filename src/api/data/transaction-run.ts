@@ -17,7 +17,7 @@ import type { Calls } from '../calls/calls.ts';
 import type { GivingUp } from '../calls/give-up.ts';
 import { checkKeyVersion, versionOf, type Base, type KeyVersion } from './key-version.ts';
 import { nameOfRead, type KnownRead, type KnownReads, type ReadOp } from './known-reads.ts';
-import { lastSteps } from './last-steps.ts';
+import { commitHooks, lastSteps, type ReadyRun } from './last-steps.ts';
 import type { RangePage } from './range-page.ts';
 import { encodeElement, type TransactionSet } from './sets.ts';
 import { TransactionBatches } from './transaction-batches.ts';
@@ -113,7 +113,8 @@ export class TransactionRun implements Transaction {
   plainItems(result: Result<unknown>): CommitItem[] | null {
     const isRefusal = 'error' in result && this.#refusals.has(result.error);
     const isPlain = this.#batches.count + this.#assumed.size === 0 && !isRefusal;
-    return isPlain ? this.itemsOf(result) : null;
+    const isHooked = commitHooks.get(this.#of.ports)?.hasWrites(this);
+    return isPlain && !isHooked ? this.itemsOf(result) : null;
   }
 
   /** The items on which the result depends, with its writes except batches. */
@@ -136,7 +137,7 @@ export class TransactionRun implements Transaction {
     if ('error' in result) return this.#refusals.has(result.error) || this.#confirm();
     const items = this.#items(true);
     const batches = this.#batches.items(items);
-    const isValid = this.hasWrites ? this.#commit([...items, ...batches]) : this.#confirm();
+    const isValid = this.hasWrites ? this.#commitWrites([...items, ...batches]) : this.#confirm();
     if (await isValid) return true;
     const isRefused = batches.length > 0 && !this.#ranges?.isUnconfirmed;
     if (!isRefused || !(await this.#areCurrent(this.#unconfirmed))) return false;
@@ -386,13 +387,15 @@ export class TransactionRun implements Transaction {
    * each element that is written.
    */
   #checkCount(): void {
-    if (this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count < LARGE_ITEMS_MAX) {
-      return;
-    }
+    if (this.#keyCount < LARGE_ITEMS_MAX) return;
     throw invalid('a transaction can use at most 16,000 keys, set elements and ranges', {
       name: 'transaction-keys',
       max: LARGE_ITEMS_MAX,
     });
+  }
+
+  get #keyCount(): number {
+    return this.#keys.size + (this.#ranges?.count ?? 0) + this.#batches.count;
   }
 
   #items(hasWrites: boolean): CommitItem[] {
@@ -421,6 +424,17 @@ export class TransactionRun implements Transaction {
   #isPresence(key: string): boolean {
     const isAsked = this.#presences.has(key) && !this.#writes.has(key) && !this.#assumed.has(key);
     return isAsked && this.#seen.get(key)?.wasAbsent === false;
+  }
+
+  #commitWrites(items: readonly CommitItem[]): Promise<boolean> {
+    const run: ReadyRun = {
+      tx: this,
+      keyCount: this.#keyCount,
+      byteCount: this.#writtenBytes,
+      givenUp: this.#of.patience.givenUp,
+      commit: (extra = []) => this.#commit([...items, ...extra]),
+    };
+    return commitHooks.get(this.#of.ports)?.commit(run) ?? run.commit();
   }
 
   /** Returns false when the function has to be run again. */

@@ -1,13 +1,16 @@
 import { TabringError } from '../../core/kernel/errors.ts';
 import type { englishTexts } from './english.ts';
+import type { historyTexts } from './history.ts';
 
 /** Plain text with placeholders such as `{name}`. A text with `{count}` may have a form for each plural category. */
 export type ElementText =
   | string
   | ({ readonly other: string } & { readonly [Form in Intl.LDMLPluralRule]?: string });
 
-/** All texts of the elements for end users, in one language. */
-export type Texts = { readonly [Key in keyof typeof englishTexts]: ElementText };
+/** All texts of the elements for end users, in one language. Those of `<ring-history>` are optional. */
+export type Texts = { readonly [Key in keyof typeof englishTexts]: ElementText } & {
+  readonly [Key in keyof typeof historyTexts]?: ElementText;
+};
 
 interface Registry {
   /** By canonical language tag. */

@@ -9,12 +9,12 @@ const PLACEHOLDER = /\{(\w+)\}/;
 /** Gives its host the texts of the nearest `lang`, and renders it again when that or a table changes. */
 export class Translator<Key extends keyof Texts> implements ReactiveController {
   readonly #host: ReactiveElement;
-  readonly #english: Pick<Texts, Key>;
+  readonly #english: Readonly<Record<Key, ElementText>>;
   #observer: MutationObserver | undefined;
   /** Undefined if the page names no valid language. Times and numbers then have the browser's format. */
   #lang: string | undefined;
 
-  constructor(host: ReactiveElement, english: Pick<Texts, Key>) {
+  constructor(host: ReactiveElement, english: Readonly<Record<Key, ElementText>>) {
     this.#host = host;
     this.#english = english;
     host.addController(this);

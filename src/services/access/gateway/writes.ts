@@ -13,6 +13,7 @@ import {
   cascadeOnlyAsDeclared,
   commitBatch,
   guarded,
+  historians,
   packResult,
   readAhead,
   recordChanges,
@@ -180,7 +181,8 @@ export class BatchWriter {
     { user, changes }: { readonly user: User; readonly changes: readonly RowChange[] },
     keep: (result: Value) => void,
   ): Promise<Value> {
-    const { rules } = this.#services;
+    const { ring, rules } = this.#services;
+    historians.get(ring)?.begin(tx, { ...action, by: [user.id ?? '', action.atMs] });
     const count = changes.length;
     const check = (served: ServedAction | null): Promise<void> =>
       rules.checkChanges(tx, changes.slice(count), user, served);

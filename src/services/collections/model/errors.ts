@@ -4,14 +4,15 @@ import { codeOf, CodedError } from '../../../kit/errors.ts';
 /**
  * The code of a `CollectionError`. Calls of a collection can also reject with a `TabringError`.
  * - `aborted`: the caller's `AbortSignal` fired, the collection was closed while its local copy was read, or a
- *   `Presence` is closed.
+ *   `Presence` or a history is closed.
  * - `invalid-argument`: an option, a condition or a key is not valid.
  * - `invalid-row`: the validator rejected the row, or a field cannot be indexed.
  * - `duplicate`: another row has the same key, or the same value in a unique index.
- * - `not-found`: the row to update does not exist, or the row that a field of `references` names.
+ * - `not-found`: the row to update does not exist, the row that a field of `references` names, or the entry to revert.
  * - `overlap`: the row's interval overlaps that of another row, against `noOverlap`.
  * - `referenced`: the row cannot be deleted, because another row refers to it.
- * - `changed`: undo or redo would overwrite a later change.
+ * - `changed`: undo, redo or `revert` would overwrite a later change.
+ * - `irreversible`: the history lacks values of the entry to revert, because it was too large or a row was erased.
  * - `outdated`: another `version` of the page has replaced a field that this write or query needs, or the gateway does
  *   not know a field of the row.
  * - `timeout`: the call's `timeoutMs` expired while it waited for other work of this tab, such as earlier writes.
@@ -32,6 +33,7 @@ export type CollectionErrorCode =
   | 'overlap'
   | 'referenced'
   | 'changed'
+  | 'irreversible'
   | 'outdated'
   | 'timeout'
   | 'no-index'

@@ -15,7 +15,7 @@ export { receiptsName, type Receipt } from '../local/offline/outbox/receipts.ts'
 export { readsAll, readWhere } from '../support/query-steps.ts';
 export { hasFilter, noIndex, planQuery, type Range } from '../model/queries/query-plan.ts';
 export { meets } from '../model/queries/row-order.ts';
-export { recordChanges, type RowChange } from '../support/row-changes.ts';
+export { historians, recordChanges, type RowChange } from '../support/row-changes.ts';
 export { readAhead, ringQuery, untrustedStep } from './ring-rows.ts';
 export { applyStep, stepFilters, withFilter, type RowsFilter } from '../support/row-steps.ts';
 export { cascadeOnlyAsDeclared } from '../ring/constraints/deletion.ts';

@@ -27,6 +27,31 @@ export function nameOf({ context, id }: Pick<RowChange, 'context' | 'id'>): stri
 /** The rings for which this page has created an `UndoManager`. */
 export const storesWithUndo: WeakSet<PartitionStore> = new WeakSet();
 
+/** The author of an edit, and the time at which it was saved. */
+export type Signature = [author: string, atMs: number];
+
+/** What the history needs to know of an action in the outbox. */
+export interface SavedEdit {
+  readonly kind: string;
+  readonly group: string;
+  readonly name: string;
+  readonly atMs: number;
+  readonly by?: Signature;
+}
+
+/** What writes tell the history of their ring. */
+export interface Historian {
+  /** For an edit that is saved now. */
+  sign(): Signature;
+  /** The following changes of the transaction are those of this action. With null they are upkeep, and get no entry. */
+  begin(tx: StoreTransaction, edit: SavedEdit | null): void;
+  /** The rows are as they are stored. `root` is the collection whose deletion has cascaded to this row. */
+  note(tx: StoreTransaction, change: RowChange, root?: string): void;
+}
+
+/** The rings whose history this page has opened. */
+export const historians: WeakMap<object, Historian> = new WeakMap();
+
 const recorded = new WeakMap<StoreTransaction, RowChange[]>();
 
 /** From now on the list has whatever is done to rows in this transaction, in its order. */

@@ -15,9 +15,17 @@ export async function applyChanges(
   changes: readonly RowChange[],
   options: StoreCallOptions,
 ): Promise<void> {
-  await asService(store).transaction(async tx => {
-    if (!(await isDone(tx, changes))) await checkedAtEnd(tx, () => replayChanges(tx, changes));
-  }, options);
+  await asService(store).transaction(tx => applyChangesIn(tx, changes), options);
+}
+
+/** The same as part of a transaction. Returns whether it has written. */
+export async function applyChangesIn(
+  tx: StoreTransaction,
+  changes: readonly RowChange[],
+): Promise<boolean> {
+  if (await isDone(tx, changes)) return false;
+  await checkedAtEnd(tx, () => replayChanges(tx, changes));
+  return true;
 }
 
 async function isDone(tx: StoreTransaction, changes: readonly RowChange[]): Promise<boolean> {

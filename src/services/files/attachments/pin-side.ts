@@ -36,6 +36,11 @@ export async function planPin(tx: object, id: FileId, name: string): Promise<Pla
   return { size: live?.size ?? null, write };
 }
 
+/** For a file that has another pin until this transaction, so that its record need not be read. */
+export function putPin(tx: object, id: FileId, name: string): void {
+  new FileRows(tx as RowTransaction, id).putPin(name);
+}
+
 export function deletePin(tx: object, id: FileId, name: string): void {
   new FileRows(tx as RowTransaction, id).deletePin(name);
 }

@@ -71,7 +71,8 @@ export async function writeChecked(
     checkAttachments(context.files, before, after);
     return after;
   };
-  return writeRow(context.layout, tx, id, informed, { gate, checking: deferred ? 'later' : 'now' });
+  const checking = deferred ? 'later' : 'now';
+  return writeRow(context.layout, tx, id, informed, { gate, checking, edit: { context } });
 }
 
 function hasChecks(context: OperationContext, { schema, before, after }: PlannedChange): boolean {

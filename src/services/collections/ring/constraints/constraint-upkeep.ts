@@ -9,6 +9,7 @@ import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { reportLasting } from '../../support/environment.ts';
 import { declaredChildren } from '../../support/opened-collections.ts';
+import { historians } from '../../support/row-changes.ts';
 import { BACKGROUND } from '../../support/store.ts';
 import { findIndex, type IndexDeclaration, type SchemaRecord } from '../layout.ts';
 import { wasKeptForParent } from '../merges/cascades.ts';
@@ -126,6 +127,7 @@ export class ConstraintUpkeep {
       if (!row) return true;
       if (!(await wasKeptForParent(tx, context.name, { id, row }))) return false;
       context.onWrite(rowKey(id), true);
+      historians.get(context.store)?.begin(tx, null);
       await applySteps(context, tx, [{ id, change: async () => undefined }]);
       return true;
     }, BACKGROUND);

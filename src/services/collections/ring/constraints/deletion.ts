@@ -14,7 +14,7 @@ import { WHOLE, type MapRange } from '../runs/sorted-map.ts';
 import { allOf } from '../writes/entry-writer.ts';
 import { changesOf } from '../../support/row-changes.ts';
 import { runsActions } from '../../support/row-steps.ts';
-import { writeRow } from '../writes/row-writer.ts';
+import { UNCHECKED, writeRow, type RowChange } from '../writes/row-writer.ts';
 import { otherCollection, readAhead, untilTakenOver } from './other-collections.ts';
 
 /*
@@ -115,10 +115,12 @@ export async function deleteDependents(
   const remove = async (context: OperationContext, id: RowId): Promise<void> => {
     context.onWrite(rowKey(id), runsActions(tx));
     let before: StoredRow | undefined;
-    await writeRow(context.layout, tx, id, async found => {
+    const change: RowChange = async found => {
       before = recorded && found && (await context.validator.current(found));
       return undefined;
-    });
+    };
+    const edit = { context, root: roots.context.name };
+    await writeRow(context.layout, tx, id, change, { ...UNCHECKED, edit });
     if (before) recorded?.push({ context, id, before, after: undefined });
   };
   try {

@@ -10,7 +10,7 @@ import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { Batches } from './batches.ts';
 import { inRows } from './row-limit.ts';
-import { prepareRows, writeRow } from './row-writer.ts';
+import { prepareRows, UNCHECKED, writeRow } from './row-writer.ts';
 
 /** Of the 256 keys of a transaction; the rest is for rows that change or move meanwhile. */
 const KEYS_MAX = 240;
@@ -103,7 +103,8 @@ async function deleteSome(
     if (ids.size === 0) return 0;
     const roots = { context, schema: await layout.schema(1), ids: [...ids] };
     const dependents = await planDeletion(tx, roots, { cascades: true, restricts: true });
-    for (const id of ids) await writeRow(layout, tx, id, () => undefined);
+    const terms = { ...UNCHECKED, edit: { context } };
+    for (const id of ids) await writeRow(layout, tx, id, () => undefined, terms);
     await deleteDependents(tx, roots, dependents);
     return ids.size;
   } catch (error) {

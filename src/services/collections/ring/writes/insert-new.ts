@@ -6,6 +6,7 @@ import type { SchemaRecord } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import type { Entry, PlannedRow } from './planned-row.ts';
 import { isWithin } from '../runs/run-directory.ts';
+import { historians } from '../../support/row-changes.ts';
 import type { StoreCallOptions, StoreTransaction } from '../../support/store.ts';
 import { append } from '../../model/values/groups.ts';
 import { isEnforced } from '../constraints/row-checks.ts';
@@ -66,7 +67,7 @@ export async function areScattered(rows: readonly PlannedRow[]): Promise<boolean
 export async function insertIfNew(
   context: OperationContext,
   schema: SchemaRecord,
-  { runs }: RowBatch,
+  { rows, runs }: RowBatch,
   options: StoreCallOptions,
 ): Promise<boolean> {
   const { layout, guard } = context;
@@ -106,6 +107,10 @@ export async function insertIfNew(
       await guard(tx, Promise.all(inserts), options);
       // The tab has moved to a network that keeps the rows elsewhere.
       if ((await layout.schema(1)).rows !== schema.rows) tx.abort(NOT_AS_PLANNED);
+      const historian = historians.get(layout.store);
+      for (const { id, row } of rows) {
+        historian?.note(tx, { context, id, before: undefined, after: row });
+      }
     }, options);
     return true;
   } catch (error) {

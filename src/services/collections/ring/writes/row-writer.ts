@@ -12,6 +12,8 @@ import {
 } from '../../model/index-entry.ts';
 import { isSameValue } from '../../model/values/same-value.ts';
 import { sizeOf } from '../../model/values/value-size.ts';
+import type { RowContext } from '../../support/backend.ts';
+import { historians } from '../../support/row-changes.ts';
 import { leftSignal, type StoreTransaction } from '../../support/store.ts';
 import { loadLedger } from '../attachments/on-demand.ts';
 import type { IndexRecord, Layout, SchemaRecord } from '../layout.ts';
@@ -49,9 +51,11 @@ export interface WriteTerms {
   readonly gate: RowGate;
   /** When the gate checks the constraints. */
   readonly checking: Checking;
+  /** Set for an edit of the application, which the history records. `root`: see `Historian.note`. */
+  readonly edit?: { readonly context: RowContext; readonly root?: string };
 }
 
-const UNCHECKED: WriteTerms = { gate: (_, write) => write(), checking: 'never' };
+export const UNCHECKED: WriteTerms = { gate: (_, write) => write(), checking: 'never' };
 
 /** The key of an entry that a write uses. `isRead`: the write depends on what is stored there. */
 export interface EntryPlace {
@@ -100,7 +104,7 @@ export async function writeRow(
   tx: StoreTransaction,
   id: RowId,
   change: RowChange,
-  { gate, checking }: WriteTerms = UNCHECKED,
+  { gate, checking, edit }: WriteTerms = UNCHECKED,
 ): Promise<StoredRow | undefined> {
   const key = rowKey(id);
   for (let count = 0; count < TURNS_MAX; count++) {
@@ -142,6 +146,10 @@ export async function writeRow(
         tx.abort(inRows(tx, error)); // The transaction is full, or a quota is. It must not commit the row without the rest.
       }
       countRow(tx);
+      if (edit) {
+        const { context, root } = edit;
+        historians.get(layout.store)?.note(tx, { context, id, before, after }, root);
+      }
       return true;
     });
     if (isWritten) return after;

@@ -5,6 +5,7 @@ import { Turns } from '../../../../../kit/turns.ts';
 import { withTimeout, type WaitOptions } from '../../../../../kit/waiting.ts';
 import { beginWrite } from '../../../../../kit/writes.ts';
 import { CollectionError } from '../../../model/errors.ts';
+import { historians } from '../../../support/row-changes.ts';
 import { unlessAborted } from '../../../support/waiting.ts';
 import type { Remote } from '../../remote.ts';
 import { retriesOf, toRetry } from './dependencies.ts';
@@ -221,9 +222,11 @@ export class Intake {
     return { action, run, saving: this.#save(action) };
   }
 
-  #newIdentity(): Pick<Action, 'writer' | 'number' | 'atMs'> {
+  #newIdentity(): Pick<Action, 'writer' | 'number' | 'atMs' | 'by'> {
+    const { environment, owner } = this.#ports;
+    const by = historians.get(owner)?.sign();
     this.#count += 1;
-    return { writer: this.#writer, number: this.#count, atMs: this.#ports.environment.wallMs() };
+    return { writer: this.#writer, number: this.#count, atMs: environment.wallMs(), ...(by && { by }) };
   }
 
   #checkRoom(byteCount: number, count: number): void {

@@ -1,7 +1,7 @@
 import type { Environment, Value } from '../../../../../index.ts';
 import { reportOnce } from '../../../../../kit/transactions.ts';
 import { CollectionError, needsNewPage } from '../../../model/errors.ts';
-import { recordChanges } from '../../../support/row-changes.ts';
+import { historians, recordChanges } from '../../../support/row-changes.ts';
 import { lineageOf, type PartitionStore, type StorePage } from '../../../support/store.ts';
 import { remoteOf, type FileGate, type Outgoing, type Remote } from '../../remote.ts';
 import { commitBatch, SLOW_MS, type Batch } from './batch.ts';
@@ -186,6 +186,7 @@ export class Sender {
         return true;
       },
       run: async (tx, action, _, keep) => {
+        historians.get(store)?.begin(tx, action);
         const changes = action.deletes === undefined && !action.undoes ? [] : recordChanges(tx);
         const result = await guarded(
           action,

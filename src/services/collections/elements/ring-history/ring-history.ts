@@ -1,0 +1,219 @@
+import { html, nothing, type TemplateResult } from 'lit';
+import { property } from 'lit/decorators.js';
+import { repeat } from 'lit/directives/repeat.js';
+import { controls, customElement, theme } from '../../../../elements/index.ts';
+import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { historyTexts } from '../../../../elements/texts/history.ts';
+import { Translator } from '../../../../elements/texts/translator.ts';
+import { codeOf } from '../../../../kit/errors.ts';
+import type { History, HistoryEntry, HistoryPage, HistoryRow } from '../../history/index.ts';
+import { styles } from './ring-history.styles.ts';
+import { describeEntry, describeFailure, isolated } from './words.ts';
+
+const FIRST_SIZE = 20;
+const SIZE_MAX = 100_000;
+
+/** A first page that takes longer mostly waits for a connection. */
+const WAITING_MS = 4_000;
+
+/** Describes an entry to the user, as text or as a Lit template. Undefined gives the default. */
+export type DescribeEntry = (entry: HistoryEntry) => string | TemplateResult | undefined;
+
+/** How a press of an entry's button has ended. */
+type Attempt = 'running' | 'nothing' | { readonly error: unknown };
+
+/**
+ * Lists who has changed what, newest first, and lets the user take a change back.
+ *
+ * @summary The history of a ring's collections.
+ * @csspart entry - One entry.
+ * @csspart description - What the entry has changed.
+ * @csspart byline - Its author and time.
+ * @csspart revert - The button that takes it back.
+ * @csspart notice - Why it was not taken back, or why the history cannot be read.
+ * @csspart status - Says that the history is loading or empty.
+ * @csspart more - The button that shows earlier entries.
+ */
+@customElement('ring-history')
+export class RingHistory extends BaseElement {
+  static override styles = [theme, controls, styles];
+
+  /** The result of `history`. */
+  @property({ attribute: false }) history: History | undefined;
+  /** Lists only the entries of this row. */
+  @property({ attribute: false }) row: HistoryRow | undefined;
+  /** Describes an entry. By default a row is named by its `title`, `name`, `label` or `text`. */
+  @property({ attribute: false }) describe: DescribeEntry | undefined;
+
+  readonly #words = new Translator(this, historyTexts);
+  readonly #attempts = new Map<string, Attempt>();
+  /** What is observed. `key` names the row, because a framework passes a new object with each render. */
+  #followed: { history: History; key: string; size: number; stop(): void } | undefined;
+  #size = FIRST_SIZE;
+  #page: HistoryPage | undefined;
+  #failure: { readonly error: unknown } | undefined;
+  #isWaiting = false;
+  /** The entry whose button had the focus, or that was the last one before the button for more. */
+  #focused: string | undefined;
+
+  override connectedCallback(): void {
+    super.connectedCallback();
+    this.requestUpdate();
+  }
+
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.#follow(undefined);
+  }
+
+  protected override willUpdate(): void {
+    this.#follow(this.isConnected ? this.history : undefined);
+    const active = this.shadowRoot?.activeElement;
+    const item = active?.closest('li') ?? active?.previousElementSibling?.lastElementChild;
+    this.#focused = item?.id;
+  }
+
+  /** A button that vanishes leaves the focus to its entry. */
+  protected override updated(): void {
+    if (this.#focused && !this.shadowRoot?.activeElement) {
+      this.shadowRoot?.getElementById(this.#focused)?.focus({ preventScroll: true });
+    }
+  }
+
+  protected override render(): TemplateResult | typeof nothing {
+    const [words, page] = [this.#words, this.#page];
+    if (this.#failure) return this.#renderNotice(describeFailure(this.#failure.error, words));
+    if (!this.#followed) return nothing;
+    if (!page?.entries[0]) {
+      const state = page ? 'empty' : this.#isWaiting ? 'waiting' : 'loading';
+      return html`<p part="status" role="status">${words.text(`history.${state}`)}</p>`;
+    }
+    // A revert is newer than its entry, so it is listed too. It does not count if it was taken back itself.
+    const reverted = new Set<string | null>();
+    for (const { id, reverts } of page.entries) if (!reverted.has(id)) reverted.add(reverts);
+    const showMore = (): void => {
+      this.#size = Math.min(2 * page.entries.length + FIRST_SIZE, SIZE_MAX);
+      this.requestUpdate();
+    };
+    const more = html`<button type="button" part="more" @click=${showMore}>
+      ${words.text('history.more')}
+    </button>`;
+    return html`<ol role="list">
+        ${repeat(
+          page.entries,
+          ({ id }) => id,
+          entry => this.#renderEntry(entry, reverted.has(entry.id)),
+        )}
+      </ol>
+      ${page.end === null ? nothing : more}`;
+  }
+
+  #renderEntry(entry: HistoryEntry, isReverted: boolean): TemplateResult {
+    const [words, { id, author, atMs, reverts, canRevert }] = [this.#words, entry];
+    const attempt = this.#attempts.get(id);
+    const state = isReverted ? 'reverted' : canRevert ? null : 'irreversible';
+    const button = html`<button
+      type="button"
+      part="revert"
+      aria-describedby="text-${id}"
+      aria-disabled=${attempt === 'running' ? 'true' : 'false'}
+      @click=${() => this.#revert(id)}
+    >
+      ${words.text(attempt === 'running' ? 'history.reverting' : 'history.revert')}
+    </button>`;
+    return html`<li id="entry-${id}" part="entry" tabindex="-1">
+      <div class="text" id="text-${id}">
+        <p part="description">${this.#describe(entry)}</p>
+        <p class="byline" part="byline">
+          <b>${author ? isolated(author) : words.text('history.anonymous')}</b>
+          ${reverts === null ? nothing : words.text('history.isRevert')} ·
+          <time datetime=${new Date(atMs).toISOString()}>${words.time(atMs)}</time>
+        </p>
+      </div>
+      ${state ? html`<span class="state">${words.text(`history.${state}`)}</span>` : button}
+      ${isReverted ? nothing : this.#renderAttempt(attempt)}
+    </li>`;
+  }
+
+  #renderAttempt(attempt: Attempt | undefined): TemplateResult | typeof nothing {
+    const words = this.#words;
+    if (attempt === undefined || attempt === 'running') return nothing;
+    if (attempt === 'nothing') return this.#renderNotice(words.text('history.nothing'));
+    const reason = describeFailure(attempt.error, words);
+    if (codeOf(attempt.error) === 'outcome-unknown') return this.#renderNotice(reason);
+    return this.#renderNotice(html`<strong>${words.text('history.refused')}</strong> ${reason}`);
+  }
+
+  #renderNotice(text: string | TemplateResult): TemplateResult {
+    return html`<p class="notice" part="notice" role="alert">${text}</p>`;
+  }
+
+  #describe(entry: HistoryEntry): unknown {
+    try {
+      const own = this.describe?.(entry);
+      if (own !== undefined) return own;
+    } catch (error) {
+      reportError(error); // One entry that the hook does not expect must not hide the others.
+    }
+    const key = keyOf(this.row);
+    const change = entry.changes.find(one => keyOf(one) === key) ?? entry.changes[0];
+    return change && describeEntry(entry, change, this.#words);
+  }
+
+  async #revert(id: string): Promise<void> {
+    if (!this.history || this.#attempts.get(id) === 'running') return;
+    // Earlier refusals may not hold any more.
+    for (const [other, attempt] of this.#attempts) {
+      if (attempt !== 'running') this.#attempts.delete(other);
+    }
+    this.#attempts.set(id, 'running');
+    this.requestUpdate();
+    try {
+      if (await this.history.revert(id)) this.#attempts.delete(id);
+      else this.#attempts.set(id, 'nothing');
+    } catch (error) {
+      this.#attempts.set(id, { error });
+    }
+    this.requestUpdate();
+  }
+
+  #follow(history: History | undefined): void {
+    const [former, key] = [this.#followed, keyOf(this.row)];
+    const isSameList = former?.history === history && former?.key === key;
+    if (isSameList && former.size === this.#size) return;
+    former?.stop();
+    [this.#followed, this.#failure] = [undefined, undefined];
+    if (!isSameList) [this.#page, this.#size, this.#isWaiting] = [undefined, FIRST_SIZE, false];
+    if (!history) return;
+    const onError = (error: unknown): void => {
+      this.#failure = { error };
+      this.requestUpdate();
+    };
+    const onPage = (page: HistoryPage): void => {
+      [this.#page, this.#failure] = [page, undefined];
+      this.requestUpdate();
+    };
+    const size = this.#size;
+    const unobserve = history.observe(onPage, { row: this.row ?? undefined, size, onError });
+    const timer = setTimeout(() => {
+      this.#isWaiting = true;
+      this.requestUpdate();
+    }, WAITING_MS);
+    const stop = (): void => {
+      clearTimeout(timer);
+      unobserve();
+    };
+    this.#followed = { history, key, size, stop };
+  }
+}
+
+function keyOf(row: HistoryRow | undefined): string {
+  const collection = typeof row?.collection === 'string' ? row.collection : row?.collection?.name;
+  return JSON.stringify([collection, row?.id]);
+}
+
+declare global {
+  interface HTMLElementTagNameMap {
+    'ring-history': RingHistory;
+  }
+}

@@ -1,0 +1,82 @@
+import { html, type TemplateResult } from 'lit';
+import type { historyTexts } from '../../../../elements/texts/history.ts';
+import type { Translator } from '../../../../elements/texts/translator.ts';
+import type { Value } from '../../../../index.ts';
+import { codeOf, messageOf, retryReasonOf } from '../../../../kit/errors.ts';
+import type { HistoryChange, HistoryEntry } from '../../history/index.ts';
+
+type Words = Translator<keyof typeof historyTexts>;
+
+const NAME_FIELDS = ['title', 'name', 'label', 'text'];
+const [CHARS_MAX, FIELD_COUNT_MAX] = [80, 4];
+
+/** The messages of these codes name ids, which mean nothing to the user. */
+const EXPLAINED_CODES = [
+  'changed',
+  'duplicate',
+  'irreversible',
+  'not-found',
+  'outcome-unknown',
+  'outdated',
+  'overlap',
+  'referenced',
+  'store-full',
+] as const;
+
+/** What an entry has done to the row of `change`, and for an update how its fields have changed. */
+export function describeEntry(
+  { reverts, rowCount }: HistoryEntry,
+  change: HistoryChange,
+  words: Words,
+): TemplateResult {
+  const verb = reverts !== null && change.type === 'insert' ? 'restore' : change.type;
+  const own = html`${words.parts(`history.${verb}`, { row: nameOf(change, words) })}`;
+  const count = rowCount - 1;
+  const sentence = count > 0 ? words.parts('history.others', { change: own, count }) : own;
+  const fields = change.type === 'update' ? Object.keys({ ...change.after, ...change.before }) : [];
+  const lines = fields.slice(0, FIELD_COUNT_MAX).map(field => describeField(change, field, words));
+  if (fields.length > FIELD_COUNT_MAX) lines.push(html`…`);
+  return html`${sentence} ${lines.map(line => html`<small>${line}</small> `)}`;
+}
+
+function nameOf({ collection, before, after, unchanged }: HistoryChange, words: Words): TemplateResult {
+  const row = { ...unchanged, ...before, ...after };
+  const name = NAME_FIELDS.map(field => row[field]).find(one => typeof one === 'string' && one.trim());
+  if (typeof name !== 'string') return html`${words.text('history.unnamed', { collection })}`;
+  return html`${words.parts('history.named', { name: isolated(name) })}`;
+}
+
+function describeField(change: HistoryChange, field: string, words: Words): TemplateResult {
+  const [before, after] = [change.before, change.after].map(row =>
+    textOf(Object.hasOwn(row, field) ? row[field] : undefined, words),
+  );
+  const name = isolated(field);
+  if (before === undefined || after === undefined) {
+    return html`${words.parts('history.fieldChanged', { field: name })}`;
+  }
+  const values = { field: name, before: isolated(before), after: isolated(after) };
+  return html`${words.parts('history.field', values)}`;
+}
+
+/** Undefined for a value that has no short form, such as a file. */
+function textOf(value: Value | undefined, words: Words): string | undefined {
+  const items: readonly unknown[] = Array.isArray(value) ? value : [value ?? ''];
+  if (items.some(item => typeof item === 'object')) return undefined;
+  return items.join(', ') || words.text('history.none');
+}
+
+/** A user's text, shortened. Its direction does not affect the sentence around it. */
+export function isolated(text: string): TemplateResult {
+  const start = Array.from(text.slice(0, 2 * CHARS_MAX + 1));
+  const short = start.length > CHARS_MAX ? `${start.slice(0, CHARS_MAX).join('')}…` : text;
+  return html`<bdi>${short}</bdi>`;
+}
+
+export function describeFailure(error: unknown, words: Words): string {
+  const code = codeOf(error);
+  const known = EXPLAINED_CODES.find(each => each === code);
+  if (known) return words.text(`history.${known}`);
+  if (retryReasonOf(code) === 'contended') return words.text('history.unreachable');
+  const values = { message: messageOf(error), code: typeof code === 'string' ? code : '' };
+  return words.text('history.failed', values);
+}

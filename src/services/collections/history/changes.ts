@@ -1,0 +1,115 @@
+import type { Value } from '../../../index.ts';
+import { attachmentsOf } from '../model/attachment.ts';
+import { VERSION, versionOf, type RowId, type StoredRow } from '../model/index-entry.ts';
+import { visible, type RowValidator } from '../model/schema/row-validator.ts';
+import { changedFields } from '../model/schema/update-fields.ts';
+import { CREATION } from '../model/values/creation.ts';
+import { sizeOf } from '../model/values/value-size.ts';
+import type { RowChange } from '../support/row-changes.ts';
+import type { HistoryChange } from './types.ts';
+
+/** An `upgrade` takes a whole row, and a list names a row by its title. Larger fields would double the bytes of an edit. */
+const UNCHANGED_BYTES_MAX = 256;
+
+/** The stored form of a `HistoryChange`. The change of an entry that was too large has empty rows. */
+export type StoredChange = {
+  readonly of: string;
+  readonly id: RowId;
+  readonly version?: number;
+  /** A deleted row keeps its creation id, so that pending edits apply to it again after a revert. */
+  readonly before?: StoredRow;
+  readonly after?: StoredRow;
+  /** The unchanged fields that are kept, and the names of the others. */
+  readonly same?: StoredRow;
+  readonly omitted?: readonly string[];
+  /** The files that the row has lost. The entry pins them. */
+  readonly files?: readonly string[];
+  readonly isCascade?: true;
+};
+
+type Rows = Pick<RowChange, 'before' | 'after'>;
+
+/** Null if the application sees no difference. `fileFields` are the fields that hold attachments. */
+export async function storedChange(
+  { context, id, before: found, after }: RowChange,
+  fileFields: readonly string[],
+): Promise<StoredChange | null> {
+  // An upgrade that is written with an edit is not part of it. If it fails, the edit has replaced the row as it was.
+  const before = found && after ? await context.validator.current(found).catch(() => found) : found;
+  const [old, own] = [visible(before ?? {}), visible(after ?? {})];
+  const fields = changedFields(old, own);
+  if (fields.length === 0) return null;
+  const version = versionOf(after ?? before ?? {});
+  const kept = new Set(attachmentsOf(after, fileFields).map(file => file.id));
+  const files = attachmentsOf(before, fileFields).flatMap(file =>
+    kept.has(file.id) ? [] : file.id,
+  );
+  const row = { of: context.name, id, ...(version > 0 && { version }), ...(files[0] && { files }) };
+  if (!before) return { ...row, after: own };
+  if (!after) return { ...row, before: { ...old, ...pick(before, [CREATION]) } };
+  const others = Object.keys(own).filter(field => field !== context.key && !fields.includes(field));
+  const omitted = beyondBudget(own, others);
+  const same = without(pick(own, others), omitted);
+  return {
+    ...{ ...row, before: pick(old, fields), after: pick(own, fields) },
+    ...(others.length > omitted.length && { same }),
+    ...(omitted.length > 0 && { omitted }),
+  };
+}
+
+/** The fields for which the shorter ones leave no room. */
+function beyondBudget(row: StoredRow, fields: readonly string[]): string[] {
+  let bytes = 0;
+  return fields
+    .map(field => ({ field, size: sizeOf(field) + sizeOf(row[field] as Value) }))
+    .sort((a, b) => a.size - b.size)
+    .flatMap(({ field, size }) => ((bytes += size) > UNCHANGED_BYTES_MAX ? field : []));
+}
+
+/** What remains of a change whose values do not fit. */
+export function briefChange({ of, id, before, after, isCascade }: StoredChange): StoredChange {
+  const rows = { ...(before && { before: {} }), ...(after && { after: {} }) };
+  return { of, id, ...rows, ...(isCascade && { isCascade }) };
+}
+
+/**
+ * The rows of a change in this page's version. The fields that an update has omitted are taken from `present`, the row as
+ * it is now. Throws `invalid-row` if the upgrade fails.
+ */
+export async function currentRows(
+  change: StoredChange,
+  { validator, key }: { readonly validator: RowValidator; readonly key: string },
+  present: StoredRow = {},
+): Promise<Rows> {
+  const { id, version = 0, same, omitted = [] } = change;
+  const rest = { ...pick(present, omitted), ...same, [key]: id };
+  const current = async (fields: StoredRow | undefined): Promise<StoredRow | undefined> =>
+    fields && validator.current({ ...rest, ...fields, ...(version > 0 && { [VERSION]: version }) });
+  const [after, before] = [await current(change.after), await current(change.before)];
+  if (!before || !after) return { before, after };
+  // A default or an upgrade may draw a random value or read the clock. Such a field is no part of the change.
+  const unsteady = changedFields(after, (await current(change.after)) ?? {});
+  return { before: without(before, unsteady), after: without(after, unsteady) };
+}
+
+/** A change as the application reads it. `rows` are its `currentRows`, if this page can make them. */
+export function shownChange(change: StoredChange, key: string, rows: Rows | null): HistoryChange {
+  const { of: collection, id, same, omitted = [], isCascade = false } = change;
+  const [before, after] = [(rows ?? change).before, (rows ?? change).after].map(row =>
+    visible(row ? { ...(!rows && same), ...row } : {}),
+  ) as [StoredRow, StoredRow];
+  const type = !change.before ? 'insert' : change.after ? 'update' : 'delete';
+  const fields = changedFields(before, after);
+  return {
+    ...{ collection, id, type, before: pick(before, fields), after: pick(after, fields) },
+    ...{ unchanged: without(after, [...fields, ...omitted, key]), isCascade },
+  };
+}
+
+function pick(row: StoredRow, fields: readonly string[]): StoredRow {
+  return Object.fromEntries(Object.entries(row).filter(([field]) => fields.includes(field)));
+}
+
+function without(row: StoredRow, fields: readonly string[]): StoredRow {
+  return Object.fromEntries(Object.entries(row).filter(([field]) => !fields.includes(field)));
+}

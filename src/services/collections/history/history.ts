@@ -1,0 +1,224 @@
+import type { Environment, Tabring, Value } from '../../../index.ts';
+import { closing, Resource, type Closing } from '../../../kit/closing.ts';
+import { guarded } from '../../../kit/listeners.ts';
+import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
+import { waitOf, withSignals, type Wait, type WaitOptions } from '../../../kit/waiting.ts';
+import { trackWrite } from '../../../kit/writes.ts';
+import { revisers } from '../local/offline/outbox/revisers.ts';
+import { remoteOf } from '../local/remote.ts';
+import { checks, CollectionError, invalid } from '../model/errors.ts';
+import type { RingBackend } from '../ring/ring-backend.ts';
+import { contexts, type RowContext } from '../support/backend.ts';
+import { environmentOf } from '../support/environment.ts';
+import { historians, inverse, type RowChange } from '../support/row-changes.ts';
+import { useIn } from '../support/row-steps.ts';
+import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts';
+import { applyChangesIn } from '../undo/apply-changes.ts';
+import { currentRows, type StoredChange } from './changes.ts';
+import * as entries from './entries.ts';
+import type { Row, StoredEntry } from './entries.ts';
+import { follow } from './follow.ts';
+import { Recorder } from './recorder.ts';
+import type {
+  HistoryObserveOptions,
+  HistoryOptions,
+  HistoryPage,
+  HistoryPageOptions,
+  HistoryRow,
+} from './types.ts';
+
+const DAY_MS = 86_400_000;
+const [KEEP_DAYS, SIZE, SIZE_MAX] = [90, 50, 100_000];
+
+/** So many entries of a row are erased in one transaction. Each may be rewritten with 1 MiB. */
+const ERASED_COUNT = 3;
+
+/**
+ * Opens the history of a ring. From now on, each commit of this page that changes these collections also writes an entry.
+ * Open it together with the collections, so that it has the edits that the outbox sends at the start.
+ *
+ * @throws CollectionError `invalid-argument`; for a client, `unsupported`.
+ */
+export function history(ring: Tabring, options: HistoryOptions): History {
+  return new History(ring, options);
+}
+
+/** Who has changed which rows, and a way to take an edit back. Created by `history`. */
+export class History extends Resource {
+  readonly #ring: Tabring;
+  readonly #environment: Environment;
+  /** Any of its collections. It leads to all others. */
+  readonly #context: RowContext;
+  readonly #recorder: Recorder;
+  readonly #release: () => void;
+  readonly #closed = new AbortController();
+
+  constructor(ring: Tabring, options: HistoryOptions) {
+    super();
+    const remote = remoteOf(ring);
+    if (remote) throw remote.needsRing('the history');
+    this.#ring = checks.ring(ring);
+    const { of, author, keepDays = KEEP_DAYS } = checks.object('options', options);
+    const recorded = checkCollections(ring, of);
+    if (author !== undefined && typeof author !== 'string' && typeof author !== 'function') {
+      throw checks.refusal('author', 'a string or a function', author);
+    }
+    if (typeof keepDays !== 'number' || !(keepDays > 0)) {
+      throw checks.refusal('keepDays', 'a number above 0', keepDays);
+    }
+    const environment = (this.#environment = environmentOf(ring, options));
+    const shared = historians.get(ring) as Recorder | undefined;
+    if (shared && shared.keepMs !== keepDays * DAY_MS) {
+      throw invalid(`the history is open with keepDays ${shared.keepMs / DAY_MS}, got ${keepDays}`);
+    }
+    this.#context = recorded[0];
+    this.#recorder = shared ?? new Recorder(ring, keepDays * DAY_MS);
+    const names = new Set(recorded.map(({ name }) => name));
+    this.#release = this.#recorder.add({ names, author, environment });
+  }
+
+  /** Reads the newest entries, or those after a cursor. It needs the network: the history has no offline copy. */
+  async page(options: HistoryPageOptions = {}): Promise<HistoryPage> {
+    const call = this.#checkCall(options);
+    const [{ row, size }, { after }] = [checkSelection(options), options];
+    if (after === null) return { entries: [], end: null };
+    if (after !== undefined) checkId('after', 'the end of a page', after);
+    const listed: (readonly [string, Value])[] = [];
+    const scan = { prefix: entries.prefixOf(row), after, reverse: true, count: size + 1 };
+    for await (const one of entries.scan(this.#ring, scan, call)) if (listed.push(one) > size) break;
+    const own = listed.slice(0, size);
+    const read = await Promise.all(own.map(one => entries.readEntry(this.#ring, one, row, call)));
+    const end = listed.length > size ? (own.at(-1)?.[0] ?? null) : null;
+    return { entries: read.filter(entry => entry !== null), end };
+  }
+
+  /** Calls back with the first page once it can be read, and again when it changes. Returns an unsubscribe function. */
+  observe(observer: (page: HistoryPage) => void, options: HistoryObserveOptions = {}): () => void {
+    checks.type('observer', observer, 'function');
+    const [store, selection] = [this.#ring, checkSelection(checks.object('options', options))];
+    const environment = options.onError ? environmentOf(store, options) : this.#environment;
+    const stopped = new AbortController();
+    void withSignals([stopped.signal, this.#closed.signal, leftSignal(store)], signal =>
+      follow({ store, environment, signal, ...selection }, guarded(environment, observer)),
+    );
+    return () => stopped.abort();
+  }
+
+  /**
+   * Takes an entry back in one transaction, which gets an entry too. Later edits of other fields stay. Resolves to false
+   * if the rows are as before the entry already.
+   *
+   * It changes nothing if it rejects: with `changed` if it would overwrite a later edit, with the code of a constraint that
+   * it would break, with `irreversible` unless the entry `canRevert`, and with `not-found` if the entry is gone.
+   */
+  async revert(id: string, options: WaitOptions = {}): Promise<boolean> {
+    reportOutsideWrite('history.revert');
+    const call = this.#checkCall(options);
+    checkId('id', 'the id of an entry', id);
+    const work = async (tx: StoreTransaction): Promise<boolean> => {
+      const entry = await entryIn(tx, id);
+      if (!entry) throw new CollectionError('not-found', `the history has no entry ${id} any more`);
+      if (entry.count !== undefined) {
+        const text = `the entry ${id} cannot be reverted: it was too large, or a row of it was erased`;
+        throw new CollectionError('irreversible', text);
+      }
+      const changes = await Promise.all(entry.changes.map(change => this.#changeIn(tx, change)));
+      this.#recorder.beginEdit(tx, { reverts: id });
+      // `inverse` reverses the order, and the new entry is to name the rows in the same one.
+      return applyChangesIn(tx, inverse(changes.reverse()));
+    };
+    return trackWrite(this.#ring, asService(this.#ring).transaction(work, call));
+  }
+
+  /**
+   * Removes a row from all entries for good, and releases the files that only they have kept. The row itself is not
+   * changed. Resolves to the number of those entries. The call is not atomic: repeat it if it fails.
+   */
+  async erase(row: HistoryRow, options: WaitOptions = {}): Promise<number> {
+    reportOutsideWrite('history.erase');
+    const [call, own] = [this.#checkCall(options), checkRow(row)];
+    const prefix = entries.prefixOf(own);
+    const range = { from: prefix, to: prefix + entries.LAST, limit: ERASED_COUNT, ...call };
+    let count = 0;
+    const eraseShard = async (name: string): Promise<void> => {
+      for await (const pointers of pagesOf(this.#ring.partition(name), range)) {
+        if (pointers.length === 0) continue;
+        const work = (tx: StoreTransaction): Promise<boolean[]> =>
+          Promise.all(pointers.map(([key]) => eraseIn(tx, key.slice(prefix.length), own)));
+        const erased = await asService(this.#ring).transaction(work, call);
+        count += erased.filter(Boolean).length;
+      }
+    };
+    await trackWrite(this.#ring, Promise.all(entries.SHARDS.map(eraseShard)));
+    return count;
+  }
+
+  /** Stops its observers. The page records no more, unless it has opened the history a second time. */
+  close(): Closing {
+    if (!this.#closed.signal.aborted) this.#release();
+    this.#closed.abort();
+    return closing(this.#environment);
+  }
+
+  #checkCall(options: WaitOptions): Wait {
+    if (this.#closed.signal.aborted) throw new CollectionError('aborted', 'the history is closed');
+    return waitOf(checks.wait(options));
+  }
+
+  /** A cascade also reaches collections that only other pages declare. */
+  async #changeIn(tx: StoreTransaction, change: StoredChange): Promise<RowChange> {
+    const context = await this.#context.use(rows => (rows as RingBackend).other(change.of));
+    const present = await useIn(context, tx)(rows => rows.get(change.id));
+    return { context, id: change.id, ...(await currentRows(change, context, present)) };
+  }
+}
+
+async function entryIn(tx: StoreTransaction, id: string): Promise<StoredEntry | undefined> {
+  return (await tx.partition(entries.shardOf(id)).get(entries.ENTRY + id)) as StoredEntry | undefined;
+}
+
+/** Returns whether the entry had the row. */
+async function eraseIn(tx: StoreTransaction, id: string, row: Row): Promise<boolean> {
+  const entry = await entryIn(tx, id);
+  const erased = entry?.changes.find(change => entries.isOfRow(change, row));
+  if (!entry || !erased) return false;
+  const changes = entry.changes.filter(change => change !== erased);
+  entries.deleteEntry(tx, [id, entry]);
+  // Half of an action must not be taken back, but a parent can return without one of its children.
+  const count = entry.count ?? (erased.isCascade ? undefined : entry.changes.length);
+  if (changes[0]) entries.putEntry(tx, [id, { ...entry, changes, ...(count && { count }) }]);
+  return true;
+}
+
+function checkCollections(ring: Tabring, of: unknown): [RowContext, ...RowContext[]] {
+  const [first, ...others] = (Array.isArray(of) ? of : []).map((given: object) => {
+    const context = contexts.get(given);
+    if (context?.store !== ring) throw checks.refusal('each member of the option of', 'a collection of this ring', given);
+    if (!revisers.get(ring)?.has(context.name)) return context;
+    throw invalid(`the history cannot record ${context.name}, which holds shared text`);
+  });
+  if (first) return [first, ...others];
+  throw checks.refusal('of', 'an array with at least one collection', of);
+}
+
+function checkId(name: string, expected: string, id: unknown): void {
+  if (typeof id !== 'string' || !entries.ID_PATTERN.test(id)) throw checks.refusal(name, expected, id);
+}
+
+function checkRow(row: HistoryRow): Row {
+  const { collection: given, id } = checks.object('row', row);
+  const collection = typeof given === 'string' ? given : given?.name;
+  if (typeof collection !== 'string') {
+    throw checks.refusal('row.collection', 'a collection or its name', given);
+  }
+  if (typeof id === 'string' || typeof id === 'number') return { collection, id };
+  throw checks.refusal('row.id', 'a string or a number', id);
+}
+
+function checkSelection({ row, size = SIZE }: HistoryObserveOptions): {
+  readonly row: Row | undefined;
+  readonly size: number;
+} {
+  const own = row === undefined ? undefined : checkRow(row);
+  return { row: own, size: checks.integer('size', size, [1, SIZE_MAX]) };
+}

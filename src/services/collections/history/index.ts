@@ -1,0 +1,10 @@
+export { history, type History } from './history.ts';
+export type {
+  HistoryChange,
+  HistoryEntry,
+  HistoryObserveOptions,
+  HistoryOptions,
+  HistoryPage,
+  HistoryPageOptions,
+  HistoryRow,
+} from './types.ts';

@@ -1,0 +1,79 @@
+import type { Value } from '../../../index.ts';
+import type { WaitOptions } from '../../../kit/waiting.ts';
+import type { RowId } from '../model/index-entry.ts';
+import type { BackgroundOptions } from '../support/environment.ts';
+
+/** Options of `history`. */
+export interface HistoryOptions extends BackgroundOptions {
+  /** The collections whose changes this page records. A deletion is recorded with its whole cascade. */
+  readonly of: readonly { readonly name: string; readonly key: string }[];
+  /** The name under which this page's edits are listed, or a function that returns it. It is cut after 200 characters. */
+  readonly author?: string | (() => string | null | undefined) | undefined;
+  /** For how long entries are kept: above 0, or `Infinity`. Default 90. */
+  readonly keepDays?: number | undefined;
+}
+
+/** Names a row. Each change of an entry does that, too. */
+export interface HistoryRow {
+  /** The collection, or its name. */
+  readonly collection: string | { readonly name: string };
+  readonly id: RowId;
+}
+
+/** What one edit has made of one row. */
+export interface HistoryChange {
+  readonly collection: string;
+  readonly id: RowId;
+  readonly type: 'insert' | 'update' | 'delete';
+  /** The former values of the changed fields, or the whole deleted row. Empty for an insertion. */
+  readonly before: Readonly<Record<string, Value>>;
+  /** The new values of the changed fields, or the whole inserted row. Empty for a deletion. */
+  readonly after: Readonly<Record<string, Value>>;
+  /** For an update: the shortest of the other fields, up to 256 bytes, by which a list can name the row. */
+  readonly unchanged: Readonly<Record<string, Value>>;
+  /** Whether the row was deleted because its parent was. */
+  readonly isCascade: boolean;
+}
+
+/** One committed edit. */
+export interface HistoryEntry {
+  /** Later commits have greater ids. */
+  readonly id: string;
+  /** Empty if the page has named none. For a client's edit, the id of its person. */
+  readonly author: string;
+  /** When the edit was saved, in milliseconds since the epoch. An offline edit may have been committed much later. */
+  readonly atMs: number;
+  /** The name of the action, such as `board.move`; null for any other write. */
+  readonly action: string | null;
+  /** The id of the entry that this one has taken back, or null. */
+  readonly reverts: string | null;
+  /** One for each row. Those of cascades come last. */
+  readonly changes: readonly HistoryChange[];
+  /** The number of changed rows. An edit that was too large lists only the first 20, without their values. */
+  readonly rowCount: number;
+  /** False if the edit was too large, or one of its rows was erased. */
+  readonly canRevert: boolean;
+}
+
+/** Entries, newest first. */
+export interface HistoryPage {
+  readonly entries: readonly HistoryEntry[];
+  /** The cursor to pass as `after` for the next page; null on the last page. */
+  readonly end: string | null;
+}
+
+interface Selection {
+  /** Selects the entries that have changed this row. */
+  readonly row?: HistoryRow | undefined;
+  /** The maximum number of entries, 1 to 100,000. Default 50. */
+  readonly size?: number | undefined;
+}
+
+/** Options of `History.page`. */
+export interface HistoryPageOptions extends Selection, WaitOptions {
+  /** The `end` of the previous page. Omit it for the first page; null gives an empty page. */
+  readonly after?: string | null | undefined;
+}
+
+/** Options of `History.observe`. */
+export interface HistoryObserveOptions extends Selection, BackgroundOptions {}

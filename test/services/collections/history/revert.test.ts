@@ -1,0 +1,157 @@
+import { expect } from 'chai';
+import * as v from 'valibot';
+import type { Tabring } from '../../../../src/index.ts';
+import { history } from '../../../../src/services/collections/history/index.ts';
+import { collection } from '../../../../src/services/collections/index.ts';
+import type { Simulation } from '../../../../src/simulation/index.ts';
+import { codeOf } from '../../../support/errors.ts';
+import { withRings } from '../../../support/world.ts';
+import { addParty, entriesOf, newest, openClub, openRows, storedOf, type Club } from './club.ts';
+
+const together = (test: (ann: Club, bob: Club, sim: Simulation) => Promise<void>) => () =>
+  withRings({ count: 2 }, ([one, two], sim) =>
+    test(openClub(one, 'Ann'), openClub(two, 'Bob'), sim),
+  );
+
+describe('a revert', () => {
+  it(
+    'keeps later edits of other fields, is recorded, and can be taken back',
+    together(async (ann, bob) => {
+      await ann.events.insert({ id: 'a', title: 'Picnic' });
+      await ann.events.update('a', { title: 'Lunch', seats: 5 });
+      const { id } = await newest(ann.log);
+      await ann.events.update('a', { notes: 'at noon' });
+      const both = await Promise.all([bob.log.revert(id), bob.log.revert(id)]);
+      expect(both).to.have.members([true, false]);
+      expect(await ann.events.get('a')).to.eql({ id: 'a', title: 'Picnic', notes: 'at noon' });
+      const revert = await newest(ann.log);
+      expect(revert).to.include({ author: 'Bob', reverts: id });
+      await ann.log.revert(revert.id);
+      expect(await bob.events.get('a')).to.include({ title: 'Lunch', seats: 5, notes: 'at noon' });
+    }),
+  );
+
+  it(
+    'changes nothing if it would overwrite a later edit or break a constraint',
+    together(async ({ events, signups, edits, log }, bob) => {
+      const idOf = async (write: Promise<unknown>) => (await write, (await newest(log)).id);
+      const inserted = await idOf(events.insert({ id: 'a', title: 'Picnic', seats: 5 }));
+      const signed = await idOf(edits.signUp({ event: 'a', name: 'Cy' }).committed);
+      await edits.signUp({ event: 'a', name: 'Di' }).committed;
+      const renamed = await idOf(events.update('a', { title: 'Lunch' }));
+      const second = await idOf(events.insert({ id: 'b', title: 'Picnic' }));
+      await signups.insert({ id: 'Eve', event: 'b', name: 'Eve' });
+      await events.insert({ id: 'c', title: 'Quiz' });
+      await signups.insert({ id: 'Flo', event: 'c', name: 'Flo' });
+      const left = await idOf(signups.delete('Flo'));
+      await events.delete('c');
+      const state = () =>
+        Promise.all([events.where({}).all(), signups.where({}).all(), entriesOf(log)]);
+      const before = await state();
+      const codes: unknown[] = [];
+      for (const id of [inserted, signed, renamed, second, left, '0'.repeat(19)]) {
+        codes.push(await codeOf(bob.log.revert(id)));
+      }
+      expect(codes.join(' ')).to.equal('changed changed duplicate referenced not-found not-found');
+      expect(await state()).to.eql(before);
+    }),
+  );
+
+  it('brings back a cascade into a collection that neither page records or declares', () =>
+    withRings({ count: 2 }, async ([one, two]) => {
+      const ann = openRows(one);
+      await addParty(ann);
+      const events = collection(two, 'events');
+      const log = history(two, { of: [events] });
+      await events.delete('party');
+      expect((await newest(log)).changes.map(({ isCascade }) => +isCascade).join('')).to.equal(
+        '0'.padEnd(21, '1'),
+      );
+      expect((await storedOf(one)).filter(row => row.startsWith('["p/'))).to.have.length(1);
+      await log.revert((await newest(log)).id);
+      expect(await ann.signups.where({ event: 'party' }).count()).to.equal(20);
+      await log.revert((await newest(log)).id);
+      expect(await ann.signups.where({}).count()).to.equal(0);
+    }));
+
+  it('lets a pending edit apply to the row that it has brought back', () =>
+    withRings({ count: 3 }, async ([one, , three], sim) => {
+      const [ann, bob] = [openClub(one, 'Ann'), openClub(three, 'Bob', { offline: true })];
+      await ann.events.insert({ id: 'a', title: 'Picnic' });
+      await bob.events.localRows();
+      sim.partition([[three.id]]);
+      await bob.events.update('a', { seats: 4 });
+      await ann.events.delete('a');
+      await ann.log.revert((await newest(ann.log)).id);
+      sim.heal();
+      await bob.box.flush();
+      expect(await ann.events.get('a')).to.include({ seats: 4 });
+    }));
+
+  it('upgrades the rows of an older version, also if an update has kept only some fields', () =>
+    withRings({ count: 1 }, async ([old], sim) => {
+      const text = 'long '.repeat(100);
+      const first = collection(old, 'people');
+      history(old, { of: [first] });
+      for (const id of ['a', 'b']) await first.insert({ id, first: 'Ann', last: 'Lee', text });
+      await first.update('a', { last: 'Kim' });
+      await first.delete('b');
+      const open = (ring: Tabring) =>
+        collection(ring, 'people', {
+          row: v.object({
+            ...{ id: v.string(), name: v.string(), text: v.string() },
+            token: v.optional(v.number(), () => ring.environment.random()),
+          }),
+          version: 1,
+          upgrade: (row: Record<string, string>) => ({
+            ...{ id: row['id']!, text: row['text']!.trim() },
+            name: `${row['first']} ${row['last']}`,
+          }),
+        });
+      const ring = await sim.reload(old);
+      const people = open(ring);
+      const log = history(ring, { of: [people] });
+      await people.ready();
+      const [deletion, update, ...insertions] = await entriesOf(log);
+      expect(insertions, 'an upgrade is no edit').to.have.length(2);
+      expect(deletion!.changes[0]!.before).to.include({ name: 'Ann Lee' });
+      for (const { id } of [deletion!, update!]) expect(await log.revert(id)).to.equal(true);
+      expect((await people.where({}).all()).map(({ name }) => name)).to.eql(['Ann Lee', 'Ann Lee']);
+    }));
+
+  it('is refused for a row that cannot be upgraded, whose deletion has succeeded', () =>
+    withRings({ count: 1 }, async ([old], sim) => {
+      await collection(old, 'rows').insert({ id: 'a' });
+      const ring = await sim.reload(old);
+      const upgrade = (): never => {
+        throw new Error('unknown form');
+      };
+      const rows = collection(ring, 'rows', { version: 1, upgrade, onError: () => {} });
+      const log = history(ring, { of: [rows] });
+      expect(await rows.delete('a')).to.equal(true);
+      const { id, changes } = await newest(log);
+      expect([changes[0]!.before, await codeOf(log.revert(id))]).to.eql([{ id: 'a' }, 'invalid-row']);
+    }));
+});
+
+describe('erasing the history of a row', () => {
+  it(
+    'leaves nothing of it, and no half of an action to take back',
+    together(async (ann, { log }) => {
+      await addParty(ann);
+      await ann.events.update('party', { seats: 9 });
+      await ann.edits.signUp({ event: 'party', name: 'Zoe' }).committed;
+      await ann.events.delete('party');
+      expect(await log.erase({ collection: 'signups', id: 'Zoe' })).to.equal(2);
+      expect((await storedOf(ann.ring)).join()).not.to.include('Zoe');
+      const [deletion, signUp] = await entriesOf(log);
+      expect(await codeOf(log.revert(signUp!.id))).to.equal('irreversible');
+      await log.revert(deletion!.id);
+      expect(await ann.signups.where({}).count()).to.equal(20);
+      await log.erase(deletion!.changes[0]!);
+      expect((await storedOf(ann.ring)).join()).not.to.match(/Party|"p\//);
+      for (const row of deletion!.changes) await log.erase(row);
+      expect(await storedOf(ann.ring)).to.eql([]);
+    }),
+  );
+});
