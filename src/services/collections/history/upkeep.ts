@@ -31,6 +31,7 @@ const EVICTED_KEYS_MAX = 4_000;
 const [SHARD_KEYS_MAX, SHARD_BYTES_MAX] = [10_000, 2 ** 24];
 
 const PROBE = ['tabring/history/room', 'probe'] as const;
+const PROBE_MS = 1_000;
 
 interface Ports {
   readonly ring: Tabring;
@@ -120,14 +121,23 @@ export class Upkeep {
     try {
       await answered;
       if (!signal.aborted) await this.#sweepIfDue();
-      this.#isFull = ring.vaultFiles !== null && ring.snapshot().vault?.status === 'full';
-      this.#isEmpty &&= this.#isFull;
-      if (this.#isFull && !this.#isEmpty && !signal.aborted) await this.#probe();
+      // The vault may fill again before its status has said that it has room.
+      while (!signal.aborted && this.#mustGiveWay()) {
+        await this.#probe();
+        await sleep(ring.environment, PROBE_MS, signal);
+      }
     } catch (error) {
       reportLasting(environment(), error);
     } finally {
       this.#isWorking = false;
     }
+  }
+
+  #mustGiveWay(): boolean {
+    const { ring } = this.#ports;
+    this.#isFull = ring.vaultFiles !== null && ring.snapshot().vault?.status === 'full';
+    this.#isEmpty &&= this.#isFull;
+    return this.#isFull && !this.#isEmpty;
   }
 
   /**

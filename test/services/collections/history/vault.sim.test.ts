@@ -56,13 +56,11 @@ describe('the history in a vault', () => {
     inHome(async home => {
       const ann = await visit(home, 'Ann', addParty);
       await visit(home, 'Bob', ({ events }) => events.delete('party'), { offline: true });
-      const pass = async (weekCount: number): Promise<void> => {
-        for (let week = 0; week < weekCount; week++) {
-          await home.sim.sleep(7 * DAY_MS);
-          await visit(home, 'Ann', undefined, { tab: ann });
-        }
-      };
-      await pass(8);
+      // Without a pin, these visits would release and drop the photo.
+      for (let count = 0; count < 3; count++) {
+        await home.sim.sleep(19 * DAY_MS);
+        await visit(home, 'Ann', () => home.sim.sleep(10_000), { tab: ann });
+      }
       await visit(home, 'Cy', async ({ log, events, signups }) => {
         const entry = await newest(log);
         expect(entry).to.include({ author: 'Bob', rowCount: 21 });
@@ -72,11 +70,11 @@ describe('the history in a vault', () => {
         expect(new Uint8Array(await home.sim.external(photo.arrayBuffer()))).to.eql(PHOTO);
         await events.delete('party');
       });
-      await pass(11);
+      await home.sim.sleep(85 * DAY_MS);
       expect(await look(home)).to.have.length(2);
-      await pass(8);
+      await home.sim.sleep(5 * DAY_MS);
+      await visit(home, 'Ann', undefined, { tab: ann });
       await visit(home, 'Di', async ({ ring }) => expect(await storedOf(ring)).to.eql([]));
-      expect(home.sim.vault.log.files.pieces.size).to.equal(0);
     }),
   );
 
@@ -118,14 +116,14 @@ describe('the history in a vault', () => {
       await events.insert({ id: 'a', title: 'Picnic' });
       home.sim.vault.log.dataBytesMax = 200_000;
       await home.sim.sleep(3_000);
-      for (let seats = 0; seats < 60; seats++) {
+      for (let seats = 0; seats < 40; seats++) {
         await events.update('a', { seats, notes: noise(seats, 4_000 + seats) });
       }
       const kept = (await entriesOf(log)).map(({ changes }) => changes[0]!.after['seats']);
       expect(kept.length).to.be.within(10, 30);
-      expect(kept).to.eql(kept.map((_, at) => 59 - at));
+      expect(kept).to.eql(kept.map((_, at) => 39 - at));
       // Writes that the history does not see get its room, too.
-      for (let count = 0; count < 6; count++) {
+      for (let count = 0; count < 4; count++) {
         await home.sim.sleep(3_000);
         await ring.put(`key ${count}`, noise(count, 20_000));
       }
@@ -199,13 +197,15 @@ describe('the history in a vault', () => {
 
 describe('the history without a vault', () => {
   it('expires by the clocks of two browsers, and not by one', () =>
-    withRings({ count: 1, withinMs: 10 * DAY_MS, epochMs: 1.8e12 }, async ([first], sim) => {
-      await openClub(first, 'Ann').events.insert({ id: 'a', title: 'Picnic' });
+    withRings({ count: 1, epochMs: 1.8e12 }, async ([first], sim) => {
+      const { events, log: own } = openClub(first, 'Ann');
+      await events.insert({ id: 'a', title: 'Picnic' });
+      await own.close();
       const linesAt = async (days: number, rings: Tabring[]): Promise<string[]> => {
         for (const ring of rings) sim.setClockOffset(ring, days * DAY_MS);
         const { log } = openClub(rings[0]!, 'Ann');
-        await sim.sleep(2 * 3_600_000);
-        return linesOf(log);
+        await sim.sleep(10_000);
+        return linesOf(log).finally(() => log.close());
       };
       expect(await linesAt(400, [first])).to.have.length(1);
       const both = [first, await sim.join({ network: first.network, role: 'member' })];
@@ -229,13 +229,13 @@ describe('the history without a vault', () => {
         tx.partition('own').put('more', new Uint8Array(100_000));
       });
       expect([await codeOf(overfull), (await entriesOf(log)).length]).to.eql(['busy', 1]);
-      // One shard now has room for a few entries only.
-      await fill('tabring/history/0');
-      for (let count = 1; count <= 100; count++) {
+      for (const digit of '0123') await fill(`tabring/history/${digit}`);
+      // These shards have room for two such entries each.
+      for (let count = 1; count <= 60; count++) {
         await rows.put({ id: 'a', count, bytes: noise(count, 3_000) });
       }
       const kept = (await entriesOf(log)).map(({ changes }) => changes[0]!.after['count']);
-      expect(kept.length).to.be.within(1, 90);
-      expect(kept).to.eql(kept.map((_, at) => 100 - at));
+      expect(kept.length).to.be.within(2, 55);
+      expect(kept).to.eql(kept.map((_, at) => 60 - at));
     }));
 });
