@@ -1,6 +1,7 @@
 import { useEffect, useMemo, useState, type DragEvent } from 'react';
 import type { Tabring } from 'tabring';
 import { usePresence, useRows, useSearch, useUndo } from 'tabring/react';
+import { BoardHistory } from './board-history.tsx';
 import { CardView, TextForm, type BoardProps } from './card-view.tsx';
 import { addCard, LISTS, moveCard, openBoard, type Card, type Data } from './data.ts';
 import { OutboxView } from './outbox-view.tsx';
@@ -23,7 +24,7 @@ export function Board({
       console.warn('The sample cards were not added.', error),
     );
   }, [data, hasSamples]);
-  return <Lists data={data} />;
+  return (<><Lists data={data} /><BoardHistory history={data.changes} /></>);
 }
 
 function Lists({ data }: { data: Data }) {

@@ -1,6 +1,7 @@
 import { generateKeyBetween } from 'fractional-indexing';
 import type { Tabring } from 'tabring';
 import { actions, collection, CollectionError, Presence, UndoManager } from 'tabring/collections';
+import { history } from 'tabring/collections/history';
 import * as v from 'valibot';
 
 export const LISTS = ['To do', 'Doing', 'Done'];
@@ -53,7 +54,8 @@ export function openBoard(ring: Tabring, name: string) {
       pictures.in(tx).put({ id, bytes }).catch(explain),
   });
   const presence = new Presence(ring, 'board', { name });
-  return { ring, cards, comments, pictures, edits, undo: new UndoManager(ring), presence };
+  const changes = history(ring, { of: [cards, comments, pictures], author: name });
+  return { ring, cards, comments, pictures, edits, changes, undo: new UndoManager(ring), presence };
 }
 
 /** The outbox shows the message of a rejected action to the user. */

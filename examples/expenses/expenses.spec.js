@@ -132,6 +132,7 @@ test('two people work on the same entries, one of them offline', async ({ net })
   });
 
   await test.step('Ann corrects the hotel, deletes the other entries, and settles', async () => {
+    await ann.getByLabel('You are').fill('Ann');
     await follow(ann, 'Hotel');
     await ann.getByLabel('Amount').fill('180');
     await press(ann, 'Save');
@@ -154,5 +155,14 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await follow(bob, 'Porto');
     await sees(bob, 'This payment has already been recorded.');
     await sees(bob, 'Not saved: Boat');
+  });
+
+  await test.step('Bob sees who has deleted the boat, and takes that back', async () => {
+    await follow(bob, 'History');
+    await sees(bob, 'Changed Hotel from €100.00 to €180.00');
+    const deletion = bob.getByRole('listitem').filter({ hasText: 'Deleted Boat' });
+    await expect(deletion).toContainText('Ann');
+    await press(deletion, 'Take back');
+    await expect(ann.getByRole('link', { name: 'Boat' })).toBeVisible();
   });
 });

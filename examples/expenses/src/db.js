@@ -1,4 +1,5 @@
 import { actions, collection } from 'tabring/collections';
+import { history } from 'tabring/collections/history';
 import { openDocuments } from 'tabring/yjs';
 import * as v from 'valibot';
 
@@ -35,7 +36,8 @@ export function openDb(ring) {
       await entries.in(tx).insert({ ...payment, id: tx.id('payment') });
     },
   });
-  return { ring, info, entries, edit, settle, notes: openDocuments(ring, 'notes') };
+  const changes = history(ring, { of: [entries], author: () => localStorage.author });
+  return { ring, info, entries, changes, edit, settle, notes: openDocuments(ring, 'notes') };
 }
 
 // This browser's groups, by id: a changed link replaces the former one.

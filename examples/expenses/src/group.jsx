@@ -1,8 +1,9 @@
-import { lazy, Suspense, useEffect, useMemo } from 'react';
+import { lazy, Suspense, useEffect, useMemo, useState } from 'react';
 import { Link, Navigate, NavLink, Route, Routes, useNavigate, useParams } from 'react-router';
 import { Tabring } from 'tabring';
 import 'tabring/collections/elements'; // oxlint-disable-line import/no-unassigned-import
 import { useLive, useRing } from 'tabring/react';
+import { Author, Changes } from './changes.jsx';
 import { openDb, optionsOf, savedGroups, saveGroup } from './db.js';
 import { Entries, Expense, Settle } from './entries.jsx';
 import { Field, Form, Problem } from './form.jsx';
@@ -20,6 +21,7 @@ export function Group() {
     rows: await db.entries.in(tx).where({}).orderBy('atMs', 'desc').all(),
   }));
   const group = value?.group;
+  const [isNameless] = useState(!localStorage.author);
   useEffect(() => void (group && saveGroup(group.id, { name: group.name, secret })), [group]);
   return (
     <>
@@ -28,7 +30,8 @@ export function Group() {
       {ring && <ring-outbox ring={ring} describe={describe} />}
       {ring && <ring-status ring={ring} />}
       {readError && <Problem error={readError} />}
-      {group && <Pages {...value} db={db} secret={secret} home={`/${secret}`} />}
+      {group && isNameless && <Author />}
+      {group && <Pages {...value} isNameless={isNameless} db={db} secret={secret} home={`/${secret}`} />}
     </>
   );
 }
@@ -41,6 +44,7 @@ const Pages = page => (
       </NavLink>
       <NavLink to={`${page.home}/settle`}>Settle</NavLink>
       <NavLink to={`${page.home}/note`}>Note</NavLink>
+      <NavLink to={`${page.home}/history`}>History</NavLink>
       <NavLink to={`${page.home}/share`}>Share</NavLink>
     </nav>
     <Routes>
@@ -48,6 +52,7 @@ const Pages = page => (
       <Route path="entry/:id?" element={<Expense {...page} />} />
       <Route path="settle" element={<Settle {...page} />} />
       <Route path="note" element={<Note {...page} />} />
+      <Route path="history" element={<Changes {...page} />} />
       <Route path="share" element={<Share {...page} />} />
     </Routes>
   </Suspense>

@@ -21,6 +21,8 @@ export class Group {
   /** The version of the page that is deployed. */
   version = 0;
   isFounded = false;
+  /** Hears of each page that has opened the book. */
+  onPage: ((tab: Tab, page: Book) => void) | undefined;
   readonly #offline = new Set<string>();
   readonly #isVerbose: boolean;
 
@@ -129,7 +131,9 @@ export class Tab {
       if (error.code === 'handler-failed') onUncaught(error);
     });
     const onError = (error: unknown): void => group.say(this.name, 'onError', String(error));
-    return (this.page = openBook(group, ring, version, onError));
+    this.page = openBook(group, ring, version, onError);
+    group.onPage?.(this, this.page);
+    return this.page;
   }
 
   shut(how: 'close' | 'crash' = 'close'): void {

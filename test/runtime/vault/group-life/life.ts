@@ -12,6 +12,7 @@ import { Random } from '../../../../src/simulation/index.ts';
 import type { StormReport } from '../../../support/storm.ts';
 import { audit, viewOf } from './audit.ts';
 import type { Book } from './book.ts';
+import { Chronicle } from './chronicle.ts';
 import { deleteOne, editOnce, LIVE_COUNT, payIn, type EditorParts } from './edits.ts';
 import { codeOf, DAY_MS, Group, HOUR_MS, type Tab } from './group.ts';
 import { Ledger, type Edit } from './ledger.ts';
@@ -23,6 +24,7 @@ export const INGREDIENTS = {
   photos: 'expenses have photos',
   note: 'people type in a shared note',
   deletions: 'people delete the note, and begin another',
+  history: 'the pages keep a history',
   restore: 'a backup is restored',
   together: 'several people are online at once',
   tabs: 'a browser has two tabs',
@@ -67,6 +69,7 @@ export function runLife(seed: number, options: LifeOptions = {}): Promise<StormR
 class Life {
   readonly group: Group;
   readonly #ledger: Ledger;
+  readonly #chronicle: Chronicle | undefined;
   readonly #random: Random;
   readonly #visitCount: number;
   readonly #without: readonly Ingredient[];
@@ -97,6 +100,10 @@ class Life {
     this.#visitCount = visitCount;
     // A restore discards the writes by which the merge of a fork is judged.
     this.#without = hasOldFolder ? [...without, 'restore'] : without;
+    if (this.#has('history')) {
+      const onFault = (text: string): void => this.#fault(text);
+      this.#chronicle = new Chronicle({ group, ledger: this.#ledger, hasOldFolder, onFault });
+    }
     this.#people = ['Ann', 'Bob', 'Cy', 'Di'].map(name => group.addTab(name));
     this.#secondTabs = new Map(
       this.#people.map(tab => [tab, group.addTab(`${tab.name}2`, { browser: tab.browser })]),
@@ -129,6 +136,7 @@ class Life {
     const counts = {
       ...this.#counts,
       ...group.words.counts,
+      ...this.#chronicle?.counts,
       edits: edits.length,
       committed: done.length,
       rejected,
@@ -229,6 +237,7 @@ class Life {
     }
     oldFolder?.look(tab);
     if (tab.page) this.#ledger.readOutbox(tab);
+    this.#chronicle?.look(tab);
   }
 
   #chooseVisitors(): Tab[] {
@@ -423,6 +432,7 @@ class Life {
         this.#fault(`${name} shows something else than a new device`);
         group.say(view, '\n', expected);
       }
+      await this.#chronicle?.audit(page);
     };
     await group.addTab('new').visit(look, { stayMs: 0 });
   }

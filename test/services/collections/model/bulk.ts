@@ -27,7 +27,7 @@ export interface Export {
 }
 
 /** Makes a call that only a connected peer can make. */
-async function direct(
+export async function direct(
   user: User,
   call: Call,
   start: () => Promise<unknown>,

@@ -2,7 +2,7 @@ import { faultsOf, isItem, itemsOf, type Rows, type Terms } from './model.ts';
 import { rulesOf } from './page.ts';
 import type { Bulk, Id, Operation, Query, Read, Release, Schema, Write } from './program.ts';
 
-export type Call = Write | Operation | Read | Bulk | { readonly type: 'undo' };
+export type Call = Write | Operation | Read | Bulk | { readonly type: 'undo' | 'revert' };
 
 /** The model of a new version: which rules may be in force, and which calls may be refused because of it. */
 export class Deployment {
@@ -92,14 +92,14 @@ export class Deployment {
       return this.excuses({ type: 'action', operations }, release, rows);
     }
     const query = 'query' in call ? call.query : undefined;
-    const needsIndex = query ? query.by !== 'id' : /delete|undo/.test(call.type);
+    const needsIndex = query ? query.by !== 'id' : /delete|undo|revert/.test(call.type);
     const isInDoubt = this.isUniqueInDoubt && query?.by === 'code';
     return [
       ...(this.isBehind(release) && this.#isOutdated(call, rows) ? ['outdated'] : []),
       ...(needsIndex && !this.isReady ? ['index-building'] : []),
       ...(isInDoubt ? ['no-index', 'index-building'] : []),
       // The new page may have rewritten the row.
-      ...(call.type === 'undo' && release === 0 ? ['changed'] : []),
+      ...(/undo|revert/.test(call.type) && release === 0 ? ['changed'] : []),
     ];
   }
 

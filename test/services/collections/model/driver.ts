@@ -1,4 +1,5 @@
 import { bulk, exportRows, restore, undo, type Export } from './bulk.ts';
+import { Chronicle } from './chronicle.ts';
 import { addFiles, readFile } from './files.ts';
 import { endOf, Judge, show, type End } from './judge.ts';
 import { compare, isItem, merged, newRow, outcomesOf, type Rows } from './model.ts';
@@ -34,6 +35,7 @@ export class Driver {
   readonly #program: Program;
   readonly #host: User;
   readonly #users: readonly User[];
+  readonly #chronicle: Chronicle | null;
   #user: User;
   #export: Export | null = null;
   #splitCount = 0;
@@ -47,6 +49,7 @@ export class Driver {
     this.#host = host;
     this.#users = [host, ...others];
     this.#user = host;
+    this.#chronicle = program.schema.hasHistory ? new Chronicle(host) : null;
   }
 
   async begin(): Promise<void> {
@@ -84,6 +87,9 @@ export class Driver {
     const excuses = new Set([hasBegun && 'outdated', isUniqueInDoubt && 'duplicate']);
     const error = this.tabs.errors.find(one => !excuses.has((one as End).code ?? ''));
     if (error) throw new Difference(`onError got ${(error as End).code}`, show(error));
+    const { unique, noOverlap, list, parent } = this.#program.schema;
+    const hasLateRules = [unique, noOverlap, list, parent].some(rule => rule?.isLate);
+    await this.#chronicle?.unwind(hasBegun && hasLateRules);
   }
 
   async step(given: Step): Promise<void> {
@@ -149,6 +155,10 @@ export class Driver {
       case 'undo':
       case 'redo':
         return undo(user, step.type);
+      case 'recorded':
+        return this.#chronicle?.record(user, step) ?? write(user, step.write, step.style);
+      case 'revert':
+        return this.#chronicle?.revert(user, step);
       case 'burst':
         return burst(user, step);
       case 'race':
@@ -246,6 +256,7 @@ export class Driver {
     await judge.adopt([result], null, { isInParts: true });
     await checkConflicts(judge, tabs, { losers: result.losers, before });
     await judge.audit();
+    if (this.#chronicle) this.#chronicle.isComplete = false;
     judge.count('merge');
   }
 }

@@ -4,7 +4,7 @@
 
 import fc, { type Arbitrary } from 'fast-check';
 import { MODES, ROOMS } from './program.ts';
-import type { Mode, Program, Row, Schema, Step, Style } from './program.ts';
+import type { Mode, Program, Row, Schema, Step, Style, Write } from './program.ts';
 import {
   files,
   ids,
@@ -432,6 +432,20 @@ const LIVE_IN_GROUPS: readonly Step[] = [
   { tab: 0, type: 'put', row: { id: 'a', room: 'hall', count: 1 } },
 ];
 
+/** Checks the entry of each write, and takes one of the last three back after every second write. */
+function withHistory({ schema, steps, ...program }: Program): Program {
+  let count = 0;
+  const recorded = steps.flatMap((step): Step[] => {
+    if (!/^(insert|put|update|increment|delete|transaction|action)$/.test(step.type)) return [step];
+    const { tab, style, ...write } = step;
+    const place = tab === undefined ? {} : { tab };
+    const own: Step = { ...place, ...(style && { style }), type: 'recorded', write: write as Write };
+    if (++count % 2 === 1) return [own];
+    return [own, { ...(count % 4 === 0 && { tab: 0 }), type: 'revert', at: count % 3 }];
+  });
+  return { ...program, schema: { ...schema, hasHistory: true }, steps: recorded };
+}
+
 export function generate(seed: number): Program {
   const [hasGroups, hasFiles] = [seed % 9 === 2, seed % 8 === 3];
   const programs = fc.tuple(schemas, flavours, modeLists).chain(([plain, flavour, given]) => {
@@ -447,11 +461,12 @@ export function generate(seed: number): Program {
   const [program] = fc.sample(programs, { seed, numRuns: 1, unbiased: true });
   // Both make a program several times slower, so their share is fixed.
   const [hasReplicas, hasBallast] = [seed % 10 === 0, seed % 100 === 55];
-  return {
+  const whole = {
     seed,
     ...(hasReplicas && { hasReplicas }),
     ...(hasBallast && { hasBallast }),
     ...program!,
     steps: [...program!.steps, ...(hasGroups ? LIVE_IN_GROUPS : [])],
   };
+  return seed % 7 === 3 ? withHistory(whole) : whole;
 }

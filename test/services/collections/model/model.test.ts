@@ -9,6 +9,7 @@ const PROGRAM_COUNT = isLong ? 1_000 : 60;
 const EXPECTED = [
   'insert, put, update, increment, delete, transaction, action, insertAll, import, deleteAll, restore, undo',
   'live, live value, result',
+  'revert, revert refused, replay, unwind',
   'get, all, first, count, pages, localRows, sql, search, export, view, ready, burst, race',
   'disconnect, reconnect, reload, upgrade, merge, conflict, violation, cancel, retry, kept for a new page',
   'code duplicate, code overlap, code not-found, code referenced, code invalid-row, code invalid-argument',

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as v from 'valibot';
 import type { Tabring, Transaction } from '../../../../src/index.ts';
 import { allow, Refusal, type Rule } from '../../../../src/services/access/gateway/index.ts';
+import { history, type History } from '../../../../src/services/collections/history/index.ts';
 import * as library from '../../../../src/services/collections/index.ts';
 import type {
   ActionCall,
@@ -72,6 +73,8 @@ export class Page {
   readonly store: Store;
   readonly release: Release;
   readonly undo: library.UndoManager | null;
+  /** Set on a peer's page with `hasHistory`. */
+  history!: History;
   readonly #schema: Schema;
   readonly #aliases: PageOptions['aliases'];
   readonly #onId: PageOptions['onId'];
@@ -117,8 +120,14 @@ export class Page {
         search: [this.#name('note')],
       }),
     };
-    this.#open = name =>
-      (this.#tables[name] ??= collection<Fields>(store, name, { ...common, ...options[name]() }));
+    const open = (name: Name): Table => {
+      const table = collection<Fields>(store, name, { ...common, ...options[name]() });
+      if (schema.hasHistory && !isClient) {
+        this.history = history(store as Tabring, { of: [table], onError });
+      }
+      return table;
+    };
+    this.#open = name => (this.#tables[name] ??= open(name));
     for (const name of only ? [only] : (['lists', 'items'] as const)) this.#open(name);
     // A gateway runs the actions of former releases, so a client need not define them.
     const versions = release && schema.hasNewActions ? (isClient ? [1] : [0, 1]) : [0];

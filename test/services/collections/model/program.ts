@@ -59,6 +59,8 @@ export interface Schema extends Rules {
   readonly hasGroups?: boolean;
   /** An action that is called for a room reads all rooms, and not only those of its caller. */
   readonly readsAll?: boolean;
+  /** Each peer's page opens the history. */
+  readonly hasHistory?: boolean;
   /** The field `file` is an attachment. */
   readonly hasFiles?: boolean;
   readonly indexes?: readonly QueryField[];
@@ -159,6 +161,9 @@ export type Step = { readonly tab?: number; readonly style?: Style } & (
   /** Imports the last export, after a `clear` or in place of the rows. */
   | { readonly type: 'restore'; readonly replace?: boolean }
   | { readonly type: 'undo' | 'redo' | 'ready' | 'rest' | 'reconnect' }
+  /** With `hasHistory`: a write whose entry is checked, and the revert of such an entry, counted from the last. */
+  | { readonly type: 'recorded'; readonly write: Write }
+  | { readonly type: 'revert'; readonly at?: number }
   /** Calls that do not await each other. */
   | { readonly type: 'burst'; readonly writes: readonly RowWrite[] }
   /** The next tab makes the call `other` at the same time, or a read `ms` later. */

@@ -96,6 +96,10 @@ const VISITS: Readonly<Record<string, (page: Page, open: () => Promise<Tab>) => 
     await page.getByText('All changes saved').first().waitFor();
     await page.getByRole('button', { name: 'Refresh' }).click();
     await page.locator('ring-data td', { hasText: 'Water the plants' }).waitFor();
+    await page.getByText('History', { exact: true }).click();
+    const move = page.locator('ring-history li', { hasText: 'Moved “Water the plants” to Doing' });
+    await move.getByRole('button', { name: 'Take back' }).click();
+    await page.getByRole('region', { name: 'To do' }).getByText('Water the plants').waitFor();
     await assertAccessible(page, 'with a card');
   },
 

@@ -8,21 +8,20 @@ import { untilTrue } from '../../../../scripts/lab/processes.ts';
 import { temporaryFolder } from '../../../support/runner/built.ts';
 import { long } from '../../../support/scale.ts';
 import { NO_GRACE, withBrowser, withLab, type Lab, type Tab, type TabBrowser } from '../harness.ts';
+import { deviceLater } from '../later.ts';
 import { Operator, PATIENCE_MS } from '../operator.ts';
 import { renderersOf, watchGrowth } from './memory.ts';
 
 /* Goal: a photo lives as long as its row, although no two people are ever online together. Each context is a device. */
 
 const SECRET = 'the secret of this trip';
-const [MIB, DAY_MS] = [2 ** 20, 86_400_000];
+const MIB = 2 ** 20;
 
 const run = (tab: Tab, expression: string): Promise<unknown> => tab.page.evaluate(expression);
 const NETWORK = { network: 'trip', secret: SECRET };
 
 const shows = (tab: Tab, text: string | RegExp): Promise<void> =>
   tab.page.getByRole('status').getByText(text).waitFor({ timeout: PATIENCE_MS });
-const shiftOf = (days: number): string =>
-  `{ const { now } = Date; Date.now = () => now() + ${days * DAY_MS}; }`;
 
 async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
   assert.ok(await untilTrue(isMet, Boolean, PATIENCE_MS), what);
@@ -68,14 +67,7 @@ async function reloadHalfWay(tab: Tab, lab: Lab, size: number): Promise<number> 
 
 /** A lone visit on a new device so many days later, by its clock and by the server's. */
 async function visitLater(browser: TabBrowser, lab: Lab, days: number): Promise<Tab> {
-  await lab.stopSignaling('SIGTERM');
-  const former = process.env['NODE_OPTIONS'] ?? '';
-  process.env['NODE_OPTIONS'] =
-    `--import=data:text/javascript,${encodeURIComponent(shiftOf(days))}`;
-  await lab.startSignaling().finally(() => (process.env['NODE_OPTIONS'] = former));
-  const device = await browser.newContext();
-  await device.addInitScript(shiftOf(days));
-  return visit(browser, lab, device);
+  return visit(browser, lab, await deviceLater(browser, lab, days));
 }
 
 /** Uploads a file across a reload, and reads it on a new device. Resolves to the most that each process grew, in MB. */
