@@ -24,7 +24,12 @@ export function Board({
       console.warn('The sample cards were not added.', error),
     );
   }, [data, hasSamples]);
-  return (<><Lists data={data} /><BoardHistory history={data.changes} /></>);
+  return (
+    <>
+      <Lists data={data} />
+      <BoardHistory history={data.changes} />
+    </>
+  );
 }
 
 function Lists({ data }: { data: Data }) {

@@ -12,10 +12,16 @@ export function Author() {
 function describe({ changes: [{ type, before, after, unchanged }] }) {
   if (!('cents' in before || 'cents' in after)) return undefined;
   const { title = 'An entry', cents } = { ...unchanged, ...before, ...after };
-  if (type !== 'update') return `${type === 'insert' ? 'Added' : 'Deleted'} ${title}, ${format(cents)}`;
+  if (type !== 'update')
+    return `${type === 'insert' ? 'Added' : 'Deleted'} ${title}, ${format(cents)}`;
   const others = Object.keys({ ...before, ...after }).filter(field => field !== 'cents');
   const rest = others.length > 0 ? `, and its ${others.join(', ')}` : '';
   return `Changed ${title} from ${format(before.cents)} to ${format(cents)}${rest}`;
 }
 
-export const Changes = ({ db, isNameless }) => (<>{!isNameless && <Author />}<ring-history history={db.changes} describe={describe} /></>);
+export const Changes = ({ db, isNameless }) => (
+  <>
+    {!isNameless && <Author />}
+    <ring-history history={db.changes} describe={describe} />
+  </>
+);

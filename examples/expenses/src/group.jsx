@@ -31,7 +31,9 @@ export function Group() {
       {ring && <ring-status ring={ring} />}
       {readError && <Problem error={readError} />}
       {group && isNameless && <Author />}
-      {group && <Pages {...value} isNameless={isNameless} db={db} secret={secret} home={`/${secret}`} />}
+      {group && (
+        <Pages {...value} isNameless={isNameless} db={db} secret={secret} home={`/${secret}`} />
+      )}
     </>
   );
 }

@@ -37,7 +37,8 @@ export const historyTexts = {
   'history.outdated': 'This page is out of date. Reload it.',
   'history.store-full': 'There is no room. Delete something first.',
   'history.unreachable': 'There is no connection. Try again later.',
-  'history.outcome-unknown': 'The connection was lost. The list will show whether it was taken back.',
+  'history.outcome-unknown':
+    'The connection was lost. The list will show whether it was taken back.',
   /** `message` is English. There is also `{code}`. */
   'history.failed': '{message}',
 } as const;

@@ -18,6 +18,7 @@ import { detectorArea } from './detector.ts';
 import { filesArea } from './files.ts';
 import { formerTransactionsArea } from './former-transactions.ts';
 import { groupsArea } from './groups.ts';
+import { historyArea } from './history.ts';
 import { keepingArea } from './keeping.ts';
 import { lastWordsArea } from './last-words.ts';
 import { linksArea } from './links.ts';
@@ -104,6 +105,7 @@ export const AREAS: readonly Area[] = [
   constraintsArea,
   offlineArea,
   dependenciesArea,
+  historyArea,
   accessArea,
   attachmentGuardsArea,
   attachmentTransferArea,

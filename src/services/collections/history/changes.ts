@@ -11,10 +11,12 @@ import type { HistoryChange } from './types.ts';
 /** An `upgrade` takes a whole row, and a list names a row by its title. Larger fields would double the bytes of an edit. */
 const UNCHANGED_BYTES_MAX = 256;
 
-/** The stored form of a `HistoryChange`. The change of an entry that was too large has empty rows. */
+/** The stored form of a `HistoryChange`. Its rows lack their key field. */
 export type StoredChange = {
   readonly of: string;
   readonly id: RowId;
+  /** The name of the key field, unless that is `id`. */
+  readonly key?: string;
   readonly version?: number;
   /** A deleted row keeps its creation id, so that pending edits apply to it again after a revert. */
   readonly before?: StoredRow;
@@ -25,6 +27,8 @@ export type StoredChange = {
   /** The files that the row has lost. The entry pins them. */
   readonly files?: readonly string[];
   readonly isCascade?: true;
+  /** Set if the entry was too large. The rows are empty then. */
+  readonly isBrief?: true;
 };
 
 type Rows = Pick<RowChange, 'before' | 'after'>;
@@ -36,18 +40,25 @@ export async function storedChange(
 ): Promise<StoredChange | null> {
   // An upgrade that is written with an edit is not part of it. If it fails, the edit has replaced the row as it was.
   const before = found && after ? await context.validator.current(found).catch(() => found) : found;
-  const [old, own] = [visible(before ?? {}), visible(after ?? {})];
+  const { name: of, key } = context;
+  const [old, own] = [without(visible(before ?? {}), [key]), without(visible(after ?? {}), [key])];
   const fields = changedFields(old, own);
-  if (fields.length === 0) return null;
+  if (!before === !after && fields.length === 0) return null;
   const version = versionOf(after ?? before ?? {});
   const kept = new Set(attachmentsOf(after, fileFields).map(file => file.id));
   const files = attachmentsOf(before, fileFields).flatMap(file =>
     kept.has(file.id) ? [] : file.id,
   );
-  const row = { of: context.name, id, ...(version > 0 && { version }), ...(files[0] && { files }) };
+  const row = {
+    of,
+    id,
+    ...(key !== 'id' && { key }),
+    ...(version > 0 && { version }),
+    ...(files[0] && { files }),
+  };
   if (!before) return { ...row, after: own };
   if (!after) return { ...row, before: { ...old, ...pick(before, [CREATION]) } };
-  const others = Object.keys(own).filter(field => field !== context.key && !fields.includes(field));
+  const others = Object.keys(own).filter(field => !fields.includes(field));
   const omitted = beyondBudget(own, others);
   const same = without(pick(own, others), omitted);
   return {
@@ -69,7 +80,7 @@ function beyondBudget(row: StoredRow, fields: readonly string[]): string[] {
 /** What remains of a change whose values do not fit. */
 export function briefChange({ of, id, before, after, isCascade }: StoredChange): StoredChange {
   const rows = { ...(before && { before: {} }), ...(after && { after: {} }) };
-  return { of, id, ...rows, ...(isCascade && { isCascade }) };
+  return { of, id, ...rows, ...(isCascade && { isCascade }), isBrief: true };
 }
 
 /**
@@ -78,10 +89,10 @@ export function briefChange({ of, id, before, after, isCascade }: StoredChange):
  */
 export async function currentRows(
   change: StoredChange,
-  { validator, key }: { readonly validator: RowValidator; readonly key: string },
+  validator: RowValidator,
   present: StoredRow = {},
 ): Promise<Rows> {
-  const { id, version = 0, same, omitted = [] } = change;
+  const { id, key = 'id', version = 0, same, omitted = [] } = change;
   const rest = { ...pick(present, omitted), ...same, [key]: id };
   const current = async (fields: StoredRow | undefined): Promise<StoredRow | undefined> =>
     fields && validator.current({ ...rest, ...fields, ...(version > 0 && { [VERSION]: version }) });
@@ -93,11 +104,11 @@ export async function currentRows(
 }
 
 /** A change as the application reads it. `rows` are its `currentRows`, if this page can make them. */
-export function shownChange(change: StoredChange, key: string, rows: Rows | null): HistoryChange {
-  const { of: collection, id, same, omitted = [], isCascade = false } = change;
-  const [before, after] = [(rows ?? change).before, (rows ?? change).after].map(row =>
-    visible(row ? { ...(!rows && same), ...row } : {}),
-  ) as [StoredRow, StoredRow];
+export function shownChange(change: StoredChange, rows: Rows | null): HistoryChange {
+  const { of: collection, id, key = 'id', same, omitted = [], isCascade = false } = change;
+  const shown = (row: StoredRow | undefined): StoredRow =>
+    row && !change.isBrief ? visible(rows ? row : { [key]: id, ...same, ...row }) : {};
+  const [before, after] = [shown((rows ?? change).before), shown((rows ?? change).after)];
   const type = !change.before ? 'insert' : change.after ? 'update' : 'delete';
   const fields = changedFields(before, after);
   return {

@@ -126,7 +126,10 @@ export async function* scan(
   }));
   const fill = async (cursor: (typeof cursors)[number]): Promise<void> => {
     while (cursor.rows.length === 0 && cursor.next !== null) {
-      const page = await cursor.shard.range({ ...range, ...(cursor.next && { after: cursor.next }) });
+      const page = await cursor.shard.range({
+        ...range,
+        ...(cursor.next && { after: cursor.next }),
+      });
       [cursor.rows, cursor.next] = [[...page.entries], page.next];
     }
   };
@@ -158,9 +161,10 @@ export async function readEntry(
 }
 
 async function readChange(store: PartitionStore, change: StoredChange): Promise<HistoryChange> {
-  const context = latestOpened(store, change.of);
-  const hasValues = Object.keys({ ...change.before, ...change.after }).length > 0;
+  const validator = !change.isBrief && latestOpened(store, change.of)?.validator;
   // A row that this page cannot upgrade is shown as it was written. Its revert reports the error.
-  const rows = context && hasValues ? await currentRows(change, context).catch(() => null) : null;
-  return shownChange(change, context?.key ?? '', rows);
+  return shownChange(
+    change,
+    validator ? await currentRows(change, validator).catch(() => null) : null,
+  );
 }

@@ -31,7 +31,7 @@ export async function follow(terms: Terms, tell: (page: HistoryPage) => void): P
     if (!isSame && !signal.aborted) tell((last = page));
   };
   const known = new Map<string, HistoryEntry | null>();
-  for (let failureCount = 0; !signal.aborted; ) {
+  for (let failureCount = 0; !signal.aborted;) {
     const ended = new AbortController();
     try {
       await withSignals([signal, ended.signal], either =>

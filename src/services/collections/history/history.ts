@@ -85,7 +85,8 @@ export class History extends Resource {
     if (after !== undefined) checkId('after', 'the end of a page', after);
     const listed: (readonly [string, Value])[] = [];
     const scan = { prefix: entries.prefixOf(row), after, reverse: true, count: size + 1 };
-    for await (const one of entries.scan(this.#ring, scan, call)) if (listed.push(one) > size) break;
+    for await (const one of entries.scan(this.#ring, scan, call))
+      {if (listed.push(one) > size) break;}
     const own = listed.slice(0, size);
     const read = await Promise.all(own.map(one => entries.readEntry(this.#ring, one, row, call)));
     const end = listed.length > size ? (own.at(-1)?.[0] ?? null) : null;
@@ -169,12 +170,14 @@ export class History extends Resource {
   async #changeIn(tx: StoreTransaction, change: StoredChange): Promise<RowChange> {
     const context = await this.#context.use(rows => (rows as RingBackend).other(change.of));
     const present = await useIn(context, tx)(rows => rows.get(change.id));
-    return { context, id: change.id, ...(await currentRows(change, context, present)) };
+    return { context, id: change.id, ...(await currentRows(change, context.validator, present)) };
   }
 }
 
 async function entryIn(tx: StoreTransaction, id: string): Promise<StoredEntry | undefined> {
-  return (await tx.partition(entries.shardOf(id)).get(entries.ENTRY + id)) as StoredEntry | undefined;
+  return (await tx.partition(entries.shardOf(id)).get(entries.ENTRY + id)) as
+    | StoredEntry
+    | undefined;
 }
 
 /** Returns whether the entry had the row. */
@@ -193,7 +196,8 @@ async function eraseIn(tx: StoreTransaction, id: string, row: Row): Promise<bool
 function checkCollections(ring: Tabring, of: unknown): [RowContext, ...RowContext[]] {
   const [first, ...others] = (Array.isArray(of) ? of : []).map((given: object) => {
     const context = contexts.get(given);
-    if (context?.store !== ring) throw checks.refusal('each member of the option of', 'a collection of this ring', given);
+    if (context?.store !== ring)
+      {throw checks.refusal('each member of the option of', 'a collection of this ring', given);}
     if (!revisers.get(ring)?.has(context.name)) return context;
     throw invalid(`the history cannot record ${context.name}, which holds shared text`);
   });
@@ -202,7 +206,8 @@ function checkCollections(ring: Tabring, of: unknown): [RowContext, ...RowContex
 }
 
 function checkId(name: string, expected: string, id: unknown): void {
-  if (typeof id !== 'string' || !entries.ID_PATTERN.test(id)) throw checks.refusal(name, expected, id);
+  if (typeof id !== 'string' || !entries.ID_PATTERN.test(id))
+    {throw checks.refusal(name, expected, id);}
 }
 
 function checkRow(row: HistoryRow): Row {

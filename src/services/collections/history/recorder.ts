@@ -82,7 +82,13 @@ export class Recorder implements Historian, CommitHook {
     [this.#ring, this.#clock, this.keepMs] = [ring, clock, keepMs];
     const stopListening = onAbort(leftSignal(ring), () => this.#stopped.abort());
     onAbort(signal, stopListening);
-    this.#upkeep = new Upkeep({ ring, clock, keepMs, signal, environment: () => this.#environment });
+    this.#upkeep = new Upkeep({
+      ring,
+      clock,
+      keepMs,
+      signal,
+      environment: () => this.#environment,
+    });
     this.#unhook = setCommitHook(ring, this);
     historians.set(ring, this);
   }
@@ -124,7 +130,9 @@ export class Recorder implements Historian, CommitHook {
   note(given: StoreTransaction, change: RowChange, root?: string): void {
     const tx = forLaterWrite(given as Transaction) ?? given;
     const { context, id } = change;
-    const isRecorded = this.#users.some(({ names }) => names.has(context.name) || names.has(root ?? ''));
+    const isRecorded = this.#users.some(
+      ({ names }) => names.has(context.name) || names.has(root ?? ''),
+    );
     if (isRecorded && !this.#parts.has(tx)) this.beginEdit(tx, {});
     const part = this.#parts.get(tx)?.at(-1);
     // A revert brings back rows of cascades, and its own revert must find them.
@@ -141,7 +149,7 @@ export class Recorder implements Historian, CommitHook {
 
   async commit(run: ReadyRun): Promise<boolean> {
     const drafts = await Promise.race([this.#draftsOf(run.tx), run.givenUp]);
-    for (let [detail, round]: [Detail, number] = ['whole', 0]; ; ) {
+    for (let [detail, round]: [Detail, number] = ['whole', 0]; ;) {
       const writes = this.#writesOf(detail === 'none' ? [] : drafts, detail, run);
       try {
         const isCommitted = await run.commit(writes.items);
@@ -211,7 +219,8 @@ export class Recorder implements Historian, CommitHook {
     const bytes = items.reduce((sum, { key }) => sum + key.length, bytesOf(items));
     try {
       // A full partition of the application must not cost the history.
-      const helps = isVaultFull(refusal) || (await this.#upkeep.lacksRoom(ids, items.length, bytes));
+      const helps =
+        isVaultFull(refusal) || (await this.#upkeep.lacksRoom(ids, items.length, bytes));
       return helps && (await this.#upkeep.evict(round));
     } catch (error) {
       reportLasting(this.#environment, error);

@@ -145,14 +145,14 @@ export class Upkeep {
    * hook evicts entries until it fits.
    */
   async #probe(): Promise<void> {
-    const [ring, [name, key]] = [asService(this.#ports.ring), PROBE];
+    const [service, [name, key]] = [asService(this.#ports.ring), PROBE];
     try {
-      await ring.transaction(async tx => tx.partition(name).put(key, true));
+      await service.transaction(async tx => tx.partition(name).put(key, true));
     } catch (error) {
       if (isVaultFull(error)) return; // The history is empty.
       throw error;
     }
-    await ring.transaction(async tx => tx.partition(name).delete(key));
+    await service.transaction(async tx => tx.partition(name).delete(key));
   }
 
   async #sweepIfDue(): Promise<void> {

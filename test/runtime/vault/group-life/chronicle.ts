@@ -74,7 +74,10 @@ export class Chronicle {
     for (const key of new Set([...found, ...due])) {
       const count = (keys: readonly string[]): number => keys.filter(one => one === key).length;
       // Of several deletions of a row, only one finds it.
-      const [min, max] = [key.startsWith('delete') ? Math.min(count(due), 1) : count(due), count(possible)];
+      const [min, max] = [
+        key.startsWith('delete') ? Math.min(count(due), 1) : count(due),
+        count(possible),
+      ];
       if (count(found) < min || count(found) > max) {
         onFault(`the history has ${count(found)} entries for "${key}", expected ${min} to ${max}`);
       }
@@ -98,7 +101,9 @@ export class Chronicle {
 /** An edit and its entry have the same key. */
 function keyOfEdit({ tab, kind, id, number, cents, text, photo }: Edit): string {
   if (kind === 'delete') return `delete ${id}`;
-  const detail = { payIn: cents, settle: number, text, photo: `${id} ${photo?.id}` }[kind as string];
+  const detail = { payIn: cents, settle: number, text, photo: `${id} ${photo?.id}` }[
+    kind as string
+  ];
   return `${tab.name} ${kind} ${detail ?? id}`;
 }
 

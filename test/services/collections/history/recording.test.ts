@@ -125,7 +125,8 @@ describe('the history', () => {
       const { rows, log } = openPlain(ring);
       const shown: Record<string, HistoryPage> = {};
       const row = { collection: rows, id: 1 };
-      const counts = ({ entries }: HistoryPage) => entries.map(one => one.changes[0]!.after['count']);
+      const counts = ({ entries }: HistoryPage) =>
+        entries.map(one => one.changes[0]!.after['count']);
       log.observe(page => (shown['all'] = page), { size: 3 });
       log.observe(page => (shown['row'] = page), { size: 3, row });
       await until(sim, () => shown['all'] && shown['row']);
@@ -133,7 +134,7 @@ describe('the history', () => {
       for (let count = 0; count < 220; count++) await rows.put({ id: count % 2, count });
       for (const selection of [{}, { row }]) {
         const found: unknown[] = [];
-        for (let after: string | null | undefined; after !== null; ) {
+        for (let after: string | null | undefined; after !== null;) {
           const page: HistoryPage = await log.page({ ...selection, size: 55, after });
           found.push(...counts(page));
           after = page.end;
@@ -207,7 +208,10 @@ describe('the history', () => {
       expect(entry).to.include({ canRevert: false, rowCount: 1, author: 'Bob' });
       expect(entry.changes[0]).to.deep.include({ id: 'large', type: 'update', after: {} });
       expect(await codeOf(log.revert(entry.id))).to.equal('irreversible');
-      await rows.put({ id: 'deep', tree: numbered(62).reduce<never>(tree => [tree] as never, 1 as never) });
+      await rows.put({
+        id: 'deep',
+        tree: numbered(62).reduce<never>(tree => [tree] as never, 1 as never),
+      });
       expect(await newest(log)).to.include({ canRevert: false });
       await ring.transaction(async tx => {
         await rows.in(tx).delete('deep');
@@ -221,7 +225,9 @@ describe('the history', () => {
     'records an edit without its author if that function fails',
     alone(async ({ ring }) => {
       const errors: unknown[] = [];
-      const { events, log } = openClub(ring, () => 5 as never, { onError: one => errors.push(one) });
+      const { events, log } = openClub(ring, () => 5 as never, {
+        onError: one => errors.push(one),
+      });
       await events.insert({ id: 'a', title: 'Picnic' });
       expect(await linesOf(log)).to.eql([': insert a']);
       expect(errors.map(String)).to.eql([
@@ -250,7 +256,8 @@ describe('the history', () => {
         () => log.observe(null as never),
         () => log.erase({ collection: events, id: null as never }),
       ];
-      for (const call of calls) expect(await codeOf(call), String(call)).to.equal('invalid-argument');
+      for (const call of calls)
+        {expect(await codeOf(call), String(call)).to.equal('invalid-argument');}
       expect(await storedOf(ring)).to.eql([]);
     }),
   );

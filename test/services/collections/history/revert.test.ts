@@ -74,6 +74,18 @@ describe('a revert', () => {
       expect(await ann.signups.where({}).count()).to.equal(0);
     }));
 
+  it('finds a row by its own key field, also if that is all of it', () =>
+    withRings({ count: 1, settleMs: 0 }, async ([ring]) => {
+      const tags = collection(ring, 'tags', { key: 'name' });
+      const log = history(ring, { of: [tags] });
+      await tags.insert({ name: 'food' });
+      await tags.delete('food');
+      const { id, changes } = await newest(log);
+      expect(changes[0]!.before).to.eql({ name: 'food' });
+      await log.revert(id);
+      expect(await tags.where({}).all()).to.eql([{ name: 'food' }]);
+    }));
+
   it('lets a pending edit apply to the row that it has brought back', () =>
     withRings({ count: 3 }, async ([one, , three], sim) => {
       const [ann, bob] = [openClub(one, 'Ann'), openClub(three, 'Bob', { offline: true })];
@@ -130,7 +142,10 @@ describe('a revert', () => {
       const log = history(ring, { of: [rows] });
       expect(await rows.delete('a')).to.equal(true);
       const { id, changes } = await newest(log);
-      expect([changes[0]!.before, await codeOf(log.revert(id))]).to.eql([{ id: 'a' }, 'invalid-row']);
+      expect([changes[0]!.before, await codeOf(log.revert(id))]).to.eql([
+        { id: 'a' },
+        'invalid-row',
+      ]);
     }));
 });
 

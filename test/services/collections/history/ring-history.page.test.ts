@@ -10,8 +10,11 @@ describe('<ring-history>', () => {
   let ring: Tabring;
   let element: RingHistory;
   const tasks = () => collection(ring, 'tasks');
-  const all = (part: string) => [...element.renderRoot.querySelectorAll<HTMLElement>(`[part=${part}]`)];
-  const texts = (part: string) => all(part).map(one => one.textContent.replaceAll(/\s+/g, ' ').trim());
+  const all = (part: string) => [
+    ...element.renderRoot.querySelectorAll<HTMLElement>(`[part=${part}]`),
+  ];
+  const texts = (part: string) =>
+    all(part).map(one => one.textContent.replaceAll(/\s+/g, ' ').trim());
 
   beforeEach(async () => {
     ring = await Tabring.join({ network: `history-${crypto.randomUUID()}`, store: 'memory' });
@@ -28,7 +31,10 @@ describe('<ring-history>', () => {
   });
 
   it('describes entries by itself, by a hook, and in the language of the page', async () => {
-    expect(texts('description')).to.eql(['Changed “Milk” count: 1 → 2 meta changed', 'Added “Milk”']);
+    expect(texts('description')).to.eql([
+      'Changed “Milk” count: 1 → 2 meta changed',
+      'Added “Milk”',
+    ]);
     expect(texts('byline')[0]).to.match(/^Somebody · /);
     setTexts('nl', { 'history.insert': '{row} toegevoegd' });
     element.lang = 'nl';
@@ -45,7 +51,12 @@ describe('<ring-history>', () => {
     expect(texts('notice')).to.eql([]);
     all('revert')[0]!.click();
     await until(() => all('entry').length === 4);
-    expect(texts('entry').map(text => text.includes('Taken back'))).to.eql([false, true, false, false]);
+    expect(texts('entry').map(text => text.includes('Taken back'))).to.eql([
+      false,
+      true,
+      false,
+      false,
+    ]);
   });
 
   it('shows earlier entries on request, or those of one row', async () => {

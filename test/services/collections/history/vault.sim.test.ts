@@ -10,7 +10,16 @@ import { codeOf, DAY_MS, inHome, type Home } from '../../../runtime/vault/home.t
 import { bytesOf } from '../../../snapshots/world.ts';
 import { Stubs } from '../../../support/stubs.ts';
 import { withRings } from '../../../support/world.ts';
-import { addParty, entriesOf, linesOf, newest, openClub, PHOTO, storedOf, type Club } from './club.ts';
+import {
+  addParty,
+  entriesOf,
+  linesOf,
+  newest,
+  openClub,
+  PHOTO,
+  storedOf,
+  type Club,
+} from './club.ts';
 
 type Visit = { readonly clockDays?: number; readonly tab?: Tabring; readonly offline?: boolean };
 
@@ -87,7 +96,8 @@ describe('the history in a vault', () => {
       await visit(home, 'behind', add('c'), { clockDays: -400 });
       const lines = ['right: insert a', 'ahead: insert b', 'behind: insert c'];
       await visit(home, 'right', async ({ log }) => {
-        for (const { atMs } of await entriesOf(log)) expect(atMs).to.be.within(startMs, home.wallMs);
+        for (const { atMs } of await entriesOf(log))
+          {expect(atMs).to.be.within(startMs, home.wallMs);}
       });
       await home.sim.sleep(80 * DAY_MS);
       expect(await look(home, { clockDays: 400 })).to.eql(lines);
@@ -205,7 +215,9 @@ describe('the history without a vault', () => {
         for (const ring of rings) sim.setClockOffset(ring, days * DAY_MS);
         const { log } = openClub(rings[0]!, 'Ann');
         await sim.sleep(10_000);
-        return linesOf(log).finally(() => log.close());
+        const lines = await linesOf(log);
+        await log.close();
+        return lines;
       };
       expect(await linesAt(400, [first])).to.have.length(1);
       const both = [first, await sim.join({ network: first.network, role: 'member' })];

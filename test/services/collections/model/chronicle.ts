@@ -33,7 +33,9 @@ export class Chronicle {
     await user.settle();
     const changes = changesBetween(before, judge.rows);
     const added = (await this.#entries()).filter(({ id }) => !known.some(one => one.id === id));
-    const got = added.map(entry => entry.changes.map(({ id }) => this.#shown({ id }).id).sort(compare));
+    const got = added.map(entry =>
+      entry.changes.map(({ id }) => this.#shown({ id }).id).sort(compare),
+    );
     const expected = changes[0] ? [changes.map(({ id }) => id).sort(compare)] : [];
     if (!isDeepStrictEqual(got, expected)) {
       throw new Difference('a write has wrong entries', `${show(got)}, expected ${show(expected)}`);

@@ -439,7 +439,12 @@ function withHistory({ schema, steps, ...program }: Program): Program {
     if (!/^(insert|put|update|increment|delete|transaction|action)$/.test(step.type)) return [step];
     const { tab, style, ...write } = step;
     const place = tab === undefined ? {} : { tab };
-    const own: Step = { ...place, ...(style && { style }), type: 'recorded', write: write as Write };
+    const own: Step = {
+      ...place,
+      ...(style && { style }),
+      type: 'recorded',
+      write: write as Write,
+    };
     if (++count % 2 === 1) return [own];
     return [own, { ...(count % 4 === 0 && { tab: 0 }), type: 'revert', at: count % 3 }];
   });

@@ -16,7 +16,14 @@ async function openClub(options: JoinOptions, author: string): Promise<void> {
   const log = history(ring, { of: [events, signups], author });
   const main = document.body.appendChild(document.createElement('main'));
   main.append(Object.assign(new RingHistory(), { history: log }));
-  Object.assign(window, { ring, events, signups, log, box: outbox(ring), files: await openFiles(ring) });
+  Object.assign(window, {
+    ring,
+    events,
+    signups,
+    log,
+    box: outbox(ring),
+    files: await openFiles(ring),
+  });
 }
 
 Object.assign(window, { openClub });

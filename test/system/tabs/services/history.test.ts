@@ -36,7 +36,10 @@ describe('the history', () => {
       await ann.close();
 
       const bob = await visit(browser, lab, '<b>Bob</b>');
-      await run(bob, `events.localRows().then(() => events.delete('party')).then(() => box.flush())`);
+      await run(
+        bob,
+        `events.localRows().then(() => events.delete('party')).then(() => box.flush())`,
+      );
       await bob.close();
 
       const cy = await visit(browser, lab, 'Cy', 60);

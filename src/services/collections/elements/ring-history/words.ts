@@ -39,9 +39,14 @@ export function describeEntry(
   return html`${sentence} ${lines.map(line => html`<small>${line}</small> `)}`;
 }
 
-function nameOf({ collection, before, after, unchanged }: HistoryChange, words: Words): TemplateResult {
+function nameOf(
+  { collection, before, after, unchanged }: HistoryChange,
+  words: Words,
+): TemplateResult {
   const row = { ...unchanged, ...before, ...after };
-  const name = NAME_FIELDS.map(field => row[field]).find(one => typeof one === 'string' && one.trim());
+  const name = NAME_FIELDS.map(field => row[field]).find(
+    one => typeof one === 'string' && one.trim(),
+  );
   if (typeof name !== 'string') return html`${words.text('history.unnamed', { collection })}`;
   return html`${words.parts('history.named', { name: isolated(name) })}`;
 }

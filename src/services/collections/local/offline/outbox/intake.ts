@@ -226,7 +226,12 @@ export class Intake {
     const { environment, owner } = this.#ports;
     const by = historians.get(owner)?.sign();
     this.#count += 1;
-    return { writer: this.#writer, number: this.#count, atMs: environment.wallMs(), ...(by && { by }) };
+    return {
+      writer: this.#writer,
+      number: this.#count,
+      atMs: environment.wallMs(),
+      ...(by && { by }),
+    };
   }
 
   #checkRoom(byteCount: number, count: number): void {
