@@ -75,9 +75,9 @@ export class HistoryClock {
   nextId(): { readonly id: string; readonly timeMs: number; readonly isSure: boolean } {
     const [nowMs, last] = [Math.floor(this.#orderMs), this.#last];
     // A small step back must not reorder this tab's entries. A large one corrects a wrong clock.
-    if (nowMs > last.timeMs || nowMs < last.timeMs - SKEW_MS)
-      {this.#last = { timeMs: nowMs, count: 0 };}
-    else if (++last.count === COUNT_MAX) this.#last = { timeMs: last.timeMs + 1, count: 0 };
+    if (nowMs > last.timeMs || nowMs < last.timeMs - SKEW_MS) {
+      this.#last = { timeMs: nowMs, count: 0 };
+    } else if (++last.count === COUNT_MAX) this.#last = { timeMs: last.timeMs + 1, count: 0 };
     const { timeMs, count } = this.#last;
     const random = randomHex(this.#ring.environment, 4);
     const id = digitsOf(timeMs) + count.toString(36).padStart(2, '0') + random;

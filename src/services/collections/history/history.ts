@@ -85,8 +85,9 @@ export class History extends Resource {
     if (after !== undefined) checkId('after', 'the end of a page', after);
     const listed: (readonly [string, Value])[] = [];
     const scan = { prefix: entries.prefixOf(row), after, reverse: true, count: size + 1 };
-    for await (const one of entries.scan(this.#ring, scan, call))
-      {if (listed.push(one) > size) break;}
+    for await (const one of entries.scan(this.#ring, scan, call)) {
+      if (listed.push(one) > size) break;
+    }
     const own = listed.slice(0, size);
     const read = await Promise.all(own.map(one => entries.readEntry(this.#ring, one, row, call)));
     const end = listed.length > size ? (own.at(-1)?.[0] ?? null) : null;
@@ -196,8 +197,9 @@ async function eraseIn(tx: StoreTransaction, id: string, row: Row): Promise<bool
 function checkCollections(ring: Tabring, of: unknown): [RowContext, ...RowContext[]] {
   const [first, ...others] = (Array.isArray(of) ? of : []).map((given: object) => {
     const context = contexts.get(given);
-    if (context?.store !== ring)
-      {throw checks.refusal('each member of the option of', 'a collection of this ring', given);}
+    if (context?.store !== ring) {
+      throw checks.refusal('each member of the option of', 'a collection of this ring', given);
+    }
     if (!revisers.get(ring)?.has(context.name)) return context;
     throw invalid(`the history cannot record ${context.name}, which holds shared text`);
   });
@@ -206,8 +208,9 @@ function checkCollections(ring: Tabring, of: unknown): [RowContext, ...RowContex
 }
 
 function checkId(name: string, expected: string, id: unknown): void {
-  if (typeof id !== 'string' || !entries.ID_PATTERN.test(id))
-    {throw checks.refusal(name, expected, id);}
+  if (typeof id !== 'string' || !entries.ID_PATTERN.test(id)) {
+    throw checks.refusal(name, expected, id);
+  }
 }
 
 function checkRow(row: HistoryRow): Row {

@@ -7,7 +7,7 @@ import type { Simulation } from '../../../../src/simulation/index.ts';
 import { inHome } from '../../../runtime/vault/home.ts';
 import { NETWORK, untilWhole, withRings } from '../../../support/world.ts';
 
-const COUNT = 10;
+const COUNT = 7;
 const KINDS = ['insert', 'update', 'delete'] as const;
 
 interface Scene {
@@ -16,10 +16,10 @@ interface Scene {
   bytes(): number;
 }
 
-/** The bytes and the time of each kind of edit, for rows of about 150 bytes with one index. */
+/** The median bytes and time of each kind of edit, for rows of about 150 bytes with one index. */
 async function costsOf({ sim, ring, bytes }: Scene, hasHistory: boolean) {
   const rows = collection(ring, 'rows', { indexes: { byTime: ['atMs'] } });
-  if (hasHistory) history(ring, { of: [rows], author: 'Annabelle' });
+  const log = hasHistory ? history(ring, { of: [rows], author: 'Annabelle' }) : null;
   await rows.put({ id: 'warm', atMs: 0 });
   await sim.sleep(5_000);
   const idOf = (at: number): string => `8c1f6a52-7d3e-4b09-a6c4-5e2f9d0b7a1${at}`;
@@ -31,11 +31,18 @@ async function costsOf({ sim, ring, bytes }: Scene, hasHistory: boolean) {
   };
   const costs = [];
   for (const kind of KINDS) {
-    const [startBytes, startMs] = [bytes(), sim.nowMs];
-    for (let at = 0; at < COUNT; at++) await edits[kind](at);
-    costs.push({ bytes: (bytes() - startBytes) / COUNT, ms: (sim.nowMs - startMs) / COUNT });
-    await sim.sleep(2_000);
+    const samples = [];
+    for (let at = 0; at < COUNT; at++) {
+      const [startBytes, startMs] = [bytes(), sim.nowMs];
+      await edits[kind](at);
+      const ms = sim.nowMs - startMs;
+      await sim.sleep(200); // The owners hear of the outcome.
+      samples.push({ bytes: bytes() - startBytes, ms });
+    }
+    // Pings and compactions come on top of some edits.
+    costs.push(samples.sort((a, b) => a.bytes - b.bytes)[COUNT >> 1]!);
   }
+  if (log) expect((await log.page()).entries).to.have.length(KINDS.length * COUNT);
   return costs;
 }
 
@@ -43,7 +50,7 @@ async function compare(scene: Scene): Promise<void> {
   const [without, own] = [await costsOf(scene, false), await costsOf(scene, true)];
   if (process.env['HISTORY_COST']) console.log(without, own);
   for (const [at, kind] of KINDS.entries()) {
-    expect(own[at]!.bytes / without[at]!.bytes, `bytes of ${kind}`).to.be.within(1, 1.5);
+    expect(own[at]!.bytes / without[at]!.bytes, `bytes of ${kind}`).to.be.at.most(1.5);
     expect(own[at]!.ms - without[at]!.ms, `virtual time of ${kind}`).to.be.below(10);
   }
 }

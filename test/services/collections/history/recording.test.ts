@@ -256,8 +256,9 @@ describe('the history', () => {
         () => log.observe(null as never),
         () => log.erase({ collection: events, id: null as never }),
       ];
-      for (const call of calls)
-        {expect(await codeOf(call), String(call)).to.equal('invalid-argument');}
+      for (const call of calls) {
+        expect(await codeOf(call), String(call)).to.equal('invalid-argument');
+      }
       expect(await storedOf(ring)).to.eql([]);
     }),
   );

@@ -96,8 +96,9 @@ describe('the history in a vault', () => {
       await visit(home, 'behind', add('c'), { clockDays: -400 });
       const lines = ['right: insert a', 'ahead: insert b', 'behind: insert c'];
       await visit(home, 'right', async ({ log }) => {
-        for (const { atMs } of await entriesOf(log))
-          {expect(atMs).to.be.within(startMs, home.wallMs);}
+        for (const { atMs } of await entriesOf(log)) {
+          expect(atMs).to.be.within(startMs, home.wallMs);
+        }
       });
       await home.sim.sleep(80 * DAY_MS);
       expect(await look(home, { clockDays: 400 })).to.eql(lines);
