@@ -62,7 +62,7 @@ export interface HistoryPage {
   readonly end: string | null;
 }
 
-interface Selection {
+interface EntrySelection {
   /** Selects the entries that have changed this row. */
   readonly row?: HistoryRow | undefined;
   /** The maximum number of entries, 1 to 100,000. Default 50. */
@@ -70,10 +70,10 @@ interface Selection {
 }
 
 /** Options of `History.page`. */
-export interface HistoryPageOptions extends Selection, WaitOptions {
+export interface HistoryPageOptions extends EntrySelection, WaitOptions {
   /** The `end` of the previous page. Omit it for the first page; null gives an empty page. */
   readonly after?: string | null | undefined;
 }
 
 /** Options of `History.observe`. */
-export interface HistoryObserveOptions extends Selection, BackgroundOptions {}
+export interface HistoryObserveOptions extends EntrySelection, BackgroundOptions {}

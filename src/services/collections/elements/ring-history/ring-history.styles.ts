@@ -56,6 +56,7 @@ export const styles = css`
 
   .notice {
     flex-basis: 100%;
+    margin-block-start: 0.25em;
     padding-inline-start: 0.75em;
     border-inline-start: 3px solid var(--_suspect);
   }
