@@ -11,6 +11,9 @@ import type { HistoryChange } from './types.ts';
 /** An `upgrade` takes a whole row, and a list names a row by its title. Larger fields would double the bytes of an edit. */
 const UNCHANGED_BYTES_MAX = 256;
 
+/** A summary keeps so much of a text. */
+const SHORT_CHARS = 80;
+
 /** The stored form of a `HistoryChange`. Its rows lack their key field. */
 export type StoredChange = {
   readonly of: string;
@@ -75,6 +78,23 @@ function beyondBudget(row: StoredRow, fields: readonly string[]): string[] {
     .map(field => ({ field, size: sizeOf(field) + sizeOf(row[field] as Value) }))
     .sort((a, b) => a.size - b.size)
     .flatMap(({ field, size }) => ((bytes += size) > UNCHANGED_BYTES_MAX ? field : []));
+}
+
+/** The change for a summary: its texts are cut, and its other long fields left out. */
+export function shortChange({ before, after, ...rest }: StoredChange): StoredChange {
+  const cut = (value: Value): Value =>
+    typeof value === 'string' && value.length > SHORT_CHARS
+      ? `${value.slice(0, SHORT_CHARS).toWellFormed()}…`
+      : value;
+  const [old = {}, own = {}] = [before, after].map(row =>
+    Object.fromEntries(Object.entries(visible(row ?? {})).map(([name, one]) => [name, cut(one)])),
+  );
+  const long = [old, own].flatMap(row => beyondBudget(row, Object.keys(row)));
+  return {
+    ...rest,
+    ...(before && { before: without(old, long) }),
+    ...(after && { after: without(own, long) }),
+  };
 }
 
 /** What remains of a change whose values do not fit. */

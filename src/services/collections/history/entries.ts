@@ -2,6 +2,7 @@ import type { Value } from '../../../index.ts';
 import { deletePin, putPin } from '../../files/attachments/pin-side.ts';
 import type { RowId } from '../model/index-entry.ts';
 import { hashOf } from '../model/values/hash-value.ts';
+import { sizeOf } from '../model/values/value-size.ts';
 import { latestOpened } from '../support/opened-collections.ts';
 import type {
   PartitionStore,
@@ -10,13 +11,14 @@ import type {
   StoreTransaction,
   StoreTransactionPartition,
 } from '../support/store.ts';
-import { currentRows, shownChange, type StoredChange } from './changes.ts';
+import { currentRows, shortChange, shownChange, type StoredChange } from './changes.ts';
 import type { HistoryChange, HistoryEntry } from './types.ts';
 
 /*
  * The history lies in 16 partitions, the shards. The last digit of an entry's id names the shard with all its keys:
  *
- *   e ID       the entry
+ *   e ID       the entry, or the summary of a large one
+ *   f ID       a large entry
  *   r ROW ID   a pointer for each row that it has changed; ROW is a hash
  *   d ID       a doubt, if only one clock vouches for the time in the id: see `Upkeep`
  *
@@ -25,6 +27,11 @@ import type { HistoryChange, HistoryEntry } from './types.ts';
 
 export const SHARDS: readonly string[] = /* @__PURE__ */ Array.from('0123456789abcdef', shardOf);
 export const [DOUBT, ENTRY] = ['d', 'e'];
+const LARGE = 'f';
+
+/** A list of larger entries would block a slow line, and with it the tab's writes. */
+const LISTED_BYTES_MAX = 4_096;
+const SUMMARY_ROW_COUNT = 3;
 
 /** Sorts behind every id. */
 export const LAST = '~';
@@ -42,6 +49,8 @@ export type StoredEntry = {
   readonly changes: readonly StoredChange[];
   /** The number of changed rows, if the entry lacks some of them or their values. It cannot be reverted then. */
   readonly count?: number;
+  /** Set in a summary: the number of changes that the entry has. */
+  readonly changeCount?: number;
 };
 
 export type Listed = readonly [id: string, entry: StoredEntry];
@@ -75,7 +84,11 @@ export function isOfRow({ of, id }: StoredChange, row: Row): boolean {
 /** Writes an entry with its pointers and pins. */
 export function putEntry(tx: Writer, [id, entry]: Listed): void {
   const shard = tx.partition(shardOf(id));
-  shard.put(ENTRY + id, entry);
+  if (isLarge(entry)) {
+    const changes = entry.changes.slice(0, SUMMARY_ROW_COUNT).map(shortChange);
+    shard.put(ENTRY + id, { ...entry, changes, changeCount: entry.changes.length });
+    shard.put(LARGE + id, entry);
+  } else shard.put(ENTRY + id, entry);
   for (const { of: collection, id: row, files = [] } of entry.changes) {
     shard.put(prefixOf({ collection, id: row }) + id, true);
     for (const file of files) putPin(tx, file, pinOf(id));
@@ -86,15 +99,36 @@ export function putEntry(tx: Writer, [id, entry]: Listed): void {
 export function deleteEntry(tx: StoreTransaction, [id, entry]: Listed): void {
   const shard = tx.partition(shardOf(id));
   shard.delete(ENTRY + id);
+  if (isLarge(entry)) shard.delete(LARGE + id);
   for (const { of: collection, id: row, files = [] } of entry.changes) {
     shard.delete(prefixOf({ collection, id: row }) + id);
     for (const file of files) deletePin(tx, file, pinOf(id));
   }
 }
 
+function isLarge(entry: StoredEntry): boolean {
+  return sizeOf(entry) > LISTED_BYTES_MAX;
+}
+
+/** The entry with all its changes, given its listed form. Undefined if it is gone. */
+export async function wholeEntry(
+  source: Pick<PartitionStore, 'partition'> | StoreTransaction,
+  id: string,
+  listed: Value | undefined,
+  options?: StoreCallOptions,
+): Promise<StoredEntry | undefined> {
+  const entry = listed as StoredEntry | undefined;
+  if (entry?.changeCount === undefined) return entry;
+  return (await source.partition(shardOf(id)).get(LARGE + id, options)) as StoredEntry | undefined;
+}
+
+export async function entryIn(tx: StoreTransaction, id: string): Promise<StoredEntry | undefined> {
+  return wholeEntry(tx, id, await tx.partition(shardOf(id)).get(ENTRY + id));
+}
+
 /** At most so many keys belong to the entry. */
 export function keyCountOf({ changes }: StoredEntry): number {
-  return changes.reduce((sum, { files = [] }) => sum + 1 + files.length, 2);
+  return changes.reduce((sum, { files = [] }) => sum + 1 + files.length, 3);
 }
 
 function pinOf(id: string): string {
@@ -143,25 +177,37 @@ export async function* scan(
   }
 }
 
-/** The entry of a listed id. Null if it is gone, or has only changed another row with the same hash. */
+/**
+ * The entry of a listed id. Null if it is gone, or has only changed another row with the same hash. Without `isWhole`, a
+ * summary does if it has the row.
+ */
 export async function readEntry(
   store: PartitionStore,
   [id, value]: readonly [id: string, value: Value],
-  row: Row | undefined,
+  { row, isWhole }: { readonly row: Row | undefined; readonly isWhole: boolean },
   options: StoreCallOptions,
 ): Promise<HistoryEntry | null> {
   const found = row ? await store.partition(shardOf(id)).get(ENTRY + id, options) : value;
-  const entry = found as StoredEntry | undefined;
-  if (!entry || (row && !entry.changes.some(change => isOfRow(change, row)))) return null;
-  const { by: author, agoMs, action = null, reverts = null, count } = entry;
+  const hasRow = ({ changes }: StoredEntry): boolean =>
+    !row || changes.some(change => isOfRow(change, row));
+  const listed = found as StoredEntry | undefined;
+  const entry =
+    listed && !isWhole && hasRow(listed) ? listed : await wholeEntry(store, id, found, options);
+  if (!entry || !hasRow(entry)) return null;
+  const { by: author, agoMs, action = null, reverts = null, count, changeCount } = entry;
   const atMs = Number.parseInt(id.slice(0, 9), 36) - agoMs;
-  const changes = await Promise.all(entry.changes.map(change => readChange(store, change)));
-  const [rowCount, canRevert] = [count ?? changes.length, count === undefined];
+  const changes = await Promise.all(
+    entry.changes.map(async change =>
+      changeCount ? shownChange(change, null) : readChange(store, change),
+    ),
+  );
+  const [rowCount, canRevert] = [count ?? changeCount ?? changes.length, count === undefined];
   return { id, author, atMs, action, reverts, changes, rowCount, canRevert };
 }
 
 async function readChange(store: PartitionStore, change: StoredChange): Promise<HistoryChange> {
-  const validator = !change.isBrief && latestOpened(store, change.of)?.validator;
+  // An `upgrade` that misses a field may make values up.
+  const validator = !change.isBrief && !change.omitted && latestOpened(store, change.of)?.validator;
   // A row that this page cannot upgrade is shown as it was written. Its revert reports the error.
   return shownChange(
     change,

@@ -88,7 +88,9 @@ async function followRange(
     for (const id of known.keys()) if (changed.has(id) || !listed.has(id)) known.delete(id);
     changed.clear();
     const unread = newest.filter(([id]) => !known.has(id));
-    const read = await Promise.all(unread.map(one => readEntry(store, one, row, { signal })));
+    const read = await Promise.all(
+      unread.map(one => readEntry(store, one, { row, isWhole: false }, { signal })),
+    );
     unread.forEach(([id], at) => known.set(id, read[at] ?? null));
     show({ entries: newest.flatMap(([id]) => known.get(id) ?? []), end });
   }

@@ -1,8 +1,16 @@
 import type { Environment, Tabring, Value } from '../../../index.ts';
 import { closing, Resource, type Closing } from '../../../kit/closing.ts';
+import { codeOf } from '../../../kit/errors.ts';
 import { guarded } from '../../../kit/listeners.ts';
+import { outboxFlushes } from '../../../kit/outboxes.ts';
 import { asService, reportOutsideWrite } from '../../../kit/transactions.ts';
-import { waitOf, withSignals, type Wait, type WaitOptions } from '../../../kit/waiting.ts';
+import {
+  waitOf,
+  withSignals,
+  withTimeout,
+  type Wait,
+  type WaitOptions,
+} from '../../../kit/waiting.ts';
 import { trackWrite } from '../../../kit/writes.ts';
 import { revisers } from '../local/offline/outbox/revisers.ts';
 import { remoteOf } from '../local/remote.ts';
@@ -16,7 +24,7 @@ import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts'
 import { applyChangesIn } from '../undo/apply-changes.ts';
 import { currentRows, type StoredChange } from './changes.ts';
 import * as entries from './entries.ts';
-import type { Row, StoredEntry } from './entries.ts';
+import type { Row } from './entries.ts';
 import { follow } from './follow.ts';
 import { Recorder } from './recorder.ts';
 import type {
@@ -29,6 +37,8 @@ import type {
 
 const DAY_MS = 86_400_000;
 const [KEEP_DAYS, SIZE, SIZE_MAX] = [90, 50, 100_000];
+
+const OUTBOX_MS = 30_000;
 
 /** So many entries of a row are erased in one transaction. Each may be rewritten with 1 MiB. */
 const ERASED_COUNT = 3;
@@ -77,24 +87,33 @@ export class History extends Resource {
     this.#release = this.#recorder.add({ names, author, environment });
   }
 
-  /** Reads the newest entries, or those after a cursor. It needs the network: the history has no offline copy. */
+  /**
+   * Reads the newest entries, or those after a cursor. It needs the network: the history has no offline copy. The first page
+   * waits for this browser's pending edits.
+   */
   async page(options: HistoryPageOptions = {}): Promise<HistoryPage> {
     const call = this.#checkCall(options);
     const [{ row, size }, { after }] = [checkSelection(options), options];
     if (after === null) return { entries: [], end: null };
     if (after !== undefined) checkId('after', 'the end of a page', after);
+    if (after === undefined) await this.#afterOutbox(call);
     const listed: (readonly [string, Value])[] = [];
     const scan = { prefix: entries.prefixOf(row), after, reverse: true, count: size + 1 };
     for await (const one of entries.scan(this.#ring, scan, call)) {
       if (listed.push(one) > size) break;
     }
     const own = listed.slice(0, size);
-    const read = await Promise.all(own.map(one => entries.readEntry(this.#ring, one, row, call)));
+    const read = await Promise.all(
+      own.map(one => entries.readEntry(this.#ring, one, { row, isWhole: true }, call)),
+    );
     const end = listed.length > size ? (own.at(-1)?.[0] ?? null) : null;
     return { entries: read.filter(entry => entry !== null), end };
   }
 
-  /** Calls back with the first page once it can be read, and again when it changes. Returns an unsubscribe function. */
+  /**
+   * Calls back with the first page once it can be read, and again when it changes. Of an entry above 4 KiB it may have only
+   * the first rows, with shortened values. Returns an unsubscribe function.
+   */
   observe(observer: (page: HistoryPage) => void, options: HistoryObserveOptions = {}): () => void {
     checks.type('observer', observer, 'function');
     const [store, selection] = [this.#ring, checkSelection(checks.object('options', options))];
@@ -118,7 +137,7 @@ export class History extends Resource {
     const call = this.#checkCall(options);
     checkId('id', 'the id of an entry', id);
     const work = async (tx: StoreTransaction): Promise<boolean> => {
-      const entry = await entryIn(tx, id);
+      const entry = await entries.entryIn(tx, id);
       if (!entry) throw new CollectionError('not-found', `the history has no entry ${id} any more`);
       if (entry.count !== undefined) {
         const text = `the entry ${id} cannot be reverted: it was too large, or a row of it was erased`;
@@ -134,7 +153,7 @@ export class History extends Resource {
 
   /**
    * Removes a row from all entries for good, and releases the files that only they have kept. The row itself is not
-   * changed. Resolves to the number of those entries. The call is not atomic: repeat it if it fails.
+   * changed. It waits for this browser's pending edits. Resolves to the number of those entries. The call is not atomic: repeat it if it fails.
    */
   async erase(row: HistoryRow, options: WaitOptions = {}): Promise<number> {
     reportOutsideWrite('history.erase');
@@ -151,7 +170,8 @@ export class History extends Resource {
         count += erased.filter(Boolean).length;
       }
     };
-    await trackWrite(this.#ring, Promise.all(entries.SHARDS.map(eraseShard)));
+    const eraseAll = () => Promise.all(entries.SHARDS.map(eraseShard));
+    await trackWrite(this.#ring, this.#afterOutbox(call).then(eraseAll));
     return count;
   }
 
@@ -167,6 +187,20 @@ export class History extends Resource {
     return waitOf(checks.wait(options));
   }
 
+  /** The page has awaited its offline edits, so it expects their entries. */
+  async #afterOutbox({ signal, timeoutMs = OUTBOX_MS }: Wait): Promise<void> {
+    const flush = outboxFlushes.get(this.#ring);
+    const wait = { ...(signal && { signal }), timeoutMs };
+    await withTimeout(this.#environment, wait, CollectionError, async given =>
+      flush?.(given),
+    ).catch((error: unknown) => {
+      if (codeOf(error) !== 'timeout') throw error;
+      const text =
+        "this browser's pending edits have no entries yet, and were not committed in time";
+      throw new CollectionError('timeout', text);
+    });
+  }
+
   /** A cascade also reaches collections that only other pages declare. */
   async #changeIn(tx: StoreTransaction, change: StoredChange): Promise<RowChange> {
     const context = await this.#context.use(rows => (rows as RingBackend).other(change.of));
@@ -175,15 +209,9 @@ export class History extends Resource {
   }
 }
 
-async function entryIn(tx: StoreTransaction, id: string): Promise<StoredEntry | undefined> {
-  return (await tx.partition(entries.shardOf(id)).get(entries.ENTRY + id)) as
-    | StoredEntry
-    | undefined;
-}
-
 /** Returns whether the entry had the row. */
 async function eraseIn(tx: StoreTransaction, id: string, row: Row): Promise<boolean> {
-  const entry = await entryIn(tx, id);
+  const entry = await entries.entryIn(tx, id);
   const erased = entry?.changes.find(change => entries.isOfRow(change, row));
   if (!entry || !erased) return false;
   const changes = entry.changes.filter(change => change !== erased);

@@ -74,7 +74,7 @@ export class Recorder implements Historian, CommitHook {
   readonly #stopped = new AbortController();
   readonly #unhook: () => void;
   readonly #parts = new WeakMap<StoreTransaction, Part[]>();
-  /** The open handles. The last one names the author. */
+  /** The open handles. The last one with an author names it. */
   readonly #users: User[] = [];
 
   constructor(ring: Tabring, keepMs: number) {
@@ -106,7 +106,7 @@ export class Recorder implements Historian, CommitHook {
   }
 
   sign(): Signature {
-    const { author } = this.#users.at(-1) ?? {};
+    const { author } = this.#users.findLast(user => user.author !== undefined) ?? {};
     let name = '';
     try {
       const given = (typeof author === 'function' ? author() : author) ?? '';

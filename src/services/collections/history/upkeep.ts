@@ -10,12 +10,13 @@ import {
   digitsOf,
   DOUBT,
   ENTRY,
+  entryIn,
   keyCountOf,
   scan,
   shardOf,
   SHARDS,
+  wholeEntry,
   type Listed,
-  type StoredEntry,
 } from './entries.ts';
 
 const SWEEP_MS = 3_600_000;
@@ -90,9 +91,11 @@ export class Upkeep {
     const oldest: Listed[] = [];
     let count = 0;
     const found = scan(ring, { prefix: ENTRY, reverse: false, count: wanted / 16 }, {});
-    for await (const [id, entry] of keyCount > 0 ? found : []) {
-      oldest.push([id, entry as StoredEntry]);
-      if ((count += keyCountOf(entry as StoredEntry) - 1) >= wanted) break;
+    for await (const [id, listed] of keyCount > 0 ? found : []) {
+      const entry = await wholeEntry(ring, id, listed);
+      if (!entry) continue; // Another tab has deleted it.
+      oldest.push([id, entry]);
+      if ((count += keyCountOf(entry) - 2) >= wanted) break;
     }
     this.#isEmpty = oldest.length === 0;
     if (this.#isEmpty) return false;
@@ -177,12 +180,12 @@ export class Upkeep {
     };
     const settle = async (tx: StoreTransaction, id: string): Promise<void> => {
       const shard = tx.partition(name);
-      const [doubt, entry] = await Promise.all([shard.get(DOUBT + id), shard.get(ENTRY + id)]);
+      const [doubt, entry] = await Promise.all([shard.get(DOUBT + id), entryIn(tx, id)]);
       const verdict = verdictOf(doubt);
       if (verdict === 'young') return;
       if (!entry) shard.delete(DOUBT + id);
       else if (verdict === 'restart') shard.put(DOUBT + id, nowMs);
-      else remove(tx, [id, entry as StoredEntry]);
+      else remove(tx, [id, entry]);
     };
     const options = { ...BACKGROUND, signal };
     const range = { from: DOUBT, to: ENTRY + digitsOf(cutoffMs), limit: SWEPT_COUNT, ...options };

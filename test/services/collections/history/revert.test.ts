@@ -1,7 +1,11 @@
 import { expect } from 'chai';
 import * as v from 'valibot';
 import type { Tabring } from '../../../../src/index.ts';
-import { history } from '../../../../src/services/collections/history/index.ts';
+import {
+  history,
+  type HistoryEntry,
+  type HistoryRow,
+} from '../../../../src/services/collections/history/index.ts';
 import { collection } from '../../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../../src/simulation/index.ts';
 import { codeOf } from '../../../support/errors.ts';
@@ -12,6 +16,42 @@ const together = (test: (ann: Club, bob: Club, sim: Simulation) => Promise<void>
   withRings({ count: 2 }, ([one, two], sim) =>
     test(openClub(one, 'Ann'), openClub(two, 'Bob'), sim),
   );
+
+describe('a history with offline collections', () => {
+  it('lists and erases the edits that the page has just saved', () =>
+    withRings({ count: 1 }, async ([ring]) => {
+      const { events, box, log } = openClub(ring, 'Ann', { offline: true });
+      history(ring, { of: [events] });
+      await events.insert({ id: 'a', title: 'Confidential' });
+      expect(await newest(log)).to.include({ author: 'Ann', rowCount: 1 });
+      await events.delete('a');
+      expect(await log.erase({ collection: events, id: 'a' })).to.equal(2);
+      await box.flush();
+      expect(await entriesOf(log)).to.eql([]);
+    }));
+});
+
+describe('a large entry', () => {
+  it(
+    'is shortened for an observer, and is whole for a page, a revert and an erasure',
+    together(async (ann, bob) => {
+      const rows = Array.from('abcde', id => ({ id, title: id, notes: id.repeat(20_000) }));
+      await ann.events.insertAll(rows);
+      const observed = (row?: HistoryRow) =>
+        new Promise<HistoryEntry>(resolve =>
+          bob.log.observe(({ entries }) => resolve(entries[0]!), row && { row }),
+        );
+      const summary = await observed();
+      expect(summary).to.include({ rowCount: 5, canRevert: true });
+      expect(JSON.stringify(summary).length).to.be.below(1_000);
+      expect((await observed({ collection: 'events', id: 'e' })).changes).to.have.length(5);
+      expect((await newest(bob.log)).changes.map(({ after }) => after)).to.eql(rows);
+      expect(await bob.log.revert(summary.id)).to.equal(true);
+      for (const { id } of rows) await bob.log.erase({ collection: 'events', id });
+      expect((await storedOf(ann.ring)).filter(row => !row.startsWith('["d'))).to.eql([]);
+    }),
+  );
+});
 
 describe('a revert', () => {
   it(

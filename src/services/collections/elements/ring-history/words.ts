@@ -56,7 +56,8 @@ function describeField(change: HistoryChange, field: string, words: Words): Temp
     textOf(Object.hasOwn(row, field) ? row[field] : undefined, words),
   );
   const name = isolated(field);
-  if (before === undefined || after === undefined) {
+  // Two long texts may differ only in what is cut off.
+  if (before === undefined || after === undefined || shortened(before) === shortened(after)) {
     return html`${words.parts('history.fieldChanged', { field: name })}`;
   }
   const values = { field: name, before: isolated(before), after: isolated(after) };
@@ -72,9 +73,12 @@ function textOf(value: Value | undefined, words: Words): string | undefined {
 
 /** A user's text, shortened. Its direction does not affect the sentence around it. */
 export function isolated(text: string): TemplateResult {
+  return html`<bdi>${shortened(text)}</bdi>`;
+}
+
+function shortened(text: string): string {
   const start = Array.from(text.slice(0, 2 * CHARS_MAX + 1));
-  const short = start.length > CHARS_MAX ? `${start.slice(0, CHARS_MAX).join('')}…` : text;
-  return html`<bdi>${short}</bdi>`;
+  return start.length > CHARS_MAX ? `${start.slice(0, CHARS_MAX).join('')}…` : text;
 }
 
 export function describeFailure(error: unknown, words: Words): string {
