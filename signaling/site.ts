@@ -5,6 +5,7 @@ import { basename, extname, isAbsolute, join, relative, sep } from 'node:path';
 import compression from 'compression';
 import express, { type Request, type Response } from 'express';
 import mime from 'mime/lite';
+import { PackedFiles } from './packed-files.ts';
 
 /** Vite's name for a script or style: `assets/NAME-HASH.js`. */
 const HASHED = /\/assets\/[^/]+-([\w-]{8})\.(?:js|css)$/;
@@ -24,6 +25,8 @@ export type SiteOptions = {
   readonly onError: (error: unknown) => void;
 };
 
+type Site = SiteOptions & { readonly packed: PackedFiles };
+
 type Entry = { readonly path: string; readonly stats: Stats };
 
 /** Answers requests with the files of a folder. Rejects if the folder has no `index.html` that can be served. */
@@ -36,32 +39,33 @@ export async function openSite(options: SiteOptions): Promise<RequestListener> {
   const filter = (request: Request, response: Response): boolean =>
     response.statusCode !== 206 && compression.filter(request, response);
   const app = express().disable('x-powered-by').disable('etag').use(compression({ filter }));
+  const site = { ...options, packed: new PackedFiles({ onError: options.onError }) };
   return app.use((request, response) => {
     response.set('x-content-type-options', 'nosniff');
-    answer(request, response, options).catch(error => {
+    answer(request, response, site).catch(error => {
       options.onError(error);
       refuse(response, 500);
     });
   });
 }
 
-async function answer(request: Request, response: Response, options: SiteOptions): Promise<void> {
+async function answer(request: Request, response: Response, site: Site): Promise<void> {
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     return refuse(response.set('allow', 'GET, HEAD'), 405);
   }
   const path = decode(request.path);
   if (path === null) return refuse(response, 400);
-  const entry = hasDotName(path) ? null : await find(path, options);
-  if (entry?.stats.isFile()) return send(response, entry, path);
-  const index = entry && (await find(`${path}/index.html`, options));
+  const entry = hasDotName(path) ? null : await find(path, site);
+  if (entry?.stats.isFile()) return send(response, entry, path, site);
+  const index = entry && (await find(`${path}/index.html`, site));
   if (index && !path.endsWith('/')) {
     // The relative links of that page need the slash.
     const query = request.url.replace(/^[^?]*/, '');
     return response.redirect(`./${encodeURIComponent(basename(path))}/${query}`);
   }
-  const page = index ?? (wantsPage(request, path) ? await find('/index.html', options) : null);
+  const page = index ?? (wantsPage(request, path) ? await find('/index.html', site) : null);
   response.vary('accept');
-  return page ? send(response, page, '/index.html') : refuse(response, 404);
+  return page ? send(response, page, '/index.html', site) : refuse(response, 404);
 }
 
 /** Follows links anew for each request, because a deploy may change them. Null if the target must not be served. */
@@ -75,13 +79,24 @@ async function find(path: string, { folder, hidden }: SiteOptions): Promise<Entr
   return stats && { path: target, stats };
 }
 
-function send(response: Response, { path, stats }: Entry, name: string): Promise<void> {
+async function send(
+  response: Response,
+  { path, stats }: Entry,
+  name: string,
+  site: Site,
+): Promise<void> {
   response.set({
     'content-type': mime.getType(name) ?? OTHER_TYPES[extname(name)] ?? 'application/octet-stream',
     'cache-control': isHashed(name) ? 'public, max-age=31536000, immutable' : 'no-cache',
     // Some builds give all files one modification time, and two versions of `index.html` have the same size.
     etag: `W/"${stats.size}-${stats.ctimeMs}"`,
   });
+  const takesPacked = !response.req.headers.range && response.req.acceptsEncodings('br');
+  const packed = takesPacked && isHashed(name) && site.packed.get(path, stats);
+  if (packed) {
+    response.vary('accept-encoding').set('content-encoding', 'br').send(packed);
+    return;
+  }
   // `find` has checked the names below the site. The folders above it may begin with a dot.
   const settings = { dotfiles: 'allow', lastModified: false } as const;
   return new Promise((resolve, reject) => {

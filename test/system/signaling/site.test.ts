@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { request, type IncomingMessage } from 'node:http';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
-import { brotliDecompressSync, gunzipSync } from 'node:zlib';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { brotliCompressSync, brotliDecompressSync, gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
+import { PackedFiles } from '../../../signaling/packed-files.ts';
 import { startSignaling, type SignalingServer } from '../../../signaling/server.ts';
 import { openSite } from '../../../signaling/site.ts';
 import { temporaryFolder } from '../../support/runner/built.ts';
@@ -110,6 +112,47 @@ describe('--site', () => {
     assert.equal(String(gunzipSync((await accepting('gzip')).body)), SCRIPT);
     assert.equal(String(brotliDecompressSync((await accepting('br')).body)), SCRIPT);
     assert.equal((await accepting('gzip', { range: 'bytes=5-' })).text, SCRIPT.slice(5));
+  });
+
+  it('compresses a hashed file once, at the highest quality', { timeout: 60_000 }, async () => {
+    const [name, br] = ['/assets/sums-Bx3_k9aQ.js', { 'accept-encoding': 'gzip, br' }];
+    const lines = Array.from({ length: 500 }, (_, n) => `export const sum${n} = ${n * n};`);
+    // The second text is that of a deploy which keeps the name.
+    for (const text of [lines.join('\n'), lines.join('\n\n')]) {
+      writeFileSync(join(home, 'one', name), text);
+      let answer = await get(name, br);
+      for (; !answer.headers['content-length']; answer = await get(name, br)) {
+        assert.equal(String(brotliDecompressSync(answer.body)), text);
+        await sleep(10);
+      }
+      assert.deepEqual(answer.body, brotliCompressSync(text));
+      const { etag, vary, 'content-type': type } = answer.headers;
+      assert.match(`${type} ${vary}`, /^text\/javascript.* accept-encoding/i);
+      assert.equal((await get(name, { ...br, 'if-none-match': etag })).status, 304);
+      assert.equal((await get(name, { ...br, range: 'bytes=5-' })).text, text.slice(5));
+      assert.equal((await get(name)).text, text);
+    }
+  });
+
+  it('keeps compressed files within a limit, and replaces only unused ones', async () => {
+    let nowMs = 0;
+    const files = new PackedFiles({
+      ...options,
+      bytesMax: SCRIPT.length + 2_500,
+      now: () => nowMs,
+    });
+    const arePacked = async (...hashes: string[]): Promise<boolean[]> => {
+      const found = [];
+      for (const path of hashes.map(hash => join(home, `one/assets/app-${hash}.js`))) {
+        files.get(path, statSync(path));
+        await files.idle;
+        found.push(files.get(path, statSync(path)) !== null);
+      }
+      return found;
+    };
+    assert.deepEqual(await arePacked('Bx3_k9aQ', 'Bx3-k9aQ', 'D-3kfa_x'), [true, true, false]);
+    nowMs += 2 * 3_600_000;
+    assert.deepEqual(await arePacked('Bx3_k9aQ', 'D-3kfa_x', 'Bx3-k9aQ'), [true, true, false]);
   });
 
   it('never serves dotfiles, the vaults, or what is outside', async () => {
