@@ -12,8 +12,9 @@ export function Author() {
 function describe({ changes: [{ type, before, after, unchanged }] }) {
   if (!('cents' in before || 'cents' in after)) return undefined;
   const { title = 'An entry', cents } = { ...unchanged, ...before, ...after };
-  if (type !== 'update')
+  if (type !== 'update') {
     return `${type === 'insert' ? 'Added' : 'Deleted'} ${title}, ${format(cents)}`;
+  }
   const others = Object.keys({ ...before, ...after }).filter(field => field !== 'cents');
   const rest = others.length > 0 ? `, and its ${others.join(', ')}` : '';
   return `Changed ${title} from ${format(before.cents)} to ${format(cents)}${rest}`;
