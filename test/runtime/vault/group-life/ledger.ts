@@ -1,6 +1,6 @@
 // Every edit that a person has begun, and what the outbox has said about it.
 import type { PendingAction } from '../../../../src/services/collections/index.ts';
-import type { Photo } from './book.ts';
+import type { Book, Photo } from './book.ts';
 import { codeOf, type Group, type Tab } from './group.ts';
 
 export type EditKind =
@@ -41,6 +41,8 @@ export class Ledger {
   readonly #group: Group;
   readonly #progressMs = new Map<string, number>();
   readonly #rejections = new Set<string>();
+  /** The first pending action at each page's last look. */
+  readonly #firstIds = new WeakMap<Book, string | undefined>();
 
   constructor(group: Group) {
     this.#group = group;
@@ -90,6 +92,11 @@ export class Ledger {
   readOutbox(tab: Tab): void {
     const [{ box, editor }, { nowMs }] = [tab.page!, this.#group.sim];
     const { pending, rejected, status } = box.state;
+    // After a restore, the outbox also works on edits whose outcome the ledger no longer follows.
+    const firstId = this.#firstIds.get(tab.page!);
+    if (firstId && !pending.some(({ id }) => id === firstId))
+      this.#progressMs.set(tab.browser, nowMs);
+    this.#firstIds.set(tab.page!, pending[0]?.id);
     const open = this.edits.filter(
       ({ tab: { browser }, state }) =>
         browser === tab.browser && (state === 'saved' || state === 'begun'),
