@@ -94,8 +94,9 @@ export class Ledger {
     const { pending, rejected, status } = box.state;
     // After a restore, the outbox also works on edits whose outcome the ledger no longer follows.
     const firstId = this.#firstIds.get(tab.page!);
-    if (firstId && !pending.some(({ id }) => id === firstId))
+    if (firstId && !pending.some(({ id }) => id === firstId)) {
       this.#progressMs.set(tab.browser, nowMs);
+    }
     this.#firstIds.set(tab.page!, pending[0]?.id);
     const open = this.edits.filter(
       ({ tab: { browser }, state }) =>
