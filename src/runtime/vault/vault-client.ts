@@ -9,7 +9,7 @@ import { FileSpace } from './file-space.ts';
 import { deleteVault } from './delete-vault.ts';
 import type { Note, ServerState } from './frames.ts';
 import { unusable } from './log/log-content.ts';
-import { contradicts } from './repairs/log-history.ts';
+import { contradicts } from './log/log-history.ts';
 import type { Order } from './repairs/log-verdict.ts';
 import { isRefusal } from './own-connection.ts';
 import { GONE } from './log/read-log.ts';

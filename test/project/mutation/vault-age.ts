@@ -31,7 +31,7 @@ export const vaultAgeArea: Area = {
         why: 'After a repair, all rows seem to be new.',
       },
     },
-    'src/runtime/vault/repairs/log-history.ts': {
+    'src/runtime/vault/log/log-history.ts': {
       'unlisted-runs-count-as-missing': {
         source: `last < (unlistedOf(log).get(other.head.peer) ?? 0)`,
         replacement: `false`,

@@ -27,7 +27,7 @@ export const vaultForksArea: Area = {
   name: 'vault-forks',
   tests: ['test/runtime/vault/mishaps.sim.test.ts', 'test/runtime/vault/forks.sim.test.ts'],
   mutants: mutantsOf({
-    'src/runtime/vault/repairs/log-history.ts': {
+    'src/runtime/vault/log/log-history.ts': {
       'every-log-contains-the-copy': {
         source: `const known = historyOf(log).get(run);`,
         replacement: `const known = historyOf(log).get(run) ?? last;`,

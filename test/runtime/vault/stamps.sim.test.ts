@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../src/index.ts';
 import { closedNetworkFrom } from '../../../src/runtime/closed-network.ts';
-import { RUN_COUNT_MAX } from '../../../src/runtime/vault/repairs/log-history.ts';
+import { RUN_COUNT_MAX } from '../../../src/runtime/vault/log/log-history.ts';
 import { VaultStore } from '../../../src/runtime/vault/log/vault-store.ts';
 import type * as collections from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';

@@ -3,7 +3,7 @@ import type { Age, DatedBranch } from '../../../core/replication/lineage/changes
 import type { Item } from '../../../core/replication/replica-message.ts';
 import { itemsIn } from './block.ts';
 import { valueOf, type LogContent, type LoggedEntry } from './log-content.ts';
-import { historyOf, runsOf } from '../repairs/log-history.ts';
+import { historyOf, runsOf } from './log-history.ts';
 import type { Log } from './read-log.ts';
 
 /** Begins the id of a run that stamps what it folds. Stored: runs of 0.7.0 and earlier do not. */

@@ -7,7 +7,7 @@ import type { BlockTotals } from './block-table.ts';
 import { Compaction } from './compaction.ts';
 import { VAULT_FORMAT, type Note } from '../frames.ts';
 import { entryOf, sizeOf, type Head } from './log-content.ts';
-import { RUN_COUNT_MAX } from '../repairs/log-history.ts';
+import { RUN_COUNT_MAX } from './log-history.ts';
 import { imageOf } from './log-image.ts';
 import { failStore, LogWriter, type LogWrite, type Tokens } from './log-writer.ts';
 import { replaceLog } from './new-log.ts';

@@ -17,7 +17,7 @@ import {
   isLatestCommon,
   lastCommonRecord,
   type History,
-} from './log-history.ts';
+} from '../log/log-history.ts';
 import { bookkeepingOf, itemsOf } from '../log/log-image.ts';
 import { LogMemory } from '../copy/log-memory.ts';
 import {

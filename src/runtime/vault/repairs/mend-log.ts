@@ -6,7 +6,7 @@ import type { Item } from '../../../core/replication/replica-message.ts';
 import { earlierKeys } from '../../secrets/keys.ts';
 import { TOKEN_COUNT_MAX } from '../frames.ts';
 import { inTasks } from '../log/in-tasks.ts';
-import { sourcesOf, sourcesRecord, unlistedRecord, type History } from './log-history.ts';
+import { sourcesOf, sourcesRecord, unlistedRecord, type History } from '../log/log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
 import { stageLog } from '../log/new-log.ts';
 import { lastTagOf, type Log } from '../log/read-log.ts';

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import type { Change } from '../../../core/kernel/machine.ts';
 import { count, parserOf } from '../../../core/kernel/schema.ts';
 import type { Mark, Note } from '../frames.ts';
-import type { Log } from '../log/read-log.ts';
+import type { Log } from './read-log.ts';
 
 /**
  * By the id of a run, the number of its last record that a log contains. A run ends with its connection, so its records
