@@ -6,6 +6,7 @@ import type { CommitItem } from '../core/transaction/transaction-contract.ts';
 import type { Tabring, Value } from '../index.ts';
 
 export type { CommitHook, ReadyRun } from '../api/data/last-steps.ts';
+export { PARTITION_BYTES_MAX, PARTITION_ITEMS_MAX } from '../core/replication/content/sort-key.ts';
 export { LARGE_ITEMS_MAX, LARGE_VALUE_BYTES_MAX } from '../core/replication/locks/plan.ts';
 export type { CommitItem };
 

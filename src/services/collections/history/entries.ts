@@ -178,8 +178,8 @@ export async function* scan(
 }
 
 /**
- * The entry of a listed id. Null if it is gone, or has only changed another row with the same hash. Without `isWhole`, a
- * summary does if it has the row.
+ * The entry of a listed id. Null if it is gone, or has only changed another row with the same hash. Without `isWhole`, it
+ * returns the summary of a large entry if that has the row.
  */
 export async function readEntry(
   store: PartitionStore,

@@ -153,7 +153,8 @@ export class History extends Resource {
 
   /**
    * Removes a row from all entries for good, and releases the files that only they have kept. The row itself is not
-   * changed. It waits for this browser's pending edits. Resolves to the number of those entries. The call is not atomic: repeat it if it fails.
+   * changed. It waits for this browser's pending edits. Resolves to the number of the row's entries. The call is not
+   * atomic: repeat it if it fails.
    */
   async erase(row: HistoryRow, options: WaitOptions = {}): Promise<number> {
     reportOutsideWrite('history.erase');

@@ -1,4 +1,5 @@
 import type { Environment, Tabring } from '../../../index.ts';
+import { PARTITION_BYTES_MAX, PARTITION_ITEMS_MAX } from '../../../kit/commit-hook.ts';
 import { isVaultFull } from '../../../kit/errors.ts';
 import { asService } from '../../../kit/transactions.ts';
 import { onAbort, sleep } from '../../../kit/waiting.ts';
@@ -27,9 +28,6 @@ const SWEPT_COUNT = 100;
 
 /** An eviction ends with the entry that reaches this number of keys. */
 const EVICTED_KEYS_MAX = 4_000;
-
-/** The limits of a partition. */
-const [SHARD_KEYS_MAX, SHARD_BYTES_MAX] = [10_000, 2 ** 24];
 
 const PROBE = ['tabring/history/room', 'probe'] as const;
 const PROBE_MS = 1_000;
@@ -75,7 +73,8 @@ export class Upkeep {
   async lacksRoom(ids: readonly string[], keyCount: number, byteCount: number): Promise<boolean> {
     const sizes = await this.#sizesOf([...new Set(ids.map(shardOf))]);
     return sizes.some(
-      ({ rows, bytes }) => rows + keyCount > SHARD_KEYS_MAX || bytes + byteCount > SHARD_BYTES_MAX,
+      ({ rows, bytes }) =>
+        rows + keyCount > PARTITION_ITEMS_MAX || bytes + byteCount > PARTITION_BYTES_MAX,
     );
   }
 
