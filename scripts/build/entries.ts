@@ -7,7 +7,7 @@ export const ENTRIES = {
   simulation: 'src/simulation/index.ts',
   collections: 'src/services/collections/index.ts',
   'collections-elements': 'src/services/collections/elements/index.ts',
-  history: 'src/services/collections/history/index.ts',
+  'collections-history': 'src/services/collections/history/index.ts',
   'ring-history': 'src/services/collections/elements/ring-history/index.ts',
   'ring-data': 'src/data-browser/index.ts',
   react: 'src/react/index.ts',
