@@ -4,6 +4,7 @@ import { secretChanged } from '../secrets/key-memory.ts';
 import { repeatChange } from '../secrets/rekey.ts';
 import type { StoreImage } from '../store/peer-store.ts';
 import { Deferred, pause, unlessAborted } from '../wait.ts';
+import { AWAY, isRemoved, nextState, type News } from './client-state.ts';
 import { BrowserCopy } from './copy/browser-copy.ts';
 import { FileSpace } from './file-space.ts';
 import { deleteVault } from './delete-vault.ts';
@@ -42,15 +43,15 @@ export type OwnState = {
 
 const OLD_SERVER = 'the signaling server needs an upgrade: until then, the vault is not compressed';
 
-/** A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected. */
+/**
+ * A tab's part in its network's vault, for one session: stays connected to the server, and runs the peer when elected.
+ * `client-state.ts` has the states.
+ */
 export class VaultClient {
   readonly copy: BrowserCopy;
   readonly #site: VaultSite;
   readonly #files: FileSpace;
-  #connection: VaultConnection | null = null;
-  /** Null while there is no connection. */
-  #server: ServerState | null = null;
-  #runner: VaultRunner | null = null;
+  #state = AWAY;
   /** The log as of the last run that this tab has heard of. */
   #log: Note['log'] = null;
   /** Why the last connection has ended, until the vault runs again. */
@@ -58,10 +59,6 @@ export class VaultClient {
   #failureCount = 0;
   /** Whether the server's first answer was that there is no log; null before that answer. */
   #isNew: boolean | null = null;
-  #isRemoved = false;
-  /** While another connection of this tab changes the token, this client has none, and ignores refusals. */
-  #isAside = false;
-  #afterAside = (): void => {};
   #wasTokenUnknown = false;
   #hasTriedCopy = false;
   /** What this tab wants to do as the runner. It is begun when a runner of this tab has it. */
@@ -242,28 +239,51 @@ export class VaultClient {
   /** Disconnects for work that changes the token. If that fails, the client connects again. Otherwise the session must end. */
   async aside<T>(work: (site: VaultSite) => Promise<T>): Promise<T> {
     if (this.#isAside) throw new TabringError('busy', 'this tab is already changing the vault');
-    this.#isAside = true;
-    this.#afterAside = () => {};
-    this.#disconnect();
+    this.#disconnect({ type: 'asideBegun' });
     try {
       return await work(this.#site);
     } catch (error) {
-      this.#isAside = false;
+      const state = this.#state;
+      this.#hear({ type: 'asideFailed' });
       this.#reconnect();
-      this.#afterAside();
+      if (state.type === 'aside') state.restart?.();
       throw error;
     }
   }
 
   /** A busy page loses its neighbours, and restarts its session to find them. That waits until the work aside has failed. */
   unlessAside(restart: () => void): void {
-    if (this.#isAside) this.#afterAside = restart;
+    if (this.#isAside) this.#hear({ type: 'restartWanted', restart });
     else restart();
   }
 
   /** The server has refused this tab for good. */
   onRefused(error: TabringError): void {
     if (!this.#isAside && !this.#site.ended.aborted) this.#site.onFatal(error);
+  }
+
+  #hear(news: News): void {
+    this.#state = nextState(this.#state, news);
+  }
+
+  get #connection(): VaultConnection | null {
+    return 'connection' in this.#state ? this.#state.connection : null;
+  }
+
+  get #server(): ServerState | null {
+    return 'server' in this.#state ? this.#state.server : null;
+  }
+
+  get #runner(): VaultRunner | null {
+    return this.#state.type === 'running' ? this.#state.runner : null;
+  }
+
+  get #isAside(): boolean {
+    return this.#state.type === 'aside';
+  }
+
+  get #isRemoved(): boolean {
+    return isRemoved(this.#state);
   }
 
   get #isOver(): boolean {
@@ -333,12 +353,12 @@ export class VaultClient {
   }
 
   #connect(): void {
-    if (this.#isOver || this.#isAside || this.#connection) return;
+    if (this.#isOver || this.#state.type !== 'away') return;
     const connection: VaultConnection = new VaultConnection(this.#site, {
       onState: state => this.#onState(state, connection),
       onLost: error => this.#onLost(error),
     });
-    this.#connection = connection;
+    this.#hear({ type: 'dialed', connection });
     this.#renew();
   }
 
@@ -353,10 +373,10 @@ export class VaultClient {
     );
   }
 
-  #disconnect(): void {
+  #disconnect(news: News = { type: 'disconnected' }): void {
     this.#runner?.stop();
     this.#connection?.close();
-    this.#runner = this.#connection = this.#server = null;
+    this.#hear(news);
   }
 
   /** Closing the connection gives up the claim, so a tab that cannot run the vault leaves it to the others. */
@@ -430,16 +450,16 @@ export class VaultClient {
     if (this.#wasTokenUnknown) return this.#site.onRestart('the change of the secret was repeated');
     const { term } = state;
     const isNewTerm = term !== (this.#server?.term ?? null);
-    this.#server = state;
+    this.#hear({ type: 'answered', server: state });
     this.#isNew ??= !state.hasLog;
     if (isNewTerm) {
       this.#runner?.stop();
-      this.#runner = null;
+      this.#hear({ type: 'deposed' });
     }
     if (isNewTerm && term !== null) {
       const job = this.#job;
       if (job) job.isBegun = true;
-      this.#runner = new VaultRunner(this.#site, {
+      const runner = new VaultRunner(this.#site, {
         ask: connection.askerOf(term),
         order: job?.order ?? null,
         server: () => this.#server ?? state,
@@ -454,6 +474,7 @@ export class VaultClient {
         },
         onEnd: error => this.#reconnect(error),
       });
+      this.#hear({ type: 'elected', runner });
     }
     this.#update();
   }
@@ -468,9 +489,8 @@ export class VaultClient {
       [this.#failure, this.#failureCount] = [null, 0];
     }
     if (note?.status === 'removed') {
-      this.#isRemoved = true;
       this.#site.memory.mark = null;
-      this.#disconnect();
+      this.#disconnect({ type: 'removed' });
     }
     this.copy.update();
     this.#report(note);
