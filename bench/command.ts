@@ -59,6 +59,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
       (await import('./visits/measure.ts')).measure(integer('ROWS', words[0], [100, 100_000])),
     age: async () =>
       (await import('./age.ts')).measure(integer('VISITS', words[0], [100, 100_000]) ?? undefined),
+    phones: async () => (await import('./phones.ts')).measure(),
     tunnels: async () => (await import('./tunnels.ts')).measure(),
     'vault-server': async () => (await import('./vault-server.ts')).measure(),
     'vault-storage': async () => (await import('./vault-server.ts')).measureStorages(),

@@ -96,6 +96,7 @@ Only by name
   vault               a change of a vault's runner, and a lone person's put
   visits [ROWS]       short visits of phones to a vault, next to Yjs (default 2,000, 20,000 and 100,000 rows)
   age [VISITS]        a simulated vault after 100 and after more short visits by five devices (default 1,000)
+  phones              moves of a simulated game among phones that lock, with and without a vault
   tunnels             a join, a put beside an upload, and the server's load for a class without direct links
   vault-server        memory of the built signaling server with 1,000 vaults, under use and under refused traffic
   vault-storage       appends a second and memory with 1,000 and 10,000 vaults, in a folder and in PostgreSQL

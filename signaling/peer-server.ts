@@ -61,6 +61,8 @@ export type PeerServerOptions = {
   readonly onLeave: (id: string) => void;
   /** A page has sent `LISTEN`, with a payload that is not validated yet. */
   readonly onListen: (id: string, payload: unknown) => void;
+  /** The same for `PHONE`. */
+  readonly onPhone: (id: string, payload: unknown) => void;
   /** A websocket is gone; `isGoodbye` if its page wanted that. */
   readonly onGone: (id: string, isGoodbye: boolean) => void;
 };
@@ -241,6 +243,7 @@ export class PeerServer {
     else if (type === 'OFFER' && isAddressed) client.send({ type: 'EXPIRE', src: dst });
     else if (type === 'LEAVE' && dst === undefined) this.#options.onLeave(client.getId());
     else if (type === 'LISTEN' && page) this.#options.onListen(client.getId(), message.payload);
+    else if (type === 'PHONE' && page) this.#options.onPhone(client.getId(), message.payload);
     Object.assign(message, { type: 'DROPPED' });
   }
 

@@ -70,6 +70,12 @@ const requestSchema = v.variant('action', [
   v.object({ action: v.literal('withdraw'), ...common }),
 ]);
 
+/** The payload of `PHONE`. The peer's id stays the same when its page returns with another one. */
+export const phoneState = v.object({
+  peer: v.pipe(v.string(), v.maxLength(64)),
+  isHidden: v.boolean(),
+});
+
 export type RendezvousRequest = v.InferOutput<typeof requestSchema>;
 
 export type RendezvousAnswer =
@@ -80,6 +86,7 @@ export type RendezvousAnswer =
       readonly waitMs: number;
       readonly isAlwaysOnAway?: true;
       readonly isHolderAway?: true;
+      readonly isPhoneAway?: true;
     }
   | { readonly type: 'registered'; readonly isListed: boolean; readonly isTokenAccepted?: true }
   | { readonly type: 'members'; readonly members: readonly string[] }

@@ -9,6 +9,8 @@ export type RendezvousConfig = {
    * pages reconnect within two seconds, hidden tabs within three. See also `RELOAD_GRACES`.
    */
   readonly graceMs: number;
+  /** How long a hidden phone with the network's data is expected back after its websocket has ended. */
+  readonly phoneMs: number;
   /** The lease of founders, candidates and joiners. One that is silent for this long is dropped. */
   readonly leaseMs: number;
   /** How often a founder must renew its lease. Timers of a hidden tab fire once a second. */
@@ -32,6 +34,7 @@ export type RendezvousConfig = {
 export const RENDEZVOUS_CONFIG: RendezvousConfig = {
   collectMs: 300,
   graceMs: 3_000,
+  phoneMs: 300_000,
   leaseMs: 5_000,
   renewMs: 1_000,
   pollMs: 200,
@@ -69,6 +72,7 @@ export type Introduction =
       readonly waitMs: number;
       readonly isAlwaysOnAway?: true;
       readonly isHolderAway?: true;
+      readonly isPhoneAway?: true;
     };
 
 /** The server has no room for a further network. */
@@ -92,6 +96,10 @@ type Network = {
   readonly holders: Set<string>;
   /** Until when a holder whose websocket has closed is expected back. */
   reservedUntil: number;
+  /** The peer of each connected page that is hidden on a phone. */
+  readonly hidden: Map<string, string>;
+  /** By peer, until when the hidden holders without a websocket are expected back. */
+  readonly phones: Map<string, number>;
 };
 
 /** A page that reloads must fetch its code and open its store, so it is expected for this many times `graceMs`. */
@@ -114,7 +122,8 @@ const WAIT_MS_MIN = 20;
  * 3. A page is in one network, and in it one of: candidate, joiner, founder, member.
  * 4. Networks, members and candidates are bounded; a network that nobody is in is forgotten.
  * 5. In a marked network, only an always-on peer or a page with a store is named founder.
- * 6. While a page with the network's data is connected, or has just closed, only a page with a store is named founder.
+ * 6. While a page with the network's data is connected, has just closed, or is expected back on a phone, only a page
+ *    with a store is named founder.
  *
  * A founder is taken for dead when its lease has run out. If it was only asleep, and says later that
  * it is a member, there may be two rings: it is listed, so that they can find each other.
@@ -219,6 +228,17 @@ export class Rendezvous {
     this.#leave(id, now);
   }
 
+  /** A page on a phone says whether it is hidden. Either way, an earlier page of its peer is not expected any more. */
+  setHidden(
+    id: string,
+    { peer, isHidden }: { readonly peer: string; readonly isHidden: boolean },
+  ): void {
+    const network = this.#networks.get(this.#networkOf.get(id) ?? '');
+    network?.phones.delete(peer);
+    if (isHidden) network?.hidden.set(id, peer);
+    else network?.hidden.delete(id);
+  }
+
   /** A page's websocket was closed with a goodbye, perhaps for a reload. */
   close(id: string, now: number): void {
     this.#leave(id, now);
@@ -270,7 +290,9 @@ export class Rendezvous {
     let network = this.#networks.get(subject.network);
     if (network === undefined) {
       if (this.#networks.size >= this.#config.networkCountMax) this.tidy(now);
-      if (this.#networks.size >= this.#config.networkCountMax) return null;
+      // A network that only expects phones has no connection, so no limit of an address counts it.
+      const isFull = this.#networks.size >= this.#config.networkCountMax;
+      if (isFull && !evict(this.#networks, one => isIdle(one, now))) return null;
       const quietUntil = this.#startedAt + this.#config.graceMs;
       network = {
         members: new Map(),
@@ -280,6 +302,8 @@ export class Rendezvous {
         quietUntil,
         holders: new Set(),
         reservedUntil: 0,
+        hidden: new Map(),
+        phones: new Map(),
       };
       this.#networks.set(subject.network, network);
     }
@@ -293,8 +317,13 @@ export class Rendezvous {
     this.#networkOf.delete(id);
     if (name === undefined || network === undefined) return;
     this.#remove(network, id);
+    const phone = network.hidden.get(id);
+    network.hidden.delete(id);
     if (network.holders.delete(id)) {
-      network.reservedUntil = now + RELOAD_GRACES * this.#config.graceMs;
+      const { graceMs, phoneMs, memberCountMax } = this.#config;
+      network.reservedUntil = now + RELOAD_GRACES * graceMs;
+      const isRoom = network.phones.size < memberCountMax;
+      if (phone !== undefined && isRoom) network.phones.set(phone, now + phoneMs);
     }
     if (isOver(network, now)) this.#networks.delete(name);
   }
@@ -315,7 +344,8 @@ export class Rendezvous {
   /** Gives up those who found or join and have not been heard of for too long. */
   #tidy(network: Network, now: number): void {
     const { leaseMs } = this.#config;
-    const { founder, candidates, joiners } = network;
+    const { founder, candidates, joiners, phones } = network;
+    for (const [peer, until] of phones) if (now >= until) phones.delete(peer);
     if (founder !== null && now - founder.renewedAt > leaseMs) network.founder = null;
     for (const [id, { askedAt }] of candidates) {
       if (now - askedAt > leaseMs) candidates.delete(id);
@@ -352,6 +382,9 @@ export class Rendezvous {
     if (best.rank === RANKS.newDevice && this.#isMarked(name)) {
       return { type: 'wait', waitMs: WAIT_MS_MAX, isAlwaysOnAway: true };
     }
+    if (best.rank < RANKS.holder && network.phones.size > 0) {
+      return { type: 'wait', waitMs: WAIT_MS_MAX, isHolderAway: true, isPhoneAway: true };
+    }
     if (best.rank < RANKS.holder && expectsHolder(network, now)) {
       return { type: 'wait', waitMs: pollMs, isHolderAway: true };
     }
@@ -369,6 +402,7 @@ export class Rendezvous {
   #pick(network: Network, asker: string, now: number): readonly string[] {
     return pickMembers(network.members, {
       asker,
+      hidden: network.hidden,
       now,
       random: this.#random,
       ...this.#config,
@@ -382,6 +416,11 @@ function expectsHolder({ holders, reservedUntil }: Network, now: number): boolea
 
 /** Whether no page is in the network, and none is expected back. */
 function isOver(network: Network, now: number): boolean {
+  return isIdle(network, now) && network.phones.size === 0;
+}
+
+/** The same, except for phones. */
+function isIdle(network: Network, now: number): boolean {
   const { members, candidates, joiners, founder, quietUntil } = network;
   const isEmpty = members.size + candidates.size + joiners.size === 0 && founder === null;
   return isEmpty && now >= quietUntil && !expectsHolder(network, now);

@@ -34,6 +34,7 @@ import {
   Refusal,
   RENDEZVOUS_PATH,
   parseRequest,
+  phoneState,
   type RendezvousAnswer,
   type RendezvousRequest,
 } from './protocol.ts';
@@ -235,6 +236,9 @@ class Signaling {
         if (success) {
           void this.#admission.admit(id, output, () => this.#tunnels?.names.set(id, output));
         }
+      },
+      onPhone: (id, payload) => {
+        if (v.is(phoneState, payload)) this.#rendezvous.setHidden(id, payload);
       },
       onGone: (id, isGoodbye) => {
         this.#admission.leave(id);

@@ -160,7 +160,8 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
   /**
    * Called while the tab is still trying to join, with the reason why it has to wait: tabs of another release of
    * tabring, which have to be closed or reloaded first (`other-release`); tabs to which there is neither a
-   * route nor a tunnel (`unreachable`); or an always-on peer that is not online (`always-on-away`).
+   * route nor a tunnel (`unreachable`); an always-on peer that is not online (`always-on-away`); or a phone that has
+   * the data, and is locked or shows another app (`phone-away`). The default timeout does not end the wait for a phone.
    */
   readonly onObstacle?: ((error: TabringError) => void) | undefined;
   /** Called while the join waits for a long download of the vault's data, with the part that is done, from 0 to 1. */

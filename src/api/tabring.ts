@@ -162,7 +162,7 @@ export class Tabring extends RingMessaging {
     const openTab = await platform.prepare(checked, options.signal);
     let joining: RingParts | null = null;
     const deadline = timeoutUnlessMoving(platform.environment, timeoutMs, () =>
-      options.timeoutMs === undefined ? (joining?.supervisor.progress ?? null) : null,
+      options.timeoutMs === undefined ? (joining?.supervisor.joinProgress ?? null) : null,
     );
     const signal = options.signal ? AbortSignal.any([options.signal, deadline]) : deadline;
     const parts = new RingParts(checked, platform.environment, await openTab(signal));

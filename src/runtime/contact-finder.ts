@@ -178,8 +178,9 @@ export class ContactFinder {
   }
 
   /** Contacts a member to which there is no link: one of another ring, if there is one. */
-  async probe(): Promise<void> {
-    if (this.#isProbing || this.#isAlone()) return; // `overAlone` does this for a peer that is alone.
+  async probe({ isUrgent = false } = {}): Promise<void> {
+    // `overAlone` does this for a peer that is alone.
+    if (!isUrgent && (this.#isProbing || this.#isAlone())) return;
     this.#isProbing = true;
     try {
       const strangers = (await this.#findOthers()).filter(({ page }) => !this.#isLinkedTo(page));

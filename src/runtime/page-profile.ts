@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { peerId, quantity } from '../core/kernel/schema.ts';
 import { traits } from '../core/ring/traits.ts';
 import type { PlacementOption, Profile, Role, Tenure } from '../core/ring/traits.ts';
+import { isPhone } from './lifecycle/page-lifecycle.ts';
 import { tryStorage } from './web-storage.ts';
 
 const browserRecord = v.object({
@@ -40,6 +41,7 @@ export class PageProfile {
   readonly #changes = new EventTarget();
   #role: Role;
   #label: string | null;
+  #isHidden = false;
   #record: BrowserRecord;
 
   constructor(options: PageProfileOptions) {
@@ -69,25 +71,32 @@ export class PageProfile {
     this.#changes.dispatchEvent(new Event('change'));
   }
 
+  get isHidden(): boolean {
+    return this.#isHidden;
+  }
+
+  setHidden(isHidden: boolean): void {
+    this.#isHidden = isHidden;
+    this.#changes.dispatchEvent(new Event('change'));
+  }
+
   get current(): Profile {
     const { hasDisk, isInMemory, placement } = this.#options;
-    const { userAgent, maxTouchPoints } = navigator;
-    // An iPad calls itself a Macintosh.
-    const isMobile =
-      /Mobi|Android/.test(userAgent) || (userAgent.includes('Macintosh') && maxTouchPoints > 1);
+    const isMobile = isPhone();
     this.#record = this.#read() ?? this.#record;
     return {
       ...this.#record,
       role: this.#role,
       placement,
-      isReliable: !isMobile && !userAgent.includes('Firefox/'),
+      isReliable: !isMobile && !navigator.userAgent.includes('Firefox/'),
       isLasting: hasDisk && !isMobile,
       ...(isInMemory && { isInMemory }),
+      ...(this.#isHidden && { isHidden: true }),
       ...(this.#label !== null && { label: this.#label }),
     };
   }
 
-  /** Calls back when the role or the label is set, or another tab of this browser has changed the record. */
+  /** Calls back when the role, the label or the visibility is set, or another tab of this browser has changed the record. */
   watch(onChange: () => void, signal: AbortSignal): void {
     this.#changes.addEventListener('change', onChange, { signal });
     const onStorage = ({ key }: StorageEvent): void => void (key === this.#key && onChange());

@@ -41,6 +41,10 @@ export interface Session {
   readHolder(): Promise<StoreImage | null>;
   /** Resolves when the peer is on a ring. If it rejects, the session is over. */
   start(signal: AbortSignal): Promise<void>;
+  /** On a phone: tells the signaling server whether to expect this page back, and the vault that the profile has changed. */
+  setHidden(isHidden: boolean): void;
+  /** Looks for the server and for other members now, whatever pause is running. */
+  reconnect(): void;
   /** Sends a goodbye to the neighbours and releases everything, because the page is unloaded or frozen. */
   endWithGoodbye(): Promise<void>;
   /** Ends the session, but keeps the store for the next one. */
@@ -76,5 +80,7 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onNoRoute?(error: TabringError): void;
   /** No member is online, and the page waits for the network's always-on peer instead of founding. */
   onAlwaysOnAway?(error: TabringError): void;
+  /** The same for a hidden phone with the network's data. Called at each attempt. */
+  onPhoneAway?(error: TabringError): void;
   onTrace(topic: 'bootstrap' | 'store' | 'lifecycle', text: string): void;
 };

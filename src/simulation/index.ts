@@ -1,6 +1,7 @@
 export { Simulation, type PeerOptions } from './world/simulation.ts';
 export type {
   DriveOptions,
+  LockOptions,
   SimulatedJoinOptions,
   SimulatedPeer,
   SimulationOptions,

@@ -8,6 +8,7 @@ import type { Browser } from 'playwright-core';
 import { BrowserNetwork, type TestNetwork } from './network.ts';
 import { SignalingProcess, TemporaryVaults } from './signaling-process.ts';
 
+export type { LockOptions } from './lock-options.ts';
 export type { PersonOptions, TestNetwork } from './network.ts';
 export type { SettledOptions } from './obstacles.ts';
 export type { Person } from './person.ts';

@@ -6,6 +6,8 @@ import { BrowserPerson, type Person } from './person.ts';
 export interface PersonOptions extends BrowserContextOptions {
   /** The name in the messages of `settled`. Default: `person 1`, `person 2` and so on. */
   readonly name?: string;
+  /** The browser passes for that of a phone, which `lock` needs. Default: whether `userAgent` is that of one. */
+  readonly isPhone?: boolean;
 }
 
 /** People in separate browser contexts, who find each other through one signaling server. Created by `testNetwork`. */
@@ -35,6 +37,8 @@ const POLL_MS = 50;
 /** Pages are not read at the same instant, so a single look could miss what passes between two of them. */
 const CALM_LOOK_COUNT = 3;
 
+const PHONE = 'Mozilla/5.0 (Linux; Android 10; K) Chrome/140.0.0.0 Mobile Safari/537.36';
+
 export class BrowserNetwork implements TestNetwork {
   readonly #parts: NetworkParts;
   readonly #people: Promise<BrowserPerson>[] = [];
@@ -48,11 +52,15 @@ export class BrowserNetwork implements TestNetwork {
 
   async person(options: PersonOptions = {}): Promise<Person> {
     if (this.#closing) throw new Error('the test network is closed');
-    const { name = `person ${this.#people.length + 1}`, ...contextOptions } = options;
+    const { name = `person ${this.#people.length + 1}`, isPhone, ...given } = options;
+    const contextOptions = { ...(isPhone && { userAgent: PHONE }), ...given };
     const { browser, signaling } = this.#parts;
     const person = browser
       .newContext(contextOptions)
-      .then(context => BrowserPerson.create(name, context, signaling, this.#onNoServer));
+      .then(context => BrowserPerson.create(name, context, signaling, this.#onNoServer))
+      .then(created =>
+        Object.assign(created, { isPhone: /Mobi|Android/.test(contextOptions.userAgent ?? '') }),
+      );
     this.#people.push(person);
     this.#warn();
     return person;
@@ -111,7 +119,7 @@ export class BrowserNetwork implements TestNetwork {
 
   async #obstacles(): Promise<string[]> {
     const [texts, reports]: [string[], Named[]] = [[], []];
-    const online = (await this.#everyone()).filter(({ isOnline }) => isOnline);
+    const online = (await this.#everyone()).filter(one => one.isOnline && !one.isStopped);
     const answers = await Promise.all(online.map(person => person.reports()));
     for (const [index, { name }] of online.entries()) {
       for (const report of answers[index] ?? []) {

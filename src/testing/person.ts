@@ -2,8 +2,10 @@ import type { BrowserContext, Frame, Page } from 'playwright-core';
 import { crashPage } from './crash-page.ts';
 import { installHook, readReports } from './in-page/hook.ts';
 import { applyLine, type Line } from './in-page/line.ts';
+import { checkLock, type LockOptions } from './lock-options.ts';
 import { checkMs, type Report } from './obstacles.ts';
 import { Relay } from './relay.ts';
+import { stopPage } from './stop-page.ts';
 import { within } from './waiting.ts';
 
 /** A person with a browser of their own: its storage, its pages and its connection to the others. */
@@ -28,6 +30,13 @@ export interface Person {
   unblockWebRtc(): Promise<void>;
   /** Delays all that the person sends and receives over data channels, tunnels and signaling, by `ms` in each direction. 0 ends it. */
   delay(ms: number): Promise<void>;
+  /**
+   * Locks the screen of a person with `isPhone`: all tabs are hidden, and then stopped and cut off without a further event.
+   * Resolves when they are stopped, or at once with `runsForMs: Infinity`. Stopping needs Chromium.
+   */
+  lock(options?: LockOptions): Promise<void>;
+  /** Ends `lock`. Pages that were stopped find their connections closed. */
+  unlock(): Promise<void>;
   /** Ends all tabs without a goodbye. The storage stays for the next `open`. Needs Chromium. */
   crash(): Promise<void>;
 }
@@ -44,9 +53,21 @@ const NO_SERVER = 'tabring/testing: no server in ';
 export class BrowserPerson implements Person {
   readonly name: string;
   readonly context: BrowserContext;
+  isPhone = false;
   readonly #relay: Relay;
   readonly #crashed = new WeakSet<Page>();
-  #line: Line = { revision: 0, isOnline: true, hasWebRtc: true, delayMs: 0 };
+  #line: Line = {
+    revision: 0,
+    isOnline: true,
+    hasWebRtc: true,
+    delayMs: 0,
+    isHidden: false,
+    stopCount: 0,
+  };
+  /** Set while the pages are stopped. Each function lets one of them run again. */
+  #stopped: (() => Promise<void>)[] | null = null;
+  /** Changes with each `lock` and `unlock`. */
+  #screenCount = 0;
 
   private constructor(name: string, context: BrowserContext, relay: Relay) {
     this.name = name;
@@ -77,11 +98,16 @@ export class BrowserPerson implements Person {
     return this.#line.isOnline;
   }
 
+  get isStopped(): boolean {
+    return this.#stopped !== null;
+  }
+
   get #pages(): Page[] {
     return this.context.pages().filter(page => !this.#crashed.has(page));
   }
 
   async open(url: string): Promise<Page> {
+    this.#checkRunning();
     const page = await this.context.newPage();
     await page.goto(url);
     return page;
@@ -107,9 +133,43 @@ export class BrowserPerson implements Person {
     await this.#change({ delayMs: checkMs('the delay', ms) });
   }
 
-  async crash(): Promise<void> {
+  async lock(options: LockOptions = {}): Promise<void> {
+    const { hasEvent, runsForMs } = checkLock(this, options);
+    if (runsForMs < Infinity) this.#checkChromium('lock');
+    if (this.#stopped) return;
+    const count = ++this.#screenCount;
+    if (hasEvent) await this.#change({ isHidden: true });
+    if (runsForMs === Infinity) return;
+    await new Promise(resolve => setTimeout(resolve, runsForMs));
+    if (count !== this.#screenCount) return;
+    this.#stopped = await Promise.all(this.#pages.map(stopPage));
+    this.#relay.apply({ ...this.#line, isOnline: false });
+  }
+
+  async unlock(): Promise<void> {
+    const stopped = this.#stopped;
+    this.#screenCount += 1;
+    this.#stopped = null;
+    this.#relay.apply(this.#line);
+    await Promise.all((stopped ?? []).map(resume => resume()));
+    await this.#change({
+      isHidden: false,
+      stopCount: this.#line.stopCount + Number(stopped !== null),
+    });
+  }
+
+  #checkRunning(): void {
+    if (this.#stopped) throw new Error(`the phone of ${this.name} is locked: call unlock first`);
+  }
+
+  #checkChromium(call: string): void {
     const type = this.context.browser()?.browserType().name();
-    if (type !== 'chromium') throw new Error(`crash needs Chromium, but the browser is ${type}`);
+    if (type !== 'chromium') throw new Error(`${call} needs Chromium, but the browser is ${type}`);
+  }
+
+  async crash(): Promise<void> {
+    this.#checkChromium('crash');
+    this.#checkRunning();
     // All at once: a tab that outlived its sibling would hand that tab's replicas over.
     const crashes = this.#pages.map(page =>
       crashPage(page, this.name).catch((error: unknown) => {
@@ -145,6 +205,7 @@ export class BrowserPerson implements Person {
   }
 
   async #change(change: Partial<Line>): Promise<void> {
+    this.#checkRunning();
     this.#line = { ...this.#line, ...change, revision: this.#line.revision + 1 };
     this.#relay.apply(this.#line);
     const script = callOf(applyLine, this.#line);

@@ -46,6 +46,21 @@ describe('a test network inside a page', () => {
     expect([await idsIn(anns), await idsIn(again)]).to.deep.equal(['a,b,c', 'a,b,c']);
   });
 
+  it('locks a phone, which hands its data over and catches up, and refuses to lock a computer', async () => {
+    const cy = await net.person({ name: 'Cy', isPhone: true });
+    const di = await net.person({ name: 'Di', isPhone: true });
+    const [cys, dis] = [await cy.join(OPTIONS), await di.join(OPTIONS)];
+    await net.settled();
+    await cy.lock();
+    await dis.put('board', 'e4');
+    await net.settled();
+    expect(dis.status).to.equal('alone');
+    await cy.unlock();
+    await net.settled();
+    expect(await cys.get('board')).to.equal('e4');
+    expect(await failureOf(ann.lock())).to.contain('Ann has no phone');
+  });
+
   it('cuts a client off when it is offline, and when its gateway is', async () => {
     const ring = await ann.join(OPTIONS);
     const anns = notesOf(ring);

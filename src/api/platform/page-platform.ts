@@ -163,6 +163,10 @@ class PageTab implements Tab {
     this.#profile.setLabel(label);
   }
 
+  setHidden(isHidden: boolean): void {
+    this.#profile.setHidden(isHidden);
+  }
+
   onClosing(closed: Promise<void>): void {
     if (this.#options.store !== 'memory') noteClosing(this.network, closed);
   }

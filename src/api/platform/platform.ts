@@ -44,6 +44,8 @@ export interface Tab {
   role: Role;
   /** Changes the name that other tabs show. */
   setLabel(label: string | null): void;
+  /** See `Profile.isHidden`. */
+  setHidden(isHidden: boolean): void;
   /** The ring has begun to close or leave, and has released its store when this settles. */
   onClosing?(closed: Promise<void>): void;
   /** Creates a session with this tab's store and links. */

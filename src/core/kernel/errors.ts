@@ -42,6 +42,8 @@ export class CodedError<Code extends string = string> extends Error {
  *   be founded.
  * - `always-on-away`: reported to `onObstacle`, or as a `problem`, while a browser without data of the network
  *   waits for the network's always-on peer. No call rejects with it.
+ * - `phone-away`: reported to `onObstacle` while a browser without data of the network waits for a phone that has the
+ *   data, and whose page is hidden. No call rejects with it.
  * - `background-failed`: reported as a `problem` when a listener throws, or when background work of a service fails
  *   and has no `onError`. `cause` is the original error. No call rejects with it.
  * - `handler-failed`: thrown when the other peer's handler threw, or returned something that is not a valid
@@ -91,6 +93,7 @@ export type TabringErrorCode =
   | 'other-release'
   | 'nobody-there'
   | 'always-on-away'
+  | 'phone-away'
   | 'background-failed'
   | 'handler-failed'
   | 'no-handler'

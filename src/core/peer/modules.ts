@@ -118,6 +118,7 @@ export class PeerModules {
       deliver,
       holdOf,
       isAnsweredLazily,
+      isHidden: other => this.roster.isHidden(other),
       ...(config.router && { config: config.router }),
       ...(config.fingers && { arity: config.fingers.arity }),
     });

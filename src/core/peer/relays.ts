@@ -284,7 +284,10 @@ export class Relays {
   #candidates(depth: number): PeerId[] {
     const inUse = new Set([...this.#entries.values()].map(({ link }) => link.relay));
     const rankOf = (peer: PeerId): number =>
-      2 * Number(this.#isAlwaysOn(peer)) + Number(inUse.has(peer)) - 4 * this.depthOf(peer);
+      2 * Number(this.#isAlwaysOn(peer)) +
+      Number(inUse.has(peer)) -
+      4 * this.depthOf(peer) -
+      2 * Number(this.#parts.roster.isHidden(peer));
     return [...this.#parts.links.openLinks.keys()]
       .filter(peer => this.depthOf(peer) < depth && !this.#isMissing(peer))
       .sort((a, b) => rankOf(b) - rankOf(a));

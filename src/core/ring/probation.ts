@@ -44,6 +44,7 @@ export class Probation {
       isReliable,
       ...optional,
       ...(isInMemory && { isInMemory }),
+      ...(this.#profile.isHidden && { isHidden: true as const }),
     };
     if (role === 'guest' || role === 'always-on') return traits;
     if (isSibling) return { ...traits, role: 'guest', siblingRole: role };

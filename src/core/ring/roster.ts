@@ -122,6 +122,10 @@ export class Roster {
     return known === undefined || known === 'older' ? null : known;
   }
 
+  isHidden(peer: PeerId): boolean {
+    return this.cardOf(peer)?.traits.isHidden ?? false;
+  }
+
   /** Whether the peer is known to run a release without traits. */
   isOlder(peer: PeerId): boolean {
     return this.#cards.get(peer) === 'older';
@@ -211,10 +215,17 @@ export class Roster {
     // A successor without traits has no card that could restrict placement, so this peer's card stands in for it.
     const wish = this.isOlder(succ.peer) ? null : { placement: this.#choice.wish };
     const traits = { ...this.#probation.traits, ...wish, ...this.#marks };
-    return {
-      ref: self,
-      traits: standing === 'handedOver' ? { ...traits, isLeaving: true } : traits,
-    };
+    const isLeaving = standing === 'handedOver' || (traits.isHidden && this.#hasHeir);
+    return { ref: self, traits: isLeaving ? { ...traits, isLeaving } : traits };
+  }
+
+  /**
+   * Whether a hidden peer leaves the cells to others. It begins that only for a visible peer, and goes on while any peer
+   * takes cells, so that hidden peers do not pass them back and forth.
+   */
+  get #hasHeir(): boolean {
+    const hasBegun = this.#own?.traits.isLeaving;
+    return !this.hasCandidates || this.#candidates.some(one => hasBegun || !one.traits.isHidden);
   }
 
   #refresh(degree: number, out: Out): void {

@@ -41,8 +41,10 @@ export const traits = v.object({
   role: v.picklist(['guest', 'probation', 'member', 'always-on']),
   /** Whether its goodbye can be expected to arrive when its tab is closed. */
   isReliable: v.boolean(),
-  /** It has given up its place, and waits for other peers to take its replicas. */
+  /** It waits for other peers to take its replicas, because it has given up its place, or is hidden. */
   isLeaving: flag,
+  /** Its page is hidden on a phone, and may stop at any moment. Wire: missing up to 0.7.0. */
+  isHidden: flag,
   /** Its store ends with its page. Earlier releases do not tell. */
   isInMemory: flag,
   /** A member with the role `'host'`. */
@@ -100,6 +102,8 @@ export type Profile = Tenure &
     readonly isLasting: boolean;
     /** The trait of this name. */
     readonly isInMemory?: boolean;
+    /** The trait of this name. */
+    readonly isHidden?: boolean;
     /** Default `'spread'`. It counts only at the start of a run. */
     readonly placement?: PlacementOption;
     /** Another peer holds the cells of this browser. */
@@ -155,6 +159,7 @@ export function isSameTraits(a: Traits | null, b: Traits | null): boolean {
     a.role === b.role &&
     a.isReliable === b.isReliable &&
     a.isLeaving === b.isLeaving &&
+    a.isHidden === b.isHidden &&
     a.isInMemory === b.isInMemory &&
     a.isHost === b.isHost &&
     a.siblingRole === b.siblingRole &&

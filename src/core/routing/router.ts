@@ -188,6 +188,7 @@ export class Router<Payload> {
   readonly #deliver: (delivery: Delivery<Payload>) => void;
   readonly #holdOf: HoldOf<Payload>;
   readonly #isAnsweredLazily: (payload: Payload) => boolean;
+  readonly #isHidden: (peer: PeerId) => boolean;
   readonly #shortcuts: Shortcuts;
   readonly #arity: number;
   readonly #widths: readonly number[];
@@ -213,6 +214,8 @@ export class Router<Payload> {
     holdOf?: HoldOf<Payload>;
     /** Whether the answer to a request waits for a group commit: the request is not repeated meanwhile. */
     isAnsweredLazily?: (payload: Payload) => boolean;
+    /** Whether the peer may stop at any moment. */
+    isHidden?: (peer: PeerId) => boolean;
     config?: RouterConfig;
     /** The arity of the fingers. */
     arity?: number;
@@ -224,6 +227,7 @@ export class Router<Payload> {
     this.#deliver = parts.deliver;
     this.#holdOf = parts.holdOf ?? (() => 'none');
     this.#isAnsweredLazily = parts.isAnsweredLazily ?? (() => false);
+    this.#isHidden = parts.isHidden ?? (() => false);
     this.#config = parts.config ?? ROUTER_CONFIG;
     this.#arity = parts.arity ?? FINGER_CONFIG.arity;
     this.#widths = levelWidths(this.#arity);
@@ -346,7 +350,7 @@ export class Router<Payload> {
     }
   }
 
-  /** The best linked peer towards `key`, leaving out those that were tried; null if there is none. */
+  /** The best linked peer towards `key`, leaving out those that were tried; null if there is none. Hidden peers come last. */
   nextHop(key: Id, tried: readonly PeerId[]): PeerId | null {
     const { self, succ } = this.#ring;
     const { prefersNear } = this.#config;
@@ -359,7 +363,10 @@ export class Router<Payload> {
       isUsable: ({ peer }) => this.#isUsable(peer) && !tried.includes(peer),
       roundTripMs: ({ peer }) => (prefersNear ? this.#detector.roundTripMs(peer) : null),
     });
-    return hop?.peer ?? null;
+    if (!hop) return null;
+    const isAvoided = this.#isHidden(hop.peer) && hop.position !== key;
+    const other = isAvoided ? this.nextHop(key, [...tried, hop.peer]) : null;
+    return other === null || this.#isHidden(other) ? hop.peer : other;
   }
 
   /** The current answer timeout, adapted to the answers that came. */

@@ -28,6 +28,9 @@ export const ERROR_TEXTS = {
   'error.always-on-away': 'Waiting for the always-on peer',
   'advice.always-on-away':
     'This device has no data yet. It joins as soon as that peer or another member is online.',
+  'error.phone-away': 'Waiting for a phone',
+  'advice.phone-away':
+    'The data is on a phone that is locked or shows another app. This device joins when that page is back.',
   'error.background-failed': 'Background work failed',
   'advice.background-failed': 'The browser’s console has the details.',
   'error.handler-failed': 'The request failed',

@@ -24,7 +24,12 @@ export interface Contact {
  */
 export type Introduction =
   | { readonly role: 'founder' }
-  | { readonly role: 'waiter'; readonly waitMs: number; readonly isAlwaysOnAway: boolean }
+  | {
+      readonly role: 'waiter';
+      readonly waitMs: number;
+      readonly isAlwaysOnAway: boolean;
+      readonly isPhoneAway?: true;
+    }
   | { readonly role: 'joiner'; readonly contacts: readonly Contact[] };
 
 export type IntroduceOptions = {
@@ -85,4 +90,7 @@ export interface Bootstrap {
 
   /** Called before `close` by a page that will not return with the network's data: new devices need not wait for it. */
   renounce?(): void;
+
+  /** Called on a phone. New devices wait for a hidden one that has lost its connection, until this peer is back. */
+  setHidden?(peer: string, isHidden: boolean): void;
 }

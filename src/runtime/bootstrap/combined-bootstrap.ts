@@ -83,6 +83,10 @@ export class CombinedBootstrap implements PageBootstrap {
     this.#server.renounce?.();
   }
 
+  setHidden(peer: string, isHidden: boolean): void {
+    this.#server.setHidden?.(peer, isHidden);
+  }
+
   close(): void {
     this.#tabs.close();
     this.#server.close();

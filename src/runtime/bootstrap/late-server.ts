@@ -53,6 +53,10 @@ export class LateServer implements PageBootstrap {
     this.#server?.renounce();
   }
 
+  setHidden(peer: string, isHidden: boolean): void {
+    this.#server?.setHidden(peer, isHidden);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#server?.close();

@@ -115,6 +115,8 @@ export class ServerBootstrap implements PageBootstrap {
   #standingEnd = new AbortController();
   #introducedAtMs = -Infinity;
   #isShared = false;
+  /** Set on a phone. */
+  #phone: Parameters<ServerConnection['sayPhone']>[0] | null = null;
   /** Requests are sent one at a time, so that the server receives them in order. */
   #lastRequest: Promise<unknown> = Promise.resolve();
 
@@ -200,8 +202,10 @@ export class ServerBootstrap implements PageBootstrap {
           return { role: 'founder' };
         }
         if (answer.type !== 'wait') throw invalid('its response does not match the request');
-        const { waitMs, isAlwaysOnAway = false, isHolderAway } = answer;
-        if (isAlwaysOnAway || isHolderAway) return { role: 'waiter', waitMs, isAlwaysOnAway };
+        const { waitMs, isAlwaysOnAway = false, isHolderAway, isPhoneAway } = answer;
+        if (isAlwaysOnAway || isHolderAway) {
+          return { role: 'waiter', waitMs, isAlwaysOnAway, ...(isPhoneAway && { isPhoneAway }) };
+        }
         await pause(this.#clock, waitMs, signal);
       }
     } catch (error) {
@@ -231,6 +235,10 @@ export class ServerBootstrap implements PageBootstrap {
 
   renounce(): void {
     this.#connection.sayLeave();
+  }
+
+  setHidden(peer: string, isHidden: boolean): void {
+    this.#connection.sayPhone((this.#phone = { peer, isHidden }));
   }
 
   close(): void {
@@ -350,6 +358,8 @@ export class ServerBootstrap implements PageBootstrap {
       try {
         const claims = { isAlwaysOn: this.#alwaysOn !== null, reached: this.#reached };
         const answer = await this.#askOnce({ action: 'register', ...claims }, signal);
+        // The server ignores this until it knows the page's network.
+        if (this.#phone) this.#connection.sayPhone(this.#phone);
         const isAccepted = answer.type === 'registered' && answer.isTokenAccepted;
         if (this.#alwaysOn?.token && !isAccepted) this.#alwaysOn.onTokenRefused(tokenRefused());
         // A deploy may remove this file, and a forgotten tab without it would lock others out. A call tries again.

@@ -207,6 +207,11 @@ export class ServerConnection {
     if (this.isOpen) this.#peer?.socket.send({ type: 'LEAVE' });
   }
 
+  /** Uses the websocket for the same reason. */
+  sayPhone(payload: { readonly peer: string; readonly isHidden: boolean }): void {
+    if (this.isOpen) this.#peer?.socket.send({ type: 'PHONE', payload });
+  }
+
   /** Closes the websocket, at once and for good. Links stay. */
   close(): void {
     this.#isKept = false;

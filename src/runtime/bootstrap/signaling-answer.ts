@@ -51,6 +51,7 @@ const answerSchema = v.variant('type', [
     waitMs: milliseconds,
     isAlwaysOnAway: v.exactOptional(v.boolean()),
     isHolderAway: v.exactOptional(v.boolean()),
+    isPhoneAway: v.exactOptional(v.boolean()),
   }),
   answer('registered', { isListed: v.boolean(), isTokenAccepted: v.exactOptional(v.boolean()) }),
   answer('members', { members }),

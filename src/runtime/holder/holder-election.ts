@@ -182,9 +182,11 @@ export class HolderElection {
   }
 
   get #ownSeats(): Seat[] {
+    const { isHidden } = this.#options.profile;
     return Array.from(this.#locals, ([peer, local]) => {
       const kind = this.#kindOf(peer, local);
-      return { peer, kind, lineage: local.lineage, isElected: local.isElected && kind !== 'unfit' };
+      const isElected = local.isElected && kind !== 'unfit';
+      return { peer, kind, lineage: local.lineage, isElected, ...(isHidden && { isHidden }) };
     });
   }
 

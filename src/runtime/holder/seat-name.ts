@@ -10,6 +10,7 @@ const shownSeat = v.pipe(
     kind: v.picklist(SEAT_KINDS),
     lineage: v.nullable(v.string()),
     isElected: v.boolean(),
+    isHidden: v.exactOptional(v.boolean()),
   }),
 );
 

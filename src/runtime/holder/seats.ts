@@ -17,6 +17,8 @@ export type Seat = {
   /** Null until it is known. Each lineage has its own holder, because cells move only within one. */
   readonly lineage: string | null;
   readonly isElected: boolean;
+  /** Its page is hidden on a phone. */
+  readonly isHidden?: boolean;
 };
 
 /** The peers that were elected last, by lineage. It may take a moment until a tab runs one of them again. */
@@ -42,10 +44,13 @@ export function kindOfTab(role: Role): SeatKind {
 
 /**
  * Finds the holder among the peers of one browser. A holder stays as long as it can, because a change copies all its
- * data. It gives way only to a host, and only while its own tab is open and is no host.
+ * data. It gives way only to a host, and only while its own tab is open and is no host. On a phone, the peers of
+ * hidden pages give way to a visible tab.
  */
 export function verdictOf(lineage: string, seats: readonly Seat[], named: NamedHolders): Verdict {
-  const here = seats.filter(seat => seat.lineage === lineage);
+  const all = seats.filter(seat => seat.lineage === lineage);
+  const visible = all.filter(({ isHidden }) => !isHidden);
+  const here = visible.some(({ kind }) => kind !== 'adopted' && kind !== 'unfit') ? visible : all;
   const role = TAB_KINDS.find(kind => here.some(seat => seat.kind === kind)) ?? null;
   if (role === null) return { holder: null, candidates: [], role };
   const isCandidate = ({ kind }: Seat): boolean =>

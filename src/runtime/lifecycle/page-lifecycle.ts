@@ -1,9 +1,13 @@
 /** Receives the changes of a page's life cycle that matter to its peers. */
 export interface PageLifecycleListener {
   /** The page is being unloaded or frozen: no code runs after this call returns. */
-  onPause(why: string): void;
+  onPause(why: string, isClosing?: boolean): void;
   /** The page is back from the cache or from being frozen. */
   onResume(): void;
+  /** Called only on a phone: at once, and at each change. */
+  onVisibility?(isHidden: boolean): void;
+  /** The device has a network again. */
+  onOnline?(): void;
 }
 
 /**
@@ -16,11 +20,24 @@ export function watchPageLifecycle(listener: PageLifecycleListener): () => void 
   if (typeof window === 'undefined') return () => undefined;
   const stop = new AbortController();
   const { signal } = stop;
-  window.addEventListener('pagehide', () => listener.onPause('the page is going away'), { signal });
+  window.addEventListener('pagehide', () => listener.onPause('the page is going away', true), {
+    signal,
+  });
   document.addEventListener('freeze', () => listener.onPause('the page is frozen'), { signal });
   window.addEventListener('pageshow', event => event.persisted && listener.onResume(), { signal });
   document.addEventListener('resume', () => listener.onResume(), { signal });
+  if (isPhone()) {
+    const onVisibility = (): void => listener.onVisibility?.(document.hidden);
+    document.addEventListener('visibilitychange', onVisibility, { signal });
+    onVisibility();
+  }
   return () => stop.abort();
+}
+
+/** Also true for tablets. An iPad calls itself a Macintosh. */
+export function isPhone(): boolean {
+  const { userAgent, maxTouchPoints } = navigator;
+  return /Mobi|Android/.test(userAgent) || (userAgent.includes('Macintosh') && maxTouchPoints > 1);
 }
 
 /**

@@ -52,6 +52,7 @@ export function openVault(options: PageVaultOptions): VaultClient {
     upkeep: () => upkeepPart.load(),
     connect: connectorOf(signaling, options.network),
     rank: () => 2 * Number(isLasting) + Number(!document.hidden),
+    isHidden: () => profile?.isHidden ?? false,
     own: () => options.own()?.driver ?? null,
     run: peer => runPeer(options, peer),
   });

@@ -66,6 +66,8 @@ export class VaultClient {
   /** For how many ticks the tab has waited for other peers than that of the running vault. */
   #strandedTicks = 0;
   #tickCount = 0;
+  /** The calls of `remove` that are under way. */
+  #removalCount = 0;
   #told = { snapshot: '', problem: '' };
   #changed = new Deferred<void>();
 
@@ -82,7 +84,7 @@ export class VaultClient {
       peer: () => this.snapshot?.peer ?? null,
     });
     site.ended.addEventListener('abort', () => this.#disconnect(), { once: true });
-    this.#connect();
+    this.connect();
     this.#tickLater();
   }
 
@@ -206,7 +208,12 @@ export class VaultClient {
   }
 
   /** See `Tabring.removeVault`. */
-  async remove(givenUp: Promise<never>): Promise<void> {
+  remove(givenUp: Promise<never>): Promise<void> {
+    this.#removalCount += 1;
+    return this.#remove(givenUp).finally(() => (this.#removalCount -= 1));
+  }
+
+  async #remove(givenUp: Promise<never>): Promise<void> {
     const { environment, ended } = this.#site;
     if (this.#server) await this.files?.handOver(givenUp);
     while (this.snapshot) {
@@ -352,14 +359,15 @@ export class VaultClient {
     this.#carryOut(order).catch(() => {}); // `#failure` reports it.
   }
 
-  #connect(): void {
+  /** Ends the pause before the next connection, if there is one. */
+  connect(): void {
     if (this.#isOver || this.#state.type !== 'away') return;
     const connection: VaultConnection = new VaultConnection(this.#site, {
       onState: state => this.#onState(state, connection),
       onLost: error => this.#onLost(error),
     });
     this.#hear({ type: 'dialed', connection });
-    this.#renew();
+    this.renew();
   }
 
   #onLost(error: Error): void {
@@ -392,21 +400,33 @@ export class VaultClient {
       const longestMs = isAway ? RETRY_MS.away : RETRY_MS.refused;
       delayMs = Math.min(RETRY_MS.first * 2 ** this.#failureCount++, longestMs);
     }
-    this.#site.environment.after(delayMs, () => this.#connect());
+    this.#site.environment.after(delayMs, () => this.connect());
     this.#update();
   }
 
-  #renew(): void {
+  renew(): void {
     this.#connection?.renew(this.#renewal);
   }
 
   get #renewal(): Renewal {
     // A tab on the ring goes first: in any other, the vault's peer would begin as a ring of its own.
     const rank = this.#site.rank() + (this.#site.own()?.peer.ring.state.terms ? 4 : 0);
-    return { type: 'renew', rank, note: this.#runner?.note ?? null };
+    return {
+      type: 'renew',
+      rank,
+      note: this.#runner?.note ?? null,
+      ...(this.#yields && { isHidden: true }),
+    };
+  }
+
+  /** A hidden phone leaves the vault to other tabs, unless one of its calls needs the run. */
+  get #yields(): boolean {
+    return this.#site.isHidden() && !this.#job && this.#removalCount === 0;
   }
 
   #claim(): void {
+    if (this.#yields) return;
+    if (this.#site.isHidden()) this.renew(); // Otherwise the server would replace it at once.
     this.#connection?.send({ type: 'claim' });
   }
 
@@ -469,7 +489,7 @@ export class VaultClient {
         },
         reorder: order => this.#order(order),
         onChanged: () => {
-          this.#renew();
+          this.renew();
           this.#update();
         },
         onEnd: error => this.#reconnect(error),

@@ -282,7 +282,10 @@ export class VaultRunner {
     const [own, place] = [this.#site.own(), run.peer.formerPlace];
     // The former runner has vanished with both neighbours of this tab.
     if (own) command(own, { type: 'actAlone' });
-    if (place && !(own?.peer.ring.state.isOnRing && isKin(run.peer, own.peer))) {
+    const isPlaced = own?.peer.ring.state.isOnRing && isKin(run.peer, own.peer);
+    // A join would wait for a hidden phone that has the peer's place in its range, and may have stopped. A merge does not.
+    const mayWait = own?.peer.roster.linked.some(({ traits }) => traits.isHidden);
+    if (place && (!isPlaced || mayWait)) {
       command(run, { type: 'found', ...place });
     } else {
       await run.meet();

@@ -23,6 +23,8 @@ const SIGNALING_PATIENCE_MS = 2_000;
 /** How long an isolated peer waits before it searches for members. */
 const ISOLATED_MS = 1_000;
 
+type Verdict = 'found' | 'wait' | 'awaitAlwaysOn' | 'awaitPhone' | 'noServer';
+
 /** What the bootstrap needs of its environment. */
 export interface ContactWorld {
   now(): number;
@@ -84,6 +86,7 @@ export class FirstContacts {
       const verdict = this.#decideAlone(run, world.now() - sinceMs);
       if (verdict === 'found') return this.#found(run, position);
       if (verdict === 'noServer') return run.owner?.onNoSignaling();
+      if (verdict === 'awaitPhone') run.owner?.onPhoneAway();
       if (verdict === 'awaitAlwaysOn') {
         if (run.owner?.mayFound === false) return run.owner.onNobodyThere();
         run.owner?.onAlwaysOnAway();
@@ -124,7 +127,7 @@ export class FirstContacts {
   }
 
   /** What a peer does that has found no member for `waitedMs`. */
-  #decideAlone(run: PeerRun, waitedMs: number): 'found' | 'wait' | 'awaitAlwaysOn' | 'noServer' {
+  #decideAlone(run: PeerRun, waitedMs: number): Verdict {
     const { signaling } = this.#world;
     if (!signaling.isUp) {
       if (waitedMs < SIGNALING_PATIENCE_MS || !run.owner) return 'wait';
@@ -137,6 +140,7 @@ export class FirstContacts {
       const isFounderNear = this.#rivalsOf(run).some(other => this.#canMeet(run, other));
       return isFounderNear ? 'wait' : 'awaitAlwaysOn';
     }
+    if (!run.peer.formerPlace && signaling.expectsPhone) return 'awaitPhone';
     const hasWaited = waitedMs >= FOUNDING_PATIENCE_MS;
     const isFounder = hasWaited && this.#isHeir(run) ? this.#isFirst(run) : this.#isOnly(run);
     return isFounder ? 'found' : 'wait';
@@ -148,10 +152,10 @@ export class FirstContacts {
     return !hasPlace && host.profile.role !== 'always-on' && this.#world.isMarked();
   }
 
-  /** The other peers that could found the ring. */
+  /** The other peers that could found the ring. The server does not know those that a phone has stopped. */
   #rivalsOf(run: PeerRun): PeerRun[] {
     return [...this.#world.runs.values()].filter(
-      other => other !== run && !this.#awaitsAlwaysOn(other),
+      other => other !== run && other.pausedUntilMs < Infinity && !this.#awaitsAlwaysOn(other),
     );
   }
 

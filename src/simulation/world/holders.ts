@@ -3,6 +3,7 @@ import { Peer } from '../../core/peer/peer.ts';
 import type { Profile } from '../../core/ring/traits.ts';
 import { kindOfTab, lineageOf, profileAt, verdictOf } from '../../runtime/holder/seats.ts';
 import type { Seat, SeatKind } from '../../runtime/holder/seats.ts';
+import type { Page } from './page.ts';
 import type { PeerRun, SimulatedPeer } from './peer-run.ts';
 import type { WorldParts } from './world-parts.ts';
 
@@ -14,6 +15,7 @@ const SUSPENDED_MS = 7_000;
 
 /** What `Holders` needs of `PeerRuns`. */
 interface Runs {
+  readonly byId: ReadonlyMap<PeerId, PeerRun>;
   start(host: SimulatedPeer, position: null, owner: null): PeerRun;
   kill(host: SimulatedPeer): void;
   command(host: SimulatedPeer, command: { readonly type: 'leave' }): void;
@@ -44,6 +46,8 @@ export class Holders {
   readonly #told = new WeakMap<PeerRun, string>();
   /** Tabs that still stand still, while a sibling runs their peer. */
   readonly #suspended = new Map<SimulatedPeer, PeerRun>();
+  /** Tells the latest stop of a run from earlier ones. */
+  readonly #stops = new WeakMap<PeerRun, unknown>();
 
   constructor(parts: WorldParts, runs: Runs) {
     this.#parts = parts;
@@ -142,6 +146,32 @@ export class Holders {
     });
   }
 
+  /** A phone has stopped the page. Any other tab of its browser takes its peers, also one that opens later. */
+  onStopped(page: Page): void {
+    const { host } = page;
+    const run = this.#runs.byId.get(host.id);
+    const browser = run && this.#browserOf(run);
+    if (!browser || this.isAdopted(host)) return;
+    const look = (wasAwaited: boolean): void => {
+      if (run.isOver || this.#stops.get(run) !== look || !page.isStopped) return;
+      const isAwaited = this.#awakeIn(browser).length > 0;
+      if (!isAwaited || !wasAwaited) {
+        return this.#parts.time.after(SUSPENDED_MS / 2, () => look(isAwaited));
+      }
+      this.#suspended.set(host, run);
+      this.#parts.network.stopped.delete(page);
+      this.#runs.kill(host);
+    };
+    this.#stops.set(run, look);
+    look(false);
+  }
+
+  /** The phone runs the tab's page again. */
+  onWoken(host: SimulatedPeer): void {
+    const run = this.#suspended.get(host);
+    if (run) this.#wake(run);
+  }
+
   /** The tab has ended, so it will not wake up. */
   onClosed(host: SimulatedPeer): void {
     this.#suspended.delete(host);
@@ -167,7 +197,8 @@ export class Holders {
   #seatOf({ named }: Browser, run: PeerRun): Seat {
     const lineage = lineageOfRun(run);
     const isElected = lineage !== null && named.get(lineage) === run.id;
-    return { peer: run.id, kind: this.#kindOf(run), lineage, isElected };
+    const { isHidden = false } = (this.#adopters.get(run.host)?.host ?? run.host).profile;
+    return { peer: run.id, kind: this.#kindOf(run), lineage, isElected, isHidden };
   }
 
   #kindOf(run: PeerRun): SeatKind {
@@ -198,8 +229,8 @@ export class Holders {
 
   #tell(run: PeerRun): void {
     const profile = this.profileOf(run);
-    const { isSibling, holder, role } = profile;
-    const told = profile === run.host.profile ? '' : `${isSibling} ${holder} ${role}`;
+    const { isSibling, holder, role, isHidden } = profile;
+    const told = profile === run.host.profile ? '' : `${isSibling} ${holder} ${role} ${isHidden}`;
     if (told !== (this.#told.get(run) ?? '')) {
       this.#told.set(run, told);
       // In a step of its own: the run may be in the middle of one.

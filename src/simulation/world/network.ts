@@ -52,6 +52,8 @@ export class Network {
   readonly bulkBytesPerSecond: number | null;
   /** Factor for all delays. */
   slowness = 1;
+  /** The peers of each page that its phone has stopped. They are cut off from all others. */
+  readonly stopped = new Map<object, readonly PeerId[]>();
   readonly #options: SimulatedNetwork;
   readonly #latency: Latency;
   readonly #random: Random;
@@ -133,7 +135,7 @@ export class Network {
 
   /** Whether there is no partition and no block now. */
   get isWhole(): boolean {
-    if (this.#sides) return false;
+    if (this.#sides || this.stopped.size > 0) return false;
     for (const blocked of this.#blocked.values()) if (blocked.size > 0) return false;
     return true;
   }
@@ -144,6 +146,9 @@ export class Network {
   }
 
   isCut(from: PeerId, to: PeerId): boolean {
+    for (const peers of this.stopped.values()) {
+      if (peers.includes(from) !== peers.includes(to)) return true;
+    }
     if (this.#sides && this.#sides.get(from) !== this.#sides.get(to)) return true;
     return this.#blocked.get(from)?.has(to) ?? false;
   }

@@ -48,6 +48,10 @@ export interface SessionWorld extends PageClockWorld {
   adoptedBy(run: PeerRun): readonly SimulatedPeer[];
   /** The run's tab is about to leave, so its peer cannot be the holder. */
   resign(run: PeerRun): void;
+  /** Tells the signaling server whether the peer's page is hidden on a phone. */
+  expect(host: SimulatedPeer, isHidden: boolean): void;
+  /** Tries a first contact with any member. */
+  probe(run: PeerRun): void;
   /** Makes a peer hand its data over. A bare one then stops. */
   leave(host: SimulatedPeer): void;
   step(run: PeerRun, input: PeerInput): void;

@@ -30,6 +30,12 @@ export class Page {
   readonly formerHosts: SimulatedPeer[] = [];
   /** Called when the tab is closed, but not when it crashes. */
   readonly onClose = new Set<() => void>();
+  /** Called when its phone has stopped it, and runs it again. */
+  readonly onWake = new Set<() => void>();
+  /** Whether its phone has stopped it. */
+  isStopped = false;
+  /** Whether its phone has hidden it, with an event. */
+  isHidden = false;
   lifecycle: PageLifecycleListener | null = null;
   readonly #world: PageClockWorld;
   readonly #tasks: (() => void)[] = [];
@@ -65,9 +71,9 @@ export class Page {
     return this.#isOver;
   }
 
-  /** Whether the tab is paused or frozen. */
+  /** Whether the tab is paused, frozen or stopped. */
   get isSuspended(): boolean {
-    return this.#frozenCount > 0 || this.#world.isPaused(this.host);
+    return this.isStopped || this.#frozenCount > 0 || this.#world.isPaused(this.host);
   }
 
   /** Runs a task after the current event. Tasks that one event posts run together, as those of a real peer's step. */
@@ -90,6 +96,12 @@ export class Page {
       this.#run(() => this.lifecycle?.onResume());
       this.runTasks();
     });
+  }
+
+  setHidden(isHidden: boolean): void {
+    this.isHidden = isHidden;
+    this.post(() => this.lifecycle?.onVisibility?.(isHidden));
+    this.runTasks();
   }
 
   /** Settles like the promise, or resolves to undefined when the page ends first. */

@@ -69,6 +69,8 @@ export type RunOwner = {
   onNoSignaling(): void;
   /** There is no member, and the peer waits for the always-on peer. Called at each attempt. */
   onAlwaysOnAway(): void;
+  /** The same for a hidden phone. */
+  onPhoneAway(): void;
   onMembersFound(): void;
   /** There is no member. Starts the peer of one of the browser's former networks, and returns whether there is one. */
   bringBack(): boolean;

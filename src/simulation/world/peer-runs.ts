@@ -118,7 +118,7 @@ export class PeerRuns {
       ),
       calls: new Map(),
       stalls: new Map(),
-      pausedUntilMs: 0,
+      pausedUntilMs: owner && this.#parts.pages.at(host)?.isStopped ? Infinity : 0,
       backlog: [],
       isOver: false,
     };

@@ -108,7 +108,7 @@ class SimulatedTab implements Tab {
             write: ({ id, isContinuation }) =>
               void (page.isOver || (kept().mark = { id, isContinuation })),
           };
-    const { profile } = page.host;
+    const { isHidden: _, ...profile } = page.host.profile;
     page.host.isInMemory = store === 'memory';
     const isLasting = profile.isLasting && store !== 'memory';
     world.setProfile(page.host, {
@@ -137,6 +137,11 @@ class SimulatedTab implements Tab {
     this.#world.setProfile(host, label === null ? others : { ...others, label });
   }
 
+  setHidden(isHidden: boolean): void {
+    const { host, isOver } = this.#page;
+    if (!isOver) this.#world.setProfile(host, { ...host.profile, isHidden });
+  }
+
   openSession(request: SessionRequest): Session {
     const { degree, version, store, vault: wantsVault } = this.#options;
     const storage = store === 'memory' ? store : 'indexeddb';
@@ -157,6 +162,7 @@ class SimulatedTab implements Tab {
 
   watch(listener: TabListener): () => void {
     this.#page.lifecycle = listener;
+    if (this.#page.isHidden) listener.onVisibility?.(true);
     return () => void (this.#page.lifecycle = null);
   }
 }

@@ -6,7 +6,7 @@ import type { PeerEvent, PeerInput } from '../../core/peer/contract.ts';
 import { isSameNetwork } from '../../core/ring/ring-message.ts';
 import type { Hosted } from '../../runtime/adoption/adoption.ts';
 import type { ClosedNetwork } from '../../runtime/closed-network.ts';
-import { alwaysOnAway, nobodyThere } from '../../runtime/entry.ts';
+import { alwaysOnAway, nobodyThere, phoneAway } from '../../runtime/entry.ts';
 import { OpenCalls } from '../../runtime/open-calls.ts';
 import { standingOf, type KeyMemory } from '../../runtime/secrets/key-memory.ts';
 import type { Session, SessionDriver } from '../../runtime/session-contract.ts';
@@ -126,6 +126,17 @@ export class SimulatedSession implements Session {
     }
   }
 
+  setHidden(isHidden: boolean): void {
+    if (this.#ended.signal.aborted) return;
+    this.#world.expect(this.#page.host, isHidden);
+    this.vault?.renew();
+  }
+
+  reconnect(): void {
+    this.vault?.connect();
+    if (this.#run?.peer.keeper) this.#world.probe(this.#run);
+  }
+
   endWithGoodbye(): Promise<void> {
     return this.end();
   }
@@ -197,6 +208,10 @@ export class SimulatedSession implements Session {
       onNobodyThere: () => this.#post(() => this.#placed.fail(nobodyThere())),
       onNoSignaling: () => this.#post(() => this.#placed.fail(signalingDown())),
       onAlwaysOnAway: () => this.#onAlwaysOnAway(),
+      onPhoneAway: () => {
+        const error = (this.refusal = phoneAway());
+        this.#post(() => listener.onPhoneAway?.(error));
+      },
       bringBack: () => this.#bringBack(),
       meetVault: () => this.#meetVault(),
       awaitsVault: () => this.#awaitsVault(),

@@ -6,9 +6,14 @@ const RECONNECT_MS = 1_500;
 /** After its start, the server names no founder for this long. */
 const GRACE_MS = 3_000;
 
+/** A phone that has stopped a hidden page is expected back for this long. */
+const PHONE_MS = 300_000;
+
 /** The state of the signaling server: whether it runs, and which networks it marks as having an always-on peer. */
 export class SimulatedSignaling {
   readonly vault: SimulatedVault;
+  /** The peers of hidden phones, and since when each is stopped or gone; Infinity while it runs. */
+  readonly phones = new Map<string, number>();
   readonly #now: () => number;
   readonly #alwaysOn: readonly string[];
   /** Infinity while the server is down. */
@@ -37,6 +42,15 @@ export class SimulatedSignaling {
     return this.#now() >= this.#startedAtMs + GRACE_MS;
   }
 
+  get expectsPhone(): boolean {
+    return [...this.phones.values()].some(sinceMs => this.#now() < sinceMs + PHONE_MS);
+  }
+
+  /** The peer's page has lost its connection. */
+  onLost(peer: string): void {
+    if (this.phones.get(peer) === Infinity) this.phones.set(peer, this.#now());
+  }
+
   /** `network` is null among bare peers, whose network has no name: then any mark counts. */
   isMarked(network: string | null): boolean {
     if (this.vault.log.isInUse) return true;
@@ -45,6 +59,7 @@ export class SimulatedSignaling {
 
   stop(): void {
     this.#startedAtMs = Infinity;
+    this.phones.clear();
     this.vault.restart();
   }
 

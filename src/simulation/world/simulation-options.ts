@@ -66,6 +66,8 @@ export type SimulationOptions = {
 
 export type PeerOptions = Partial<Pick<Profile, 'label' | 'isReliable' | 'isLasting'>> & {
   readonly position?: Id;
+  /** The traits of a phone: `isLasting` and `isReliable` are false. */
+  readonly isPhone?: boolean;
   /** The store of the peer with the same number in an earlier simulation, which returns with it. */
   readonly store?: SimulatedStore;
   /** Default `'member'`, so that a ring spreads its replicas without a minute of probation. */
@@ -83,10 +85,17 @@ export type TabRef = { readonly id: PeerId };
 
 export type SimulatedJoinOptions = Pick<
   PeerOptions,
-  'browser' | 'clockOffsetMs' | 'isReliable' | 'isLasting'
+  'browser' | 'clockOffsetMs' | 'isReliable' | 'isLasting' | 'isPhone'
 > & {
   /** Joins in this tab, with its disk. What the tab runs now is closed first. Default: a new tab. */
   readonly tab?: TabRef;
+};
+
+export type LockOptions = {
+  /** Whether the page gets `visibilitychange`, now and at `unlock`. Default true. */
+  readonly hasEvent?: boolean;
+  /** How long the page goes on running. Default: 1,000 with the event, and otherwise 0. `Infinity`: it is never stopped. */
+  readonly runsForMs?: number;
 };
 
 export type DriveOptions = {

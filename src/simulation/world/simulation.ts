@@ -16,6 +16,7 @@ import { never, type Page } from './page.ts';
 import { PeerClocks } from './peer-clocks.ts';
 import type { PeerRun, SimulatedPeer } from './peer-run.ts';
 import { PeerRuns } from './peer-runs.ts';
+import { Phones } from './phones.ts';
 import { Random } from './random.ts';
 import type { CrashedWrites } from './simulated-disk.ts';
 import { pipeLinkOf } from './simulated-pipe-link.ts';
@@ -23,6 +24,7 @@ import { SimulatedSignaling } from './simulated-signaling.ts';
 import type { SimulatedImage, SimulatedStore } from './simulated-store.ts';
 import type {
   DriveOptions,
+  LockOptions,
   PeerOptions,
   SimulatedJoinOptions,
   SimulationOptions,
@@ -36,7 +38,14 @@ import type { WorldParts } from './world-parts.ts';
 
 export type { SimulatedPeer } from './peer-run.ts';
 
-export type { DriveOptions, PeerOptions, SimulatedJoinOptions, SimulationOptions, TabRef };
+export type {
+  DriveOptions,
+  LockOptions,
+  PeerOptions,
+  SimulatedJoinOptions,
+  SimulationOptions,
+  TabRef,
+};
 
 /** Default time limit of `drive`. */
 const DRIVE_MS = 600_000;
@@ -78,6 +87,7 @@ export class Simulation {
   readonly #pages: OpenPages;
   readonly #parts: WorldParts;
   readonly #runs: PeerRuns;
+  readonly #phones: Phones;
   #nextCall = 1;
 
   /** Throws `RangeError` when the options of the network are invalid. */
@@ -106,18 +116,25 @@ export class Simulation {
       pages: this.#pages,
     };
     this.#runs = new PeerRuns(this.#parts);
+    this.#phones = new Phones(this.#parts, this.#runs);
   }
 
   #worldOfPages(): OpenPagesWorld {
     const pipes = { network: this.#network, bandwidth: this.#bandwidth };
+    const probe = (run: PeerRun): void => this.#runs.contacts.onProbe(run, []);
     return {
+      probe,
+      expect: ({ id }, isHidden) => {
+        const { phones } = this.#signaling;
+        if (isHidden) phones.set(id, Infinity);
+        else phones.delete(id);
+      },
       hasVault: () => this.#signaling.isUp && (this.vault.log.isInUse || this.vault.log.isDeleted),
       hasEarlyJoins: () => this.#parts.options.hasEarlyJoins ?? false,
       tabsInBrowser: ({ profile }) => this.#tabs.inBrowser(profile.browser),
       browserData: page => browserData(this.#parts, page),
       vaultSite: (page, options) => {
-        const { steps, contacts } = this.#runs;
-        const probe = (run: PeerRun): void => contacts.onProbe(run, []);
+        const { steps } = this.#runs;
         return vaultSite({ ...this.#parts, loop: this.#loop, steps, probe }, page, options);
       },
       loop: this.#loop,
@@ -338,6 +355,8 @@ export class Simulation {
 
   /** Crashes the tab, without notice to other peers. Writes that are not durable are lost: see `CrashedWrites`. */
   crash(tab: TabRef, writes: CrashedWrites = 'lost'): void {
+    const page = this.#pages.at(this.tabOf(tab));
+    if (page) this.#phones.forget(page);
     this.#runs.crash(this.tabOf(tab), writes);
   }
 
@@ -360,7 +379,9 @@ export class Simulation {
   /** Closes the tab, after a goodbye on every link. If its peer is the holder of its browser, a sibling adopts it. */
   close(tab: TabRef): void {
     this.#runs.sayGoodbye(this.tabOf(tab));
-    for (const close of this.#pages.at(this.tabOf(tab))?.onClose ?? []) close();
+    const page = this.#pages.at(this.tabOf(tab));
+    if (!page?.isStopped) this.#signaling.phones.delete(this.tabOf(tab).id);
+    for (const close of page?.onClose ?? []) close();
     this.crash(tab);
   }
 
@@ -552,7 +573,7 @@ export class Simulation {
    */
   pause(tab: TabRef, forMs: number): void {
     const run = this.#runs.byId.get(tab.id);
-    if (!run) return;
+    if (!run || run.pausedUntilMs === Infinity) return;
     run.pausedUntilMs = this.#time.now() + forMs;
     this.#runs.holders.onPause(run, forMs);
     this.#time.at(run.pausedUntilMs, () => {
@@ -565,6 +586,26 @@ export class Simulation {
   freeze(ring: Tabring, forMs: number): void {
     checkDuration('forMs', forMs);
     this.#pageOf(ring).freeze(forMs);
+  }
+
+  /**
+   * Locks the screen of a phone until `unlock`: its page is hidden, and then stopped and cut off without a further event.
+   * Does nothing if it is stopped. Throws `RangeError` unless the tab has an open page.
+   */
+  lock(tab: TabRef, { hasEvent = true, runsForMs = hasEvent ? 1_000 : 0 }: LockOptions = {}): void {
+    if (runsForMs !== Infinity) checkDuration('runsForMs', runsForMs);
+    this.#phones.lock(this.#pageIn(tab), hasEvent, runsForMs);
+  }
+
+  /** Ends `lock`. A page that was stopped finds its connections to other devices closed. */
+  unlock(tab: TabRef): void {
+    this.#phones.unlock(this.#pageIn(tab));
+  }
+
+  #pageIn(tab: TabRef): Page {
+    const page = this.#pages.at(this.tabOf(tab));
+    if (!page) throw new RangeError(`${tab.id} must be a tab with a page that join has opened`);
+    return page;
   }
 
   /** Makes the tab leave gracefully; it is gone once everything has been handed over. */

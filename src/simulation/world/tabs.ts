@@ -1,5 +1,5 @@
 import { pushTo, type PeerId } from '../../core/kernel/machine.ts';
-import { memberProfile } from '../../core/ring/traits.ts';
+import { memberProfile, type Profile } from '../../core/ring/traits.ts';
 import type { Network } from './network.ts';
 import type { SimulatedPeer } from './peer-run.ts';
 import { SimulatedStore } from './simulated-store.ts';
@@ -74,16 +74,19 @@ export class Tabs {
   add(options: PeerOptions, beside?: SimulatedPeer, { joinsRest = false } = {}): SimulatedPeer {
     const { network, isOneBrowser, now } = this.#world;
     const [id, number] = [this.nextId, this.#nextNumber++];
-    const { clockOffsetMs, ...rest } = options;
+    const { clockOffsetMs, isPhone, ...others } = options;
+    const rest = { ...(isPhone && { isLasting: false, isReliable: false }), ...others };
     const { store = new SimulatedStore(), position: _, role = 'member', ...given } = rest;
     const { browser = beside?.profile.browser ?? (isOneBrowser ? 'browser' : id) } = given;
     if (clockOffsetMs !== undefined) this.setClockOffset(browser, clockOffsetMs);
     const sinceMs = Math.max(0, now() + this.wallOffsetMs(browser));
     const fresh = { ...memberProfile(browser), sinceMs, isNewcomer: true };
     const [first] = this.inBrowser(browser);
-    const known = first?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
+    const known: Profile =
+      first?.profile ?? (role === 'member' ? fresh : { ...fresh, servedMs: 0 });
     const { placement = beside?.profile.placement ?? 'spread' } = given;
-    const profile = { ...known, ...given, role, placement };
+    const { isHidden: _isHidden, ...shared } = known;
+    const profile = { ...shared, ...given, role, placement };
     const disk = { store, serviceData: beside?.serviceData ?? new Map<string, unknown>() };
     const host: SimulatedPeer = { id, number, ...disk, profile, peer: null, incarnation: 0 };
     this.hosts.set(id, host);

@@ -5,6 +5,10 @@ export type Line = {
   readonly isOnline: boolean;
   readonly hasWebRtc: boolean;
   readonly delayMs: number;
+  /** The screen of a phone is locked, and its pages are told. */
+  readonly isHidden: boolean;
+  /** How often the phone has stopped the pages, which ends their connections. */
+  readonly stopCount: number;
 };
 
 /**
@@ -128,11 +132,21 @@ export function applyLine(next: Line): void {
     get: () => line.isOnline && Reflect.get(Navigator.prototype, 'onLine', navigator),
   });
 
+  for (const [name, hidden] of Object.entries({ hidden: true, visibilityState: 'hidden' })) {
+    Object.defineProperty(document, name, {
+      configurable: true,
+      get: () => (line.isHidden ? hidden : Reflect.get(Document.prototype, name, document)),
+    });
+  }
+
   Reflect.set(globalThis, key, (given: Line): void => {
     if (given.revision <= line.revision) return;
     const hasChanged = given.isOnline !== line.isOnline;
-    const hasRouteChanged = hasChanged || given.hasWebRtc !== line.hasWebRtc;
+    const hasRouteChanged =
+      hasChanged || given.hasWebRtc !== line.hasWebRtc || given.stopCount !== line.stopCount;
+    const hasScreenChanged = given.isHidden !== line.isHidden;
     line = given;
+    if (hasScreenChanged) document.dispatchEvent(new Event('visibilitychange', { bubbles: true }));
     if (!hasRouteChanged) return;
     // Also on the way back: the connections that were made while offline can never open.
     for (const connection of connections) {

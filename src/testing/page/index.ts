@@ -6,6 +6,7 @@ import { PageNetwork, type TestNetwork } from './page-network.ts';
 
 export type { SettledOptions } from '../obstacles.ts';
 export type { TestNetwork } from './page-network.ts';
+export type { LockOptions } from '../lock-options.ts';
 export type { Person } from './page-person.ts';
 
 /**

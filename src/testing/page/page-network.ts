@@ -5,8 +5,8 @@ import { PagePerson, type Person, type PersonWorld } from './page-person.ts';
 
 /** People whose peers run in this page, but count as separate browsers. Created by `testNetwork`. */
 export interface TestNetwork {
-  /** Adds a person with an empty disk. The default names are `person 1`, `person 2` and so on. */
-  person(options?: { readonly name?: string }): Promise<Person>;
+  /** Adds a person with an empty disk. The default names are `person 1`, `person 2` and so on. `lock` needs `isPhone`. */
+  person(options?: { readonly name?: string; readonly isPhone?: boolean }): Promise<Person>;
   /**
    * Advances time until the people who are online have joined or connected, their peers form one ring with all replicas
    * in place, and their outboxes are empty. After the timeout it rejects with a list of what is missing.
@@ -42,10 +42,14 @@ export class PageNetwork implements TestNetwork {
     onChange: () => this.#partition(),
   };
 
-  async person({ name }: { readonly name?: string } = {}): Promise<Person> {
+  async person({
+    name,
+    isPhone = false,
+  }: Parameters<TestNetwork['person']>[0] = {}): Promise<Person> {
     this.#checkOpen();
     const number = this.#people.length + 1;
     const person = new PagePerson(name ?? `person ${number}`, `browser-${number}`, this.#world);
+    person.isPhone = isPhone;
     this.#people.push(person);
     return person;
   }
@@ -76,7 +80,7 @@ export class PageNetwork implements TestNetwork {
   }
 
   #obstacles(): string[] {
-    const online = this.#people.filter(({ isOnline }) => isOnline);
+    const online = this.#people.filter(one => one.isOnline && !one.isStopped);
     return obstaclesOf(
       online.flatMap(person => person.reports().map(report => ({ name: person.name, report }))),
     );

@@ -4,6 +4,7 @@ import type { JoinOptions, Tabring } from '../../index.ts';
 import type { Client, ConnectOptions } from '../../services/access/client/index.ts';
 import { reportOutbox } from '../../services/collections/local/offline/on-demand.ts';
 import type { Simulation } from '../../simulation/index.ts';
+import { checkLock, type LockOptions } from '../lock-options.ts';
 import type { Report } from '../obstacles.ts';
 import { Device } from '../simulation/simulated-device.ts';
 
@@ -24,6 +25,13 @@ export interface Person {
   blockWebRtc(): Promise<void>;
   /** Ends `blockWebRtc`. */
   unblockWebRtc(): Promise<void>;
+  /**
+   * Locks the screen of a person with `isPhone`: all tabs that have joined are hidden, and then stopped and cut off. Resolves
+   * when they are stopped, or at once with `runsForMs: Infinity`. It does not affect a client.
+   */
+  lock(options?: LockOptions): Promise<void>;
+  /** Ends `lock`. */
+  unlock(): Promise<void>;
   /** Stops all rings and the client without a goodbye: their calls never settle. The disk stays. */
   crash(): Promise<void>;
 }
@@ -42,6 +50,9 @@ export class PagePerson implements Person {
   readonly name: string;
   readonly browser: string;
   readonly device: Device;
+  isPhone = false;
+  /** Whether the phone has stopped its pages, or is about to. */
+  isStopped = false;
   readonly #world: PersonWorld;
   readonly #pending = new Set<Report>();
   #rings: Tabring[] = [];
@@ -64,7 +75,10 @@ export class PagePerson implements Person {
     return this.#call('join', async () => {
       // Each tab reopens a disk of the crash. A browser adopts those that no tab reopens.
       const [tab, ...others] = this.#crashed.splice(0);
-      const joining = simulation.join(options, tab ? { tab } : { browser: this.browser });
+      const joining = simulation.join(
+        options,
+        tab ? { tab } : { browser: this.browser, isPhone: this.isPhone },
+      );
       this.#world.onChange();
       try {
         const ring = await joining;
@@ -102,7 +116,25 @@ export class PagePerson implements Person {
     this.#world.simulation.unblockWebRtc(this.browser);
   }
 
+  async lock(options: LockOptions = {}): Promise<void> {
+    const [{ simulation }, checked] = [this.#world, checkLock(this, options)];
+    for (const ring of this.#openRings) simulation.lock(ring, checked);
+    if (checked.runsForMs === Infinity) return;
+    this.isStopped = true;
+    await this.#world.hurry(() => simulation.sleep(checked.runsForMs));
+  }
+
+  async unlock(): Promise<void> {
+    this.isStopped = false;
+    for (const ring of this.#openRings) this.#world.simulation.unlock(ring);
+  }
+
+  get #openRings(): Tabring[] {
+    return this.#rings.filter(ring => this.#world.simulation.isOpen(ring));
+  }
+
   async crash(): Promise<void> {
+    this.isStopped = false;
     const running = this.#rings.splice(0).filter(({ status }) => status !== 'left');
     for (const ring of running) this.#world.simulation.crash(ring);
     this.#crashed.push(...running);

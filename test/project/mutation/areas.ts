@@ -32,6 +32,7 @@ import type { Area } from './mutant.ts';
 import { objectsArea } from './objects.ts';
 import { observersArea } from './observers.ts';
 import { dependenciesArea, offlineArea } from './offline.ts';
+import { phonesArea } from './phones.ts';
 import { queuesArea } from './queues.ts';
 import { readsArea } from './reads.ts';
 import { registersArea } from './registers.ts';
@@ -88,6 +89,7 @@ export const AREAS: readonly Area[] = [
   crowdsArea,
   observersArea,
   alwaysOnArea,
+  phonesArea,
   vaultArea,
   vaultForksArea,
   vaultStoreArea,

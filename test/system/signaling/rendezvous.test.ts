@@ -305,3 +305,68 @@ describe('Rendezvous', () => {
     assert.equal(rendezvous.networkCount, 0);
   });
 });
+
+describe('Rendezvous, with a hidden phone', () => {
+  const { phoneMs } = RENDEZVOUS_CONFIG;
+  const [HIDDEN, SHOWN] = [true, false].map(isHidden => ({ peer: 'ann', isHidden }));
+  const FOR_PHONE = { type: 'wait', waitMs: 1_000, isHolderAway: true, isPhoneAway: true };
+
+  /** Ann's page is a hidden member. `answer` lets some time pass, and asks as a new device. */
+  function withPhone(config: Partial<RendezvousConfig> = {}) {
+    const world = create(config);
+    world.register('page');
+    world.rendezvous.setHidden('page', HIDDEN!);
+    const answer = (afterMs: number) => {
+      world.advance(afterMs - collectMs);
+      world.tidy();
+      world.introduce('bob');
+      world.advance(collectMs);
+      return world.introduce('bob');
+    };
+    return { ...world, answer };
+  }
+
+  for (const how of ['lose', 'close'] as const) {
+    it(`lets a new device wait for five minutes after the websocket has ended (${how})`, () => {
+      const world = withPhone();
+      world[how]('page');
+      assert.deepEqual(world.answer(phoneMs - 1_000), FOR_PHONE);
+      assert.equal(world.answer(1_000).type, 'found');
+    });
+  }
+
+  it('lets a page with data found meanwhile', () => {
+    const { lose, advance, introduce } = withPhone();
+    lose('page');
+    advance(graceMs);
+    assert.equal(introduce('cy', true).type, 'found');
+  });
+
+  it('stops waiting when a later page of the phone was shown and closed', () => {
+    const { rendezvous, lose, register, close, answer } = withPhone();
+    lose('page');
+    register('next');
+    rendezvous.setHidden('next', SHOWN!);
+    close('next');
+    assert.equal(answer(10_000).type, 'found');
+  });
+
+  it('does not wait for a phone that has renounced its data', () => {
+    const { renounce, answer } = withPhone();
+    renounce('page');
+    assert.equal(answer(1_000).type, 'found');
+  });
+
+  it('names it last among the members', () => {
+    const { register, find } = withPhone();
+    register('cy');
+    assert.deepEqual(find('bob'), ['cy', 'page']);
+  });
+
+  it('gives its place to another network when the server is full', () => {
+    const { lose, advance, introduce } = withPhone({ networkCountMax: 1 });
+    lose('page');
+    advance(10_000);
+    assert.equal(introduce('cy', true, 'other').type, 'found');
+  });
+});

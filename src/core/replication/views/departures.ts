@@ -79,8 +79,11 @@ export class Departures {
     if (!this.hasAny || !isKnown) return [];
     const ownCount = view.owners.filter(owner => owner === ring.self.peer).length;
     const away = [...view.owners.entries()].filter(([, owner]) => this.#departed.has(owner));
-    // Without a majority, `Orphans` and `SeniorsHalf` know who may change the view.
-    if (ownCount === 0 || placement.degree - away.length < placement.majority) return [];
+    // Without a majority, `Orphans` and `SeniorsHalf` know who may change the view. A hidden owner still votes.
+    const mute = away.filter(
+      ([, owner]) => !this.#roster.isHidden(owner) || this.#census.doubts.has(owner),
+    );
+    if (ownCount === 0 || placement.degree - mute.length < placement.majority) return [];
     const lacksHalf = isKeeping && 2 * ownCount < placement.degree;
     return away.flatMap(([replica, owner]) =>
       lacksHalf || this.#departed.get(owner)?.how === 'ended' ? [replica] : [],

@@ -9,7 +9,7 @@ import type { View } from './view.ts';
 export type KeptSlots = 'all' | 'atRisk';
 
 /**
- * A leaving peer gives its cells to whoever is present, so that they can go on. A visitor may never return, though, so
+ * A leaving or hidden peer gives its cells to whoever is present, so that they can go on. A visitor may never return, though, so
  * the peer keeps the items as a last copy. That copy belongs to no cell, and never answers or votes. A continuation
  * starts from it. A former owner also keeps one if it hears of the later owners while their majority is away: it could
  * make no standby copy, and the owner that told it may leave.
@@ -22,6 +22,10 @@ export class LastCopies {
   constructor(slots: SlotTable, roster: Roster) {
     this.#slots = slots;
     this.#roster = roster;
+    slots.keepsCopy = view => {
+      const kept = this.#kept ?? (roster.own.traits.isHidden && 'atRisk');
+      return kept === 'all' || (kept === 'atRisk' && !this.#isSafe(view));
+    };
     slots.isOutOfReach = ({ owners }) => {
       const linked = owners.filter(owner => roster.linked.some(({ ref }) => ref.peer === owner));
       return roster.placement === 'compact' && 2 * linked.length <= owners.length;
@@ -37,7 +41,6 @@ export class LastCopies {
   /** The peer is about to leave. */
   keep(kept: KeptSlots): void {
     this.#kept = kept;
-    this.#slots.keepsCopy = view => kept === 'all' || !this.#isSafe(view);
   }
 
   /** After the peer's return, gives up the copies that are no longer the last ones. */

@@ -13,7 +13,7 @@ import { Census } from './census.ts';
 import { Departures } from './departures.ts';
 import { loadOf } from './load.ts';
 import { Quiet } from './quiet.ts';
-import type { Seat } from './slot-cost.ts';
+import { compareSeniors, type Seat } from './slot-cost.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { learningReplicas } from './slot-table.ts';
 import { isSameEpoch, type View } from './view.ts';
@@ -97,6 +97,10 @@ export class Planner {
 
   get isEligible(): boolean {
     return isEligible(this.#roster.own.traits);
+  }
+
+  isAnyHidden({ owners }: View): boolean {
+    return owners.some(owner => this.#roster.isHidden(owner));
   }
 
   /** Whether any of these slots is hosted, and has another view than in the last plan. */
@@ -358,7 +362,10 @@ export class Planner {
       .filter(({ traits }) => !isInVault || traits.role === 'always-on')
       .sort((a, b) => away(a) - away(b));
     const { candidates, lastSlot } = isCompact
-      ? withoutHomes(eldestCandidates(present, placement.degree, view.owners))
+      ? withoutHomes(
+          this.#heirOfHidden(view, present) ??
+            eldestCandidates(present, placement.degree, view.owners),
+        )
       : this.#homes(slot, present);
     const { move, rivals } = this.#movesIn({
       seats,
@@ -377,6 +384,18 @@ export class Planner {
       isUnsure: presences.includes('unsure'),
       isImprovable: rivals.some(peer => peer !== move?.peer),
     };
+  }
+
+  /**
+   * A hidden owner may stop before a newcomer has copied its cells, or before two proposers have taken turns. So one of
+   * the other owners takes them all, and passes them on later. Null if no owner is hidden, or no other one is left.
+   */
+  #heirOfHidden(view: View, present: readonly Card[]): Card[] | null {
+    if (!this.isAnyHidden(view)) return null;
+    const [heir] = present
+      .filter(({ ref, traits }) => view.owners.includes(ref.peer) && !traits.isHidden)
+      .sort((a, b) => compareSeniors(a.traits, b.traits));
+    return heir ? [heir] : null;
   }
 
   /** Whether a vault that stays has most cells. Browsers then take none, because they have its log. */

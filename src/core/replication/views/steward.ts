@@ -331,6 +331,8 @@ export class Steward {
     const { slots, ring } = this.#parts;
     const known = slots.get(slot);
     if (!known) return false;
+    // A hidden peer claims no cells, and may stop before the pause is over.
+    if (this.#planner?.isAnyHidden(known.view)) return false;
     const contest = this.#contests.get(slot);
     if (contest?.epoch === known.view.epoch) return out.now < contest.untilMs;
     const isTaken = (replica: number) =>

@@ -41,7 +41,13 @@ export type Attendee = Pick<Hello, 'token' | 'isWanted' | 'format' | 'isTransfer
 };
 
 /** Only the runner has a `term`. `isAlone` is what it was last told. */
-type Presence = { rank: number; heardMs: number; term: number | null; isAlone: boolean };
+type Presence = {
+  rank: number;
+  isHidden?: boolean | undefined;
+  heardMs: number;
+  term: number | null;
+  isAlone: boolean;
+};
 
 /**
  * The server's side of one vault: elects the runner among the connected tabs, and orders their requests. It has no
@@ -120,6 +126,7 @@ export class VaultServer {
     if (frame.type === 'renew') {
       if (!presence) return this.#tell([tab]);
       presence.rank = frame.rank;
+      presence.isHidden = frame.isHidden;
       return this.#onRenew(tab, frame.note);
     }
     if (frame.type === 'stage' || ('isStaged' in frame && frame.isStaged)) {
@@ -156,6 +163,9 @@ export class VaultServer {
     if (!runner || !this.#isAwake(runner)) {
       const next = this.#bestTab();
       if (next) return this.#elect(next);
+    } else if (runner.isHidden && !this.#requests.isStaging) {
+      const next = this.#bestTab();
+      if (next && !this.#tabs.get(next)?.isHidden) return this.#elect(next);
     }
     const isNews = tab === this.#runner && JSON.stringify(note) !== JSON.stringify(this.#note);
     if (isNews) this.#note = note;
@@ -181,7 +191,10 @@ export class VaultServer {
 
   #bestTab(): Attendee | null {
     const fit = [...this.#tabs].filter(([tab, seen]) => this.#isAwake(seen) && this.#mayRun(tab));
-    return fit.sort(([, a], [, b]) => b.rank - a.rank)[0]?.[0] ?? null;
+    const visible = fit.filter(([, { isHidden }]) => !isHidden);
+    return (
+      (visible.length > 0 ? visible : fit).sort(([, a], [, b]) => b.rank - a.rank)[0]?.[0] ?? null
+    );
   }
 
   #elect(runner: Attendee | null): void {
