@@ -17,6 +17,15 @@ const BROWSER_FILES = {
   'tabring/elements': '/tabring/elements.js',
 };
 
+/** Makes a page pass for one on a phone. `lock` hides it, whichever tab is in front. */
+const PHONE = `<script>
+  let isLocked = false;
+  Object.defineProperty(navigator, 'userAgent', { value: navigator.userAgent + ' Mobile' });
+  const isHidden = () => isLocked || Reflect.get(Document.prototype, 'hidden', document);
+  Object.defineProperty(document, 'hidden', { get: isHidden });
+  window.lock = is => void ((isLocked = is), document.dispatchEvent(new Event('visibilitychange')));
+</script>`;
+
 const folders: Partial<Record<AppName, Promise<string>>> = {};
 
 async function buildApplication(app: AppName): Promise<string> {
@@ -51,12 +60,15 @@ async function buildApplication(app: AppName): Promise<string> {
 }
 
 /** Serves an application with a new signaling server from the package. Each application is built once. */
-export async function serveApplication(app: AppName): Promise<ServedProject> {
+export async function serveApplication(
+  app: AppName,
+  { phones = false } = {},
+): Promise<ServedProject> {
   const folder = await (folders[app] ??= buildApplication(app));
   const script = join(packedPackage(), 'dist/tabring-signaling.js');
   const signaling = await startSignalingProcess({ port: 0, host: HOST, script });
   const head = `<!doctype html><html data-signaling="${signaling.url}"><link rel="icon" href="data:,">
-    <script>addEventListener('pageshow', () => (window.isShown = true));</script>`;
+    <script>addEventListener('pageshow', () => (window.isShown = true));</script>${phones ? PHONE : ''}`;
   const page = (next: string): string => `${head}<script type="module" src="/app.js"></script>
     <main data-next="${next}"></main><a id="away" href="/elsewhere">Elsewhere</a>`;
   const pages = {

@@ -13,6 +13,7 @@ interface Scene {
   readonly tab: MonkeyTab;
   readonly pause: () => Promise<void>;
   readonly back: () => Promise<void>;
+  readonly random: Random;
 }
 
 async function endTab({ device, tab, pause }: Scene, how: 'close' | 'crash'): Promise<void> {
@@ -59,6 +60,16 @@ const EVENTS = {
     await device.start();
     for (let i = 0; i < length; i++) await device.open();
   },
+  async lock({ device, pause, random }) {
+    const setLocked = (is: boolean) =>
+      Promise.all(device.tabs.map(tab => tab.evaluate(`lock(${is})`)));
+    await setLocked(true);
+    await sleep(random.between(0, 1_000));
+    device.signal('SIGSTOP');
+    await pause();
+    device.signal('SIGCONT');
+    await setLocked(false);
+  },
 } satisfies Record<string, (scene: Scene) => Promise<unknown>>;
 
 export type EventName = keyof typeof EVENTS;
@@ -98,6 +109,6 @@ export async function burst(
     await tab.driver.activate();
     journal.note(`${tab.name} ${name}`);
     journal.counts.events++;
-    await EVENTS[name]({ device, tab, pause, back });
+    await EVENTS[name]({ device, tab, pause, back, random });
   }
 }

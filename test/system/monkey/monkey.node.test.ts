@@ -14,3 +14,10 @@ long(it)(
     console.log(await runMonkey({ seed: 2, app: 'site', seconds: SECONDS }));
   },
 );
+
+long(it)(
+  `phones that lock keep their rows and their progress for ${SECONDS} s (seed 3)`,
+  async () => {
+    console.log(await runMonkey({ seed: 3, app: 'react', seconds: SECONDS, phones: true }));
+  },
+);

@@ -17,6 +17,8 @@ export interface MonkeyOptions {
   /** No round begins after this time. */
   readonly seconds: number;
   readonly firefox?: boolean;
+  /** All browsers pass for phones, whose screens are locked now and then. */
+  readonly phones?: boolean;
   readonly only?: readonly (EventName | 'newDevice')[] | undefined;
   /** How many lines of each tab a failure shows. */
   readonly lineCount?: number | undefined;
@@ -26,7 +28,7 @@ export interface MonkeyOptions {
 
 /** Runs one seed. Resolves with a summary of one line, or rejects with a full report. */
 export async function runMonkey(options: MonkeyOptions): Promise<string> {
-  const served = await serveApplication(options.app);
+  const served = await serveApplication(options.app, options);
   const monkey = new Monkey(options, served.url);
   try {
     return await monkey.run();
@@ -71,7 +73,7 @@ class Monkey {
   }
 
   async explain(error: unknown): Promise<string> {
-    const { seed, app, seconds, firefox, only, lineCount = 40 } = this.#options;
+    const { seed, app, seconds, firefox, phones, only, lineCount = 40 } = this.#options;
     const { events, faults, logs } = this.#journal;
     const lines = [String(error), ...faults.slice(0, 3), '', ...events];
     for (const [name, log] of logs) {
@@ -81,7 +83,7 @@ class Monkey {
         : 'gone';
       lines.push('', `${name}: ${state}`, ...[...log].slice(-lineCount).map(line => `  ${line}`));
     }
-    const flags = `${firefox ? ' --firefox' : ''}${only ? ` --only ${only.join()}` : ''}`;
+    const flags = `${firefox ? ' --firefox' : ''}${phones ? ' --phones' : ''}${only ? ` --only ${only.join()}` : ''}`;
     lines.push('', `npm run monkey -- --seed ${seed} --seconds ${seconds} --app ${app}${flags}`);
     return lines.join('\n');
   }
@@ -117,7 +119,7 @@ class Monkey {
 
   async #round(): Promise<void> {
     const [random, journal, regulars] = [this.#random, this.#journal, [...this.#devices]];
-    const { only = [...EVENT_NAMES, 'newDevice'] } = this.#options;
+    const { phones, only = [...EVENT_NAMES, 'newDevice'] } = this.#options;
     const hasVisit = random.next() < VISIT_RATIO && only.includes('newDevice');
     const visitor = hasVisit
       ? this.#add(`new${++journal.counts.devices}`, launchChromium)
@@ -127,8 +129,8 @@ class Monkey {
     await this.#setPaused(false);
     await visitor?.start();
     const tasks: Promise<unknown>[] = regulars.map(device => {
-      const names = (device === staying ? STAYING_ONLINE : EVENT_NAMES).filter(name =>
-        only.includes(name),
+      const names = (device === staying ? STAYING_ONLINE : EVENT_NAMES).filter(
+        name => only.includes(name) && (phones || name !== 'lock'),
       );
       return burst(device, { names, random: random.fork(), journal });
     });

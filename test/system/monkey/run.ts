@@ -28,6 +28,7 @@ Applies random events to the tabs of two real browsers, and checks their data an
   --seconds N   the duration of each seed; its last round is completed (default 60)
   --app NAME    react or site (default: react for odd seeds, site for even ones)
   --firefox     one of the two browsers is Firefox
+  --phones      the browsers pass for phones, and get the event lock
   --only A,B    only these events: ${NAMES.join(', ')}
   --lines N     the trace lines of each tab that a failure prints (default 40)
   --help        this text`;
@@ -74,6 +75,7 @@ await runCommand(USAGE, async () => {
       only: text,
       lines: text,
       firefox: flag,
+      phones: flag,
       help: flag,
     },
   });
@@ -86,6 +88,7 @@ await runCommand(USAGE, async () => {
     lineCount: integer('lines', values.lines, [1, 100_000]) ?? undefined,
     only: values.only === undefined ? undefined : chosen(NAMES, values.only),
     firefox: values.firefox ?? false,
+    phones: values.phones ?? false,
   };
   if (options.firefox && !findFirefox()) {
     throw new UsageError('--firefox needs Firefox, or FIREFOX_PATH');

@@ -4,12 +4,15 @@ import { runLife } from './life.ts';
 
 const visitCount = isLong ? 40 : 16;
 
+/** A visit with a locked screen is not checked for its answers, so phones have lives of their own. */
+const without = ['phones'] as const;
+
 describe('the life of a group', function () {
   this.timeout(120_000);
 
   for (const seed of seedsTo(5)) {
     it(`commits or rejects each edit, and locks nobody out (seed ${seed})`, async () => {
-      const { violations, counts } = await runLife(seed, { visitCount });
+      const { violations, counts } = await runLife(seed, { visitCount, without });
       expect(violations).to.eql([]);
       expect(counts).to.include({ newLinks: 1 });
       for (const name of ['committed', 'rejected', 'offlineStarts', 'checkedVisits']) {
@@ -20,8 +23,16 @@ describe('the life of a group', function () {
 
   for (const seed of seedsTo(5)) {
     it(`lists only the rows that both sides of a fork have touched (seed ${seed})`, async () => {
-      const { violations } = await runLife(seed, { visitCount, hasOldFolder: true });
+      const { violations } = await runLife(seed, { visitCount, without, hasOldFolder: true });
       expect(violations).to.eql([]);
+    });
+  }
+
+  for (const seed of seedsTo(5)) {
+    it(`commits or rejects each edit while screens are locked (seed ${seed})`, async () => {
+      const { violations, counts } = await runLife(seed, { visitCount });
+      expect(violations).to.eql([]);
+      expect(counts['locks']).to.be.above(0);
     });
   }
 });

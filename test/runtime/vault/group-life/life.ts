@@ -17,6 +17,7 @@ import { deleteOne, editOnce, LIVE_COUNT, payIn, type EditorParts } from './edit
 import { codeOf, DAY_MS, Group, HOUR_MS, type Tab } from './group.ts';
 import { Ledger, type Edit } from './ledger.ts';
 import { editNote } from './notes.ts';
+import { Pockets } from './pockets.ts';
 import { restoreBackup, takeBackup, type Backup } from './restores.ts';
 import { OldFolder } from './old-folder.ts';
 
@@ -30,6 +31,7 @@ export const INGREDIENTS = {
   tabs: 'a browser has two tabs',
   crashes: 'pages end without a goodbye',
   offline: 'pages start or go offline',
+  phones: 'screens are locked during visits',
   absence: 'a person, or everybody, stays away for months',
   strangers: 'devices come only once',
   clocks: 'wall clocks are wrong',
@@ -71,6 +73,7 @@ class Life {
   readonly #ledger: Ledger;
   readonly #chronicle: Chronicle | undefined;
   readonly #random: Random;
+  readonly #pockets: Pockets;
   readonly #visitCount: number;
   readonly #without: readonly Ingredient[];
   readonly #violations: string[] = [];
@@ -97,6 +100,7 @@ class Life {
     const group = (this.group = new Group(seed, { isVerbose }));
     this.#ledger = new Ledger(group);
     this.#random = new Random(seed).fork().fork();
+    this.#pockets = new Pockets(group, seed, tab => this.#disturb(tab));
     this.#visitCount = visitCount;
     // A restore discards the writes by which the merge of a fork is judged.
     this.#without = hasOldFolder ? [...without, 'restore'] : without;
@@ -137,6 +141,7 @@ class Life {
       ...this.#counts,
       ...group.words.counts,
       ...this.#chronicle?.counts,
+      locks: this.#pockets.lockCount,
       edits: edits.length,
       committed: done.length,
       rejected,
@@ -314,6 +319,8 @@ class Life {
       else if (mayBeOffline) {
         sim.after(random.between(0, stayMs / 2), () => tab.page === page && this.#goOffline(tab));
       }
+      const mayLock = this.#has('phones') && tab.browser !== this.#linkChanger?.browser;
+      if (mayLock) void this.#pockets.during(tab, stayMs);
       this.#work(tab, page, { stayMs, answers }).catch((error: unknown) =>
         group.say(tab.name, 'cannot edit:', codeOf(error)),
       );
