@@ -26,6 +26,7 @@ export function watchPageLifecycle(listener: PageLifecycleListener): () => void 
   document.addEventListener('freeze', () => listener.onPause('the page is frozen'), { signal });
   window.addEventListener('pageshow', event => event.persisted && listener.onResume(), { signal });
   document.addEventListener('resume', () => listener.onResume(), { signal });
+  window.addEventListener('online', () => listener.onOnline?.(), { signal });
   if (isPhone()) {
     const onVisibility = (): void => listener.onVisibility?.(document.hidden);
     document.addEventListener('visibilitychange', onVisibility, { signal });

@@ -63,7 +63,19 @@ async function open(options: ConnectOptions): Promise<Client> {
     address: () => address,
     environment: clientEnvironment(),
     dialer,
+    onDue: whenBack,
   });
+}
+
+/** Calls back when the device is online again, or the page is shown again. */
+function whenBack(retry: () => void): () => void {
+  if (!('document' in globalThis)) return () => {};
+  const stop = new AbortController();
+  addEventListener('online', retry, { signal: stop.signal });
+  document.addEventListener('visibilitychange', () => document.hidden || retry(), {
+    signal: stop.signal,
+  });
+  return () => stop.abort();
 }
 
 function clientEnvironment(): Environment {
