@@ -288,7 +288,7 @@ export class PeerCalls {
         const leftMs = Math.max(0, deadlineMs - out.now);
         this.#carryOutOnReplicas({ ...op, willConfirm: false }, leftMs, onDone);
       };
-      return keeper.tentativeReads.readHolder(op, timeoutMs, onFound, out);
+      return keeper.tentativeReads.readOther(op, timeoutMs, onFound, out);
     }
     const { register, partitions, observing, holderReads } = keeper;
     switch (op.type) {

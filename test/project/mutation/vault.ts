@@ -18,6 +18,23 @@ export const vaultArea: Area = {
         replacement: `if (answers.length >= 0) return effects;`,
         why: 'A replaced runner serves stale reads.',
       },
+      'get-is-tentative': {
+        source: `const TENTATIVE = new Set([`,
+        replacement: `const TENTATIVE = new Set(['replica.readOk', `,
+        why: 'A replaced runner gives a stale answer to a `get`.',
+      },
+    },
+    'src/api/data/transaction-run.ts': {
+      'reader-is-not-confirmed': {
+        source: `...batches]) : this.#confirm();`,
+        replacement: `...batches]) : true;`,
+        why: 'A transaction without writes returns what a replaced runner has told it.',
+      },
+      'error-is-not-confirmed': {
+        source: `return this.#refusals.has(result.error) || this.#confirm();`,
+        replacement: `return true;`,
+        why: 'An action is rejected for a row that only a replaced runner still has.',
+      },
     },
   }),
 };

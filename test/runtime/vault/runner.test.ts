@@ -1,27 +1,105 @@
 // Who runs a vault, and what a replaced runner may still do. Simulated tabs run the real code of both sides.
 import { expect } from 'chai';
-import { collection } from '../../../src/services/collections/index.ts';
-import { codeOf, DELAY_MS, inHome, isRunner } from './home.ts';
+import type { Tabring } from '../../../src/index.ts';
+import { actions, collection } from '../../../src/services/collections/index.ts';
+import { codeOf, DELAY_MS, inHome, isRunner, type Home } from './home.ts';
+
+/** Ann's laptop sleeps during Bob's write, and wakes up without a network. Returns what connects it again. */
+async function replace(
+  { sim }: Home,
+  [ann, bob]: [Tabring, Tabring],
+  write: () => Promise<unknown>,
+) {
+  await sim.sleep(5_000);
+  sim.partition([[ann.id], [bob.id]]);
+  sim.vault.cutOff.add(ann.id);
+  sim.pause(ann, 10_000);
+  await Promise.all([write(), sim.sleep(10_001)]);
+  expect([ann, bob].map(isRunner), 'both take themselves for the runner').to.eql([true, true]);
+  return (): void => {
+    sim.heal();
+    sim.vault.cutOff.clear();
+  };
+}
 
 describe('the runner of a vault', () => {
   it(
     'serves no stale read after it was replaced, not even to its own page',
     inHome(async home => {
-      const { sim } = home;
       const [ann, bob] = [await home.open(), await home.open()];
       await ann.put('k', 'old');
-      await sim.sleep(5_000);
-      // Ann's laptop sleeps, and wakes up without a network.
-      sim.partition([[ann.id], [bob.id]]);
-      sim.vault.cutOff.add(ann.id);
-      sim.pause(ann, 10_000);
-      await Promise.all([bob.put('k', 'new'), sim.sleep(10_001)]);
-      expect([ann, bob].map(isRunner), 'both take themselves for the runner').to.eql([true, true]);
+      const heal = await replace(home, [ann, bob], () => bob.put('k', 'new'));
       expect(await codeOf(ann.get('k'))).to.equal('no-majority');
       expect(ann.snapshot().vault?.status).to.equal('away');
-      sim.heal();
-      sim.vault.cutOff.clear();
+      heal();
       expect(await ann.get('k', { timeoutMs: 30_000 })).to.equal('new');
+    }),
+  );
+
+  it(
+    'gives a transaction without writes no stale result after it was replaced',
+    inHome(async home => {
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('k', 'old');
+      const heal = await replace(home, [ann, bob], () => bob.put('k', 'new'));
+      const seen: unknown[] = [];
+      const result = ann.transaction(async tx => seen[seen.push(await tx.get('k')) - 1], {
+        timeoutMs: 30_000,
+      });
+      await home.sim.sleep(1_000);
+      heal();
+      expect(await result).to.equal('new');
+      expect(seen).to.eql(['old', 'new']);
+    }),
+  );
+
+  it(
+    'rejects no action for a stale row after it was replaced',
+    inHome(async home => {
+      const [ann, bob] = [await home.open(), await home.open()];
+      const seatsOf = (ring: Tabring) => collection<{ id: string; by: string }>(ring, 'seats');
+      const seats = seatsOf(ann);
+      let refusalCount = 0;
+      const { take } = actions(ann, 'seats', {
+        async take(tx, id: string) {
+          if (!(await seats.in(tx).get(id))) return seats.in(tx).insert({ id, by: 'Ann' });
+          refusalCount += 1;
+          throw new Error('the seat is taken');
+        },
+      });
+      await seatsOf(bob).insert({ id: 'window', by: 'Bob' });
+      await take('aisle').committed;
+      const heal = await replace(home, [ann, bob], () => seatsOf(bob).delete('window'));
+      const { committed } = take('window');
+      await home.sim.sleep(1_000);
+      expect(refusalCount, 'runs on the stale row').to.equal(1);
+      heal();
+      await committed;
+      expect(await seatsOf(bob).get('window')).to.eql({ id: 'window', by: 'Ann' });
+    }),
+  );
+
+  it(
+    'waits for the server once in a transaction, unless that has a single attempt',
+    inHome(async home => {
+      const { sim } = home;
+      const ann = await home.open();
+      await sim.sleep(15_000);
+      const tripsOf = async (writes: boolean, options = {}): Promise<number> => {
+        const beganMs = sim.nowMs;
+        await ann.transaction(async tx => {
+          for (const key of ['a', 'b', 'c']) await tx.get(key);
+          await tx.partition('rows').range();
+          if (writes) tx.put('a', 1);
+        }, options);
+        return Math.floor((sim.nowMs - beganMs) / (2 * DELAY_MS));
+      };
+      const trips = [
+        await tripsOf(true),
+        await tripsOf(false),
+        await tripsOf(true, { attempts: 1 }),
+      ];
+      expect(trips).to.eql([1, 1, 5]);
     }),
   );
 

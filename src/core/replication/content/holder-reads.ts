@@ -72,7 +72,7 @@ export class HolderReads {
     });
   }
 
-  /** Reads the holder's copy of a key for a transaction; null if the holder cannot do that within this time. */
+  /** Reads a key for a transaction, from a holder or a vault's peer; null if that cannot answer within this time. */
   getTentative(
     holder: PeerId,
     key: string,
@@ -87,18 +87,16 @@ export class HolderReads {
     );
   }
 
-  /** The same for a range. */
+  /** The same for a range. Each portion gets the time. */
   readTentativeRange(
     holder: PeerId,
     query: RangeQuery,
     waitMs: number,
-    out: ReplicaOut,
     onFound: (found: FoundRows | null) => void,
   ): void {
-    const untilMs = out.now + waitMs;
     const ask: AskRange = (portion, onReply) => {
       const request = { ...portion, willConfirm: true, timeoutMs: 0 } as const;
-      this.#parts.post.askByName(holder, request, Math.max(1, untilMs - out.now), onReply);
+      this.#parts.post.askByName(holder, request, waitMs, onReply);
     };
     readInPortions(query, ask, onFound);
   }

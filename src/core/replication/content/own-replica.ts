@@ -1,8 +1,9 @@
 import type { PeerId } from '../../kernel/machine.ts';
+import { isVaultPeer } from '../../kernel/vault-peer.ts';
 import type { Item } from '../replica-message.ts';
 import type { ReplicaParts } from '../replica-parts.ts';
 import { holdingReplicas } from '../views/slot-table.ts';
-import type { View } from '../views/view.ts';
+import { replicasOf, type View } from '../views/view.ts';
 import type { ItemTable } from './item-table.ts';
 import type { HeldItem } from './large-values.ts';
 import type { ElementRange } from './partition-key.ts';
@@ -39,6 +40,17 @@ export function formerCopyOf(parts: ReplicaParts, slot: number): ReturnType<type
   return known.view.owners.every(isAway)
     ? { items: parts.items, collected: known.collected }
     : null;
+}
+
+/** The peer of a vault that has a majority of the key's cells, and a link to this peer; null if there is none. */
+export function vaultOf(
+  { slots, placement, post, ring }: ReplicaParts,
+  key: string,
+): PeerId | null {
+  const view = slots.view(placement.slotOf(key));
+  const vault = view?.owners.find(isVaultPeer);
+  if (!view || !vault || vault === ring.self.peer || post.isGone(vault)) return null;
+  return replicasOf(view, vault).length >= placement.majority ? vault : null;
 }
 
 /** The owner that sends the data of a read: this peer or its holder if it can, else one that seems reachable. `drawn` is in [0, 1). */

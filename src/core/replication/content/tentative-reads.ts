@@ -7,6 +7,7 @@ import { CopyTrust } from './copy-trust.ts';
 import type { HolderReads } from './holder-reads.ts';
 import { digestOfItems } from './digest.ts';
 import { partitionOf } from './partition-key.ts';
+import { vaultOf } from './own-replica.ts';
 import type { RangeQuery, RangeResult, RangeRow } from './partition-reader.ts';
 import { RecentItems } from './recent-items.ts';
 import type { RegisterResult } from './register-client.ts';
@@ -32,7 +33,8 @@ type OnResult = (result: Value | Rows | null) => void;
 
 /**
  * Answers the reads of a transaction from this browser: from the replica or the standby copy of this peer, or of its
- * holder. The transaction confirms them with a majority before it ends.
+ * holder. Without such a copy it asks a vault's peer, which then does not wait for its server. The transaction confirms
+ * the reads with a majority before it ends.
  *
  * Invariant: every version that is returned was committed in this lineage. Nothing else matters for safety: an
  * outdated one fails the confirmation.
@@ -72,22 +74,21 @@ export class TentativeReads {
     );
   }
 
-  /** Reads the copy of this browser's holder. */
-  readHolder(read: TentativeRead, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
-    const { placement, post } = this.#parts;
-    const holder = this.#parts.holder();
-    if (!holder || post.isGone(holder) || this.#isDoubted(read, out.now)) return onResult(null);
-    const cellCount = this.#cellCount(holder, read.type === 'get' ? read.key : read.partition);
-    const hasCopy = cellCount > 0 || this.#hasHolderStandby();
-    if (!hasCopy || cellCount >= placement.majority) return onResult(null);
-    const [waitMs, askedMs] = [Math.min(HOLDER_MS, timeoutMs / 2), out.now];
+  /** Reads the copy of this browser's holder, or else that of a vault's peer. */
+  readOther(read: TentativeRead, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
+    const key = read.type === 'get' ? read.key : read.partition;
+    const holder = this.#holderWith(key);
+    const source = holder ?? vaultOf(this.#parts, key);
+    if (!source || this.#isDoubted(read, out.now)) return onResult(null);
+    const waitMsMax = holder ? HOLDER_MS : this.#parts.config.requestTimeoutMs;
+    const [waitMs, askedMs] = [Math.min(waitMsMax, timeoutMs / 2), out.now];
     if (read.type === 'get') {
-      return this.#holder.getTentative(holder, read.key, waitMs, found =>
+      return this.#holder.getTentative(source, read.key, waitMs, found =>
         onResult(found && this.#valueOf(read.key, found, out.now)),
       );
     }
     const query = this.#widened(read);
-    this.#holder.readTentativeRange(holder, query, waitMs, out, found =>
+    this.#holder.readTentativeRange(source, query, waitMs, found =>
       onResult(found && this.#rowsOf(read, query, found, askedMs)),
     );
   }
@@ -126,6 +127,16 @@ export class TentativeReads {
 
   tidy(nowMs: number): void {
     this.#recent.tidy(nowMs);
+  }
+
+  /** This browser's holder, if it has a copy of the key. With a majority, it answers an ordinary read as fast. */
+  #holderWith(key: string): PeerId | null {
+    const { placement, post } = this.#parts;
+    const holder = this.#parts.holder();
+    if (!holder || post.isGone(holder)) return null;
+    const cellCount = this.#cellCount(holder, key);
+    const hasCopy = cellCount > 0 || this.#hasHolderStandby();
+    return hasCopy && cellCount < placement.majority ? holder : null;
   }
 
   #isDoubted(read: TentativeRead, nowMs: number): boolean {

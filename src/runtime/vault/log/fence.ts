@@ -9,6 +9,9 @@ const UNFENCED =
 /** These stay true however late they arrive. An idle tab would ask the server for them several times a minute. */
 const TIMELESS = new Set(['view.chosen', 'observe.subscribeOk']);
 
+/** Answers to a transaction's reads, which it confirms before its outcome counts, and to local reads. */
+const TENTATIVE = new Set(['holder.readOk', 'holder.readRangeOk']);
+
 /**
  * The vault's peer has a majority by itself, so a run that was replaced without noticing could serve stale reads. This
  * makes all that a step says about data or views wait for a write that begins after the step, if need be an empty one.
@@ -37,5 +40,5 @@ export function fence(self: PeerId, effects: readonly PeerEffect[]): readonly Pe
 function needsFence(message: PeerMessage): boolean {
   const isRouted = message.type === 'route.forward' || message.type === 'route.answer';
   const { type } = isRouted ? message.payload : message;
-  return !UNFENCED.test(type) && !TIMELESS.has(type);
+  return !UNFENCED.test(type) && !TIMELESS.has(type) && !TENTATIVE.has(type);
 }
