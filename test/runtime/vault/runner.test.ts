@@ -80,6 +80,26 @@ describe('the runner of a vault', () => {
   );
 
   it(
+    'reports only committed values to an observer after it was replaced, and then the latest',
+    inHome(async home => {
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('k', 'old');
+      const seen: unknown[] = [];
+      ann.observe('k', value => void seen.push(value));
+      const heal = await replace(home, [ann, bob], () => bob.put('k', 'new'));
+      const late: unknown[] = [];
+      ann.observe('k', value => void late.push(value));
+      expect(await codeOf(ann.put('k', 'lost'))).to.not.match(/resolved/);
+      expect([seen, late]).to.eql([['old'], []]);
+      heal();
+      await home.sim.sleep(30_000);
+      const latest = await bob.get('k');
+      expect([seen.at(-1), late.at(-1)]).to.eql([latest, latest]);
+      expect(late).to.not.include('old');
+    }),
+  );
+
+  it(
     'waits for the server once in a transaction, unless that has a single attempt',
     inHome(async home => {
       const { sim } = home;

@@ -6,8 +6,11 @@ import type { PeerMessage } from '../../../core/peer/protocol.ts';
 const UNFENCED =
   /^(link|detector|ring|roster|routing|linkKeeper|directory|survey|mail|broadcast|group)\./;
 
-/** These stay true however late they arrive. An idle tab would ask the server for them several times a minute. */
-const TIMELESS = new Set(['view.chosen', 'observe.subscribeOk']);
+/**
+ * These stay true however late they arrive. An idle tab would ask the server for the first two several times a minute.
+ * A reported version is committed, and an observer relies on no owner to be current: it reads and compares for that.
+ */
+const TIMELESS = new Set(['view.chosen', 'observe.subscribeOk', 'observe.changes']);
 
 /** Answers to a transaction's reads, which it confirms before its outcome counts, and to local reads. */
 const TENTATIVE = new Set(['holder.readOk', 'holder.readRangeOk']);

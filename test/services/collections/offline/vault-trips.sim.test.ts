@@ -1,0 +1,45 @@
+// Goal: visits and edits beside a vault take few round trips. Method: the simulator takes no time to compute, so the time
+// of a step counts the round trips that follow each other.
+import { expect } from 'chai';
+import type { Tabring } from '../../../../src/index.ts';
+import { collection, outbox } from '../../../../src/services/collections/index.ts';
+import { DELAY_MS, inHome, type Home } from '../../../runtime/vault/home.ts';
+
+const itemsOf = (ring: Tabring) =>
+  collection<{ name: string }>(ring, 'items', { key: 'name', offline: true });
+
+async function tripsOf({ sim }: Home, work: () => Promise<unknown>): Promise<number> {
+  const beganMs = sim.nowMs;
+  await work();
+  return Math.round((sim.nowMs - beganMs) / (2 * DELAY_MS));
+}
+
+/** Opens the list. The result adds items, and resolves when the outbox no longer lists them as pending. */
+function editorOf(ring: Tabring): (prefix: string, count?: number) => Promise<void> {
+  const items = itemsOf(ring);
+  return async (prefix, count = 1) => {
+    const settled = new Promise<void>(resolve => {
+      let hasBegun = false;
+      const stop = outbox(ring).observe(({ pending }) => {
+        if (pending.length > 0) hasBegun = true;
+        else if (hasBegun) resolve(stop());
+      });
+    });
+    const names = Array.from({ length: count }, (_, at) => `${prefix} ${at}`);
+    await Promise.all(names.map(name => items.insert({ name })));
+    await settled;
+    expect(outbox(ring).state).to.deep.include({ pending: [], rejected: [] });
+  };
+}
+
+describe('the round trips of an offline collection in a vault (simulated)', () => {
+  it(
+    'are two for an edit',
+    inHome(async home => {
+      const add = editorOf(await home.open());
+      await add('tea');
+      await home.sim.sleep(10_000);
+      expect(await tripsOf(home, () => add('rice'))).to.equal(2);
+    }),
+  );
+});
