@@ -42,4 +42,15 @@ describe('the round trips of an offline collection in a vault (simulated)', () =
       expect(await tripsOf(home, () => add('rice'))).to.equal(2);
     }),
   );
+
+  it(
+    'are fewer than the edits of a long outbox, also in a tab that is not the runner',
+    inHome(async home => {
+      await editorOf(await home.open())('tea');
+      const add = editorOf(await home.open());
+      await add('rice');
+      await home.sim.sleep(10_000);
+      expect(await tripsOf(home, () => add('salt', 60))).to.be.below(40);
+    }),
+  );
 });

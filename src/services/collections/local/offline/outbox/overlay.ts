@@ -131,6 +131,10 @@ export class Overlay {
     }
   }
 
+  writtenBy(action: Action): readonly RowChange[] {
+    return this.#runs.get(idOf(action))?.written ?? [];
+  }
+
   suspectRowsOf(action: Action): void {
     this.#runs.get(idOf(action))?.suspectRows();
   }

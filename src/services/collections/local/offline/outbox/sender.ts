@@ -12,6 +12,7 @@ import { OutboxError } from '../disk/errors.ts';
 import { failureOf } from '../disk/failures.ts';
 import type { Mirror } from './mirror.ts';
 import { outgoing } from './outgoing.ts';
+import { readAhead } from './read-ahead.ts';
 import { reviserOf } from './revisers.ts';
 import { Receipts, receiptsName, WRITER_COUNT_MAX } from './receipts.ts';
 import { idOf, type Meta, type SavedAction } from '../disk/records.ts';
@@ -180,7 +181,7 @@ export class Sender {
         return failureOf(error);
       },
       receipts: { name: receiptsName(browser) },
-      begin: async () => {},
+      begin: (tx, actions) => readAhead(tx, mirror.writtenBy(actions)),
       admits: () => {
         checkLineage(store, batch.lineage);
         return true;
