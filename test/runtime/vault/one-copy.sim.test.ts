@@ -172,12 +172,14 @@ describe("a browser's copy of a vault", () => {
         [...pieces.keys()].find(key => key.startsWith('blob '))!,
         new Uint8Array(99),
       );
-      sim.stopSignaling();
+      // The vault's peer answers local reads until its runner notices that the server is gone.
+      const stopVault = () => (sim.stopSignaling(), sim.sleep(1_000));
+      await stopVault();
       expect(await codeOf(bob.get('k', LOCAL))).to.equal('no-majority');
       expect(home.problems.map(String).join()).to.match(/copy of the vault is damaged/);
       sim.startSignaling();
       await sim.sleep(30_000);
-      sim.stopSignaling();
+      await stopVault();
       expect(await bob.get('k', LOCAL)).to.equal(1);
     }),
   );

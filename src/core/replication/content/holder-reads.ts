@@ -6,6 +6,7 @@ import type { ReplicaRouted } from '../replica-message.ts';
 import { answer, type ReplicaParts } from '../replica-parts.ts';
 import { isSameLineage, type Lineage } from '../views/view.ts';
 import { HOLDER_ROWS_MAX, type HolderRead, type HolderReadRange } from './holder-message.ts';
+import { vaultOf, wholeCopyOf } from './own-replica.ts';
 import { behind } from './partition-reader.ts';
 import type { PartitionReader, RangeQuery, RangeResult, RangeRow } from './partition-reader.ts';
 import type { OnResult, RegisterClient } from './register-client.ts';
@@ -58,6 +59,11 @@ export class HolderReads {
     this.#parts = parts;
     this.#register = register;
     this.#partitions = partitions;
+  }
+
+  /** How long a read waits for a vault's peer before it asks in the ordinary way. */
+  vaultWaitMs(timeoutMs: number): number {
+    return Math.min(this.#parts.config.requestTimeoutMs, timeoutMs / 2);
   }
 
   /** See `RegisterClient.getLocal`. */
@@ -149,9 +155,15 @@ export class HolderReads {
   }
 
   #getOwn(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
-    this.#withStandby({ key, timeoutMs, onResult }, out, (leftMs, end) =>
-      this.#register.getLocal(key, leftMs, end, out),
-    );
+    this.#withStandby({ key, timeoutMs, onResult }, out, (leftMs, end) => {
+      const [vault, deadlineMs] = [this.#vaultFor(key), out.now + leftMs];
+      const askAny = (): void =>
+        this.#register.getLocal(key, Math.max(0, deadlineMs - out.now), end, out);
+      if (!vault) return askAny();
+      this.getTentative(vault, key, this.vaultWaitMs(leftMs), found =>
+        found ? end({ type: 'value', ...found }) : askAny(),
+      );
+    });
   }
 
   #readOwnRange(
@@ -160,9 +172,21 @@ export class HolderReads {
     onResult: (result: RangeResult) => void,
     out: ReplicaOut,
   ): void {
-    this.#withStandby({ key: query.partition, timeoutMs, onResult }, out, (leftMs, end) =>
-      this.#partitions.readRange(query, leftMs, end, out),
-    );
+    this.#withStandby({ key: query.partition, timeoutMs, onResult }, out, (leftMs, end) => {
+      const [vault, deadlineMs] = [this.#vaultFor(query.partition), out.now + leftMs];
+      const askAny = (): void =>
+        this.#partitions.readRange(query, Math.max(0, deadlineMs - out.now), end, out);
+      if (!vault) return askAny();
+      this.readTentativeRange(vault, query, this.vaultWaitMs(leftMs), found =>
+        found ? end({ type: 'rows', ...found, isSnapshot: false }) : askAny(),
+      );
+    });
+  }
+
+  /** The vault's peer for a local read without a copy. It would hold back an ordinary answer until its server has confirmed it. */
+  #vaultFor(key: string): PeerId | null {
+    const parts = this.#parts;
+    return wholeCopyOf(parts, parts.placement.slotOf(key)) ? null : vaultOf(parts, key);
   }
 
   /**

@@ -80,8 +80,10 @@ export class TentativeReads {
     const holder = this.#holderWith(key);
     const source = holder ?? vaultOf(this.#parts, key);
     if (!source || this.#isDoubted(read, out.now)) return onResult(null);
-    const waitMsMax = holder ? HOLDER_MS : this.#parts.config.requestTimeoutMs;
-    const [waitMs, askedMs] = [Math.min(waitMsMax, timeoutMs / 2), out.now];
+    const waitMs = holder
+      ? Math.min(HOLDER_MS, timeoutMs / 2)
+      : this.#holder.vaultWaitMs(timeoutMs);
+    const askedMs = out.now;
     if (read.type === 'get') {
       return this.#holder.getTentative(source, read.key, waitMs, found =>
         onResult(found && this.#valueOf(read.key, found, out.now)),

@@ -132,14 +132,24 @@ export class Layout {
     return this.#map(`index/${index.id}`);
   }
 
-  /** Foundings that the schema does not know: their networks have become part of this one. */
-  async otherFoundings(): Promise<readonly Founding[]> {
+  async foundings(): Promise<readonly Founding[]> {
     const range = { from: FOUNDINGS, to: FOUNDINGS_END };
     const { entries } = await this.store.partition(this.name).range(range);
+    return entries.map(([rows, indexes]) => ({ rows, indexes: indexes as readonly string[] }));
+  }
+
+  /** Foundings that the schema does not know: their networks have become part of this one. */
+  async otherFoundings(): Promise<readonly Founding[]> {
+    const all = await this.foundings();
     const { rows: own } = await this.readSchema();
-    return entries.flatMap(([rows, indexes]) =>
-      rows === own ? [] : [{ rows, indexes: indexes as readonly string[] }],
-    );
+    return all.filter(({ rows }) => rows !== own);
+  }
+
+  /** Whether these entries of the schema's partition are only the known schema and its founding. */
+  isKnown(entries: ReadonlyMap<string, Value>): boolean {
+    const known = this.#known;
+    if (!known || entries.size !== 2 || !entries.has(known.rows)) return false;
+    return isSameValue(asSchema(entries.get(SCHEMA)), known);
   }
 
   /** Begins with empty maps. The rows are those of another founding then. */
@@ -196,11 +206,14 @@ export class Layout {
 
   /**
    * Makes the collection, and adds the indexes that are missing. Those of a new collection are complete, as
-   * it has no rows; those of others are to be built.
+   * it has no rows; those of others are to be built. `read` is a read of the schema that the caller has just begun.
    */
-  async declare(wishes: SchemaWishes): Promise<SchemaRecord> {
+  async declare(
+    wishes: SchemaWishes,
+    read: Promise<SchemaRecord> = this.readSchema(),
+  ): Promise<SchemaRecord> {
     const { key } = wishes;
-    const schema = await this.readSchema().catch(async (error: unknown) => {
+    const schema = await read.catch(async (error: unknown) => {
       await allowStandIn(this.store, this.name, error);
       return this.readSchema();
     });

@@ -3,7 +3,7 @@ import { onAbort } from '../../../kit/waiting.ts';
 import type { RowId } from '../model/index-entry.ts';
 import type { RowPage, RowWindow } from '../model/queries/row-order.ts';
 import type { IndexDeclaration } from '../model/schema-record.ts';
-import { encodeKey, KEY_END, KEY_START } from '../model/sort-key.ts';
+import { encodeKey } from '../model/sort-key.ts';
 import type { StoredRow } from '../model/values/stored-row.ts';
 import type { FileCall } from '../support/attachments.ts';
 import {
@@ -47,7 +47,7 @@ import { RingTransaction } from './queries/ring-transaction.ts';
 import { RingWatch } from './queries/ring-watch.ts';
 import { Salvage, type RowGap } from './recovery/salvage.ts';
 import { RowCache, type CachePorts } from './row-cache.ts';
-import { observePart } from './runs/observed-runs.ts';
+import { observeRun } from './runs/observed-runs.ts';
 import { TakeOver } from './schema/take-over.ts';
 import { undeclaredSource } from './undeclared-source.ts';
 import { insertInBatches, type InsertAllOptions } from './writes/insert-all.ts';
@@ -332,10 +332,8 @@ export class RingBackend implements Backend {
       this.#stops = [this.#follow(), onAbort(left, () => this.close())];
     }
     // Reads wait, too: otherwise they would miss rows that are not lost.
-    const [moving, mayHaveChanges] = await Promise.all([
-      this.#openMaps(),
-      this.#barrier.mayHaveChanges(),
-    ]);
+    const maps = this.#openMaps();
+    const [moving, mayHaveChanges] = await Promise.all([maps, this.#barrier.mayHaveChanges(maps)]);
     if (moving !== null) {
       await this.#barrier.finish();
       await this.#salvage.end(moving);
@@ -347,20 +345,34 @@ export class RingBackend implements Backend {
 
   /** Returns the result of `Salvage.begin`. */
   async #openMaps(): Promise<string | null> {
-    const moving = await this.#salvage.begin();
+    // The schema is read beside the recoveries. After a recovery it is read again, and an error is met again.
+    const schema = this.#layout.readSchema();
+    const moving = await this.#salvage.begin(schema.catch(() => {}));
+    const read = this.#salvage.isNeedless ? schema : undefined;
     // If the ring was away while indexes were built, the next call goes on with them.
-    await this.#upkeep.open(() => (this.#opening = undefined));
+    await this.#upkeep.open(() => (this.#opening = undefined), read);
     return moving;
   }
 
   /** Another network may have become part of this one, or this one of another, with a schema of its own. */
   #follow(): () => void {
-    const { store, name } = this.#layout;
-    return observePart(store, { run: name, from: KEY_START, to: KEY_END }, () => {
+    const layout = this.#layout;
+    const reopen = (): void => {
       this.#opening = undefined;
       this.#reunion.wake();
       for (const cache of this.#caches) cache.ports.onStale();
+    };
+    let isFirst = true;
+    const { content, isNew, stop } = observeRun(layout.store, layout.name, changes => {
+      const opening = isFirst && isNew ? this.#opening : undefined;
+      isFirst = false;
+      if (changes.length === 0) return;
+      // The first report usually has what the opening reads, so a second opening would read it again.
+      if (opening) opening.then(() => layout.isKnown(content) || reopen(), reopen);
+      else reopen();
     });
+    if (!isNew) reopen(); // What a new observation begins with was told before.
+    return stop;
   }
 }
 

@@ -53,4 +53,20 @@ describe('the round trips of an offline collection in a vault (simulated)', () =
       expect(await tripsOf(home, () => add('salt', 60))).to.be.below(40);
     }),
   );
+
+  it(
+    'are five from the join of a new device to its rows, and six from a return to a confirmed edit',
+    inHome(async home => {
+      const ann = await home.open();
+      await editorOf(ann)('tea', 3);
+      await home.night(ann);
+      const bob = await home.open();
+      const read = async () => expect(await itemsOf(bob).localRows()).to.have.length(3);
+      expect(await tripsOf(home, read), 'rows').to.be.at.most(5);
+      expect(await tripsOf(home, () => editorOf(bob)('rice')), 'first edit').to.be.at.most(2);
+      await home.night(bob);
+      const back = await home.open({}, ann);
+      expect(await tripsOf(home, () => editorOf(back)('salt')), 'return').to.be.at.most(6);
+    }),
+  );
 });

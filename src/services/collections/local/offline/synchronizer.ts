@@ -15,6 +15,7 @@ import { lostRowsOf } from './copy/lost-rows.ts';
 import { idOf, type Rejection, type SavedAction } from './disk/records.ts';
 import { RingCopy } from './copy/ring-copy.ts';
 import { Downloads, type Send } from './outbox/downloads.ts';
+import type { Receipts } from './outbox/receipts.ts';
 import { checkLineage, Sender, type Round, type SenderPorts } from './outbox/sender.ts';
 import type { Table } from './copy/table.ts';
 
@@ -205,12 +206,18 @@ export class Synchronizer {
     const sending = { round, sent, send: this.#hasSendFailed ? null : send };
     if (!opened) await this.#downloads.sendDuring(opening, sending);
     const tables = await opening;
+    // With an empty outbox the receipts only show that the ring answers, so they need not wait for the rows.
+    const isIdle = !user && mirror.actions.length === 0 && this.status === 'connecting';
+    const contact = isIdle ? this.sender.receipts(meta, signal) : null;
+    contact?.catch(() => {}); // It is awaited below, unless the round ends before.
     if (!user) await this.#downloads.read(tables, this.status === 'online', sending);
-    const decided = await this.#readRows(tables, sent, round).catch((error: unknown) => {
-      // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
-      if (endsCopy(error) && tables.some(({ ring }) => !ring.isRead)) return null;
-      throw error;
-    });
+    const decided = await this.#readRows(tables, { sent, contact }, round).catch(
+      (error: unknown) => {
+        // A gateway has withdrawn a table since it was opened. The next exchange leaves it out.
+        if (endsCopy(error) && tables.some(({ ring }) => !ring.isRead)) return null;
+        throw error;
+      },
+    );
     signal.throwIfAborted();
     if (!decided) return this.#exchange(signal);
     // A collection that was opened meanwhile may lack the commits that are about to leave the outbox.
@@ -242,11 +249,15 @@ export class Synchronizer {
 
   /** Null while the tab is in a lineage that lacks this browser's history. */
   async #followLineage(signal: AbortSignal): Promise<Round['meta'] | null> {
-    const { store, mirror, disk } = this.#ports;
+    const { store, mirror, disk, catalog } = this.#ports;
     await mirror.catchUp();
     const { meta } = mirror;
     if (!meta) throw new OutboxError('store-failed', 'the outbox cannot be read');
     if (meta.lineage === lineageOf(store)) return { ...meta, lineage: meta.lineage };
+    // A new browser takes any lineage, so a peer's collections open meanwhile. `#openTables` meets their errors again.
+    if (meta.lineage === null && !remoteOf(store)) {
+      for (const { ring } of catalog.tables.values()) ring.open(false).catch(() => {});
+    }
     await this.sender.receipts(meta, signal); // Before its first answer, the ring names the lineage of the last visit.
     const [id, { lineage }] = [lineageOf(store), store];
     const isMerged =
@@ -259,8 +270,11 @@ export class Synchronizer {
 
   /** The tables that can be read. After a merge, their rows are first moved to their place. */
   async #openTables(round: Round): Promise<readonly Copy[]> {
+    const { catalog, mirror } = this.#ports;
+    // A collection that was opened after the round began would otherwise need a second exchange.
+    if ([...catalog.tables.values()].some(({ revision }) => revision < 0)) await mirror.catchUp();
     await this.#followJoins();
-    const loaded = this.#ports.catalog.copies.filter(copy =>
+    const loaded = catalog.copies.filter(copy =>
       copy instanceof Companion ? copy.hasCopy : copy.revision >= 0,
     );
     const open = async (table: Copy): Promise<void> => {
@@ -275,7 +289,7 @@ export class Synchronizer {
         const isNeeded = isTransient(error) && !(table instanceof Companion);
         if (isNeeded || codeOf(error) === undefined) throw error;
         this.#setFailure(table, error); // It must not hold back the other collections.
-        if (endsCopy(error)) await this.#ports.mirror.drop(table);
+        if (endsCopy(error)) await mirror.drop(table);
       }
     };
     await Promise.all(loaded.map(open));
@@ -320,7 +334,7 @@ export class Synchronizer {
   /** Reads the tables, and returns the decided actions that their rows now include. */
   async #readRows(
     tables: readonly Copy[],
-    sent: readonly SavedAction[],
+    { sent, contact }: { sent: readonly SavedAction[]; contact: Promise<Receipts> | null },
     { meta, signal }: Round,
   ): Promise<Pick<Settlement, 'actions' | 'rejections'>> {
     const { store, mirror } = this.#ports;
@@ -334,7 +348,9 @@ export class Synchronizer {
         checkLineage(store, meta.lineage);
         return { actions: [...mirror.actions], rejections: [] };
       }
-      const receipts = await this.sender.receipts(meta, signal);
+      await contact;
+      const isIdle = contact !== null && mirror.actions.length === 0;
+      const receipts = await (isIdle ? contact : this.sender.receipts(meta, signal));
       checkLineage(store, meta.lineage);
       const [actions, rejections]: [SavedAction[], Rejection[]] = [[], []];
       let lastCommitted = 0;

@@ -36,9 +36,12 @@ export class IndexUpkeep {
       : null;
   }
 
-  /** Adds what is missing, and begins to build it. What was dropped while this tab was open is not added again. */
-  async open(onBusy: () => void): Promise<void> {
-    const schema = await this.#declare(false);
+  /**
+   * Adds what is missing, and begins to build it. What was dropped while this tab was open is not added again. `read`: see
+   * `Layout.declare`.
+   */
+  async open(onBusy: () => void, read?: Promise<SchemaRecord>): Promise<void> {
+    const schema = await this.#declare(false, read);
     if (isSettled(schema)) return;
     this.build().then(
       async () => this.#warn(this.#refusal(await this.#context.layout.schema(1))),
@@ -105,13 +108,13 @@ export class IndexUpkeep {
     return isRight;
   }
 
-  async #declare(isForced: boolean): Promise<SchemaRecord> {
+  async #declare(isForced: boolean, read?: Promise<SchemaRecord>): Promise<SchemaRecord> {
     const declared = [...this.#context.indexes, ...(this.#backlog ? [this.#backlog] : [])];
     const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
       declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
     const { layout, key, files } = this.#context;
     const [latest, mayReplace] = [await latestOf(this.#context), !this.#hasDeclared];
-    const schema = await layout.declare({ key, indexes: wanted, files, latest, mayReplace });
+    const schema = await layout.declare({ key, indexes: wanted, files, latest, mayReplace }, read);
     this.#hasDeclared = true;
     for (const each of declared) {
       const id = findIndex(schema, each)?.id;

@@ -267,12 +267,31 @@ export class MergeBarrier {
     return new (await loadApplier(store)).ChangeApplier(this.#context, this.#conflicts).run();
   }
 
-  /** Whether a merge may have delivered changes of rows. Reads that did not wait for them would show older rows. */
-  async mayHaveChanges(): Promise<boolean> {
+  /**
+   * Whether a merge may have delivered changes of rows. Reads that did not wait for them would show older rows. `opened`
+   * resolves when the schema is known.
+   */
+  async mayHaveChanges(opened: Promise<unknown>): Promise<boolean> {
     // A collection is opened again whenever its schema is reported. The background work follows the merges by then.
     const isFollowed = this.#pass?.isDone === true && !this.#pass.isStale;
     if (isFollowed && this.history[0] === this.#lineage) return false;
-    return (await this.#readNote(LATEST)) !== null;
+    if (this.#pass) return (await this.#readNote(LATEST)) !== null;
+    // Most collections have never met a merge. These reads show that, and so spare the first write two round trips.
+    const { store, layout } = this.#context;
+    const [latest, history, foundings] = await Promise.all([
+      this.#readNote(LATEST),
+      this.#readHistory({}),
+      unlessWithoutCopy(store, layout.foundings(), []),
+      opened,
+    ]);
+    const [only, other] = foundings;
+    const isUnmerged = latest === null && history[1] === null && history[0] === this.#lineage;
+    if (isUnmerged && only && !other && layout.rowsOf(only) === layout.rows && !this.#pass) {
+      const [rows, done] = [layout.rows, Promise.resolve()];
+      this.#pass = { history: JSON.stringify(history), rows, done, isStale: false, isDone: true };
+      this.#complete = rows;
+    }
+    return latest !== null;
   }
 
   /** Null without a copy of the key, because a merge would have written it. */

@@ -69,8 +69,16 @@ export class Salvage {
     this.#recoveries = undefined;
   }
 
-  /** Replaces damaged maps. If rows have to be moved, it returns what to pass to `end` after that, and otherwise null. */
-  async begin(): Promise<string | null> {
+  /** Whether the last `begin` has found no recovery, and so has left the schema alone. */
+  get isNeedless(): boolean {
+    return this.#recoveries?.length === 0;
+  }
+
+  /**
+   * Replaces damaged maps, but not before `earlier` has ended. If rows have to be moved, it returns what to pass to `end`
+   * after that, and otherwise null.
+   */
+  async begin(earlier: Promise<unknown>): Promise<string | null> {
     const { store } = this.#layout;
     const askedIn = this.#lineage;
     const recoveries = this.#recoveries ?? (await readRecoveries(store));
@@ -80,6 +88,7 @@ export class Salvage {
       this.#knownCount = 0;
       return null;
     }
+    await earlier;
     for (;;) {
       const state = await this.#readState({});
       const due = recoveries.filter(({ id }) => !state.checked.includes(id));
