@@ -254,6 +254,8 @@ export class ServerBootstrap implements PageBootstrap {
     const lease = await this.#client.hello(signal, { isThorough });
     this.#issued.set(lease);
     this.#pageTunnels.isOffered = lease.hasTunnels;
+    const known = this.#ice === this.#issued ? lease.iceServers : this.#ice;
+    this.#pageTunnels.hasIceServers = known instanceof IceCache || known.length > 0;
     this.#isShared = lease.isShared;
     // Renewed even while no link needs them: the server may be away when one does.
     this.#cancelRenewal();

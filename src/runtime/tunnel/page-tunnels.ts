@@ -16,6 +16,8 @@ const CALL_MS = 5_000;
 export class PageTunnels {
   /** Whether the server's last hello has offered tunnels. */
   isOffered = false;
+  /** Whether the page's links have a STUN or TURN server. */
+  hasIceServers = true;
   readonly #options: TunnelSocketOptions;
   #socket: TunnelSocket | null = null;
 
@@ -23,9 +25,13 @@ export class PageTunnels {
     this.#options = options;
   }
 
-  /** How long a new link waits for WebRTC alone: not at all in a page that needs a tunnel for another one. */
+  /**
+   * How long a new link waits for WebRTC alone: not at all in a page that needs a tunnel for another one, or has no ICE
+   * server to find a route to another network. A server on plain HTTP serves one machine or network, which needs none.
+   */
   get headStartMs(): number {
-    return this.#socket?.hasTunnels ? 0 : HEAD_START_MS;
+    const lacksRoutes = !this.hasIceServers && this.#options.url.startsWith('https:');
+    return lacksRoutes || this.#socket?.hasTunnels ? 0 : HEAD_START_MS;
   }
 
   /** Opens a tunnel, and resolves to what `use` makes of it. Rejects with `TabringError` `unreachable` or `aborted`. */

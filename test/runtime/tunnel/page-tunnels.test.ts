@@ -88,6 +88,28 @@ describe('the websocket of tunnels', () => {
     expect(ends).to.deep.equal(['failed']);
   });
 
+  it('is called at once behind TLS without ICE servers, and otherwise after a head start', async () => {
+    const isCalledAtOnce = async (url: string, hasIceServers: boolean): Promise<boolean> => {
+      const clock = new SteppedClock();
+      const tunnels = Object.assign(new PageTunnels({ url, network: 'net', clock }), {
+        hasIceServers,
+      });
+      const [direct, tunnel] = [new Promise<never>(() => {}), { close() {} }];
+      let isCalled = false;
+      const call = async () => ((isCalled = true), tunnel);
+      const first = tunnels.race(direct, call, new AbortController().signal);
+      clock.advance(0);
+      await nextTask();
+      const isEarly = isCalled;
+      clock.advance(700);
+      expect(await first).to.equal(tunnel);
+      return isEarly;
+    };
+    expect(await isCalledAtOnce('https://server', false)).to.equal(true);
+    expect(await isCalledAtOnce('https://server', true)).to.equal(false);
+    expect(await isCalledAtOnce('http://server', false)).to.equal(false);
+  });
+
   it('stays if the server answers, and only the called page is silent', async () => {
     const { clock, call, socket } = await setUp();
     void call();
