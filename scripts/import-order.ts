@@ -34,7 +34,10 @@ const PUBLIC = new Set([
   ...Object.values(tsconfig.compilerOptions.paths).flatMap(paths => paths.map(posix.normalize)),
   // What the elements of all layers share, and the English texts that only a layer's elements load.
   'src/elements/shared/base-element.ts',
+  'src/elements/shared/custom-element.ts',
   'src/elements/shared/follow-text.ts',
+  'src/elements/shared/ring-controller.ts',
+  'src/elements/shared/theme.ts',
   'src/elements/shared/window-of.ts',
   'src/elements/texts/access.ts',
   'src/elements/texts/history.ts',

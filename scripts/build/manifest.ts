@@ -42,7 +42,7 @@ export function elementSources(): Map<string, string> {
   return new Map(paths.toSorted().map(path => [path, readFileSync(join(ROOT, path), 'utf8')]));
 }
 
-/** The content of `custom-elements.json`. The package has no sources, so each element is listed under its entry. */
+/** The content of `custom-elements.json`. The package has no sources, so each element is listed under its first entry. */
 export function createManifest(): Manifest {
   const files = Array.from(elementSources(), ([path, text]) =>
     ts.createSourceFile(path, text, ts.ScriptTarget.ES2022, true),
@@ -51,9 +51,12 @@ export function createManifest(): Manifest {
   const elements = modules
     .flatMap(module => module.declarations)
     .filter(({ tagName }) => tagName !== undefined);
+  const unlisted = new Set(elements);
   const entries = Object.entries(ENTRIES).flatMap(([name, source]) => {
     const names = modules.find(({ path }) => path === source)?.exports.map(each => each.name);
-    const own = elements.filter(element => names?.includes(element.name));
+    const own = elements.filter(
+      element => names?.includes(element.name) && unlisted.delete(element),
+    );
     return own.length > 0 ? [describeEntry(`dist/${name}.js`, own)] : [];
   });
   return { schemaVersion, modules: entries };

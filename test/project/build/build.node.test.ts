@@ -134,6 +134,26 @@ describe('the build', () => {
     expect(importsOf('files-worker.js').files.join(' ')).not.to.match(/chunks\/(ring|base)-/);
   });
 
+  it('defines only the elements of the entries that a page imports', async () => {
+    const tagsOf = async (...entries: string[]): Promise<string[]> => {
+      const root = join(folder, 'page-of-elements');
+      mkdirSync(root, { recursive: true });
+      cpSync(join(ROOT, 'package.json'), join(root, 'package.json')); // It says which files have effects.
+      cpSync(join(DIST, 'chunks'), join(root, 'dist/chunks'), { recursive: true });
+      for (const name of entries) cpSync(join(DIST, name), join(root, 'dist', name));
+      const contents = entries.map(name => `import './dist/${name}';`).join('');
+      const { outputFiles } = await esbuild({
+        stdin: { contents, resolveDir: root },
+        ...{ packages: 'external', bundle: true, format: 'esm', write: false },
+      });
+      const definitions = outputFiles[0]!.text.matchAll(/customElement\w*\("([\w-]+)"\)/g);
+      return Array.from(definitions, ([, tag]) => tag!);
+    };
+    const few = await tagsOf('elements-status.js', 'collections-outbox.js');
+    expect(few).to.have.members(['tab-ring', 'ring-status', 'ring-outbox']);
+    expect(await tagsOf('collections-elements.js')).to.include.members([...few, 'ring-view']);
+  });
+
   it('gives esbuild no cause for a warning', async () => {
     const { warnings } = await esbuild({
       entryPoints: Object.keys(ENTRIES).map(name => join(DIST, `${name}.js`)),

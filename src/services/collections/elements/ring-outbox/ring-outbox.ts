@@ -1,8 +1,10 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit';
 import { property } from 'lit/decorators.js';
 import { repeat } from 'lit/directives/repeat.js';
-import { controls, customElement, RingController, theme } from '../../../../elements/index.ts';
 import { BaseElement } from '../../../../elements/shared/base-element.ts';
+import { customElement } from '../../../../elements/shared/custom-element.ts';
+import { RingController } from '../../../../elements/shared/ring-controller.ts';
+import { controls, theme } from '../../../../elements/shared/theme.ts';
 import { OUTBOX_TEXTS } from '../../../../elements/texts/outbox.ts';
 import { Translator } from '../../../../elements/texts/translator.ts';
 import type { Tabring } from '../../../../index.ts';

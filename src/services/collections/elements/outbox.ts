@@ -1,0 +1,2 @@
+// Unlike `index.ts`, this defines no other element.
+export { RingOutbox, type DescribeAction } from './ring-outbox/ring-outbox.ts';
