@@ -1,1 +1,1 @@
-export { afterFirstRows, noteFirstRows } from '../runtime/first-rows.ts';
+export { afterFirstRows, noteFirstRows, soonNeeded } from '../runtime/first-rows.ts';

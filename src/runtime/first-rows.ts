@@ -12,6 +12,9 @@ const HEAD_START_MS_MAX = 1_000;
 /** Null unless the page's peer is waiting to start. */
 let headStart: { readonly reads: Promise<unknown>[]; readonly over: Promise<void> } | null = null;
 
+/** Imports that the page's first calls will probably need. They travel while `join` waits for a vault. */
+export const soonNeeded = new Set<() => Promise<unknown>>();
+
 /** The page has begun to read the first rows of a collection. */
 export function noteFirstRows(read: Promise<unknown>): void {
   headStart?.reads.push(read);

@@ -13,7 +13,7 @@ import { checkBrowser } from '../../runtime/platform.ts';
 import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import { pageKeyMemory, secretChanged, standingOf } from '../../runtime/secrets/key-memory.ts';
 import type { Session } from '../../runtime/session-contract.ts';
-import { PageSession } from '../../runtime/session.ts';
+import { loadVaultParts, PageSession } from '../../runtime/session.ts';
 import { afterForget, watchForget } from '../../runtime/store/forget-notice.ts';
 import { storagePrefixOf } from '../../runtime/store/layer-storage.ts';
 import { readOfflineMark, writeOfflineMark } from '../../runtime/store/offline-store.ts';
@@ -78,7 +78,8 @@ export const PAGE_PLATFORM: Platform = {
     checkBrowser();
     return checkOptions(options);
   },
-  async load({ signaling }) {
+  async load({ signaling, vault }) {
+    if (vault) loadVaultParts();
     if (signaling !== null) await signalingPart.load();
   },
   async prepare(options, signal) {

@@ -3,7 +3,7 @@ import type { LateCode } from '../kernel/late.ts';
 import type { Change, PeerId, PeerRef } from '../kernel/machine.ts';
 import { UsualTime } from '../kernel/usual-time.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
-import { isReunionKey } from '../replication/lineage/reunions.ts';
+import { isReunionKey } from '../replication/lineage/origins-key.ts';
 import { PART_PREFIX } from '../replication/locks/part-prefix.ts';
 import type { Part } from '../replication/locks/lock-table.ts';
 import type { SettledOf } from '../replication/locks/settled.ts';

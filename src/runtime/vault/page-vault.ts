@@ -29,7 +29,7 @@ type PageVaultOptions = PagePeerOptions &
      * If this folder imported code of the core beyond its kernel, the bundler would split every page's first file into many,
      * at a cost of 10 kB. So the session passes that code in.
      */
-    readonly code: { readonly HostedPeer: typeof HostedPeer; readonly openStore: typeof openStore };
+    readonly code: () => Promise<{ HostedPeer: typeof HostedPeer; openStore: typeof openStore }>;
   };
 
 /** Connects a session of a page to its network's vault. */
@@ -79,9 +79,10 @@ function connect(url: string, listener: Parameters<VaultSite['connect']>[0]): Va
 }
 
 async function runPeer(
-  { network, clock, iceServers, version, secret, page, own, code }: PageVaultOptions,
+  { network, clock, iceServers, version, secret, page, own, code: load }: PageVaultOptions,
   { store, profile, config, signal, onEvent, onFailed }: VaultPeerOptions,
 ): Promise<VaultPeer> {
+  const code = await load();
   const image = await code.openStore(store);
   throwIfAborted(signal);
   const run = new code.HostedPeer({

@@ -128,6 +128,14 @@ describe('the build', () => {
     expect(files.join(' ')).not.to.match(/chunks\/(peer|ring-backend|offline)-/);
   });
 
+  it("lets a page open its vault's socket before the code of the peer has arrived", () => {
+    const names = readdirSync(join(DIST, 'chunks')).filter(name => name.startsWith('page-vault-'));
+    const { files } = importsOf(...names.map(name => `chunks/${name}`));
+    expect(files.join(' '))
+      .to.match(/chunks\/vault-client-/)
+      .and.not.to.match(/chunks\/peer-/);
+  });
+
   it('loads no code of a ring for a client or the service worker', () => {
     expect(importsOf('index.js').files.join(' ')).to.match(/chunks\/ring-/);
     expect(importsOf('client.js', 'collections.js').files.join(' ')).not.to.match(/chunks\/ring-/);

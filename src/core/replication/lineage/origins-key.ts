@@ -1,3 +1,4 @@
+import { partitionKey } from '../content/sort-key.ts';
 import { RESERVED_KEY_PREFIX } from './lineage-tag.ts';
 
 const PREFIX = `${RESERVED_KEY_PREFIX}origins/`;
@@ -25,6 +26,13 @@ export function unknownKey(slot: number): string {
 /** Whether the key is that of any of a slot's own records. */
 export function isOriginsKey(key: string): boolean {
   return key.startsWith(PREFIX);
+}
+
+/** See `reunions.ts`. It is named here, so that the code of a vault loads without that of the peer. */
+export const REUNIONS = partitionKey('tabring/reunions');
+
+export function isReunionKey(key: string): boolean {
+  return key.startsWith(REUNIONS);
 }
 
 /** The slot that a key of this kind names, and in which it is stored; null for all other keys. */

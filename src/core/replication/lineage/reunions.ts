@@ -1,15 +1,15 @@
 import * as v from 'valibot';
 import { decode, encode } from '../../kernel/codec.ts';
-import { partitionKey } from '../content/sort-key.ts';
 import { lineage, type Lineage } from '../views/view.ts';
 import { nameOf } from './lineage-tag.ts';
+import { REUNIONS } from './origins-key.ts';
 
 /**
  * The partition `tabring/reunions` tells applications that another network has been merged into this one key by key, so
  * that data which is derived from other keys may need repair. Its contents describe one network, and are never put back
  * into another.
  */
-const PARTITION = partitionKey('tabring/reunions');
+const PARTITION = REUNIONS;
 
 type Note = { readonly key: string; readonly value: Uint8Array };
 
@@ -53,8 +53,4 @@ export function awaitedNote(awaited: readonly Lineage[]): Note {
 export function awaitedIn(value: Uint8Array | null | undefined): Lineage[] {
   const parsed = v.safeParse(v.array(lineage), value && decode(value)?.value);
   return parsed.success ? parsed.output : [];
-}
-
-export function isReunionKey(key: string): boolean {
-  return key.startsWith(PARTITION);
 }

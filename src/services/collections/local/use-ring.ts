@@ -1,4 +1,4 @@
-import { afterFirstRows } from '../../../kit/first-rows.ts';
+import { afterFirstRows, soonNeeded } from '../../../kit/first-rows.ts';
 import type { RingBackend } from '../ring/ring-backend.ts';
 import type { RowContext, Use } from '../support/backend.ts';
 import { onDemand } from '../support/on-demand.ts';
@@ -6,6 +6,7 @@ import { perStore } from '../support/store.ts';
 
 const load = () => afterFirstRows().then(() => import('../ring/ring-backend.ts'));
 const loadBackend = /* @__PURE__ */ onDemand(load);
+soonNeeded.add(load);
 
 type Module = Awaited<ReturnType<typeof load>>;
 

@@ -2,8 +2,7 @@ import { decode } from '../../../kernel/codec.ts';
 import { PARTITION_PREFIX, partitionOf } from '../../content/partition-key.ts';
 import { knownNameOf, toElement, toldKey, toSortKey } from '../../content/sort-key.ts';
 import { RESERVED_KEY_PREFIX } from '../lineage-tag.ts';
-import { isOriginsKey } from '../origins-key.ts';
-import { isReunionKey } from '../reunions.ts';
+import { isOriginsKey, isReunionKey } from '../origins-key.ts';
 import { INBOX_PREFIX, ROW_TRAILS_PREFIX } from './names.ts';
 
 /*

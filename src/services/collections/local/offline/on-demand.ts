@@ -1,5 +1,5 @@
 import type { Environment } from '../../../../index.ts';
-import { noteFirstRows } from '../../../../kit/first-rows.ts';
+import { noteFirstRows, soonNeeded } from '../../../../kit/first-rows.ts';
 import { offlineFiles } from '../../../../kit/offline-files.ts';
 import { outboxFlushes } from '../../../../kit/outboxes.ts';
 import { testHook, type OutboxReport } from '../../../../kit/test-hook.ts';
@@ -13,7 +13,10 @@ import { isInDraft, isReopened } from './copy/drafting.ts';
 import type { Engine } from './engine.ts';
 import type { OfflineCollection } from './offline-collection.ts';
 
-const loadEngine = /* @__PURE__ */ onDemand(() => import('./engine.ts'));
+const importEngine = () => import('./engine.ts');
+const loadEngine = /* @__PURE__ */ onDemand(importEngine);
+soonNeeded.add(importEngine);
+
 const engines = new WeakMap<PartitionStore, Promise<Engine>>();
 const loaded = new WeakMap<PartitionStore, Engine>();
 
