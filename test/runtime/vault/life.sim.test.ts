@@ -179,15 +179,15 @@ describe('a vault', () => {
     'drops a deleted value from its log at the first visit a day later',
     inHome(async home => {
       const ann = await home.open();
-      await ann.put('private', noise(home, 50_000));
+      await ann.put('private', noise(home, 15_000)); // Too little to begin a compaction.
       await ann.delete('private');
       await home.sim.sleep(5_000);
       home.sim.close(ann);
-      expect(logBytes(home)).to.be.above(50_000);
+      expect(logBytes(home)).to.be.above(15_000);
       await home.sim.sleep(DAY_MS);
       await home.open();
       await home.sim.sleep(2_000);
-      expect(logBytes(home)).to.be.below(20_000);
+      expect(logBytes(home)).to.be.below(10_000);
     }),
   );
 

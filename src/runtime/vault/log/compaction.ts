@@ -10,8 +10,11 @@ import type { LogSite } from './read-log.ts';
 import { PIECE_BYTES } from './record-cipher.ts';
 import type { Ask } from '../vault-connection.ts';
 
-/** A log may always be this large, so that a small one is not compacted all the time. */
+/** Beside larger blocks, a log may be this large, so that they are not rewritten all the time. */
 const SLACK_BYTES = 256 * 1024;
+
+/** A new device downloads the whole log, which takes about 1 kB for each short edit. Few blocks are cheap to rewrite. */
+const SMALL_SLACK_BYTES = 48 * 1024;
 
 /** During an import each compaction rewrites most blocks. So the log may then grow by this, and by half of the blocks. */
 const IMPORT_BYTES = 16 * 2 ** 20;
@@ -114,7 +117,8 @@ export class Compaction {
     const [{ head, content }, { environment }] = [this.#writer, this.#site];
     const isImporting =
       environment.now() < this.#importEndMs && this.#tailShare() < TAIL_SHARES.due;
-    if (content.bytesFrom(content.first) > this.#limitBytes(isImporting)) return true;
+    const slackBytes = isImporting ? SLACK_BYTES : this.#slackBytes;
+    if (content.bytesFrom(content.first) > this.#limitBytes(isImporting, slackBytes)) return true;
     // Another runner's clock may have been ahead.
     return head.deletedMs !== null && Math.abs(environment.wallMs() - head.deletedMs) >= DAY_MS;
   }
@@ -126,10 +130,16 @@ export class Compaction {
     return content.bytesFrom(head.compactsFrom) > share * this.#limitBytes(hasRoom);
   }
 
+  get #slackBytes(): number {
+    if (!this.#ask.hasBlobs) return SLACK_BYTES;
+    const { storedBytes } = this.#writer.content.blocks.totals;
+    return Math.min(Math.max(SMALL_SLACK_BYTES, 2 * storedBytes), SLACK_BYTES);
+  }
+
   /** The size of the log at which a compaction begins. Every visit reads the whole log, so it is kept short. */
-  #limitBytes(isImporting: boolean): number {
+  #limitBytes(isImporting: boolean, slackBytes = SLACK_BYTES): number {
     const { liveBytes, blocks } = this.#writer.content;
-    const baseBytes = SLACK_BYTES + 2 * liveBytes.others;
+    const baseBytes = slackBytes + 2 * liveBytes.others;
     if (!this.#ask.hasBlobs) return baseBytes + 2 * liveBytes.tails;
     const { bytes, storedBytes } = blocks.totals;
     if (!isImporting) return baseBytes + storedBytes / 8;

@@ -69,4 +69,22 @@ describe('the round trips of an offline collection in a vault (simulated)', () =
       expect(await tripsOf(home, () => editorOf(back)('salt')), 'return').to.be.at.most(6);
     }),
   );
+
+  it(
+    'are not spent on a second socket for a list of 200 names, which takes under 80 kB',
+    inHome(async home => {
+      const { vault } = home.sim;
+      const ann = await home.open();
+      const add = editorOf(ann);
+      for (let at = 0; at < 10; at++) await add(`item ${at}`, 20);
+      await home.sim.sleep(2_000);
+      await home.night(ann);
+      const [admit, sentBytes] = [vault.server.add.bind(vault.server), vault.sentBytes];
+      let socketCount = 0;
+      vault.server.add = tab => (socketCount++, admit(tab));
+      expect(await itemsOf(await home.open()).localRows()).to.have.length(200);
+      expect(vault.sentBytes - sentBytes).to.be.below(80_000);
+      expect(socketCount).to.equal(1);
+    }),
+  );
 });
