@@ -50,6 +50,11 @@ export const historyArea: Area = {
         replacement: `undefined`,
         why: 'After an erasure, a revert takes back only a part of an action.',
       },
+      'revert-compares-values-only': {
+        source: `if (hasWritten) await checkLaterEdits(`,
+        replacement: `if (!hasWritten) await checkLaterEdits(`,
+        why: 'A revert overwrites a later edit that has set the same value.',
+      },
     },
   }),
 };

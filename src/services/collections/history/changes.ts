@@ -1,4 +1,5 @@
 import type { Value } from '../../../index.ts';
+import { isRecord, kindOf } from '../../../kit/checks.ts';
 import { attachmentsOf } from '../model/attachment.ts';
 import { VERSION, versionOf, type RowId, type StoredRow } from '../model/index-entry.ts';
 import { visible, type RowValidator } from '../model/schema/row-validator.ts';
@@ -14,6 +15,9 @@ const UNCHANGED_BYTES_MAX = 256;
 /** A summary keeps so much of a text. */
 const SHORT_CHARS = 80;
 
+/** A stand-in keeps so much of a text, so that a date or an id stays whole. */
+const STAND_IN_CHARS = 40;
+
 /** The stored form of a `HistoryChange`. Its rows lack their key field. */
 export type StoredChange = {
   readonly of: string;
@@ -24,9 +28,9 @@ export type StoredChange = {
   /** A deleted row keeps its creation id, so that pending edits apply to it again after a revert. */
   readonly before?: StoredRow;
   readonly after?: StoredRow;
-  /** The unchanged fields that are kept, and the names of the others. */
+  /** The unchanged fields that are kept, and a stand-in for each of the others. */
   readonly same?: StoredRow;
-  readonly omitted?: readonly string[];
+  readonly omitted?: StoredRow;
   /** The files that the row has lost. The entry pins them. */
   readonly files?: readonly string[];
   readonly isCascade?: true;
@@ -67,8 +71,21 @@ export async function storedChange(
   return {
     ...{ ...row, before: pick(old, fields), after: pick(own, fields) },
     ...(others.length > omitted.length && { same }),
-    ...(omitted.length > 0 && { omitted }),
+    ...(omitted.length > 0 && { omitted: standIns(pick(own, omitted)) }),
   };
+}
+
+/** Short values of the same kinds. An `upgrade` can work on them after the row has lost these fields. */
+function standIns(fields: StoredRow): StoredRow {
+  const short = (value: Value): Value => {
+    if (typeof value === 'string') return value.slice(0, STAND_IN_CHARS).toWellFormed();
+    if (value instanceof Uint8Array) return new Uint8Array();
+    if (Array.isArray(value)) return [];
+    if (!isRecord(value)) return value;
+    const inner = standIns(value as StoredRow);
+    return sizeOf(inner) <= UNCHANGED_BYTES_MAX ? inner : {};
+  };
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, short(value)]));
 }
 
 /** The fields for which the shorter ones leave no room. */
@@ -105,15 +122,17 @@ export function briefChange({ of, id, before, after, isCascade }: StoredChange):
 
 /**
  * The rows of a change in this page's version. The fields that an update has omitted are taken from `present`, the row as
- * it is now. Throws `invalid-row` if the upgrade fails.
+ * it is now. If an upgrade has renamed one or changed its kind, its stand-in is used. Throws `invalid-row` if the upgrade
+ * fails.
  */
 export async function currentRows(
   change: StoredChange,
   validator: RowValidator,
   present: StoredRow = {},
 ): Promise<Rows> {
-  const { id, key = 'id', version = 0, same, omitted = [] } = change;
-  const rest = { ...pick(present, omitted), ...same, [key]: id };
+  const { id, key = 'id', version = 0, same, omitted = {} } = change;
+  const kept = Object.keys(omitted).filter(one => kindOf(present[one]) === kindOf(omitted[one]));
+  const rest = { ...omitted, ...pick(present, kept), ...same, [key]: id };
   const current = async (fields: StoredRow | undefined): Promise<StoredRow | undefined> =>
     fields && validator.current({ ...rest, ...fields, ...(version > 0 && { [VERSION]: version }) });
   const [after, before] = [await current(change.after), await current(change.before)];
@@ -125,7 +144,7 @@ export async function currentRows(
 
 /** A change as the application reads it. `rows` are its `currentRows`, if this page can make them. */
 export function shownChange(change: StoredChange, rows: Rows | null): HistoryChange {
-  const { of: collection, id, key = 'id', same, omitted = [], isCascade = false } = change;
+  const { of: collection, id, key = 'id', same, omitted = {}, isCascade = false } = change;
   const shown = (row: StoredRow | undefined): StoredRow =>
     row && !change.isBrief ? visible(rows ? row : { [key]: id, ...same, ...row }) : {};
   const [before, after] = [shown((rows ?? change).before), shown((rows ?? change).after)];
@@ -133,7 +152,7 @@ export function shownChange(change: StoredChange, rows: Rows | null): HistoryCha
   const fields = changedFields(before, after);
   return {
     ...{ collection, id, type, before: pick(before, fields), after: pick(after, fields) },
-    ...{ unchanged: without(after, [...fields, ...omitted, key]), isCascade },
+    ...{ unchanged: without(after, [...fields, ...Object.keys(omitted), key]), isCascade },
   };
 }
 

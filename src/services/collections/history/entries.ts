@@ -26,7 +26,7 @@ import type { HistoryChange, HistoryEntry } from './types.ts';
  */
 
 export const SHARDS: readonly string[] = /* @__PURE__ */ Array.from('0123456789abcdef', shardOf);
-export const [DOUBT, ENTRY] = ['d', 'e'];
+export const [DOUBT, ENTRY, POINTER] = ['d', 'e', 'r'];
 const LARGE = 'f';
 
 /** A list of larger entries would block a slow line, and with it the tab's writes. */
@@ -74,7 +74,7 @@ export function digitsOf(timeMs: number): string {
 /** The prefix of the keys that list the entries of a row, or all entries. */
 export function prefixOf(row: Row | undefined): string {
   if (!row) return ENTRY;
-  return `r${hashOf([row.collection, row.id]).toString(36).padStart(10, '0')}`;
+  return POINTER + hashOf([row.collection, row.id]).toString(36).padStart(10, '0');
 }
 
 export function isOfRow({ of, id }: StoredChange, row: Row): boolean {

@@ -18,7 +18,7 @@ import { checks, CollectionError, invalid } from '../model/errors.ts';
 import type { RingBackend } from '../ring/ring-backend.ts';
 import { contexts, type RowContext } from '../support/backend.ts';
 import { environmentOf } from '../support/environment.ts';
-import { historians, inverse, type RowChange } from '../support/row-changes.ts';
+import { historians, inverse } from '../support/row-changes.ts';
 import { useIn } from '../support/row-steps.ts';
 import { leftSignal, pagesOf, type StoreTransaction } from '../support/store.ts';
 import { applyChangesIn } from '../undo/apply-changes.ts';
@@ -26,6 +26,7 @@ import { currentRows, type StoredChange } from './changes.ts';
 import * as entries from './entries.ts';
 import type { Row } from './entries.ts';
 import { follow } from './follow.ts';
+import { checkLaterEdits, type OwnChange } from './later-edits.ts';
 import { Recorder } from './recorder.ts';
 import type {
   HistoryObserveOptions,
@@ -146,7 +147,10 @@ export class History extends Resource {
       const changes = await Promise.all(entry.changes.map(change => this.#changeIn(tx, change)));
       this.#recorder.beginEdit(tx, { reverts: id });
       // `inverse` reverses the order, and the new entry is to name the rows in the same one.
-      return applyChangesIn(tx, inverse(changes.reverse()));
+      const undone = inverse(changes.map(({ current }) => current).reverse());
+      const hasWritten = await applyChangesIn(tx, undone);
+      if (hasWritten) await checkLaterEdits(this.#ring, { id, changes }, call);
+      return hasWritten;
     };
     return trackWrite(this.#ring, asService(this.#ring).transaction(work, call));
   }
@@ -203,10 +207,11 @@ export class History extends Resource {
   }
 
   /** A cascade also reaches collections that only other pages declare. */
-  async #changeIn(tx: StoreTransaction, change: StoredChange): Promise<RowChange> {
-    const context = await this.#context.use(rows => (rows as RingBackend).other(change.of));
-    const present = await useIn(context, tx)(rows => rows.get(change.id));
-    return { context, id: change.id, ...(await currentRows(change, context.validator, present)) };
+  async #changeIn(tx: StoreTransaction, stored: StoredChange): Promise<OwnChange> {
+    const context = await this.#context.use(rows => (rows as RingBackend).other(stored.of));
+    const present = await useIn(context, tx)(rows => rows.get(stored.id));
+    const rows = await currentRows(stored, context.validator, present);
+    return { stored, current: { context, id: stored.id, ...rows } };
   }
 }
 

@@ -97,6 +97,35 @@ describe('a revert', () => {
     }),
   );
 
+  for (const count of [1, 40]) {
+    it(`of ${count} rows waits for a later edit that has set the same values again`, () =>
+      withRings({ count: 1 }, async ([ring]) => {
+        const { events, log } = openClub(ring, 'Ann');
+        const rows = Array.from({ length: count }, (_, at) => ({ id: `${at}`, title: `${at}` }));
+        const idOf = async (write: Promise<unknown>) => (await write, (await newest(log)).id);
+        const setSeats = (seats: number) =>
+          idOf(
+            ring.transaction(tx =>
+              Promise.all(rows.map(({ id }) => events.in(tx).update(id, { seats }))),
+            ),
+          );
+        await events.insertAll(rows);
+        await setSeats(1);
+        const raised = await setSeats(2);
+        await log.revert(raised);
+        const redone = await idOf(log.revert((await newest(log)).id));
+        expect(await log.revert(redone), 'reverts that cancel each other').to.equal(true);
+        const again = await setSeats(2);
+        expect(await codeOf(log.revert(raised)), 'a second revert').to.equal('changed');
+        const deleted = await idOf(events.delete('0'));
+        const reused = await idOf(events.insert({ id: '0', title: 'New', seats: 2 }));
+        expect(await codeOf(log.revert(again)), 'a new row with the key').to.equal('changed');
+        expect(await events.get('0')).to.eql({ id: '0', title: 'New', seats: 2 });
+        for (const id of [reused, deleted, again]) expect(await log.revert(id)).to.equal(true);
+        expect(await events.get('0')).to.eql({ id: '0', title: '0', seats: 1 });
+      }));
+  }
+
   it('brings back a cascade into a collection that neither page records or declares', () =>
     withRings({ count: 2 }, async ([one, two]) => {
       const ann = openRows(one);
@@ -145,18 +174,21 @@ describe('a revert', () => {
       const text = 'long '.repeat(100);
       const first = collection(old, 'people');
       history(old, { of: [first] });
-      for (const id of ['a', 'b']) await first.insert({ id, first: 'Ann', last: 'Lee', text });
+      const row = { first: 'Ann', last: 'Lee', text, bio: text, tags: text };
+      for (const id of ['a', 'b']) await first.insert({ id, ...row });
       await first.update('a', { last: 'Kim' });
       await first.delete('b');
       const open = (ring: Tabring) =>
         collection(ring, 'people', {
           row: v.object({
             ...{ id: v.string(), name: v.string(), text: v.string() },
+            ...{ about: v.string(), tags: v.array(v.string()) },
             token: v.optional(v.number(), () => ring.environment.random()),
           }),
           version: 1,
           upgrade: (row: Record<string, string>) => ({
             ...{ id: row['id']!, text: row['text']!.trim() },
+            ...{ about: row['bio']!.trim(), tags: row['tags']!.split(' ') },
             name: `${row['first']} ${row['last']}`,
           }),
         });
@@ -169,6 +201,7 @@ describe('a revert', () => {
       expect(deletion!.changes[0]!.before).to.include({ name: 'Ann Lee' });
       for (const { id } of [deletion!, update!]) expect(await log.revert(id)).to.equal(true);
       expect((await people.where({}).all()).map(({ name }) => name)).to.eql(['Ann Lee', 'Ann Lee']);
+      expect(await people.get('a')).to.include({ about: text.trim() });
     }));
 
   it('is refused for a row that cannot be upgraded, whose deletion has succeeded', () =>

@@ -3,7 +3,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { HistoryEntry } from '../../../../src/services/collections/history/index.ts';
+import type { HistoryChange, HistoryEntry } from '../../../../src/services/collections/history/index.ts';
 import { direct } from './bulk.ts';
 import { allRowsOf, endOf, isSameFor, show } from './judge.ts';
 import { inverse, replay } from './model-bulk.ts';
@@ -50,8 +50,11 @@ export class Chronicle {
     await user.settle();
     const { rows } = judge;
     const start = () => tab.page.history.revert(entry.id).then(() => true);
+    const isOvertaken = overtakes(await this.#entries(), entry.id);
     const { code } = await direct(user, { type: 'revert' }, start, terms =>
-      replay(rows, inverse(entry.changes), terms),
+      replay(rows, inverse(entry.changes), terms).map(outcome =>
+        isOvertaken && !outcome.code && outcome.rows !== rows ? { rows, code: 'changed' } : outcome,
+      ),
     );
     if (code) judge.count('revert refused');
   }
@@ -90,6 +93,23 @@ export class Chronicle {
   #shown(row: Record<string, unknown>): Row {
     return this.#host.tab.page.shown(row);
   }
+}
+
+/** Whether an edit of the same field or the same whole row follows this entry, and has not been taken back. */
+function overtakes(newestFirst: readonly HistoryEntry[], id: string): boolean {
+  const standing: HistoryEntry[] = [];
+  const later = newestFirst.filter(entry => entry.id > id);
+  const isReverted = (one: HistoryEntry): boolean =>
+    later.some(other => other.reverts === one.id && !isReverted(other));
+  for (const entry of later) {
+    if (!isReverted(entry) && !later.some(one => one.id === entry.reverts)) standing.push(entry);
+  }
+  const own = newestFirst.find(entry => entry.id === id)!.changes;
+  const fieldsOf = ({ before, after }: HistoryChange) => Object.keys({ ...before, ...after });
+  const overlap = (a: HistoryChange, b: HistoryChange): boolean =>
+    a.id === b.id &&
+    (a.type !== 'update' || b.type !== 'update' || fieldsOf(a).some(f => fieldsOf(b).includes(f)));
+  return standing.some(({ changes }) => changes.some(a => own.some(b => overlap(a, b))));
 }
 
 function changesBetween(old: Rows, rows: Rows): Change[] {
