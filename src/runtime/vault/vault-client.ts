@@ -529,7 +529,12 @@ export class VaultClient {
     if (!log) return;
     // A runner on a new device cannot tell an older log. As the runner, this tab verifies it.
     if (!this.#runner && contradicts(log, memory.mark)) {
-      return this.#note?.status === 'starting' ? undefined : this.#claim();
+      if (this.#note?.status === 'starting') return;
+      // Many people open a changed link at once, and each claim would stop the vault. The follower claims if it must.
+      const isLater = log.mark.generation > (memory.mark?.generation ?? Infinity);
+      return isLater && this.#server?.format && this.copy.canFollow
+        ? this.copy.follow()
+        : this.#claim();
     }
     if (log.mark.number === before?.mark.number) return;
     // Only the log itself tells whether another run has continued the one that this browser has seen.

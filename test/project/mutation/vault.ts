@@ -12,6 +12,13 @@ export const vaultArea: Area = {
         why: 'The server confirms the answers of a replaced runner, and takes its writes.',
       },
     },
+    'src/runtime/vault/log/log-history.ts': {
+      'later-generation-has-all': {
+        source: `(sourcesOf(log).get(run) ?? -1) >= number`,
+        replacement: `Boolean([run, number])`,
+        why: "A tab follows a repaired log that lacks its browser's writes, and never delivers them.",
+      },
+    },
     'src/runtime/vault/log/fence.ts': {
       'answers-without-the-server': {
         source: `if (answers.length === 0) return effects;`,

@@ -43,6 +43,34 @@ function folderOf({ sim }: Home): unknown {
 
 describe('changeSecret', () => {
   it(
+    'lets the others open the new link together, and none of them interrupts the vault',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, ...others] = [await home.open(), await home.open(), await home.open()];
+      await ann.put('k', 1);
+      await sim.sleep(15_000);
+      for (const ring of others) sim.close(ring);
+      await sim.sleep(15_000);
+      home.secret = await change(ann);
+      await ann.put('k', 2);
+      await sim.sleep(COPY_MS);
+      const runners = new Set<unknown>();
+      ann.on('ringchange', () => runners.add(ann.snapshot().vault?.runner));
+      const back = await Promise.all(others.map(tab => home.open({}, tab)));
+      expect(await Promise.all(back.map(ring => ring.get('k')))).to.eql([2, 2]);
+      await sim.sleep(15_000);
+      expect([...runners]).to.eql([ann.id]);
+      // Their copies are of the new log, so one of them can bring it back alone.
+      await home.night(ann, ...back);
+      home.putBack();
+      const alone = await home.open({}, back[0]);
+      await until(home, () => alone.snapshot().vault?.status === 'unusable');
+      await alone.continueWithout({ forGood: true });
+      expect(await alone.get('k')).to.equal(2);
+    }),
+  );
+
+  it(
     'shuts the old secret out, and commits each pending edit once with the new one',
     inHome(async home => {
       const { sim } = home;

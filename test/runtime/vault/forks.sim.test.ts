@@ -1,5 +1,6 @@
 // The operator puts an older folder back, or loses it, and people work on both sides. The tabs are simulated.
 import { expect } from 'chai';
+import type { Tabring } from '../../../src/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
 import { long } from '../../support/scale.ts';
@@ -133,6 +134,35 @@ describe('a fork of a vault', () => {
       await bob.visit(workOf('Bob'));
       for (const one of [ann, cy]) await one.visit();
       expect(await outcome(home, 'both', 'one')).to.eql(MERGED);
+    }),
+  );
+
+  it(
+    'is found by a tab that does not run the vault, although the log has a later generation',
+    inHome(async home => {
+      const [ann, bob, cy] = [await home.open(), await home.open(), await home.open()];
+      await ann.put('first', 1);
+      await home.sim.sleep(15_000);
+      await home.night(ann, bob, cy);
+      const lastNight = home.sim.vault.log.copy();
+      const write = async (tab: Tabring | undefined, key: string): Promise<void> => {
+        const ring = await home.open({}, tab);
+        await ring.put(key, 1);
+        await home.sim.sleep(5_000);
+        await home.night(ring);
+      };
+      await write(ann, 'of Ann');
+      home.putBack(lastNight);
+      await write(bob, 'of Bob');
+      home.putBack(lastNight);
+      await write(cy, 'of Cy');
+      const runner = await home.open({}, bob);
+      await home.sim.sleep(15_000);
+      expect(home.sim.vault.log.replacedCount, 'the later generation').to.equal(1);
+      await home.open({}, ann);
+      await home.sim.sleep(30_000);
+      const keys = ['of Ann', 'of Bob', 'of Cy'];
+      expect(await Promise.all(keys.map(key => runner.get(key)))).to.eql([1, 1, 1]);
     }),
   );
 

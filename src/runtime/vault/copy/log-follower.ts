@@ -3,6 +3,7 @@ import type { StoredCopy } from './copy-write.ts';
 import { followLog } from '../log/follow-log.ts';
 import { VaultRefusal, type Mark } from '../frames.ts';
 import { isUnusable, type Log } from '../log/read-log.ts';
+import { releaseCopies } from './release-copies.ts';
 import type { Ask } from '../vault-connection.ts';
 import type { VaultSite } from '../vault-contract.ts';
 
@@ -45,6 +46,8 @@ export class LogFollower {
   #retryMs = -Infinity;
   #trustsCache = true;
   #hasOldServer = false;
+  /** Whether this tab has stored a new generation, and the copy of the former one is still there. */
+  #hasSpentCopy = false;
 
   constructor(site: VaultSite, ports: FollowerPorts) {
     this.#site = site;
@@ -76,6 +79,13 @@ export class LogFollower {
     [this.#log, this.#confirmed, this.#trustsCache] = [null, null, false];
   }
 
+  /** The tab's peer is in the log's lineage, so it needs no older copy to continue. Rejects if the disk fails. */
+  async releaseSpent(): Promise<void> {
+    if (!this.#hasSpentCopy || !this.#log) return;
+    await releaseCopies(this.#site, this.#log);
+    this.#hasSpentCopy = false;
+  }
+
   /** Rejects if the disk fails. */
   async advance(readNewest: () => Promise<StoredCopy | undefined>): Promise<void> {
     const { environment } = this.#site;
@@ -97,7 +107,9 @@ export class LogFollower {
     const copy = await readNewest();
     if (confirm(copy) || !mark || !ask?.hasBlobs || !this.#isDue(copy)) return;
     this.#connectedMs = Infinity; // A long download makes no other check.
-    const log = await this.#download(ask).finally(() => (this.#connectedMs = environment.now()));
+    const log = await this.#download(ask, copy).finally(
+      () => (this.#connectedMs = environment.now()),
+    );
     if (!log) return;
     const stored = await readNewest();
     confirm(stored);
@@ -119,11 +131,14 @@ export class LogFollower {
     return copy !== undefined || !isReading || nowMs >= this.#firstWantedMs + POSTPONE_MS;
   }
 
-  async #download(ask: Ask): Promise<Log | null> {
+  async #download(ask: Ask, copy: StoredCopy | undefined): Promise<Log | null> {
     const site = this.#site;
     const memory = this.#trustsCache ? site.memory : site.memory.viewOf(null);
     try {
-      this.#log = await followLog({ ...site, memory }, ask, { known: this.#log });
+      this.#log = await followLog({ ...site, memory }, ask, {
+        known: this.#log,
+        copied: copy?.mark,
+      });
       await memory.copies();
       site.memory.failure ??= memory.failure;
       return this.#log;
@@ -147,6 +162,7 @@ export class LogFollower {
       seen?.peer === end.peer
         ? seen.number < end.number
         : (seen?.generation ?? 0) <= end.generation;
+    this.#hasSpentCopy ||= !!seen && seen.generation < end.generation;
     if (isLater) memory.mark = end;
   }
 

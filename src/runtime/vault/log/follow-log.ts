@@ -1,4 +1,6 @@
+import type { Mark } from '../frames.ts';
 import { unusable, type Entry, type LogContent } from './log-content.ts';
+import { succeeds } from './log-history.ts';
 import { readBlocks, type BlobFault } from './read-blocks.ts';
 import { checkMark, GONE, headOf, keepLog, type Log, type LogSite } from './read-log.ts';
 import { addRecords, fetchRecords, isUnusable, readRecords } from './read-records.ts';
@@ -8,6 +10,8 @@ import { FETCH_BYTES, type Ask } from '../vault-connection.ts';
 type FollowOptions = {
   /** The result of the last call, unless that has rejected. */
   readonly known?: Log | null | undefined;
+  /** The end of the browser's copy, which may be ahead of its mark. */
+  readonly copied?: Mark | undefined;
   /** Gets each write that is added to `known`. */
   readonly onWrite?: (entries: readonly Entry[]) => void;
 };
@@ -19,7 +23,7 @@ type FollowOptions = {
 export async function followLog(
   site: LogSite,
   ask: Ask,
-  { known = null, onWrite }: FollowOptions = {},
+  { known = null, copied, onWrite }: FollowOptions = {},
 ): Promise<Log | null> {
   const { mark } = site.memory;
   let [log, fault]: [Log | null, BlobFault | null] = [known, null];
@@ -30,7 +34,10 @@ export async function followLog(
       if (!content) return null;
       log = { content, head: headOf(content) };
     }
-    checkMark(log, mark);
+    // A later generation that has all data of this browser needs no repair, and so no runner to compare the two.
+    const isSuccessor = !!mark && succeeds(log, mark);
+    if (!isSuccessor) checkMark(log, mark);
+    else if (copied && !succeeds(log, copied)) checkMark(log, copied);
     // A compaction deletes a block only after the log has stopped naming it.
     if (fault && log.content.blocks.names().includes(fault.name)) throw unusable(fault.cause);
     fault = await readBlocks(site, log.content, { ask, usesCache: true });

@@ -74,6 +74,11 @@ export function contains(log: Log, other: Log): boolean {
   return known === undefined ? last < (unlistedOf(log).get(other.head.peer) ?? 0) : known >= last;
 }
 
+/** Whether `log` is a later generation that was made from a log with this record. */
+export function succeeds(log: Log, { generation, run, number }: Mark): boolean {
+  return log.head.generation > generation && (sourcesOf(log).get(run) ?? -1) >= number;
+}
+
 /** The number of the last record of `log` whose state `other` contains too; null if there is none. */
 export function lastCommonRecord(log: Log, other: Log): number | null {
   const [known, runs, sources] = [historyOf(other), runsOf(log), sourcesOf(log)];

@@ -6,10 +6,10 @@ import type { Item } from '../../../core/replication/replica-message.ts';
 import { earlierKeys } from '../../secrets/keys.ts';
 import { TOKEN_COUNT_MAX } from '../frames.ts';
 import { inTasks } from '../log/in-tasks.ts';
-import { sourcesOf, sourcesRecord, unlistedRecord, type History } from '../log/log-history.ts';
+import { sourcesRecord, unlistedRecord } from '../log/log-history.ts';
 import type { Order, Plan } from './log-verdict.ts';
 import { stageLog } from '../log/new-log.ts';
-import { lastTagOf, type Log } from '../log/read-log.ts';
+import { lastTagOf } from '../log/read-log.ts';
 import { NO_STAMP, readStamps, runNamer, type Stamps } from '../log/stamps.ts';
 import type { Ask } from '../vault-connection.ts';
 import type { VaultSite } from '../vault-contract.ts';
@@ -58,20 +58,6 @@ export async function mendLog(site: VaultSite, ask: Ask, job: Job): Promise<void
   if (setsToken) await store.close();
   await store.commit(replaces, setsToken ? { token: site.keys.token, retired } : {});
   await store.close();
-}
-
-/** Deletes the browser's older copies that `log` has taken in. That of a restored network stays, as a retired store. */
-export async function releaseCopies(
-  { memory }: VaultSite,
-  log: Log,
-  spent: History = new Map(),
-): Promise<void> {
-  const known = new Map([...sourcesOf(log), ...spent]);
-  const [newest, ...older] = known.size > 0 ? await memory.copies() : [];
-  if (newest?.mark.peer !== log.head.peer) return;
-  for (const copy of older) {
-    if ((known.get(copy.mark.run) ?? 0) >= copy.mark.number) await memory.release(copy);
-  }
 }
 
 async function recordsOf(site: VaultSite, peer: PeerId, { plan, order }: Job): Promise<Change[]> {

@@ -35,7 +35,10 @@ export async function checkLaterEdits(
       const own = byRow.get(rowName(later.of, later.id));
       if (!own || !overlaps(own, later)) continue;
       const row = `the row ${JSON.stringify(later.id)} of ${later.of}`;
-      throw new CollectionError('changed', `${row} has been changed since, by the entry ${laterId}`);
+      throw new CollectionError(
+        'changed',
+        `${row} has been changed since, by the entry ${laterId}`,
+      );
     }
   }
 }

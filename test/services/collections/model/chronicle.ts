@@ -3,7 +3,10 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { HistoryChange, HistoryEntry } from '../../../../src/services/collections/history/index.ts';
+import type {
+  HistoryChange,
+  HistoryEntry,
+} from '../../../../src/services/collections/history/index.ts';
 import { direct } from './bulk.ts';
 import { allRowsOf, endOf, isSameFor, show } from './judge.ts';
 import { inverse, replay } from './model-bulk.ts';
