@@ -38,4 +38,29 @@ describe("the outbox's lock", () => {
     next.close();
     expect([hasRun, await lost]).to.eql([true, 'AbortError']);
   });
+
+  for (const [userAgent, expected] of [
+    ['Linux', 11],
+    ['Android', 2],
+  ] as const) {
+    it(`is taken after ${expected} unanswered calls by a visible page on ${userAgent}`, async () => {
+      let callCount = 0;
+      const after: Environment['after'] = (delayMs, callback) => {
+        if (delayMs <= 1_000) setTimeout(() => (++callCount, callback()));
+        return () => {};
+      };
+      const name = `tabring/${crypto.randomUUID()}`;
+      const [holder, next] = [1, 2].map(() => new OutboxLock(name, { after } as Environment));
+      const held = new Deferred<void>();
+      const lost = holder!.run(() => new Promise(() => held.reach())).catch(() => {});
+      await held.reached;
+      holder!.close();
+      await new Promise(resolve => setTimeout(resolve)); // The holder's own timer ends.
+      callCount = 0;
+      Object.defineProperty(navigator, 'userAgent', { value: userAgent, configurable: true });
+      await next!.run(() => lost).finally(() => Reflect.deleteProperty(navigator, 'userAgent'));
+      next!.close();
+      expect(callCount).to.equal(expected);
+    });
+  }
 });

@@ -1,12 +1,13 @@
 import type { Environment } from '../../../../../index.ts';
 import { heldLocks, waitForLock } from '../../../../../kit/locks.ts';
+import { isPhone } from '../../../../../kit/phone.ts';
 import { sleep } from '../../../../../kit/waiting.ts';
 
 /** A waiting tab calls the holder this often. Calls are counted and not timed, because a paused page has not listened. */
 const CALL_MS = 250;
 
-/** The holder counts as suspended after so many calls without an answer. */
-const SILENT_COUNT_MAX = 10;
+/** The holder counts as suspended after so many calls without an answer. Beside a phone's visible page, it is hidden. */
+const SILENT_COUNT_MAX = { usual: 10, besideVisible: 1 };
 
 /** A tab of a release up to 0.6.0 never answers. One that holds the lock for this long may be suspended. */
 const STEAL_AFTER_MS = 45_000;
@@ -80,7 +81,8 @@ export class OutboxLock {
       await sleep(this.#environment, CALL_MS, signal);
       if (signal.aborted || this.#isClosed) return;
       this.#channel.postMessage('ping');
-      if (++this.#silentCount <= SILENT_COUNT_MAX) continue;
+      const isInFront = typeof document !== 'undefined' && !document.hidden && isPhone();
+      if (++this.#silentCount <= SILENT_COUNT_MAX[isInFront ? 'besideVisible' : 'usual']) continue;
       this.#silentCount = 0;
       const held = await heldLocks(navigator.locks);
       const holder = held.find(({ name }) => name === this.#name)?.clientId;

@@ -1,0 +1,1 @@
+export { isPhone } from '../runtime/lifecycle/page-lifecycle.ts';
