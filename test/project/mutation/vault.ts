@@ -12,13 +12,6 @@ export const vaultArea: Area = {
         why: 'The server confirms the answers of a replaced runner, and takes its writes.',
       },
     },
-    'src/runtime/vault/log/log-history.ts': {
-      'later-generation-has-all': {
-        source: `(sourcesOf(log).get(run) ?? -1) >= number`,
-        replacement: `Boolean([run, number])`,
-        why: "A tab follows a repaired log that lacks its browser's writes, and never delivers them.",
-      },
-    },
     'src/runtime/vault/log/fence.ts': {
       'answers-without-the-server': {
         source: `if (answers.length === 0) return effects;`,
@@ -52,6 +45,11 @@ export const vaultForksArea: Area = {
   tests: ['test/runtime/vault/mishaps.sim.test.ts', 'test/runtime/vault/forks.sim.test.ts'],
   mutants: mutantsOf({
     'src/runtime/vault/log/log-history.ts': {
+      'later-generation-has-all': {
+        source: `(sourcesOf(log).get(run) ?? -1) >= number`,
+        replacement: `Boolean([run, number])`,
+        why: "A tab follows a repaired log that lacks its browser's writes, and never delivers them.",
+      },
       'every-log-contains-the-copy': {
         source: `const known = historyOf(log).get(run);`,
         replacement: `const known = historyOf(log).get(run) ?? last;`,
