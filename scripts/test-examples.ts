@@ -12,15 +12,25 @@ import { ROOT } from './root.ts';
 
 const STEP_MS = 5 * 60_000;
 
-/** Resolves to whether the command succeeded. */
+/** Resolves to whether the command succeeded. Its output is printed at its end, because others run beside it. */
 function run(
   cwd: string,
   [command = '', ...args]: readonly string[],
   env = process.env,
 ): Promise<boolean> {
-  const child = spawn(command, args, { cwd, env, stdio: 'inherit', timeout: STEP_MS });
-  child.on('error', error => console.error(`${command}: ${error.message}`));
-  return new Promise(resolve => child.on('close', code => resolve(code === 0)));
+  const child = spawn(command, args, { cwd, env, stdio: 'pipe', timeout: STEP_MS });
+  let output = '';
+  child.stdin.end();
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', (text: string) => (output += text));
+  }
+  child.on('error', error => (output += `${command}: ${error.message}\n`));
+  return new Promise(resolve =>
+    child.on('close', code => {
+      console.log(`\n${basename(cwd)}: ${[basename(command), ...args].join(' ')}\n${output}`);
+      resolve(code === 0);
+    }),
+  );
 }
 
 /**
@@ -41,14 +51,17 @@ async function testExamples(folder: string, names: readonly string[]): Promise<s
   if (!(await run(ROOT, pack))) return [...names];
   const env = { ...process.env, CHROME_PATH: await writeChromium(folder) };
   const copyOf = (name: string): string => join(folder, 'examples', name);
-  // Installing mostly waits for the registry. The tests need the cores, and run in turn.
+  // Installing mostly waits for the registry. Each test takes about one core, and has a port of its own.
   const areInstalled = await Promise.all(names.map(name => install(name, copyOf(name))));
   const test = [join(ROOT, '.ci/netns'), 'npm', 'test'];
   const failed: string[] = [];
-  for (const [i, name] of names.entries()) {
-    console.log(`\nexamples/${name}`);
-    if (!areInstalled[i] || !(await run(copyOf(name), test, env))) failed.push(name);
-  }
+  const queue = names.entries();
+  const testRest = async (): Promise<void> => {
+    for (const [i, name] of queue) {
+      if (!areInstalled[i] || !(await run(copyOf(name), test, env))) failed.push(name);
+    }
+  };
+  await Promise.all([testRest(), testRest()]);
   return failed;
 }
 
