@@ -436,7 +436,9 @@ export class VaultClient {
     const isStranded = status === 'running' && log && share > 0 && !peers.includes(log.mark.peer);
     // A tab that has gone offline still has the last note, but cannot learn anything.
     const isHeard = this.#connection?.isAnswering ?? false;
-    this.#strandedTicks = isStranded ? this.#strandedTicks + Number(isHeard) : 0;
+    // Nor can one that has not reached the vault's peer, which may take many seconds on a slow line.
+    const hasMet = !!this.#runner || !!(log && this.#site.own()?.peer.links.isOpen(log.mark.peer));
+    this.#strandedTicks = isStranded ? this.#strandedTicks + Number(isHeard && hasMet) : 0;
     this.#report(this.#note);
   }
 

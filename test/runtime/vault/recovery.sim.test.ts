@@ -202,6 +202,27 @@ describe('an intact vault', () => {
   );
 
   it(
+    'is not unusable for a tab that needs long to reach its peer after a repair',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, bob] = [await home.open(), await home.open()];
+      await ann.put('k', 1);
+      await sim.sleep(60_000);
+      await home.night(ann, bob);
+      home.putBack();
+      await (await home.open({}, bob)).continueWithout({ forGood: true });
+      await sim.sleep(10_000);
+      home.problems.length = 0;
+      sim.partition([[ann.id]]);
+      const again = await home.open({}, ann);
+      await sim.sleep(20_000);
+      sim.heal();
+      await sim.sleep(20_000);
+      expect([await again.get('k'), home.problems]).to.eql([1, []]);
+    }),
+  );
+
+  it(
     'moves to the older network if a new device has created it',
     inHome(async home => {
       const ann = await home.open({ vault: false });
