@@ -26,8 +26,8 @@ const [FIRST_PAUSE_MS, PAUSE_MS_MAX] = [250, 60_000];
 /** A page of a shard is swept in one transaction. It has at most the shard's 10,000 keys, and the pins of their files. */
 const SWEPT_COUNT = 100;
 
-/** An eviction ends with the entry that reaches this number of keys. */
-const EVICTED_KEYS_MAX = 4_000;
+/** An eviction ends with the entry that reaches its number of keys. Each takes seconds on a slow line, while edits wait. */
+const EVICTED_KEYS = { min: 16, max: 4_000 };
 
 const PROBE = ['tabring/history/room', 'probe'] as const;
 const PROBE_MS = 1_000;
@@ -78,7 +78,7 @@ export class Upkeep {
     );
   }
 
-  /** Deletes the oldest sixteenth of the history, and twice as much in each further round. Resolves to false if it is empty. */
+  /** Deletes the oldest sixteenth of the history, and four times as much in each further round. Resolves to false if it is empty. */
   evict(round: number): Promise<boolean> {
     return (this.#evicting ??= this.#evict(round).finally(() => (this.#evicting = null)));
   }
@@ -86,7 +86,10 @@ export class Upkeep {
   async #evict(round: number): Promise<boolean> {
     const { ring } = this.#ports;
     const keyCount = (await this.#sizesOf(SHARDS)).reduce((sum, { rows }) => sum + rows, 0);
-    const wanted = Math.min((keyCount / 16) * 2 ** round, EVICTED_KEYS_MAX);
+    const wanted = Math.min(
+      Math.max(keyCount / 16, EVICTED_KEYS.min) * 4 ** round,
+      EVICTED_KEYS.max,
+    );
     const oldest: Listed[] = [];
     let count = 0;
     const found = scan(ring, { prefix: ENTRY, reverse: false, count: wanted / 16 }, {});
