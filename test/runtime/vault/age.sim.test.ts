@@ -2,7 +2,11 @@
 import { expect } from 'chai';
 import { drive, type Drive } from '../../../src/apps/drive/index.ts';
 import { collection } from '../../../src/services/collections/index.ts';
+import { RingCopy } from '../../../src/services/collections/local/offline/copy/ring-copy.ts';
+import { Sender } from '../../../src/services/collections/local/offline/outbox/sender.ts';
+import { WaitingRoom } from '../../../src/services/collections/local/offline/waiting-room.ts';
 import { openFiles } from '../../../src/services/files/index.ts';
+import { restoredStubs } from '../../support/stubs.ts';
 import type { Book } from './group-life/book.ts';
 import { DAY_MS, Group, type Tab } from './group-life/group.ts';
 import { census } from './group-life/sizes.ts';
@@ -24,6 +28,35 @@ function leaveBeforeCommit({ sim }: Group, tab: Tab): Promise<void> {
   };
   return tab.visit(work, { stayMs: 0 });
 }
+
+describe('a page that opens on a slow line', () => {
+  const stubs = restoredStubs();
+
+  it(
+    'shows an edit as committed before the photo of the next one has arrived',
+    inGroup(async group => {
+      const [{ sim }, ann] = [group, group.addTab('Ann')];
+      // Both edits stay in the outbox. In the next visit the rows take a second, and the photo takes twenty.
+      stubs.replace(Sender.prototype, 'send', () => new Promise<never>(() => {}));
+      await ann.visit(async page => {
+        await page.add('plain');
+        await page.add('lunch', await page.addPhoto(1, 6_000));
+      });
+      stubs.restore();
+      const read = RingCopy.read.bind(RingCopy);
+      stubs.replace(RingCopy, 'read', (copies: readonly RingCopy[]) =>
+        sim.sleep(1_000).then(() => read(copies)),
+      );
+      stubs.replace(WaitingRoom.prototype, 'confirm', () => sim.sleep(20_000).then(() => null));
+      stubs.replace(WaitingRoom.prototype, 'isFresh', () => false);
+      const { box } = await ann.open();
+      await sim.sleep(12_000);
+      expect(box.state.pending).to.have.length(1);
+      await box.flush({ timeoutMs: 60_000 });
+      expect(box.state.rejected).to.eql([]);
+    }),
+  );
+});
 
 describe('an old folder', () => {
   it(

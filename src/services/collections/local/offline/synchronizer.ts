@@ -193,8 +193,8 @@ export class Synchronizer {
     const isRetry = this.#hasSendFailed;
     if (isRetry) await this.sender.receipts(meta, signal);
     this.#hasSendFailed = false;
-    const send: Send = pending =>
-      this.sender.send(pending, round).catch((error: unknown) => {
+    const send: Send = (pending, until) =>
+      this.sender.send(pending, round, until).catch((error: unknown) => {
         this.#hasSendFailed = true;
         if (!isRetry || signal.aborted) return unlessDiskFails(error);
         problem = error;

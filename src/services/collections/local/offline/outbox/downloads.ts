@@ -7,8 +7,11 @@ import type { Round, Sender, SenderPorts } from './sender.ts';
 /** While a copy arrives, the outbox is looked at this often. */
 const LOOK_MS = 250;
 
-/** Returns the actions that it has committed. */
-export type Send = (pending: readonly SavedAction[]) => Promise<readonly SavedAction[]>;
+/** Returns the actions that it has committed. After `until`, it no longer waits for their files. */
+export type Send = (
+  pending: readonly SavedAction[],
+  until?: Promise<unknown>,
+) => Promise<readonly SavedAction[]>;
 
 interface Sending {
   readonly round: Round;
@@ -64,7 +67,9 @@ export class Downloads {
     }
     do {
       const actions = pending();
-      const committed = actions.length > 0 ? await send(actions) : null;
+      // The page learns of earlier commits only when the round ends, so an upload must not prolong it.
+      const until = sent.length > 0 ? arrival : undefined;
+      const committed = actions.length > 0 ? await send(actions, until) : null;
       if (committed?.length === 0) break;
       sent.push(...(committed ?? []));
     } while (!(await within(environment, arrival, pending().length > 0 ? 0 : LOOK_MS, signal)));

@@ -77,13 +77,23 @@ export class Sender {
     return this.#held?.id === id ? meta.cancelled.includes(id) : this.knows(action, meta);
   }
 
-  /** Returns the actions that this call has committed. Rejects only with transient errors. */
-  async send(pending: readonly SavedAction[], round: Round): Promise<readonly SavedAction[]> {
+  /** Returns the actions that this call has committed. Rejects only with transient errors. See `Send`. */
+  async send(
+    pending: readonly SavedAction[],
+    round: Round,
+    until?: Promise<unknown>,
+  ): Promise<readonly SavedAction[]> {
     const { environment, mirror } = this.#ports;
     const whole = this.#batchOf(pending, round.meta);
     const hasFiles = !whole.failure && whole.actions.some(({ files }) => files?.[0]);
     const room = hasFiles && (await this.#ports.waitingRoom(true));
-    const batch = room ? await withFiles(whole, room, round.signal) : whole;
+    const none = (): Batch<SavedAction> => ({ ...whole, actions: [] });
+    const batch = room
+      ? await Promise.race([
+          withFiles(whole, room, round.signal),
+          ...(until ? [until.then(none, none)] : []),
+        ])
+      : whole;
     const [first] = batch.actions;
     if (!first) return [];
     const startMs = environment.now();
