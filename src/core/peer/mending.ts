@@ -15,7 +15,7 @@ import {
   staysKey,
   WHOLE,
 } from '../replication/lineage/lineage-tag.ts';
-import { RECOVERIES, SECRET_CHANGED } from '../replication/lineage/recoveries-key.ts';
+import { RECOVERIES, RETIREMENTS, SECRET_CHANGED } from '../replication/lineage/recoveries-key.ts';
 import { dateBefore } from '../replication/lineage/recovery.ts';
 import {
   AWAITED_KEY,
@@ -153,7 +153,12 @@ function endRecords(
     key: overKey(lineageOf(of)),
     value: Uint8Array.of(how),
   });
-  const ends = ended.map(one => end(one, discards(kept, one) ? RETIRED : LOSSY));
+  // A backup does not name the lineages that came after it, as with a changed secret. So layers need this row.
+  const retired = (of: RingTerms): Put[] => [
+    end(of, RETIRED),
+    { key: partitionKey(RETIREMENTS) + toElement(nameOf(lineageOf(of))), value: encode(true) },
+  ];
+  const ends = ended.flatMap(one => (discards(kept, one) ? retired(one) : end(one, LOSSY)));
   if (reason === 'restore') return [...ends, end(kept.terms, WHOLE)];
   const former = [...new Set(ended.map(one => nameOf(lineageOf(one))))];
   const record = encode({

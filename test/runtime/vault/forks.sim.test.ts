@@ -1,5 +1,7 @@
 // The operator puts an older folder back, or loses it, and people work on both sides. The tabs are simulated.
 import { expect } from 'chai';
+import * as Y from 'yjs';
+import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import type { Tabring } from '../../../src/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
@@ -220,6 +222,33 @@ describe('a new generation of a vault', () => {
     home.sim.vault.kbps.up = 500;
     return { ann, tab: await home.restore(snapshot) };
   }
+
+  it(
+    "ends an editor's document that a restore from before a changed link has taken back",
+    inHome(
+      async home => {
+        const type = async (ring: Tabring, text: string) => {
+          const provider = new TabringProvider(openDocuments(ring, 'notes'), 'note', new Y.Doc());
+          provider.awareness.destroy(); // Its timer runs in real time.
+          await provider.whenLoaded();
+          const reasons: string[] = [];
+          provider.on('ended', reason => reasons.push(reason));
+          provider.doc.getText().insert(0, text);
+          await home.sim.sleep(10_000);
+          return reasons;
+        };
+        const ann = await home.open();
+        await type(ann, 'kept');
+        const snapshot = await bytesOf(backUp(ann));
+        home.secret = await ann.changeSecret({ onSecret() {} });
+        await type(ann, 'taken back');
+        await home.night(ann);
+        await home.night(await home.open({}, await home.restore(snapshot)));
+        expect(await type(await home.open({}, ann), '')).to.eql(['restored']);
+      },
+      { hasEarlyJoins: true },
+    ),
+  );
 
   long(it)(
     'has a restore when its join resolves, even after the default timeout',
