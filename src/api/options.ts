@@ -148,6 +148,12 @@ export interface JoinOptions extends Omit<CallOptions, 'priority' | 'outside'> {
    */
   readonly vault?: boolean | undefined;
   /**
+   * For a page with offline collections and a vault. On a new device, `join` resolves as soon as it has downloaded and
+   * verified the vault's log, and the collections show its rows. As on later visits, `status` may then still be
+   * `'joining'`, and failures to reach other tabs are `problem` events. Only with the default `store`. Default false.
+   */
+  readonly localFirst?: boolean | undefined;
+  /**
    * If false, `join` rejects with `nobody-there` instead of founding the network when no other tab is there and this
    * browser was never in the network. This reveals a mistyped name or secret. Default true.
    */
@@ -198,6 +204,7 @@ export type CheckedOptions = Required<Pick<JoinOptions, 'network'>> & {
   readonly config: PeerConfig | null;
   readonly secret: string | Uint8Array | null;
   readonly vault: boolean;
+  readonly localFirst: boolean;
   readonly mayFound: boolean;
   readonly confirmClose: boolean;
   readonly version: string | null;
@@ -229,6 +236,7 @@ const KNOWN: Readonly<Record<keyof JoinOptions, true>> = {
   mayContinue: true,
   secret: true,
   vault: true,
+  localFirst: true,
   mayFound: true,
   version: true,
   onObstacle: true,
@@ -270,7 +278,8 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
   if (options.signalingToken !== undefined && options.role !== 'always-on') {
     throw invalid("signalingToken needs the role 'always-on'");
   }
-  const { confirmClose = true } = options;
+  const { confirmClose = true, localFirst = false } = options;
+  if (typeof localFirst !== 'boolean') throw invalid('localFirst must be a boolean');
   if (typeof confirmClose !== 'boolean') throw invalid('confirmClose must be a boolean');
   if (isInPage && store === 'indexeddb') checkPageStorage();
   return {
@@ -287,6 +296,7 @@ export function checkOptions(options: JoinOptions, { isInPage = true } = {}): Ch
     config: options.config ?? null,
     secret: checkSecret(options.secret),
     vault: checkVault(options, isInPage),
+    localFirst: localFirst && store === 'indexeddb',
     mayFound: options.mayFound ?? true,
     confirmClose: confirmClose && isInPage,
     version: checkVersion(options.version),

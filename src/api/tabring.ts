@@ -5,6 +5,7 @@ import type { Budget } from '../core/messaging/budgets.ts';
 import type { SurveyMember } from '../core/messaging/messaging-message.ts';
 import type { Tuning } from '../core/peer/tuning.ts';
 import type { Role } from '../core/ring/traits.ts';
+import { firstCopies } from '../runtime/first-rows.ts';
 import { Part } from '../runtime/part.ts';
 import { newSecret, RANDOM_BYTES } from '../runtime/secrets/generated-secret.ts';
 import { countUnsent, forgetNetwork } from '../runtime/store/forget-network.ts';
@@ -31,7 +32,7 @@ import { changeSecret, type ChangeSecretOptions } from './lifecycle/change-secre
 import { endVault } from './lifecycle/end-vault.ts';
 import { checkStored, type ForgetOptions, type PendingOptions } from './lifecycle/forget.ts';
 import { timeoutUnlessMoving } from './lifecycle/progress.ts';
-import type { Lineage, LineageChangeEvent } from './lifecycle/lineage.ts';
+import { lineageIdOf, type Lineage, type LineageChangeEvent } from './lifecycle/lineage.ts';
 import type { Metrics } from './monitoring/metrics.ts';
 import { reportPeer } from './monitoring/report-peer.ts';
 import { takeSnapshot } from './monitoring/take-snapshot.ts';
@@ -58,6 +59,9 @@ const portablePart = new Part(() => import('./lifecycle/portable.ts'));
 
 /** Only `tabring-member` needs it. */
 const inspectionPart = new Part(() => import('./monitoring/inspect-slots.ts'));
+
+/** How long the vault's data stays in memory for the offline collections of a new device. */
+const FIRST_COPY_MS = 30_000;
 
 let joinWith: typeof joinOn;
 
@@ -122,7 +126,8 @@ export class Tabring extends RingMessaging {
    * Joins the ring of this network, or founds it if no other tab is online.
    *
    * If this browser has offline collections of the network, the call resolves without waiting for a server or a peer.
-   * `status` is then `'joining'`, calls wait for the ring, and failures to reach it are `problem` events.
+   * `status` is then `'joining'`, calls wait for the ring, and failures to reach it are `problem` events. With
+   * `localFirst`, a new device does the same once it has the vault's data.
    *
    * @throws TabringError `invalid-argument`; `signaling-unreachable` or `signaling-invalid` when the signaling server
    *   fails and no tab of this browser is on the ring; `store-failed` or `store-full`; `unreachable` or
@@ -170,7 +175,12 @@ export class Tabring extends RingMessaging {
     const ring = new Tabring(parts);
     const mark = (mayBeEarly && parts.tab.offlineMark?.read()) || null;
     if (mark) parts.lineage.set(mark);
-    await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
+    const copy = await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
+    if (copy) {
+      if (!parts.lineage.isKnown) parts.lineage.onReady(copy.terms);
+      firstCopies.set(ring, { ...copy, lineage: lineageIdOf(copy.terms) });
+      platform.environment.after(FIRST_COPY_MS, () => firstCopies.delete(ring));
+    }
     tellMemoryOnly(ring);
     if (platform === PAGE_PLATFORM) reportRollbacks(ring, parts.tab.network, checked.label);
     return ring;

@@ -37,6 +37,7 @@ export interface ReactElements {
     | 'mayContinue'
     | 'secret'
     | 'vault'
+    | 'localFirst'
     | 'mayFound'
     | 'version'
     | 'timeoutMs'
@@ -51,6 +52,7 @@ export interface ReactElements {
     readonly 'on-majority-loss'?: TabRing['onMajorityLoss'];
     readonly 'continue-after-ms'?: number | string | undefined;
     readonly 'may-continue'?: 'true' | 'false' | undefined;
+    readonly 'local-first'?: 'true' | 'false' | undefined;
     readonly 'may-found'?: 'true' | 'false' | undefined;
     readonly 'confirm-close'?: 'true' | 'false' | undefined;
     readonly 'timeout-ms'?: number | string | undefined;

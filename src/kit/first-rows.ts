@@ -1,1 +1,1 @@
-export { afterFirstRows, noteFirstRows, soonNeeded } from '../runtime/first-rows.ts';
+export { afterFirstRows, firstCopies, noteFirstRows, soonNeeded } from '../runtime/first-rows.ts';

@@ -2,6 +2,7 @@ import type { TabringError } from '../core/kernel/errors.ts';
 import type { PeerId } from '../core/kernel/machine.ts';
 import type { AdoptionPhase, Hosted } from './adoption/adoption.ts';
 import type { DriverOptions, PeerDriver } from './driver.ts';
+import type { FirstCopy } from './first-rows.ts';
 import type { PeerStore, StoreImage } from './store/peer-store.ts';
 import type { VaultClient } from './vault/vault-client.ts';
 import type { KeptSlots } from '../core/replication/views/last-copies.ts';
@@ -63,6 +64,8 @@ export type SessionListener = Pick<DriverOptions, 'onEvent' | 'onMedia' | 'onPip
   onAdoption(peer: PeerId, phase: AdoptionPhase): void;
   /** The page has claimed the store of this peer. */
   onClaimed?(peer: PeerId): void;
+  /** If set, a new device downloads the vault's log at once. The promise resolves to null if that fails. */
+  readonly onFirstCopy?: ((arriving: Promise<FirstCopy | null>) => void) | undefined;
   /** Called when `hosted`, `holder` or the state of the vault has changed. */
   onHostedChanged(): void;
   /** The store refuses writes. Called again at each attempt to write, until `onStoreRoom`. */

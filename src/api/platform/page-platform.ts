@@ -78,9 +78,12 @@ export const PAGE_PLATFORM: Platform = {
     checkBrowser();
     return checkOptions(options);
   },
-  async load({ signaling, vault }) {
-    if (vault) loadVaultParts();
-    if (signaling !== null) await signalingPart.load();
+  async load({ signaling, vault, localFirst }) {
+    // No socket opens without these two small files, so they must not queue behind the peer's code.
+    if (vault) closedPart.load().catch(() => {}); // `prepare` reports a failure.
+    const loaded = signaling !== null && signalingPart.load();
+    if (vault) loadVaultParts(localFirst);
+    await loaded;
   },
   async prepare(options, signal) {
     await whenOpened(signal);

@@ -1,5 +1,8 @@
+import { decode } from '../kernel/codec.ts';
 import type { Change } from '../kernel/machine.ts';
+import type { Value } from '../kernel/value.ts';
 import { tableOf } from '../replication/content/item-table.ts';
+import { partitionKey, toSortKey, WHOLE } from '../replication/content/sort-key.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import { ViewGroups } from '../replication/replica-parts.ts';
 import { CopyStore } from '../replication/standby/copy-store.ts';
@@ -7,6 +10,7 @@ import { CopyTable } from '../replication/standby/copy-table.ts';
 import type { CopyItems, LogCopy } from '../replication/standby/log-copies.ts';
 import { Placement } from '../replication/views/placement.ts';
 import type { Lineage } from '../replication/views/view.ts';
+import type { RingTerms } from '../ring/ring-message.ts';
 import { openWrites } from './continuation.ts';
 import { placeIn, readRecords, type StoredContent } from './records.ts';
 
@@ -18,7 +22,7 @@ import { placeIn, readRecords, type StoredContent } from './records.ts';
  */
 export function layoutOfLog(
   content: StoredContent,
-): (Pick<LogCopy, 'views'> & { readonly lineage: Lineage }) | null {
+): (Pick<LogCopy, 'views'> & { readonly lineage: Lineage; readonly terms: RingTerms }) | null {
   const terms = placeIn(content)?.terms;
   if (!terms) return null;
   const { majority, slotCount } = new Placement(terms);
@@ -28,7 +32,7 @@ export function layoutOfLog(
   if (held.length < slotCount) return null;
   const views = new ViewGroups();
   for (const { slot, view } of held.sort((a, b) => a.slot - b.slot)) views.add(slot, view);
-  return { lineage: lineageOf(terms), views: views.toMessage() };
+  return { lineage: lineageOf(terms), terms, views: views.toMessage() };
 }
 
 /** The vault's vote commits a write, and its outcome may not be in the log yet. So the writes of its votes count. */
@@ -40,6 +44,21 @@ export function itemsOfLog(content: StoredContent): CopyItems | null {
   for (const item of openWrites(replicas.parts)) items.put(item);
   const collected = replicas.slots.filter(({ collected }) => collected > 0);
   return { items, floors: new Map(collected.map(({ slot, collected }) => [slot, collected])) };
+}
+
+/** The values of a partition by their sort keys, and the digest that its observers would have. Null if a value is damaged. */
+export function partitionOfLog(
+  { items }: CopyItems,
+  name: string,
+): { readonly entries: ReadonlyMap<string, Value>; readonly digest: string } | null {
+  const [partition, entries] = [partitionKey(name), new Map<string, Value>()];
+  for (const { key, value } of items.range(partition, WHOLE, false)) {
+    if (value === null) continue;
+    const decoded = value instanceof Uint8Array && decode(value.slice());
+    if (!decoded) return null;
+    entries.set(toSortKey(key.slice(partition.length)), decoded.value);
+  }
+  return { entries, digest: items.rangeContent(partition, WHOLE) };
 }
 
 /** The records with which a store would have these items as its standby copy. */

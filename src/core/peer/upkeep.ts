@@ -8,4 +8,4 @@ export { inferBase } from '../replication/lineage/changes/inferred-base.ts';
 export { isRecovery } from '../replication/lineage/recovery.ts';
 export { isSameNetwork } from '../ring/ring-message.ts';
 export { compareRoots, discards, hasEnded, mendedStore, sideOf } from './mending.ts';
-export { itemsOfLog, layoutOfLog, standbyRecordsOf } from './log-copy.ts';
+export { itemsOfLog, layoutOfLog, partitionOfLog, standbyRecordsOf } from './log-copy.ts';

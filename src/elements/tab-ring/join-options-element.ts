@@ -67,6 +67,9 @@ export abstract class JoinOptionsElement extends BaseElement {
   /** Creates a vault on the signaling server, so that any one tab can work alone. Needs `secret`. */
   @property({ attribute: 'vault', converter: converterOf(TRUE_OR_FALSE) }) vault?: boolean;
 
+  /** On a new device, `ringready` fires as soon as the vault's log is verified. For pages with offline collections. */
+  @property({ attribute: 'local-first', converter: converterOf(TRUE_OR_FALSE) }) localFirst?: boolean;
+
   /** If false, the tab joins only an existing network. The attribute is `true` or `false`. */
   @property({ attribute: 'may-found', converter: converterOf(TRUE_OR_FALSE) }) mayFound?: boolean;
 
@@ -119,6 +122,7 @@ export abstract class JoinOptionsElement extends BaseElement {
       mayContinue: readValue(this.mayContinue, 'may-continue', TRUE_OR_FALSE),
       secret: this.secret,
       vault: readValue(this.vault, 'vault', TRUE_OR_FALSE),
+      localFirst: readValue(this.localFirst, 'local-first', TRUE_OR_FALSE),
       mayFound: readValue(this.mayFound, 'may-found', TRUE_OR_FALSE),
       version: this.version || undefined,
       timeoutMs: readValue(this.timeoutMs, 'timeout-ms', NUMBER),

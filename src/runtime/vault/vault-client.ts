@@ -143,6 +143,7 @@ export class VaultClient {
     if (read) await unlessAborted(this.#carryOut({ type: 'restore', read }), signal);
     const limits = hasPlace && !read ? [pause(this.#site.environment, LOADING_MS)] : [];
     await unlessAborted(Promise.race([this.#untilLoaded(), ...limits]), signal);
+    if (!hasPlace && this.#isNew === false && this.#note?.log) this.copy.offerFirst();
   }
 
   /**

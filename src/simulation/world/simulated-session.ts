@@ -242,7 +242,7 @@ export class SimulatedSession implements Session {
 
   #openVault(): VaultClient {
     const { config, wantsVault, storage, onHostedChanged, onProblem } = this.#options;
-    const { closed, keyMemory, onFatal, onRestart } = this.#options;
+    const { closed, keyMemory, onFatal, onFirstCopy, onRestart } = this.#options;
     return (this.vault ??= new VaultClient({
       ...this.#world.vaultSite(this.#page, {
         config,
@@ -256,6 +256,7 @@ export class SimulatedSession implements Session {
       ended: this.#ended.signal,
       own: () => this.driver,
       onChanged: onHostedChanged,
+      onFirstCopy,
       onProblem: error => onProblem?.(error),
       onFatal: error => {
         void this.end();

@@ -7,6 +7,7 @@ import type {
   LogCopy,
 } from '../../../core/replication/standby/log-copies.ts';
 import type { Lineage } from '../../../core/replication/views/view.ts';
+import type { FirstCopy } from '../../first-rows.ts';
 import { pause } from '../../wait.ts';
 import type { StoredCopy } from './copy-write.ts';
 import { valueOf } from '../log/log-content.ts';
@@ -33,6 +34,9 @@ export class BrowserCopy implements LogCopies {
   #known: readonly Known[] | undefined;
   /** The last tags of states that have turned out to be damaged. */
   readonly #damaged = new Set<string>();
+  /** Called after the next check that begins. */
+  readonly #waiters: (() => void)[] = [];
+  #hasOffered = false;
   #isStarted = false;
   #isChecking = false;
   #isCheckDue = false;
@@ -58,6 +62,26 @@ export class BrowserCopy implements LogCopies {
     this.#follower.want();
     this.#isStarted = true;
     this.update();
+  }
+
+  /** For a new device: gives the session the log's data, without a link to the runner. */
+  offerFirst(): void {
+    if (this.#hasOffered) return;
+    this.#hasOffered = true;
+    this.#site.onFirstCopy?.(this.#readFirst());
+  }
+
+  /** It tries once. After a failure the page joins as any other does, and the checks report the cause. */
+  async #readFirst(): Promise<FirstCopy | null> {
+    this.follow();
+    await new Promise<void>(resolve => this.#waiters.push(resolve));
+    const { stored, layout } = this.#known?.[0] ?? {};
+    // An interrupted first visit may have left the copy of another log.
+    if (!stored || !layout || this.#follower.confirmedMs(stored) === null) return null;
+    const items = await this.#load(layout.lineage).catch((error: TabringError) => this.#report(error));
+    if (!items) return null;
+    const { partitionOfLog } = await this.#site.upkeep();
+    return { terms: layout.terms, read: name => partitionOfLog(items, name) };
   }
 
   find(lineage: Lineage): LogCopy | null | undefined {
@@ -99,6 +123,7 @@ export class BrowserCopy implements LogCopies {
     this.#isChecking = true;
     while (this.#isCheckDue && !ended.aborted) {
       this.#isCheckDue = false;
+      const waiters = this.#waiters.splice(0);
       try {
         const whole = (known: readonly Known[]): StoredCopy | undefined =>
           known.find(({ stored }) => !this.#damaged.has(stored.lastTag))?.stored;
@@ -111,15 +136,15 @@ export class BrowserCopy implements LogCopies {
         memory.failure = error;
       }
       if (memory.failure) this.#report(memory.failure);
+      for (const resolve of waiters) resolve();
     }
     this.#isChecking = false;
   }
 
   async #read(): Promise<readonly Known[]> {
     const { memory } = this.#site;
-    const [copies, { layoutOfLog }] = await Promise.all([memory.copies(), this.#site.upkeep()]);
     const known: Known[] = [];
-    for (const stored of copies) {
+    for (const stored of await memory.copies()) {
       const before = this.#known?.find(one => one.stored.id === stored.id);
       if (before?.stored.lastTag === stored.lastTag) {
         known.push(before);
@@ -127,6 +152,8 @@ export class BrowserCopy implements LogCopies {
       }
       let layout = before?.stored.layoutStamp === stored.layoutStamp ? before.layout : undefined;
       if (layout === undefined) {
+        // Only now, so that a first download does not wait for this code.
+        const { layoutOfLog } = await this.#site.upkeep();
         const entries = await memory.layoutOf(stored);
         layout = layoutOfLog({ records: entries.map(one => ({ ...one, value: valueOf(one) })) });
       }

@@ -19,7 +19,7 @@ import { environmentOf, reportLasting } from '../support/environment.ts';
 import { onDemand } from '../support/on-demand.ts';
 import { readWhere } from '../support/query-steps.ts';
 import type { QueryOptions, ReadOptions } from '../support/query-types.ts';
-import type { RowCopy, SourcePorts } from '../support/row-copy.ts';
+import type { LoggedRows, RowCopy, SourcePorts } from '../support/row-copy.ts';
 import {
   callOptions,
   leftSignal,
@@ -42,6 +42,7 @@ import { RowConflicts, type RowConflict } from './merges/row-conflicts.ts';
 import { withoutCopy } from './merges/without-copy.ts';
 import type { Declared, OperationContext } from './operation-context.ts';
 import { readLastKnown } from './queries/last-known.ts';
+import { readLoggedRows } from './queries/logged-rows.ts';
 import { RingQuery } from './queries/ring-query.ts';
 import { RingTransaction } from './queries/ring-transaction.ts';
 import { RingWatch } from './queries/ring-watch.ts';
@@ -165,6 +166,10 @@ export class RingBackend implements Backend {
 
   lastKnown(query: QueryOptions, window: RowWindow): Promise<RowPage | null> {
     return readLastKnown(this.context, query, window);
+  }
+
+  loggedRows(): LoggedRows | null {
+    return readLoggedRows(this.context);
   }
 
   write(call: RowCall, step: Promise<RowStep>, options: StoreCallOptions): Promise<unknown> {

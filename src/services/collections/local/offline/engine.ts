@@ -1,5 +1,6 @@
 import type { Environment, Tabring } from '../../../../index.ts';
 import { onLeave } from '../../../../kit/closing.ts';
+import { firstCopies } from '../../../../kit/first-rows.ts';
 import { Listeners } from '../../../../kit/listeners.ts';
 import { offlineFiles } from '../../../../kit/offline-files.ts';
 import { Deferred, type WaitOptions } from '../../../../kit/waiting.ts';
@@ -202,7 +203,10 @@ export class Engine {
       mirror: this.#mirror,
       intake: this.#intake,
       synchronizer: this.#synchronizer,
-      loaded: this.#catchUp().then(() => this.#synchronizer.wake()),
+      loaded: this.#catchUp().then(async () => {
+        if (!table.hasCopy && firstCopies.has(this.#ring)) await this.#seed(table);
+        this.#synchronizer.wake();
+      }),
       hasLeft: () => this.#hasLeft,
       flush: () => this.flush(),
       detach: () => this.#detach(table),
@@ -386,6 +390,12 @@ export class Engine {
   async #catchUp(): Promise<void> {
     // The round fails in the same way, and reports it.
     await this.#mirror.catchUp().catch(() => this.#synchronizer.wake());
+  }
+
+  async #seed(table: Table): Promise<void> {
+    // If the code of the backend fails to load, the round reports that.
+    const logged = await table.context.use(backend => backend.loggedRows?.()).catch(() => null);
+    if (logged) await this.#mirror.seed(table, logged);
   }
 
   /** Waits for the ring if it answered until just now, and longer if a table has no copy yet. */

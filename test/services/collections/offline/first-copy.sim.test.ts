@@ -1,0 +1,131 @@
+// Goal: with `localFirst`, a new device shows the rows of the vault's log before it has a link, and downloads them once.
+// Method: Ann keeps her page open. A partition keeps Bob from her, but not from the server.
+import { expect } from 'chai';
+import type { Tabring } from '../../../../src/index.ts';
+import { collection, live, outbox } from '../../../../src/services/collections/index.ts';
+import { codeOf, DELAY_MS, inHome, type Home } from '../../../runtime/vault/home.ts';
+
+const NEWCOMER = { localFirst: true, mayFound: false };
+
+type Item = { name: string; note?: string };
+
+const itemsOf = (ring: Tabring, name = 'items') =>
+  collection<Item>(ring, name, { key: 'name', offline: true });
+
+async function namesIn(ring: Tabring): Promise<string[]> {
+  const rows = await itemsOf(ring).where({}).all({ optimistic: true });
+  return rows.map(({ name }) => name);
+}
+
+async function annWith(home: Home, rows: readonly Item[]): Promise<Tabring> {
+  const ann = await home.open();
+  await itemsOf(ann).insertAll(rows);
+  await home.sim.sleep(5_000);
+  return ann;
+}
+
+async function leave({ sim }: Home, ...rings: Tabring[]): Promise<void> {
+  for (const ring of rings) sim.close(ring);
+  await sim.sleep(5_000);
+}
+
+describe('a new device with localFirst (simulated)', () => {
+  it(
+    'shows local rows of several collections without a link, and catches up when it has one',
+    inHome(async home => {
+      const { sim } = home;
+      const ann = await annWith(home, [{ name: 'jam' }, { name: 'tea' }]);
+      await itemsOf(ann, 'shops').insertAll([{ name: 'corner' }]);
+      const opening = home.open(NEWCOMER);
+      await sim.sleep(1); // Bob's tab exists, and has reached nobody yet.
+      sim.partition([[ann.id]]);
+      const bob = await opening;
+      expect([bob.status, bob.lineage.id]).to.deep.equal(['joining', ann.lineage.id]);
+      const [items, shops] = [itemsOf(bob), itemsOf(bob, 'shops')];
+      let shown: unknown;
+      live(
+        bob,
+        async tx => [await items.in(tx).where({}).count(), await shops.in(tx).where({}).count()],
+        { localFirst: true },
+      ).subscribe(({ value, isLocal }) => (shown = { value, isLocal }));
+      await sim.sleep(DELAY_MS);
+      expect(shown).to.deep.equal({ value: [2, 1], isLocal: true });
+
+      await items.update('tea', { note: 'green' });
+      await itemsOf(ann).delete('jam');
+      await itemsOf(ann).insert({ name: 'oil' });
+      await sim.sleep(40_000); // The first attempt to join has ended by then.
+      expect(await namesIn(bob)).to.deep.equal(['jam', 'tea']);
+      sim.heal();
+      await sim.sleep(30_000);
+      expect(outbox(bob).state).to.deep.include({ status: 'online', pending: [], rejected: [] });
+      expect(bob.lineage.id).to.equal(ann.lineage.id);
+      expect(await namesIn(bob)).to.deep.equal(['oil', 'tea']);
+      expect(await itemsOf(ann).get('tea')).to.deep.equal({ name: 'tea', note: 'green' });
+    }),
+  );
+
+  it(
+    'downloads the rows only from the server, and keeps them for a visit without it',
+    inHome(
+      async home => {
+        const { sim } = home;
+        const note = 'long '.repeat(200);
+        const rows = Array.from({ length: 500 }, (_, at) => ({ name: `item ${at}`, note }));
+        const ann = await annWith(home, rows);
+        const bytesBefore = sim.messageBytes;
+        const bob = await home.open(NEWCOMER);
+        expect(await itemsOf(bob).localRows()).to.have.length(500);
+        await sim.sleep(5_000);
+        expect(outbox(bob).state.status).to.equal('online');
+        expect(sim.messageBytes - bytesBefore).to.be.within(1, (500 * note.length) / 5);
+        await leave(home, ann, bob);
+        sim.stopSignaling();
+        expect(await namesIn(await home.open(NEWCOMER, bob))).to.have.length(500);
+      },
+      { hasCodec: true },
+    ),
+  );
+
+  it(
+    'takes few round trips from its join to its rows, alone or not',
+    inHome(async home => {
+      const ann = await annWith(home, [{ name: 'tea' }]);
+      const tripsOfVisit = async (): Promise<number> => {
+        const beganMs = home.sim.nowMs;
+        const ring = await home.open(NEWCOMER);
+        expect(await namesIn(ring)).to.deep.equal(['tea']);
+        const trips = Math.round((home.sim.nowMs - beganMs) / (2 * DELAY_MS));
+        await leave(home, ring);
+        return trips;
+      };
+      const beside = await tripsOfVisit();
+      await leave(home, ann);
+      expect({ beside, alone: await tripsOfVisit() }).to.deep.equal({ beside: 3, alone: 4 });
+    }),
+  );
+
+  it(
+    'does not begin a collection that it opens later with rows from before its own commit',
+    inHome(async home => {
+      const ann = await annWith(home, [{ name: 'tea' }]);
+      await itemsOf(ann, 'shops').insertAll([{ name: 'corner' }]);
+      const bob = await home.open(NEWCOMER);
+      await itemsOf(bob, 'shops').insert({ name: 'market' });
+      await outbox(bob).flush();
+      await collection<Item>(bob, 'items', { key: 'name' }).insert({ name: 'jam' });
+      expect(await namesIn(bob)).to.deep.equal(['jam', 'tea']);
+    }),
+  );
+
+  it(
+    'still rejects a wrong link, and still waits until a new vault has its data',
+    inHome(async home => {
+      expect(await codeOf(home.open(NEWCOMER))).to.equal('nobody-there');
+      const ann = await home.open({ localFirst: true });
+      expect(ann.snapshot().vault?.status).to.equal('running');
+      const mistyped = async () => home.open({ localFirst: 'yes' as never });
+      expect(await codeOf(mistyped())).to.equal('invalid-argument');
+    }),
+  );
+});
