@@ -6,7 +6,7 @@ import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
 import { Line } from './line.ts';
 import type {} from './pages/club.ts';
 
-const PHONE =
+export const PHONE =
   'Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Mobile Safari/537.36';
 
 /** A page is at rest when it has moved fewer bytes, and used less processor time, in one such interval. */
