@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { build } from 'vite';
+import { Deferred } from '../../../../src/runtime/wait.ts';
 import { SignalingProcess } from '../../../../src/testing/signaling-process.ts';
 import { blocksOf } from '../../../project/documentation/pages.ts';
 import { DIST } from '../../../support/runner/package.ts';
@@ -62,6 +63,19 @@ async function buy({ page }: Tab, item: string, buyer: string): Promise<void> {
 
 const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
   page.locator('ring-outbox').getByText(text).first().waitFor();
+
+/** The scripts that a new device needs for its first rows, before compression. */
+const CODE_BYTES_MAX = 1;
+
+/** Runs in the page. The scripts of links are left out, because no row waits for them. */
+function whatIsLoaded(): { tags: string[]; codeBytes: number } {
+  const files = performance.getEntriesByType('resource') as PerformanceResourceTiming[];
+  const scripts = files.filter(({ name }) => name.endsWith('.js') && !/peerjs|tunnel/.test(name));
+  return {
+    tags: ['tab-ring', 'ring-status', 'ring-outbox', 'ring-view'].filter(tag => customElements.get(tag)),
+    codeBytes: scripts.reduce((sum, { decodedBodySize }) => sum + decodedBodySize, 0),
+  };
+}
 
 /** Runs the one command of step 6 in the project. Only the port and the wait for former members differ. */
 function deploy(port: number): Promise<SignalingProcess> {
@@ -165,7 +179,24 @@ describe('the tutorial', () => {
     await shows(annAgain, 'jam,tea (Bob)');
     await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
     await shows(annAgain, 'tea (Bob)');
-    await annAgain.close();
+    await outboxSays(annAgain, 'All changes saved');
+
+    // Cyd taps the link while Ann is online. He cannot join her ring before the code of links arrives.
+    const [cydsDevice, linksMayLoad] = [await browser.newContext(), new Deferred<void>()];
+    await cydsDevice.route(/simple-peer-link/, async route => {
+      await linksMayLoad.reached;
+      await route.continue();
+    });
+    const cyd = await browser.openTab(link, cydsDevice);
+    await shows(cyd, 'tea (Bob)');
+    const { tags, codeBytes } = await cyd.evaluate(whatIsLoaded);
+    assert.deepEqual(tags, ['tab-ring', 'ring-status', 'ring-outbox']);
+    assert.ok(codeBytes > 0 && codeBytes < CODE_BYTES_MAX, `${codeBytes} bytes of code`);
+    await add(cyd, 'oil');
+    await shows(cyd, 'oil,tea (Bob)');
+    linksMayLoad.reach();
+    await shows(annAgain, 'oil,tea (Bob)');
+    await Promise.all([cyd.close(), annAgain.close()]);
   });
 
   it('admits one person by invitation, and restores the list and the person from a backup', () => {
