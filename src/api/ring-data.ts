@@ -5,6 +5,7 @@ import { idOf, SPACE, type Id } from '../core/kernel/identifier.ts';
 import { assert, type PeerRef } from '../core/kernel/machine.ts';
 import type { Storable, Value } from '../core/kernel/value.ts';
 import type { PeerOp } from '../core/peer/contract.ts';
+import { Part } from '../runtime/part.ts';
 import {
   checkFunction,
   checkKey,
@@ -29,6 +30,8 @@ import type { ConflictList } from './conflicts/conflict-list.ts';
 import type { RingParts } from './ring-parts.ts';
 import { isByLibrary, setWrites, trackWrite } from './lifecycle/open-writes.ts';
 import { setProgress } from './lifecycle/progress.ts';
+
+const conflictsPart = new Part(() => import('./conflicts/conflict-list.ts'));
 
 /** The methods of a `Tabring` that read and write its data. */
 export abstract class RingData extends EventTarget {
@@ -316,7 +319,7 @@ export abstract class RingData extends EventTarget {
 
   async #conflictList(): Promise<ConflictList> {
     const { environment, calls } = this.#parts;
-    const code = await environment.external(import('./conflicts/conflict-list.ts'));
+    const code = await environment.external(conflictsPart.load());
     return (this.#conflicts ??= new code.ConflictList(calls, this));
   }
 }
