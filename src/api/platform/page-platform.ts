@@ -13,7 +13,7 @@ import { checkBrowser } from '../../runtime/platform.ts';
 import type { TabKeys } from '../../runtime/secrets/change-secret.ts';
 import { pageKeyMemory, secretChanged, standingOf } from '../../runtime/secrets/key-memory.ts';
 import type { Session } from '../../runtime/session-contract.ts';
-import { loadVaultParts, PageSession } from '../../runtime/session.ts';
+import { PageSession, vaultPart } from '../../runtime/session.ts';
 import { afterForget, watchForget } from '../../runtime/store/forget-notice.ts';
 import { storagePrefixOf } from '../../runtime/store/layer-storage.ts';
 import { readOfflineMark, writeOfflineMark } from '../../runtime/store/offline-store.ts';
@@ -78,12 +78,10 @@ export const PAGE_PLATFORM: Platform = {
     checkBrowser();
     return checkOptions(options);
   },
-  async load({ signaling, vault, localFirst }) {
-    // No socket opens without these two small files, so they must not queue behind the peer's code.
-    if (vault) closedPart.load().catch(() => {}); // `prepare` reports a failure.
-    const loaded = signaling !== null && signalingPart.load();
-    if (vault) loadVaultParts(localFirst);
-    await loaded;
+  async load({ signaling, vault }) {
+    // The vault's socket needs both. Their users report a failure.
+    if (vault) Promise.all([closedPart.load(), vaultPart.load()]).catch(() => {});
+    if (signaling !== null) await signalingPart.load();
   },
   async prepare(options, signal) {
     await whenOpened(signal);

@@ -474,6 +474,8 @@ export class VaultClient {
     const { term } = state;
     const isNewTerm = term !== (this.#server?.term ?? null);
     this.#hear({ type: 'answered', server: state });
+    // The first copy arrives while the peer's code does. A runner reads the log anyway.
+    if (this.#isNew === null && term === null && this.#site.onFirstCopy) this.copy.follow();
     this.#isNew ??= !state.hasLog;
     if (isNewTerm) {
       this.#runner?.stop();
