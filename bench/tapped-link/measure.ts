@@ -67,12 +67,15 @@ async function onStage(sources: Sources, yjs: YjsServer | null): Promise<Figures
           return phone;
         },
         untilStored: ({ tab }, name) =>
-          yjs?.untilStored(name).then(() => wait(TRIP_MS / 2)) ?? tab.evaluate(() => window.flush?.()),
+          yjs?.untilStored(name).then(() => wait(TRIP_MS / 2)) ??
+          tab.evaluate(() => window.flush?.()),
       };
-      return play(stage).finally(async () => {
+      try {
+        return await play(stage);
+      } finally {
         for (const phone of phones) await phone.end();
         proxy.close();
-      });
+      }
     });
   } finally {
     rmSync(root, { recursive: true, force: true });
@@ -103,7 +106,11 @@ async function play({ newPhone, untilStored }: Stage): Promise<Figures> {
     await phone.open(fragment);
     const rowsMs = await phone.untilListed(LISTED.at(-1) ?? '');
     await commit(phone, name);
-    const visit = { rowsMs, editMs: await phone.nowMs(), codeBytes: await phone.codeBytesAt(rowsMs) };
+    const visit = {
+      rowsMs,
+      editMs: await phone.nowMs(),
+      codeBytes: await phone.codeBytesAt(rowsMs),
+    };
     tell(`first visit: ${JSON.stringify(visit)}`);
     await wait(REST_MS);
     return visit;
@@ -164,7 +171,11 @@ function tableOf(own: Figures, yjs: Figures): string {
   const lines: [what: string, read: (figures: Figures) => string, target: string][] = [
     ['Code before the first rows', ({ alone }) => `${whole(alone.codeBytes / 1_000)} kB`, '350 kB'],
     ['First rows, alone', ({ alone }) => seconds(alone.rowsMs), seconds(2.5 * yjs.alone.rowsMs)],
-    ['First rows, second person', ({ beside }) => seconds(beside.rowsMs), seconds(2.5 * yjs.beside.rowsMs)],
+    [
+      'First rows, second person',
+      ({ beside }) => seconds(beside.rowsMs),
+      seconds(2.5 * yjs.beside.rowsMs),
+    ],
     ['First edit, alone', ({ alone }) => seconds(alone.editMs), ''],
     ['First edit, second person', ({ beside }) => seconds(beside.editMs), ''],
     ['Return and one edit', ({ returnMs }) => seconds(returnMs), ''],

@@ -31,7 +31,10 @@ export async function startProxy(
 ): Promise<Proxy> {
   const args = 'req -x509 -nodes -newkey rsa:2048 -subj /CN=bench -keyout key.pem -out cert.pem';
   execFileSync('openssl', args.split(' '), { cwd: folder, stdio: 'ignore' });
-  const [key, cert] = [readFileSync(join(folder, 'key.pem')), readFileSync(join(folder, 'cert.pem'))];
+  const [key, cert] = [
+    readFileSync(join(folder, 'key.pem')),
+    readFileSync(join(folder, 'cert.pem')),
+  ];
   const server = createSecureServer({ key, cert, allowHTTP1: true, noDelay: true });
   server.on('request', (asked, response) => {
     const { url: path, method, authority } = asked;

@@ -175,7 +175,13 @@ export class Tabring extends RingMessaging {
     const ring = new Tabring(parts);
     const mark = (mayBeEarly && parts.tab.offlineMark?.read()) || null;
     if (mark) parts.lineage.set(mark);
-    const copy = await parts.supervisor.join({ loaded, signal, deadline, timeoutMs, isEarly: mark !== null });
+    const copy = await parts.supervisor.join({
+      loaded,
+      signal,
+      deadline,
+      timeoutMs,
+      isEarly: mark !== null,
+    });
     if (copy) {
       if (!parts.lineage.isKnown) parts.lineage.onReady(copy.terms);
       firstCopies.set(ring, { ...copy, lineage: lineageIdOf(copy.terms) });

@@ -35,6 +35,7 @@ describe('<tab-ring> in a site', () => {
       mayFound: true,
       mayContinue: true,
       vault: true,
+      localFirst: true,
       confirmClose: true,
       defer: true,
     };

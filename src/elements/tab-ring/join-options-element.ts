@@ -68,7 +68,8 @@ export abstract class JoinOptionsElement extends BaseElement {
   @property({ attribute: 'vault', converter: converterOf(TRUE_OR_FALSE) }) vault?: boolean;
 
   /** On a new device, `ringready` fires as soon as the vault's log is verified. For pages with offline collections. */
-  @property({ attribute: 'local-first', converter: converterOf(TRUE_OR_FALSE) }) localFirst?: boolean;
+  @property({ attribute: 'local-first', converter: converterOf(TRUE_OR_FALSE) })
+  localFirst?: boolean;
 
   /** If false, the tab joins only an existing network. The attribute is `true` or `false`. */
   @property({ attribute: 'may-found', converter: converterOf(TRUE_OR_FALSE) }) mayFound?: boolean;

@@ -78,7 +78,9 @@ export class BrowserCopy implements LogCopies {
     const { stored, layout } = this.#known?.[0] ?? {};
     // An interrupted first visit may have left the copy of another log.
     if (!stored || !layout || this.#follower.confirmedMs(stored) === null) return null;
-    const items = await this.#load(layout.lineage).catch((error: TabringError) => this.#report(error));
+    const items = await this.#load(layout.lineage).catch((error: TabringError) =>
+      this.#report(error),
+    );
     if (!items) return null;
     const { partitionOfLog } = await this.#site.upkeep();
     return { terms: layout.terms, read: name => partitionOfLog(items, name) };

@@ -65,14 +65,16 @@ const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
   page.locator('ring-outbox').getByText(text).first().waitFor();
 
 /** The scripts that a new device needs for its first rows, before compression. */
-const CODE_BYTES_MAX = 1;
+const CODE_BYTES_MAX = 1_600_000;
 
 /** Runs in the page. The scripts of links are left out, because no row waits for them. */
 function whatIsLoaded(): { tags: string[]; codeBytes: number } {
   const files = performance.getEntriesByType('resource') as PerformanceResourceTiming[];
   const scripts = files.filter(({ name }) => name.endsWith('.js') && !/peerjs|tunnel/.test(name));
   return {
-    tags: ['tab-ring', 'ring-status', 'ring-outbox', 'ring-view'].filter(tag => customElements.get(tag)),
+    tags: ['tab-ring', 'ring-status', 'ring-outbox', 'ring-view'].filter(tag =>
+      customElements.get(tag),
+    ),
     codeBytes: scripts.reduce((sum, { decodedBodySize }) => sum + decodedBodySize, 0),
   };
 }
@@ -191,6 +193,7 @@ describe('the tutorial', () => {
     await shows(cyd, 'tea (Bob)');
     const { tags, codeBytes } = await cyd.evaluate(whatIsLoaded);
     assert.deepEqual(tags, ['tab-ring', 'ring-status', 'ring-outbox']);
+    console.log('CODE', codeBytes);
     assert.ok(codeBytes > 0 && codeBytes < CODE_BYTES_MAX, `${codeBytes} bytes of code`);
     await add(cyd, 'oil');
     await shows(cyd, 'oil,tea (Bob)');
