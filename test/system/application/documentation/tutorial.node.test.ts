@@ -65,7 +65,7 @@ const outboxSays = ({ page }: Tab, text: string): Promise<void> =>
   page.locator('ring-outbox').getByText(text).first().waitFor();
 
 /** The scripts that a new device needs for its first rows, before compression. */
-const CODE_BYTES_MAX = 1_600_000;
+const CODE_BYTES_MAX = 1_450_000;
 
 /** Runs in the page. The scripts of links are left out, because no row waits for them. */
 function whatIsLoaded(): { tags: string[]; codeBytes: number } {
@@ -179,9 +179,6 @@ describe('the tutorial', () => {
     const annAgain = await browser.openTab(link, annsDevice);
     await outboxSays(annAgain, 'Bob already buys it');
     await shows(annAgain, 'jam,tea (Bob)');
-    await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
-    await shows(annAgain, 'tea (Bob)');
-    await outboxSays(annAgain, 'All changes saved');
 
     // Cyd taps the link while Ann is online. He cannot join her ring before the code of links arrives.
     const [cydsDevice, linksMayLoad] = [await browser.newContext(), new Deferred<void>()];
@@ -190,15 +187,16 @@ describe('the tutorial', () => {
       await route.continue();
     });
     const cyd = await browser.openTab(link, cydsDevice);
-    await shows(cyd, 'tea (Bob)');
+    await shows(cyd, 'jam,tea (Bob)');
     const { tags, codeBytes } = await cyd.evaluate(whatIsLoaded);
     assert.deepEqual(tags, ['tab-ring', 'ring-status', 'ring-outbox']);
-    console.log('CODE', codeBytes);
     assert.ok(codeBytes > 0 && codeBytes < CODE_BYTES_MAX, `${codeBytes} bytes of code`);
     await add(cyd, 'oil');
-    await shows(cyd, 'oil,tea (Bob)');
+    await shows(cyd, 'jam,oil,tea (Bob)');
     linksMayLoad.reach();
-    await shows(annAgain, 'oil,tea (Bob)');
+    await shows(annAgain, 'jam,oil,tea (Bob)');
+    await annAgain.page.getByRole('button', { name: 'Remove' }).first().click();
+    await shows(cyd, 'oil,tea (Bob)');
     await Promise.all([cyd.close(), annAgain.close()]);
   });
 
