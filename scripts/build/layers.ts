@@ -46,11 +46,13 @@ function groupModules(graph: ChunkGraph): Map<string, string> {
   const noCopies = graph.mayLoad([client, collections], [LAYERS.offline]);
   // A page may have its ring from `tabring-elements.js`. Its collections must not load a second one.
   const ofBackend = graph.imports(LAYERS['ring-backend']);
+  // The vault's socket opens before the peer's code has arrived.
+  const ofVault = graph.imports('src/runtime/vault/page-vault.ts');
   const sharedNames: Readonly<Record<Layer, (chunk: Chunk) => string | false>> = {
     ring: chunk => (noPeer.has(chunk) || ofBackend.has(chunk)) && 'base',
     collections: chunk => noRows.has(chunk) && 'kit',
     offline: chunk => (noRows.has(chunk) ? 'kit' : noCopies.has(chunk) && 'offline-shared'),
-    peer: () => false,
+    peer: chunk => sharedNames.ring(chunk) || (ofVault.has(chunk) && 'ring'),
     'ring-backend': chunk => (noPeer.has(chunk) || noRows.has(chunk)) && 'backend-shared',
   };
   const worker = graph.imports(ENTRIES['files-worker']);

@@ -34,8 +34,8 @@ import { isInMemory } from '../replication/content/large-values.ts';
 import { compareVersions } from '../replication/content/version.ts';
 import { firstView, isSameLineage, type Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, type RingTerms } from '../ring/ring-message.ts';
-import { PLACE_KEY } from './place.ts';
-import { placeIn, readRecords } from './records.ts';
+import { PLACE_KEY, placeIn } from './place.ts';
+import { readRecords } from './records.ts';
 
 type Row = { readonly table: StoreTable; readonly key: string; readonly value: Value };
 

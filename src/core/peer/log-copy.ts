@@ -12,7 +12,8 @@ import { Placement } from '../replication/views/placement.ts';
 import type { Lineage } from '../replication/views/view.ts';
 import type { RingTerms } from '../ring/ring-message.ts';
 import { openWrites } from './continuation.ts';
-import { placeIn, readRecords, type StoredContent } from './records.ts';
+import { placeIn } from './place.ts';
+import { readRecords, type StoredContent } from './records.ts';
 
 /* A vault's log is the store of its peer. These functions read it as a standby copy. */
 

@@ -30,8 +30,8 @@ import { Placement } from '../replication/views/placement.ts';
 import type { Lineage } from '../replication/views/view.ts';
 import { CONTINUED_COUNT_MAX, isSameNetwork, type RingTerms } from '../ring/ring-message.ts';
 import { latestItems, ownAll, withoutUndecidedMerges } from './continuation.ts';
-import { PLACE_KEY, type PeerPlace } from './place.ts';
-import { placeIn, readInSteps, type StoredContent } from './records.ts';
+import { PLACE_KEY, placeIn, type PeerPlace } from './place.ts';
+import { readInSteps, type StoredContent } from './records.ts';
 
 /*
  * A vault's log is mended without a ring. The stores that are left are merged into the store of a new peer, which founds

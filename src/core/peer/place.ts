@@ -3,6 +3,7 @@ import { id, parserOf } from '../kernel/schema.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import { isSameLineage, type Lineage } from '../replication/views/view.ts';
 import { ringTerms } from '../ring/ring-message.ts';
+import type { StoredContent } from './records.ts';
 
 /** The key of the record in the store's table `meta`. */
 export const PLACE_KEY = 'place';
@@ -14,6 +15,11 @@ export type PeerPlace = v.InferOutput<typeof place>;
 
 /** Parses a stored place; null for anything that no release of tabring wrote. */
 export const parsePlace = parserOf(place);
+
+/** The place on a ring to which the peer of a store can return; null if it has none. */
+export function placeIn({ records }: Pick<StoredContent, 'records'>): PeerPlace | null {
+  return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
+}
 
 /**
  * Orders the places of a browser's former networks for a peer that has none and finds nobody. First comes the network into

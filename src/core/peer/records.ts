@@ -25,7 +25,7 @@ import {
 } from '../replication/views/slot-records.ts';
 import type { View } from '../replication/views/view.ts';
 import { readTransactions } from '../transaction/transaction-records.ts';
-import { parsePlace, PLACE_KEY, type PeerPlace } from './place.ts';
+import { parsePlace, PLACE_KEY, placeIn, type PeerPlace } from './place.ts';
 
 /** The contents of a peer's store when it is opened. */
 export type StoredContent = {
@@ -164,9 +164,4 @@ function damageOf(lost: readonly { table: string; key: string | null }[]) {
     }
   }
   return { damagedKeys, damagedSlots, isAllDamaged };
-}
-
-/** The place on a ring to which the peer of a store can return; null if it has none. */
-export function placeIn({ records }: Pick<StoredContent, 'records'>): PeerPlace | null {
-  return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
 }

@@ -1,6 +1,5 @@
 import type { PeerId } from '../../core/kernel/machine.ts';
-import { placeIn } from '../../core/peer/records.ts';
-import type { PeerPlace } from '../../core/peer/place.ts';
+import { placeIn, type PeerPlace } from '../../core/peer/place.ts';
 import { isRecovery } from '../../core/replication/lineage/recovery.ts';
 import { parseBlock } from '../../core/replication/views/slot-records.ts';
 import type { StoreImage } from './peer-store.ts';
