@@ -3,7 +3,6 @@ import { id, parserOf } from '../kernel/schema.ts';
 import { lineageOf } from '../replication/lineage/lineage-tag.ts';
 import { isSameLineage, type Lineage } from '../replication/views/view.ts';
 import { ringTerms } from '../ring/ring-message.ts';
-import type { StoredContent } from './records.ts';
 
 /** The key of the record in the store's table `meta`. */
 export const PLACE_KEY = 'place';
@@ -16,8 +15,10 @@ export type PeerPlace = v.InferOutput<typeof place>;
 /** Parses a stored place; null for anything that no release of tabring wrote. */
 export const parsePlace = parserOf(place);
 
+type Row = { readonly table: string; readonly key: string; readonly value: unknown };
+
 /** The place on a ring to which the peer of a store can return; null if it has none. */
-export function placeIn({ records }: Pick<StoredContent, 'records'>): PeerPlace | null {
+export function placeIn({ records }: { readonly records: readonly Row[] }): PeerPlace | null {
   return parsePlace(records.find(({ table, key }) => table === 'meta' && key === PLACE_KEY)?.value);
 }
 
