@@ -1,5 +1,5 @@
 import { CallQueue, type CallEnd, type CallQueueOptions, type QueuedCall } from './call-queue.ts';
-import { Pace, type PaceConfig } from './pace.ts';
+import { Pace, type Measured, type PaceConfig } from './pace.ts';
 
 /** `'background'` is for bulk work that must not delay the tab's other calls. */
 export type Priority = 'normal' | 'background';
@@ -96,8 +96,8 @@ export class CallLanes {
     for (const queue of this.#queues) queue.onProgress(nowMs);
   }
 
-  /** Records how long a call took until its answer, or until its effects had arrived everywhere. */
-  measure(what: 'answer' | 'arrival', tookMs: number, nowMs: number): void {
+  /** Records how long a call took. */
+  measure(what: Measured, tookMs: number, nowMs: number): void {
     this.#pace.measure(what, tookMs, this.waitingCount > 0, nowMs);
     if (what === 'arrival') for (const queue of this.#queues) queue.onArrived(nowMs);
   }

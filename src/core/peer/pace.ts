@@ -27,6 +27,12 @@ const ALONE_MS_MAX = 1_000;
 const SLOWER = 0.7;
 const FASTER = 1.25;
 
+/**
+ * The time until an answer, until that of a single copy, or until the effects have arrived at the slowest replica. A copy
+ * may answer at once, so a majority would seem slow beside it.
+ */
+export type Measured = 'answer' | 'copy' | 'arrival';
+
 /** Measures whether an operation takes much longer than it would alone. */
 class Gauge {
   readonly #config: PaceConfig;
@@ -71,8 +77,7 @@ class Gauge {
  */
 export class Pace {
   readonly #config: PaceConfig;
-  readonly #answers: Gauge;
-  readonly #arrivals: Gauge;
+  readonly #gauges: Readonly<Record<Measured, Gauge>>;
   #count: number;
   /** Calls begun before the last change are not measured; for arrivals, only a slowdown counts as a change. */
   #changedMs = -Infinity;
@@ -84,8 +89,8 @@ export class Pace {
 
   constructor(config: PaceConfig = PACE_CONFIG) {
     this.#config = config;
-    this.#answers = new Gauge(config);
-    this.#arrivals = new Gauge(config);
+    const gauge = (): Gauge => new Gauge(config);
+    this.#gauges = { answer: gauge(), copy: gauge(), arrival: gauge() };
     this.#count = config.firstCount;
   }
 
@@ -94,15 +99,11 @@ export class Pace {
     return this.#aloneMs === null ? Math.floor(this.#count) : 1;
   }
 
-  /**
-   * Records how long a call took until its answer, or until its effects had arrived everywhere, at the slowest
-   * replica, too. `isFull`: other calls have to wait.
-   */
-  measure(what: 'answer' | 'arrival', tookMs: number, isFull: boolean, nowMs: number): void {
-    if (what === 'answer') this.#keepTime(tookMs, isFull, nowMs);
-    if (nowMs - tookMs < (what === 'answer' ? this.#changedMs : this.#slowedMs)) return;
-    const gauge = what === 'answer' ? this.#answers : this.#arrivals;
-    const verdict = gauge.measure(tookMs, this.#count / 2);
+  /** Records how long a call took. `isFull`: other calls have to wait. */
+  measure(what: Measured, tookMs: number, isFull: boolean, nowMs: number): void {
+    if (what !== 'arrival') this.#keepTime(tookMs, isFull, nowMs);
+    if (nowMs - tookMs < (what === 'arrival' ? this.#slowedMs : this.#changedMs)) return;
+    const verdict = this.#gauges[what].measure(tookMs, this.#count / 2);
     if (verdict === null) return;
     if (what === 'arrival') this.#isLate = verdict === 'slow';
     if (verdict === 'slow') return this.#slowDown(nowMs);
@@ -121,8 +122,7 @@ export class Pace {
     this.#count = Math.max(1, this.#count * SLOWER);
     this.#changedMs = nowMs;
     this.#slowedMs = nowMs;
-    this.#answers.clear();
-    this.#arrivals.clear();
+    for (const gauge of Object.values(this.#gauges)) gauge.clear();
   }
 
   #keepTime(tookMs: number, isFull: boolean, nowMs: number): void {
@@ -131,8 +131,7 @@ export class Pace {
     this.#spanMs ??= nowMs;
     if (nowMs - this.#spanMs < SPAN_MS) return;
     this.#spanMs = nowMs;
-    this.#answers.beginSpan();
-    this.#arrivals.beginSpan();
+    for (const gauge of Object.values(this.#gauges)) gauge.beginSpan();
     if (isFull) this.#aloneMs = nowMs;
   }
 }

@@ -136,7 +136,7 @@ export class PeerCalls {
           this.#areValuesSmall = (result.value?.length ?? 0) <= SMALL_VALUE_BYTES;
         }
         if (queue === this.#reads && hasEnded(result) === 'done') {
-          queue.measure('answer', out.now - beganMs, out.now);
+          queue.measure(isTentative ? 'copy' : 'answer', out.now - beganMs, out.now);
         }
         queue.end(call, hasEnded(result), out.now);
       };
