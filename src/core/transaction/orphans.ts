@@ -1,3 +1,4 @@
+import { isVaultPeer } from '../kernel/vault-peer.ts';
 import type { Part } from '../replication/locks/lock-table.ts';
 import {
   managersOf,
@@ -105,8 +106,12 @@ export class Orphans {
 
   /** Whether the run of the manager that began it seems to be gone. */
   #isAlone(part: Part): boolean {
-    const { post, ledger } = this.#parts;
-    return this.#hasEnded(part) || post.isSuspected(part.id.manager) || ledger.isFormer(part.id);
+    const { post, ledger, replicas } = this.#parts;
+    const { manager } = part.id;
+    // A page that closes after its commit leaves a vote in the vault's log. The next run never hears of that page.
+    const isOfFormerRun = !part.isVoted && isVaultPeer(replicas.ring.self.peer);
+    if (isOfFormerRun && post.isGone(manager)) return true;
+    return this.#hasEnded(part) || post.isSuspected(manager) || ledger.isFormer(part.id);
   }
 
   /** Whether that run has said goodbye, or its browser has reported its end. Such a peer is no longer suspected. */

@@ -44,6 +44,33 @@ describe('the round trips of an offline collection in a vault (simulated)', () =
   );
 
   it(
+    'are few for many reads, also after a transaction whose reads were answered at once',
+    inHome(async home => {
+      await home.night(await home.open());
+      const ring = await home.open();
+      await home.sim.sleep(2_000);
+      await ring.transaction(async tx => tx.put('k', (await tx.get('k')) ?? 1));
+      const read = (at: number) => ring.partition(`part ${at}`).range({ limit: 1 });
+      const readAll = () => Promise.all(Array.from({ length: 100 }, (_, at) => read(at)));
+      expect(await tripsOf(home, readAll)).to.be.below(15);
+    }),
+  );
+
+  it(
+    'are few for the next visitor, if a page has closed right after its commit',
+    inHome(async home => {
+      const ann = await home.open();
+      await home.sim.sleep(2_000);
+      await ann.put('k', 1);
+      home.sim.crash(ann);
+      await home.night();
+      const bob = await home.open();
+      const read = async () => expect(await bob.get('k')).to.equal(1);
+      expect(await tripsOf(home, read)).to.be.below(15);
+    }),
+  );
+
+  it(
     'are fewer than the edits of a long outbox, also in a tab that is not the runner',
     inHome(async home => {
       await editorOf(await home.open())('tea');
