@@ -1,12 +1,13 @@
+import type { Tabring } from '../../../index.ts';
 import { CollectionError } from '../model/errors.ts';
 import { fieldsOf, rowName, type RowChange } from '../support/row-changes.ts';
-import type { PartitionStore, StoreCallOptions } from '../support/store.ts';
+import type { StoreCallOptions } from '../support/store.ts';
 import type { StoredChange } from './changes.ts';
 import { ENTRY, POINTER, prefixOf, scan, shardOf, wholeEntry } from './entries.ts';
 import type { StoredEntry } from './entries.ts';
 
-/** Each row's list costs a read of every shard. For more rows, reading all lists at once is cheaper. */
-const LISTED_ROWS_MAX = 32;
+/** Each row's list costs a read of every shard. A read costs about as much as this many keys in its answer. */
+const KEYS_PER_READ = 20;
 
 const ID_LENGTH = 19;
 
@@ -20,7 +21,7 @@ export type OwnChange = { readonly stored: StoredChange; readonly current: RowCh
  * The transaction of the revert must have read the rows before. An edit that this check misses then makes it conflict.
  */
 export async function checkLaterEdits(
-  store: PartitionStore,
+  store: Tabring,
   { id, changes }: { readonly id: string; readonly changes: readonly OwnChange[] },
   options: StoreCallOptions,
 ): Promise<void> {
@@ -45,16 +46,18 @@ export async function checkLaterEdits(
 
 /** The entries of these rows after this one, newest first. */
 async function laterEntries(
-  store: PartitionStore,
+  store: Tabring,
   id: string,
   changes: readonly OwnChange[],
   options: StoreCallOptions,
 ): Promise<(readonly [id: string, entry: StoredEntry])[]> {
   const rows = new Set(changes.map(({ stored }) => prefixOf({ ...stored, collection: stored.of })));
-  const lists =
-    rows.size > LISTED_ROWS_MAX
-      ? [{ prefix: POINTER, count: Infinity }]
-      : Array.from(rows, prefix => ({ prefix, after: id, count: 100 }));
+  const isCheaperWhole =
+    rows.size > 1 &&
+    (await store.partition(shardOf(id)).size(options)).rows < KEYS_PER_READ * rows.size;
+  const lists = isCheaperWhole
+    ? [{ prefix: POINTER, count: Infinity }]
+    : Array.from(rows, prefix => ({ prefix, after: id, count: 100 }));
   const ids = new Set<string>();
   await Promise.all(
     lists.map(async list => {

@@ -50,7 +50,9 @@ async function compare(scene: Scene): Promise<void> {
   const [without, own] = [await costsOf(scene, false), await costsOf(scene, true)];
   if (process.env['HISTORY_COST']) console.log(without, own);
   for (const [at, kind] of KINDS.entries()) {
-    expect(own[at]!.bytes / without[at]!.bytes, `bytes of ${kind}`).to.be.at.most(1.5);
+    // A deletion sends no row, but its entry has a whole one. So its entry is measured against an insertion.
+    const plain = without[kind === 'delete' ? 0 : at]!.bytes;
+    expect((own[at]!.bytes - without[at]!.bytes) / plain, `bytes of ${kind}`).to.be.at.most(0.5);
     expect(own[at]!.ms - without[at]!.ms, `virtual time of ${kind}`).to.be.below(10);
   }
 }
