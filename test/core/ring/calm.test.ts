@@ -19,7 +19,8 @@ describe('a calm ring of several browsers', () => {
 
     const [crashed, ...others] = hosts;
     sim.crash(crashed!);
-    const isNoticed = (): boolean => others.every(({ peer }) => peer!.detector.isSuspected(crashed!.id));
+    const isNoticed = (): boolean =>
+      others.every(({ peer }) => peer!.detector.isSuspected(crashed!.id));
     expect(sim.runUntil(isNoticed, 2_000)).to.equal(true);
   });
 });

@@ -82,7 +82,7 @@ function standIns(fields: StoredRow): StoredRow {
     if (value instanceof Uint8Array) return new Uint8Array();
     if (Array.isArray(value)) return [];
     if (!isRecord(value)) return value;
-    const inner = standIns(value as StoredRow);
+    const inner = standIns(value);
     return sizeOf(inner) <= UNCHANGED_BYTES_MAX ? inner : {};
   };
   return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, short(value)]));

@@ -78,6 +78,9 @@ async function laterEntries(
 
 function overlaps({ stored, current }: OwnChange, later: StoredChange): boolean {
   if (!stored.before || !stored.after || !later.before || !later.after) return true;
-  const fields = Object.keys({ ...stored.before, ...stored.after }).concat(fieldsOf(current));
-  return Object.keys({ ...later.before, ...later.after }).some(field => fields.includes(field));
+  const fields = new Set([
+    ...Object.keys({ ...stored.before, ...stored.after }),
+    ...fieldsOf(current),
+  ]);
+  return Object.keys({ ...later.before, ...later.after }).some(field => fields.has(field));
 }
