@@ -15,7 +15,7 @@ import { headOfState, isServiceKey } from '../../core/replication/lineage/change
 import { CONFLICTS } from '../../core/replication/lineage/changes/names.ts';
 import { toPut, wholeRow, type Put } from '../../core/replication/lineage/changes/records.ts';
 import { MERGED_KEY } from '../../core/replication/lineage/reunions.ts';
-import { Turns } from '../../runtime/turns.ts';
+import { SerialQueue } from '../../runtime/serial-queue.ts';
 import { pause } from '../../runtime/wait.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
@@ -46,7 +46,7 @@ export class ConflictList {
   /** Each makes one observer read the list again. */
   readonly #refreshers = new Set<() => Promise<void>>();
   /** The resolutions that have met a rival. */
-  readonly #repeats = new Turns();
+  readonly #repeats = new SerialQueue();
 
   constructor(calls: Calls, ring: Ring) {
     this.#calls = calls;

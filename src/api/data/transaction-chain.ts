@@ -15,7 +15,7 @@ const CHAIN_MS = 1_000;
 /** Ends a run in place of `TransactionRun.finish`. */
 export type Finish = (run: TransactionRun, result: Result<unknown>) => Promise<boolean>;
 
-type Seat = Reading & { readonly finish: Finish };
+type ChainPlace = Reading & { readonly finish: Finish };
 
 type Follower = {
   readonly call: TransactionCall;
@@ -25,7 +25,7 @@ type Follower = {
   onUnfit(): void;
 };
 
-type Waiting = Follower & { readonly seat: Deferred<Seat | null> };
+type Waiting = Follower & { readonly seat: Deferred<ChainPlace | null> };
 
 /** The key of a run that has read and written this key, and has otherwise only read keys. Null for any other run. */
 export function chainKeyOf(items: readonly CommitItem[], workMs: number): string | null {
@@ -56,8 +56,8 @@ export class Chains {
   }
 
   /** Resolves to a seat in the chain of another transaction, or to null when the follower's own wait has ended. */
-  async wait(key: string, follower: Follower): Promise<Seat | null> {
-    const waiting = { ...follower, seat: new Deferred<Seat | null>() };
+  async wait(key: string, follower: Follower): Promise<ChainPlace | null> {
+    const waiting = { ...follower, seat: new Deferred<ChainPlace | null>() };
     const leave = (): void => {
       removeFrom(this.#waiting, key, waiting);
       waiting.seat.reach(null);

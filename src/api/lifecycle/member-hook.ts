@@ -50,6 +50,7 @@ export function hasOtherMembers(peer: Peer | undefined): boolean {
     other.traits.role !== 'probation' &&
     !detector.isSuspected(other.ref.peer);
   return (
-    roster.candidates.some(isMember) || [...links.openLinks.keys()].some(id => roster.isOlder(id))
+    roster.candidates.some(isMember) ||
+    [...links.openLinks.keys()].some(id => roster.runsBefore(id, '0.3.0'))
   );
 }

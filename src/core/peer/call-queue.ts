@@ -112,7 +112,7 @@ type Entry = { readonly of: QueuedCall; readonly sinceMs: number };
 const KEY_COUNT_MAX = 64;
 
 /** Calls with one key. */
-type Turn = {
+type KeyQueue = {
   /** The group in which the calls under way have begun; null if there are none. */
   group: Group | null;
   openCount: number;
@@ -140,7 +140,7 @@ export class CallQueue {
   #line: Entry[] = [];
   #lineStart = 0;
   /** The calls with each key, which wait for each other. */
-  readonly #turns = new Map<string, Turn>();
+  readonly #turns = new Map<string, KeyQueue>();
   /** Calls that have waited for others with their key, and whose turn it is now: older than those in the line. */
   readonly #first: Entry[] = [];
   readonly #begun = new Map<number, { readonly of: QueuedCall; readonly group: Group }>();

@@ -192,9 +192,10 @@ export class PeerModules {
           isSuspected: peer => detector.isSuspected(peer),
           isGone: peer => !links.isOpen(peer) || detector.isSuspected(peer),
           positionOf: peer => this.roster.positionOf(peer),
-          isOlder: peer =>
-            this.roster.isOlder(peer) || (links.isOpen(peer) && !this.roster.cardOf(peer)),
-          isEarlier: peer => this.roster.isEarlier(peer),
+          seemsCardless: peer =>
+            this.roster.runsBefore(peer, '0.3.0') ||
+            (links.isOpen(peer) && !this.roster.cardOf(peer)),
+          lacksTurns: peer => this.roster.runsBefore(peer, '0.5.0'),
           silenceMs: peer => detector.silenceMs(peer, out.now),
           locate: (peer, onFound) => this.#locate(peer, onFound),
           link: peer => this.#link(peer),

@@ -86,7 +86,7 @@ const viewPrepare = v.object({
   knowsBatches: v.exactOptional(v.literal(true)),
   /** The proposer can read large plans. Releases up to 0.4.0 cannot. */
   knowsLargePlans: v.exactOptional(v.literal(true)),
-  /** Asks the senior for the slots' turn, for this time: see `Turns`. Earlier releases ignore it. */
+  /** Asks the senior for the slots' turn, for this time: see `ProposerLeases`. Earlier releases ignore it. */
   turnMs: v.exactOptional(count),
 });
 

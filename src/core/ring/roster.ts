@@ -112,7 +112,7 @@ export class Roster {
   /** Whether the successor has sent its candidates, or there is none that could. */
   get hasCandidates(): boolean {
     const { isAlone, succ } = this.#ring;
-    return isAlone || this.#lists.has(succ.peer) || this.isOlder(succ.peer);
+    return isAlone || this.#lists.has(succ.peer) || this.runsBefore(succ.peer, '0.3.0');
   }
 
   /** The last known card of a peer, which may be gone by now; null if there is none. */
@@ -126,15 +126,10 @@ export class Roster {
     return this.cardOf(peer)?.traits.isHidden ?? false;
   }
 
-  /** Whether the peer is known to run a release without traits. */
-  isOlder(peer: PeerId): boolean {
-    return this.#cards.get(peer) === 'older';
-  }
-
-  /** Whether the peer is known to run release 0.4.0 or an earlier one. */
-  isEarlier(peer: PeerId): boolean {
-    const card = peer === this.#ring.self.peer ? null : this.cardOf(peer);
-    return card ? !card.traits.placement : this.isOlder(peer);
+  /** Whether the peer is known to run a release before this one. Wire: cards came with 0.3.0, and their `placement` with 0.5.0. */
+  runsBefore(peer: PeerId, release: '0.3.0' | '0.5.0'): boolean {
+    const card = release === '0.3.0' || peer === this.#ring.self.peer ? null : this.cardOf(peer);
+    return card ? !card.traits.placement : this.#cards.get(peer) === 'older';
   }
 
   /** The last known position of a peer; null if there is none. */
@@ -213,7 +208,7 @@ export class Roster {
   #ownCard(): Card {
     const { self, succ, standing } = this.#ring;
     // A successor without traits has no card that could restrict placement, so this peer's card stands in for it.
-    const wish = this.isOlder(succ.peer) ? null : { placement: this.#choice.wish };
+    const wish = this.runsBefore(succ.peer, '0.3.0') ? null : { placement: this.#choice.wish };
     const traits = { ...this.#probation.traits, ...wish, ...this.#marks };
     const isLeaving = standing === 'handedOver' || (traits.isHidden && this.#hasHeir);
     return { ref: self, traits: isLeaving ? { ...traits, isLeaving } : traits };

@@ -99,7 +99,7 @@ export function reserve(
           if (answer.isReserved) ready.add(owner);
           if (answer.newer.length > 0) adoptViews(replicas, answer.newer, out);
           hasMoved ||= answer.newer.length > 0;
-        } else hasOlder ||= post.isOlder(owner);
+        } else hasOlder ||= post.seemsCardless(owner);
         look();
       },
       onUnknown,

@@ -128,7 +128,7 @@ export class Transactions {
       ledger: this.#ledger,
       config,
       usual: new UsualTime(),
-      knowsTurns: peer => !whereabouts.isEarlier?.(peer),
+      knowsTurns: peer => !whereabouts.lacksTurns?.(peer),
       wallMs: by.wallMs ?? (() => out.now),
       tell: (to, payload) => this.#tell(to, payload),
       noteSettled: of => this.#noteSettled(of),

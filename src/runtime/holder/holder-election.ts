@@ -19,8 +19,8 @@ import {
   profileAt,
   verdictOf,
   type NamedHolders,
-  type Seat,
-  type SeatKind,
+  type HolderCandidate,
+  type CandidateKind,
   type Verdict,
 } from './seats.ts';
 
@@ -76,7 +76,7 @@ export class HolderElection {
   readonly #closed = new AbortController();
   /** Named holders that no page runs, and since when; `-Infinity` if the store is gone. */
   readonly #absentMs = new Map<PeerId, number>();
-  #others: readonly Seat[] = [];
+  #others: readonly HolderCandidate[] = [];
   #named: NamedHolders;
   #isOnRing = false;
   #reviewing: Promise<void> = Promise.resolve();
@@ -181,7 +181,7 @@ export class HolderElection {
     return [...this.#locals.values()].find(({ isOwn }) => isOwn);
   }
 
-  get #ownSeats(): Seat[] {
+  get #ownSeats(): HolderCandidate[] {
     const { isHidden } = this.#options.profile;
     return Array.from(this.#locals, ([peer, local]) => {
       const kind = this.#kindOf(peer, local);
@@ -190,7 +190,7 @@ export class HolderElection {
     });
   }
 
-  get #seats(): Seat[] {
+  get #seats(): HolderCandidate[] {
     return [...this.#ownSeats, ...this.#others.filter(({ peer }) => !this.#locals.has(peer))];
   }
 
@@ -201,7 +201,7 @@ export class HolderElection {
     return new Map([...this.#named].filter(([, peer]) => isExpected(peer)));
   }
 
-  #kindOf(peer: PeerId, { isOwn, isLeaving }: Local): SeatKind {
+  #kindOf(peer: PeerId, { isOwn, isLeaving }: Local): CandidateKind {
     const { network, profile } = this.#options;
     if (isLeaving || profile.role === 'always-on') return 'unfit';
     if (isOwn) return kindOfTab(profile.role);

@@ -6,14 +6,14 @@ import type { Profile, Role } from '../../core/ring/traits.ts';
 const TAB_KINDS = ['host', 'member', 'auto'] as const;
 
 /** `adopted`: stays the holder if it is one, but is never elected. `unfit`: cannot be the holder. */
-export const SEAT_KINDS = [...TAB_KINDS, 'adopted', 'unfit'] as const;
+export const CANDIDATE_KINDS = [...TAB_KINDS, 'adopted', 'unfit'] as const;
 
-export type SeatKind = (typeof SEAT_KINDS)[number];
+export type CandidateKind = (typeof CANDIDATE_KINDS)[number];
 
 /** What a running peer shows to the other peers of its browser. */
-export type Seat = {
+export type HolderCandidate = {
   readonly peer: PeerId;
-  readonly kind: SeatKind;
+  readonly kind: CandidateKind;
   /** Null until it is known. Each lineage has its own holder, because cells move only within one. */
   readonly lineage: string | null;
   readonly isElected: boolean;
@@ -38,7 +38,7 @@ export function lineageOf({ foundedAtMs, founder }: RingTerms): string {
 }
 
 /** The kind of a tab's own peer. */
-export function kindOfTab(role: Role): SeatKind {
+export function kindOfTab(role: Role): CandidateKind {
   return TAB_KINDS.find(kind => kind === role) ?? 'unfit';
 }
 
@@ -47,13 +47,17 @@ export function kindOfTab(role: Role): SeatKind {
  * data. It gives way only to a host, and only while its own tab is open and is no host. On a phone, the peers of
  * hidden pages give way to a visible tab.
  */
-export function verdictOf(lineage: string, seats: readonly Seat[], named: NamedHolders): Verdict {
+export function verdictOf(
+  lineage: string,
+  seats: readonly HolderCandidate[],
+  named: NamedHolders,
+): Verdict {
   const all = seats.filter(seat => seat.lineage === lineage);
   const visible = all.filter(({ isHidden }) => !isHidden);
   const here = visible.some(({ kind }) => kind !== 'adopted' && kind !== 'unfit') ? visible : all;
   const role = TAB_KINDS.find(kind => here.some(seat => seat.kind === kind)) ?? null;
   if (role === null) return { holder: null, candidates: [], role };
-  const isCandidate = ({ kind }: Seat): boolean =>
+  const isCandidate = ({ kind }: HolderCandidate): boolean =>
     role === 'host' ? kind === 'host' : kind === 'member' || kind === 'auto';
   const fit = here.filter(seat => isCandidate(seat) || seat.kind === 'adopted');
   // Two are elected only if a tab has returned just as the others gave it up.
@@ -71,9 +75,9 @@ export function verdictOf(lineage: string, seats: readonly Seat[], named: NamedH
 
 /** The profile of the peer with this seat. `page`: that of the page which runs it. */
 export function profileAt(
-  seat: Seat,
+  seat: HolderCandidate,
   page: Profile,
-  seats: readonly Seat[],
+  seats: readonly HolderCandidate[],
   named: NamedHolders,
 ): Profile {
   const { peer, lineage } = seat;
@@ -94,6 +98,6 @@ export function profileAt(
   return mayHold ? { ...page, isSibling: true, ...(holder && { holder }) } : page;
 }
 
-function peersOf(seats: readonly Seat[]): PeerId[] {
+function peersOf(seats: readonly HolderCandidate[]): PeerId[] {
   return [...new Set(seats.map(({ peer }) => peer))].sort();
 }

@@ -28,7 +28,7 @@ import { copyPatch } from './policy/patch.ts';
 import { StoredPolicy } from './policy/policy.ts';
 import { Sections } from './policy/sections.ts';
 import { Member } from './ring/member.ts';
-import { Seat } from './ring/seat.ts';
+import { LedgerCandidate } from './ring/ledger-candidate.ts';
 import { StandingQueries } from './ring/standing-queries.ts';
 
 type Settings = ManageOptions & { readonly space: Space };
@@ -55,7 +55,7 @@ export class TabManager extends Resource implements Manager {
   readonly #watchers: Listeners;
   readonly #decisions: Listeners<[JournalEntry]>;
   readonly #queries: StandingQueries;
-  readonly #seat: Seat;
+  readonly #ledgerCandidate: LedgerCandidate;
   readonly #builtIns: BuiltInApi | null = null;
   #settings: Settings;
 
@@ -89,12 +89,16 @@ export class TabManager extends Resource implements Manager {
       onFailure: guarded(environment, (error: unknown) => this.#onFailure(error)),
     });
     const queries = (this.#queries = new StandingQueries(ring, reporter, () =>
-      this.#seat.findHost(),
+      this.#ledgerCandidate.findHost(),
     ));
     const isWatched = (): boolean => this.#watchers.size > 0;
     const member = new Member({ ring, loops, runtime, row, queries, isWatched });
-    this.#seat = new Seat({ ring, space, loops, runtime, member });
-    const stops = [...member.listen(), this.#seat.start(), policy.observe(runtime.onStatus)];
+    this.#ledgerCandidate = new LedgerCandidate({ ring, space, loops, runtime, member });
+    const stops = [
+      ...member.listen(),
+      this.#ledgerCandidate.start(),
+      policy.observe(runtime.onStatus),
+    ];
     for (const stop of [...stops, onLeave(ring, () => this.close())]) onAbort(signal, stop);
     try {
       const restart = options.restart && (() => this.#settings.restart?.());
@@ -123,7 +127,7 @@ export class TabManager extends Resource implements Manager {
   }
 
   get isHost(): boolean {
-    return this.#seat.isHost;
+    return this.#ledgerCandidate.isHost;
   }
 
   get deploy(): BuiltInApi['deploy'] {
@@ -143,7 +147,7 @@ export class TabManager extends Resource implements Manager {
   }
 
   goalOf(inner: string, options: GoalActuatorOptions): SettingActuator {
-    return this.#loops.goalOf(inner, options, () => this.#seat.prompt());
+    return this.#loops.goalOf(inner, options, () => this.#ledgerCandidate.prompt());
   }
 
   query<Row = Readonly<Record<string, Value>>>(
@@ -183,7 +187,7 @@ export class TabManager extends Resource implements Manager {
 
   async journal(options: WaitOptions = {}): Promise<JournalEntry[]> {
     checkOpen(this.#closing.signal);
-    return this.#seat.journal(checks.wait(options));
+    return this.#ledgerCandidate.journal(checks.wait(options));
   }
 
   close(): Closing {
@@ -194,14 +198,14 @@ export class TabManager extends Resource implements Manager {
     this.#closing.abort();
     for (const loop of this.#loops.all) this.#loops.remove(loop);
     this.#queries.clear();
-    this.#seat.vacate();
+    this.#ledgerCandidate.vacate();
     this.#watchers.emit();
   }
 
   #add(definition: Definition): () => void {
     checkOpen(this.#closing.signal);
     const loop = this.#loops.add(definition);
-    if (definition.of.scope === 'ring') this.#seat.run(loop);
+    if (definition.of.scope === 'ring') this.#ledgerCandidate.run(loop);
     else void new Runner(loop, tabSite(loop, this.#runtime.gate), this.#runtime, loop.signal).run();
     this.#watchers.emit();
     return () => {

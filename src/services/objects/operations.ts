@@ -1,4 +1,4 @@
-import { Turns } from '../../kit/turns.ts';
+import { SerialQueue } from '../../kit/serial-queue.ts';
 import { tieTo } from '../../kit/unawaited.ts';
 import { sharedDeadline, sleep, withSignals } from '../../kit/waiting.ts';
 import type { Transaction } from '../../index.ts';
@@ -49,7 +49,7 @@ export function editHead(
 
 const workspaces = new WeakMap<
   Transaction,
-  { readonly workspace: Workspace; readonly calls: Turns }
+  { readonly workspace: Workspace; readonly calls: SerialQueue }
 >();
 
 /** Implements `Space.in`. All calls in one transaction share a workspace, and run one at a time. */
@@ -62,7 +62,7 @@ export function inTransaction(tab: Tab, tx: Transaction, ref: Ref): object {
   if (isOfMethod(tx)) throw invalid('inside a method, use this.in(ref) instead of space.in');
   const { workspace, calls } = workspaces.get(tx) ?? {
     workspace: new Workspace(tab, tx),
-    calls: new Turns(),
+    calls: new SerialQueue(),
   };
   workspaces.set(tx, { workspace, calls });
   const call = async (method: string, args: unknown[]): Promise<unknown> => {

@@ -2,7 +2,7 @@ import type { PeerId } from '../../core/kernel/machine.ts';
 import { Peer } from '../../core/peer/peer.ts';
 import type { Profile } from '../../core/ring/traits.ts';
 import { kindOfTab, lineageOf, profileAt, verdictOf } from '../../runtime/holder/seats.ts';
-import type { Seat, SeatKind } from '../../runtime/holder/seats.ts';
+import type { HolderCandidate, CandidateKind } from '../../runtime/holder/seats.ts';
 import type { Page } from './page.ts';
 import type { PeerRun, SimulatedPeer } from './peer-run.ts';
 import type { WorldParts } from './world-parts.ts';
@@ -190,18 +190,18 @@ export class Holders {
     return browser?.runs.has(run) ? browser : null;
   }
 
-  #seats(browser: Browser): Seat[] {
+  #seats(browser: Browser): HolderCandidate[] {
     return Array.from(browser.runs, run => this.#seatOf(browser, run));
   }
 
-  #seatOf({ named }: Browser, run: PeerRun): Seat {
+  #seatOf({ named }: Browser, run: PeerRun): HolderCandidate {
     const lineage = lineageOfRun(run);
     const isElected = lineage !== null && named.get(lineage) === run.id;
     const { isHidden = false } = (this.#adopters.get(run.host)?.host ?? run.host).profile;
     return { peer: run.id, kind: this.#kindOf(run), lineage, isElected, isHidden };
   }
 
-  #kindOf(run: PeerRun): SeatKind {
+  #kindOf(run: PeerRun): CandidateKind {
     if (this.#leaving.has(run) || run.host.isSetAside) return 'unfit';
     const adopter = this.#adopters.get(run.host);
     if (!adopter) return kindOfTab(run.host.profile.role);

@@ -66,7 +66,7 @@ export const keyByKeyArea: Area = {
         why: 'Every key that changed after a recovery is a conflict when the former network returns.',
       },
     },
-    'src/core/replication/lineage/put-back.ts': {
+    'src/core/replication/lineage/key-by-key-merge.ts': {
       'keeps-deletions-to-itself': {
         source: `if (own === null || (latest === null && !item?.value && !isBlind)) return [];`,
         replacement: `if (own === null || !item?.value) return [];`,

@@ -19,7 +19,7 @@ export const dissolverArea: Area = {
         why: 'The peers empty their stores before the data is in the other network.',
       },
       'slots-with-data-count-as-empty': {
-        source: `kinship ?? this.#putBack.hasAny(slot, gate));`,
+        source: `kinship ?? this.#keyByKey.hasAny(slot, gate));`,
         replacement: `kinship ?? slot < 0);`,
         why: 'A merge key by key delivers nothing.',
       },

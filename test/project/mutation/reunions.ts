@@ -49,7 +49,7 @@ export const reunionsArea: Area = {
         why: "A later founder takes a continuation's data in, and its deletions are lost.",
       },
     },
-    'src/core/replication/lineage/put-back.ts': {
+    'src/core/replication/lineage/key-by-key-merge.ts': {
       'whole-delivery-counts-as-lossy': {
         source: `const hasWholeMoves = !isWhole && way === 'changes' && areSlotsWhole;`,
         replacement: `const hasWholeMoves = false;`,

@@ -2,14 +2,18 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import type { PeerId } from '../../../src/index.ts';
 import { nameOfSeat, parseSeatName } from '../../../src/runtime/holder/seat-name.ts';
-import { SEAT_KINDS, verdictOf } from '../../../src/runtime/holder/seats.ts';
-import type { Seat, SeatKind } from '../../../src/runtime/holder/seats.ts';
+import { CANDIDATE_KINDS, verdictOf } from '../../../src/runtime/holder/seats.ts';
+import type { HolderCandidate, CandidateKind } from '../../../src/runtime/holder/seats.ts';
 
-function seat(peer: string, kind: SeatKind, more: Partial<Seat> = {}): Seat {
+function seat(
+  peer: string,
+  kind: CandidateKind,
+  more: Partial<HolderCandidate> = {},
+): HolderCandidate {
   return { peer: peer as PeerId, kind, lineage: 'ours', isElected: false, ...more };
 }
 
-function holderOf(named: string | null, ...seats: Seat[]): string | readonly string[] {
+function holderOf(named: string | null, ...seats: HolderCandidate[]): string | readonly string[] {
   const verdict = verdictOf('ours', seats, new Map(named ? [['ours', named as PeerId]] : []));
   return verdict.holder ?? verdict.candidates;
 }
@@ -48,7 +52,7 @@ describe('the name of a seat', () => {
   const seats = fc.record(
     {
       peer: fc.stringMatching(/^[\w-]{8,22}$/).map(id => id as PeerId),
-      kind: fc.constantFrom(...SEAT_KINDS),
+      kind: fc.constantFrom(...CANDIDATE_KINDS),
       lineage: fc.option(text),
       isElected: fc.boolean(),
     },

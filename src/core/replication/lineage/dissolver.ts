@@ -3,7 +3,7 @@ import type { From } from '../../routing/router.ts';
 import type { Copier } from '../content/copier.ts';
 import { Delivery } from './changes/delivery.ts';
 import type { Kinship } from './changes/slot-offers.ts';
-import { PutBack, type Gate } from './put-back.ts';
+import { KeyByKeyMerge, type MergeTarget } from './key-by-key-merge.ts';
 import { isRecovery } from './recovery.ts';
 import type { OnLineageConflict, ReplicaOut } from '../replica-contract.ts';
 import type { LineageMark, LineageMarkOk, LineageSurvey } from './lineage-message.ts';
@@ -56,7 +56,7 @@ export class Dissolver {
   readonly #copier: Copier;
   readonly #finder: ViewFinder;
   readonly #notes: LineageNotes;
-  readonly #putBack: PutBack;
+  readonly #keyByKey: KeyByKeyMerge;
   readonly #delivery: Delivery;
   /** Since when each slot has waited for its next step, with its epoch. */
   readonly #waiting = new Map<number, { readonly epoch: number; readonly sinceMs: number }>();
@@ -78,7 +78,7 @@ export class Dissolver {
     this.#copier = tools.copier;
     this.#finder = tools.finder;
     this.#notes = notes;
-    this.#putBack = new PutBack(parts, notes.of, onConflict);
+    this.#keyByKey = new KeyByKeyMerge(parts, notes.of, onConflict);
     this.#delivery = new Delivery(parts, notes, onConflict);
   }
 
@@ -89,7 +89,7 @@ export class Dissolver {
   }
 
   /** Does the steps that are possible now; `gate` passes items to the other network. */
-  advance(gate: Gate, out: ReplicaOut): void {
+  advance(gate: MergeTarget, out: ReplicaOut): void {
     this.#aim(gate.lineage);
     this.#close(out);
     this.#settle(gate, out);
@@ -175,7 +175,7 @@ export class Dissolver {
   }
 
   /** Puts back all closed slots that are ready, one batch at a time. */
-  #settle(gate: Gate, out: ReplicaOut): void {
+  #settle(gate: MergeTarget, out: ReplicaOut): void {
     if (this.#isWorking) return;
     const works: Work[] = [];
     for (const known of this.#parts.slots.all()) {
@@ -232,11 +232,11 @@ export class Dissolver {
 
   #onMerged(
     merged: readonly Work[],
-    [kinship, gate]: [Kinship | null, Gate],
+    [kinship, gate]: [Kinship | null, MergeTarget],
     out: ReplicaOut,
   ): void {
     const to = gate.lineage;
-    const full = merged.filter(({ slot }) => kinship ?? this.#putBack.hasAny(slot, gate));
+    const full = merged.filter(({ slot }) => kinship ?? this.#keyByKey.hasAny(slot, gate));
     const done = merged.filter(work => !full.includes(work));
     const finish = (settled: readonly Work[]): void => {
       this.#isWorking = false;
@@ -254,7 +254,7 @@ export class Dissolver {
       const onEnd = (settled: ReadonlySet<number>): void =>
         finish([...done, ...ready.filter(({ slot }) => settled.has(slot))]);
       if (kinship) this.#delivery.start(slots, [kinship, gate], out, onEnd);
-      else this.#putBack.start(slots, gate, out, onEnd);
+      else this.#keyByKey.start(slots, gate, out, onEnd);
     });
   }
 
@@ -348,7 +348,7 @@ export class Dissolver {
     }
   }
 
-  #end(gate: Gate, out: ReplicaOut): void {
+  #end(gate: MergeTarget, out: ReplicaOut): void {
     if (!this.#isFirst || this.#isEnding) return;
     for (let slot = 0; slot < this.#parts.placement.slotCount; slot++) {
       if (!this.#isSettled(slot)) return;
@@ -361,7 +361,7 @@ export class Dissolver {
     this.#delivery.relate(
       gate,
       kinship =>
-        this.#putBack.end(
+        this.#keyByKey.end(
           gate,
           {
             way: kinship ? 'changes' : 'keys',
@@ -380,7 +380,7 @@ export class Dissolver {
    * bases, so another such network cannot tell all that it has deleted. Nor can one that an earlier release has founded,
    * because it has no marks.
    */
-  #isWhole(kinship: Kinship | null, { lineage, isReplacement }: Gate): boolean {
+  #isWhole(kinship: Kinship | null, { lineage, isReplacement }: MergeTarget): boolean {
     const { terms } = this.#parts.ring;
     if (!kinship && terms?.continues) return false;
     const { of, areWhole } = this.#notes;

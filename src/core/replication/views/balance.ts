@@ -9,7 +9,7 @@ import {
   seniorSeat,
   URGENT_COUNT,
   type Rules,
-  type Seat,
+  type CellOwner,
 } from './slot-cost.ts';
 
 export type Candidate = {
@@ -35,7 +35,7 @@ export type Move = {
 };
 
 export type Situation = {
-  readonly seats: readonly Seat[];
+  readonly seats: readonly CellOwner[];
   /** The `since` of a cell that moves now. */
   readonly nextEpoch: number;
   /** The replicas that the deciding peer is responsible for on the ring. */
@@ -73,12 +73,12 @@ export function isSameSituation(a: Situation, b: Situation): boolean {
     a.rules.isCompact === b.rules.isCompact &&
     a.rules.allowsHosts === b.rules.allowsHosts &&
     isSameList(a.hosted, b.hosted) &&
-    isSameList(a.seats, b.seats, isSameSeat) &&
+    isSameList(a.seats, b.seats, isSameCell) &&
     isSameList(a.candidates, b.candidates, isSameCandidate)
   );
 }
 
-function isSameSeat(a: Seat, b: Seat): boolean {
+function isSameCell(a: CellOwner, b: CellOwner): boolean {
   const isSameOwner = a.owner === b.owner && a.since === b.since;
   return isSameOwner && a.openTo === b.openTo && isSameTraits(a.traits, b.traits);
 }
@@ -87,19 +87,28 @@ function isSameCandidate(a: Candidate, b: Candidate): boolean {
   return a.peer === b.peer && a.home === b.home && isSameTraits(a.traits, b.traits);
 }
 
-function given(seats: readonly Seat[], replica: number, to: Candidate, since: number): Seat[] {
+function given(
+  seats: readonly CellOwner[],
+  replica: number,
+  to: Candidate,
+  since: number,
+): CellOwner[] {
   return seats.with(replica, { owner: to.peer, since, traits: to.traits, openTo: 'nobody' });
 }
 
 /** A browser gives up its youngest cell first, and so does a tab within it: else newcomers would become senior. */
-function mayTake(seats: readonly Seat[], replica: number, { peer, traits }: Candidate): boolean {
+function mayTake(
+  seats: readonly CellOwner[],
+  replica: number,
+  { peer, traits }: Candidate,
+): boolean {
   const seat = seats[replica];
   if (!seat || seat.openTo === 'nobody') return false;
   if (seat.openTo === 'members' && traits.role === 'probation') return false;
   if (!seat.traits) return true;
   if (seat.owner === peer) return false;
   const { browser, role } = seat.traits;
-  const isOfDonor = (other: Seat): boolean =>
+  const isOfDonor = (other: CellOwner): boolean =>
     browser === traits.browser
       ? other.owner === seat.owner
       : other.traits?.browser === browser && other.traits.role === role;
@@ -110,7 +119,11 @@ function mayTake(seats: readonly Seat[], replica: number, { peer, traits }: Cand
  * The order in which a candidate takes equally good cells: the nearest before it first. A cell that is its owner's home
  * comes last, because that owner would have to give up its other cell and take this one back.
  */
-function preference(seats: readonly Seat[], all: readonly Candidate[], to: Candidate): number[] {
+function preference(
+  seats: readonly CellOwner[],
+  all: readonly Candidate[],
+  to: Candidate,
+): number[] {
   const nearest = seats.map((_, back) => (to.home - back + seats.length) % seats.length);
   const isHome = (replica: number): boolean =>
     all.some(({ peer, home }) => peer === seats[replica]?.owner && home === replica);
@@ -140,11 +153,11 @@ function improvements(situation: Situation, to: Candidate): number[] {
 }
 
 /** The cells that are older than the oldest cell of the most dependable owners, if renewing them makes it senior. */
-function usurpers(seats: readonly Seat[], { nextEpoch, rules }: Situation): number[] {
+function usurpers(seats: readonly CellOwner[], { nextEpoch, rules }: Situation): number[] {
   const senior = rightfulSeat(seats, ranksOf(seats, rules));
   const since = seats[senior]?.since ?? nextEpoch;
   if (since === nextEpoch) return [];
-  const isOlder = (seat: Seat, replica: number): boolean =>
+  const isOlder = (seat: CellOwner, replica: number): boolean =>
     seat.traits !== null && (seat.since < since || (seat.since === since && replica < senior));
   return seats.flatMap((seat, replica) => (isOlder(seat, replica) ? [replica] : []));
 }
@@ -155,7 +168,7 @@ function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): 
   const replicas = [...taken];
   let seats = taken.reduce((all, one) => given(all, one, to, nextEpoch), before);
   const priority = priorityOf(before, seats, rules);
-  const isOnProbation = (all: readonly Seat[]): boolean =>
+  const isOnProbation = (all: readonly CellOwner[]): boolean =>
     all[seniorSeat(all)]?.traits?.role === 'probation';
   const isProtected = !isOnProbation(before) && to.traits.role !== 'probation';
   // Renewing does not help if all cells of members are new, too. The peers on probation get their cells back later.
@@ -170,30 +183,34 @@ function moveOf(situation: Situation, to: Candidate, taken: readonly number[]): 
   return { peer: to.peer, replicas: replicas.sort((a, b) => a - b), renewed, priority };
 }
 
-function priorityOf(before: readonly Seat[], after: readonly Seat[], rules: Rules): Priority {
+function priorityOf(
+  before: readonly CellOwner[],
+  after: readonly CellOwner[],
+  rules: Rules,
+): Priority {
   const [old, now] = [costOf(before, rules), costOf(after, rules)];
   const improves = (count: number): boolean => compareCosts(now.slice(0, count), old) < 0;
   if (improves(URGENT_COUNT)) return 'urgent';
-  const isInOneBrowser = (seats: readonly Seat[]): boolean =>
+  const isInOneBrowser = (seats: readonly CellOwner[]): boolean =>
     new Set(seats.map(({ traits }) => traits?.browser)).size === 1;
   const isSecondCopy = isInOneBrowser(before) && !isInOneBrowser(after);
   if (isSecondCopy || improves(PROMPT_COUNT)) return 'prompt';
   if (!rules.isCompact) return 'background';
-  const seniorOf = (seats: readonly Seat[]): string | undefined =>
+  const seniorOf = (seats: readonly CellOwner[]): string | undefined =>
     seats[rightfulSeat(seats, ranksOf(seats, rules))]?.traits?.browser;
   const isNewSenior = seniorOf(before) !== seniorOf(after);
   return isNewSenior || excessOf(after) < excessOf(before) ? 'prompt' : 'background';
 }
 
 /** The cells that a browser has beyond half. The others cannot continue after its goodbye while it has any. */
-function excessOf(seats: readonly Seat[]): number {
+function excessOf(seats: readonly CellOwner[]): number {
   const browsers = seats.flatMap(({ traits }) => traits?.browser ?? []);
   const counts = browsers.map(one => browsers.filter(other => other === one).length);
   return Math.max(0, Math.max(...counts) - Math.ceil(seats.length / 2));
 }
 
 /** An owner of an earlier release confirms no senior, so seniority does not matter in its slots. */
-function hasFixed(seats: readonly Seat[]): boolean {
+function hasFixed(seats: readonly CellOwner[]): boolean {
   return seats.some(({ openTo }) => openTo === 'nobody');
 }
 
@@ -215,7 +232,8 @@ function renewal(situation: Situation): Move | null {
  */
 function homecoming({ seats, nextEpoch, hosted, candidates, rules }: Situation): Move | null {
   const cost = costOf(seats, rules);
-  const seniorRank = (all: readonly Seat[]): number => ranksOf(all, rules)[seniorSeat(all)] ?? -1;
+  const seniorRank = (all: readonly CellOwner[]): number =>
+    ranksOf(all, rules)[seniorSeat(all)] ?? -1;
   for (const to of candidates) {
     if (seats.some(({ owner }) => owner === to.peer)) return null;
     for (const replica of hosted) {

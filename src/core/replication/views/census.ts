@@ -88,7 +88,9 @@ export class Census {
     if (doubt) {
       return doubt.isSilent && doubt.sinceMs + doubt.graceMs <= nowMs ? 'absent' : 'unsure';
     }
-    return this.#roster.cardOf(peer) || this.#roster.isOlder(peer) ? 'present' : 'unsure';
+    return this.#roster.cardOf(peer) || this.#roster.runsBefore(peer, '0.3.0')
+      ? 'present'
+      : 'unsure';
   }
 
   /** The peer may be gone. It keeps its cells for `graceMs`: a reloaded page is back by then. */

@@ -9,7 +9,7 @@ import { ownersOf, type View } from './view.ts';
 /** `ended`: by a goodbye or by `leave()`. `silent`: it is suspected, and may be back at any moment. */
 type Departure = { readonly how: 'ended' | 'silent'; readonly sinceMs: number };
 
-type Turn = {
+type TakeoverTurn = {
   readonly view: View;
   readonly remaining: readonly number[];
   readonly turn: number | null;
@@ -34,7 +34,7 @@ export class Departures {
   #overMs = -Infinity;
   #isFirst = false;
   /** Holds until the next `advance`; equal slots ask one after the other. */
-  #lastTurn: Turn | null = null;
+  #lastTurn: TakeoverTurn | null = null;
 
   constructor(parts: ReplicaParts, roster: Roster, census: Census) {
     this.#parts = parts;

@@ -65,7 +65,7 @@ export class LastCopies {
   /** Whether the owner has a disk, and is a member or a tab of this browser. Releases without roles have only members. */
   #isTrusted(owner: PeerId): boolean {
     const traits = this.#roster.cardOf(owner)?.traits;
-    if (!traits) return this.#roster.isOlder(owner);
+    if (!traits) return this.#roster.runsBefore(owner, '0.3.0');
     if (traits.isInMemory || !isEligible(traits)) return false;
     return traits.role !== 'probation' || traits.browser === this.#roster.own.traits.browser;
   }

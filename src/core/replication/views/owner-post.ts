@@ -46,8 +46,8 @@ export class OwnerPost<Request, Routed> {
     return this.#whereabouts.silenceMs?.(peer) ?? 0;
   }
 
-  isOlder(peer: PeerId): boolean {
-    return this.#whereabouts.isOlder?.(peer) ?? false;
+  seemsCardless(peer: PeerId): boolean {
+    return this.#whereabouts.seemsCardless?.(peer) ?? false;
   }
 
   /** Opens a link to the peer, unless there is one. */

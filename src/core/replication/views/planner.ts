@@ -13,7 +13,7 @@ import { Census } from './census.ts';
 import { Departures } from './departures.ts';
 import { loadOf } from './load.ts';
 import { Quiet } from './quiet.ts';
-import { compareSeniors, type Seat } from './slot-cost.ts';
+import { compareSeniors, type CellOwner } from './slot-cost.ts';
 import { SlotGroups, slotsOf, toRuns } from './slot-runs.ts';
 import { learningReplicas } from './slot-table.ts';
 import { isSameEpoch, type View } from './view.ts';
@@ -336,11 +336,11 @@ export class Planner {
       vacant.includes(replica) ? 'absent' : this.census.presenceOf(owner, nowMs),
     );
     const isInVault = isCompact && this.#isInVault(view, presences);
-    const seats = view.owners.map((owner, replica): Seat => {
+    const seats = view.owners.map((owner, replica): CellOwner => {
       const since = view.since[replica] ?? view.epoch;
       // By its own rule such a peer has no cell in another peer's range, and it never says that it is leaving.
       if (
-        this.#roster.isOlder(owner) &&
+        this.#roster.runsBefore(owner, '0.3.0') &&
         hosted.includes(replica) &&
         presences[replica] !== 'unsure'
       ) {
@@ -416,8 +416,10 @@ export class Planner {
     return { move, rivals };
   }
 
-  #standingOf(owner: PeerId, isAbsent: boolean): Pick<Seat, 'traits' | 'openTo'> {
-    if (this.#roster.isOlder(owner)) return { traits: unknownTraits(owner), openTo: 'nobody' };
+  #standingOf(owner: PeerId, isAbsent: boolean): Pick<CellOwner, 'traits' | 'openTo'> {
+    if (this.#roster.runsBefore(owner, '0.3.0')) {
+      return { traits: unknownTraits(owner), openTo: 'nobody' };
+    }
     const traits = this.#roster.cardOf(owner)?.traits ?? unknownTraits(owner);
     if (!isAbsent && isEligible(traits)) return { traits, openTo: 'all' };
     // An always-on peer that stops keeps its data rather than leave it to a visitor.

@@ -2,7 +2,7 @@ import type { PeerId } from '../../kernel/machine.ts';
 import { compareAges, joinedMsOf, tieBreakOf, type Traits } from '../../ring/traits.ts';
 
 /** One cell of a slot, as placement sees it. */
-export type Seat = {
+export type CellOwner = {
   readonly owner: PeerId;
   readonly since: number;
   /** Null for a vacant cell: its owner is absent, leaving, or a guest. */
@@ -30,7 +30,7 @@ export const PROMPT_COUNT = 7;
 /** The rank of the one browser that should be the senior, where the rules name one. */
 const CHOSEN_RANK = 3;
 
-export function costOf(seats: readonly Seat[], rules: Rules): Cost {
+export function costOf(seats: readonly CellOwner[], rules: Rules): Cost {
   const degree = seats.length;
   const majority = Math.floor(degree / 2) + 1;
   let [vacant, alwaysOn, onProbation] = [0, 0, 0];
@@ -81,7 +81,7 @@ export function compareCosts(a: Cost, b: Cost): number {
 }
 
 /** For each cell, how much its owner should be the senior. */
-export function ranksOf(seats: readonly Seat[], rules: Rules): number[] {
+export function ranksOf(seats: readonly CellOwner[], rules: Rules): number[] {
   const chosen = hasAlwaysOn(seats) ? null : chosenSenior(seats, rules);
   return seats.map(({ traits }) =>
     chosen && traits && isAlike(traits, chosen) ? CHOSEN_RANK : rankOf(traits),
@@ -89,14 +89,14 @@ export function ranksOf(seats: readonly Seat[], rules: Rules): number[] {
 }
 
 /** The oldest cell among those of the highest rank. */
-export function rightfulSeat(seats: readonly Seat[], ranks: readonly number[]): number {
+export function rightfulSeat(seats: readonly CellOwner[], ranks: readonly number[]): number {
   const highest = Math.max(...ranks);
   const ages = seats.map(({ since }, replica) => (ranks[replica] === highest ? since : Infinity));
   return ages.indexOf(Math.min(...ages));
 }
 
 /** The cell whose owner is the senior now. */
-export function seniorSeat(seats: readonly Seat[]): number {
+export function seniorSeat(seats: readonly CellOwner[]): number {
   const ages = seats.map(({ since }) => since);
   return ages.indexOf(Math.min(...ages));
 }
@@ -113,12 +113,12 @@ function rankOf(traits: Traits | null): number {
   return traits.role === 'probation' ? 0 : traits.isReliable ? 2 : 1;
 }
 
-function chosenSenior(seats: readonly Seat[], rules: Rules): Traits | null {
+function chosenSenior(seats: readonly CellOwner[], rules: Rules): Traits | null {
   return chiefOf(seats, rules) ?? (rules.isCompact ? firstOf(seats, () => true) : null);
 }
 
 /** The owner that should have half of the cells and the seniority: the oldest host, or a senior that keeps its half. */
-function chiefOf(seats: readonly Seat[], { isCompact, allowsHosts }: Rules): Traits | null {
+function chiefOf(seats: readonly CellOwner[], { isCompact, allowsHosts }: Rules): Traits | null {
   const mayKeep = isCompact && !hasAlwaysOn(seats);
   return firstOf(seats, ({ isHost, keepsHalf }) =>
     Boolean((allowsHosts && isHost) || (mayKeep && keepsHalf)),
@@ -126,7 +126,7 @@ function chiefOf(seats: readonly Seat[], { isCompact, allowsHosts }: Rules): Tra
 }
 
 /** A host is better than a keeper, and that better than no chief; then come its age, and its number of cells. */
-function chiefCost(seats: readonly Seat[], rules: Rules): Cost {
+function chiefCost(seats: readonly CellOwner[], rules: Rules): Cost {
   const chief = chiefOf(seats, rules);
   if (!chief) return [2, 0, 0, 0];
   const cellCount = seats.filter(({ traits }) => traits && isAlike(traits, chief)).length;
@@ -143,7 +143,7 @@ function ageCost(browsers: readonly Traits[]): Cost {
   return [joinedMs, tieBreak];
 }
 
-function firstOf(seats: readonly Seat[], counts: (traits: Traits) => boolean): Traits | null {
+function firstOf(seats: readonly CellOwner[], counts: (traits: Traits) => boolean): Traits | null {
   let first: Traits | null = null;
   for (const { traits } of seats) {
     if (traits && counts(traits) && (!first || compareSeniors(traits, first) < 0)) first = traits;
@@ -156,6 +156,6 @@ function isAlike(a: Traits, b: Traits): boolean {
   return a.browser === b.browser && a.role === b.role && a.isHost === b.isHost;
 }
 
-function hasAlwaysOn(seats: readonly Seat[]): boolean {
+function hasAlwaysOn(seats: readonly CellOwner[]): boolean {
   return seats.some(({ traits }) => traits?.role === 'always-on');
 }

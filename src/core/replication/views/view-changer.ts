@@ -72,7 +72,7 @@ type Change = {
 export type StartOptions = {
   /** By slot, cells that suffice to choose. */
   readonly halves?: ReadonlyMap<number, readonly number[]>;
-  /** The changes can wait, so they must not preempt those of other proposers: see `Turns`. */
+  /** The changes can wait, so they must not preempt those of other proposers: see `ProposerLeases`. */
   readonly takesTurns?: boolean;
 };
 

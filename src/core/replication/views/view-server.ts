@@ -5,7 +5,7 @@ import type { ReplicaOut } from '../replica-contract.ts';
 import type { ViewAccept, ViewAsk, ViewChosen, ViewPrepare } from '../replica-message.ts';
 import { SlotGroups, slotsOf } from './slot-runs.ts';
 import { holdingReplicas, type Slot } from './slot-table.ts';
-import { Turns } from './turns.ts';
+import { ProposerLeases } from './proposer-leases.ts';
 import {
   compareBallots,
   isSameEpoch,
@@ -22,11 +22,11 @@ import {
  */
 export class ViewServer {
   readonly #parts: ReplicaParts;
-  readonly #turns: Turns;
+  readonly #turns: ProposerLeases;
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
-    this.#turns = new Turns(parts.post);
+    this.#turns = new ProposerLeases(parts.post);
   }
 
   onAsk(ask: Omit<ViewAsk, 'type'>, from: From, card?: Card): void {

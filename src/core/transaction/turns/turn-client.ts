@@ -66,7 +66,7 @@ type Asked = {
 };
 
 /** In this peer's own line, `ticket` is only the order of the requests. */
-type Turn = Entry & {
+type RequestedTurn = Entry & {
   readonly request: TurnRequest;
   readonly claims: readonly Claim[];
   /** Null while it waits behind another turn of this peer. */
@@ -87,9 +87,9 @@ export class TurnClient {
   readonly #parts: TransactionParts;
   readonly #out: TransactionOut;
   readonly #absentees: Absentees;
-  readonly #turns = new Map<string, Turn>();
-  readonly #byTicket = new Map<number, Turn>();
-  readonly #line = new TurnLine<Turn>(turn => this.#onChanged(turn));
+  readonly #turns = new Map<string, RequestedTurn>();
+  readonly #byTicket = new Map<number, RequestedTurn>();
+  readonly #line = new TurnLine<RequestedTurn>(turn => this.#onChanged(turn));
   #count = 0;
   #highest = 0;
   /** When a turn was last completed, here or at an owner. */
@@ -181,7 +181,7 @@ export class TurnClient {
   }
 
   /** Asks in a later step: the turns behind a chain end together with it. */
-  #onChanged(turn: Turn): void {
+  #onChanged(turn: RequestedTurn): void {
     if (turn.asked || !this.#line.isFirst(turn)) return;
     this.#parts.after(0, () => {
       const isOpen = this.#turns.get(turn.request.name) === turn;
@@ -189,7 +189,7 @@ export class TurnClient {
     });
   }
 
-  #renew(turn: Turn, asked: Asked): void {
+  #renew(turn: RequestedTurn, asked: Asked): void {
     if (turn.waiter && asked.epochs !== this.#epochsOf(turn)) return this.#ask(turn);
     asked.renewMs = this.#out.now + RENEW_MS;
     const isAwaited = ([peer, { hasGranted }]: [PeerId, Owner]): boolean =>
@@ -207,7 +207,7 @@ export class TurnClient {
   }
 
   /** Begins a round: sends each owner the claims of its slots. */
-  #ask(turn: Turn): void {
+  #ask(turn: RequestedTurn): void {
     const { slots, placement } = this.#parts.replicas;
     const { now } = this.#out;
     const owners = new Map<PeerId, Owner>();
@@ -241,7 +241,7 @@ export class TurnClient {
     return (this.#highest = Math.min(ticket, TICKET_MAX));
   }
 
-  #epochsOf({ footprint }: Turn): string {
+  #epochsOf({ footprint }: RequestedTurn): string {
     const { slots, placement } = this.#parts.replicas;
     return [...footprint.keys()].map(key => slots.view(placement.slotOf(key))?.epoch).join();
   }
@@ -256,7 +256,7 @@ export class TurnClient {
   }
 
   /** Reports the turn once each group has granted it, or that there is none if some group cannot. */
-  #decide(turn: Turn): void {
+  #decide(turn: RequestedTurn): void {
     const { asked, request } = turn;
     if (!asked || !turn.waiter || this.#turns.get(request.name) !== turn) return;
     const { majority, recoveryQuorum } = this.#parts.replicas.placement;
@@ -291,7 +291,7 @@ export class TurnClient {
     return state === 'refused' || isSilent || !this.#parts.knowsTurns(peer) ? 'apart' : 'waiting';
   }
 
-  #finish(turn: Turn, result: TurnResult, forMs: number): void {
+  #finish(turn: RequestedTurn, result: TurnResult, forMs: number): void {
     const { waiter } = turn;
     turn.waiter = null;
     turn.untilMs = this.#out.now + forMs;

@@ -30,7 +30,7 @@ const DRAIN_MS = 1_000;
 /** The values in one grant. A larger message would be bulk. */
 const VALUE_BYTES_MAX = 15_000;
 
-type Turn = Entry & {
+type QueuedTurn = Entry & {
   readonly name: string;
   /** The manager; for an open turn, the one that was refused. */
   readonly by: PeerRef;
@@ -58,8 +58,8 @@ type Turn = Entry & {
 export class TurnServer {
   readonly #parts: TransactionParts;
   readonly #out: TransactionOut;
-  readonly #turns = new Map<string, Turn>();
-  readonly #line = new TurnLine<Turn>(turn => this.#onChanged(turn));
+  readonly #turns = new Map<string, QueuedTurn>();
+  readonly #line = new TurnLine<QueuedTurn>(turn => this.#onChanged(turn));
   #claimCount = 0;
   #highest = 0;
   #doneCount = 0;
@@ -103,7 +103,7 @@ export class TurnServer {
     const mayCompete = plan.attempt >= OPEN_ATTEMPT;
     const footprint = footprintOf(rows?.map(key => ({ key, op: item.op })) ?? [item]);
     const first = [...this.#line.firstAgainst(footprint)];
-    const letsPass = (turn: Turn): boolean =>
+    const letsPass = (turn: QueuedTurn): boolean =>
       own ? !isBefore(turn, own) : mayCompete && Boolean(turn.isOpen ?? turn.isStalled);
     if (!first.every(letsPass)) {
       this.#out.count('transaction.outOfTurn');
@@ -144,7 +144,7 @@ export class TurnServer {
   }
 
   /** Returns false if the line is full. */
-  #add(of: Omit<Turn, 'footprint' | 'untilMs' | 'firstMs' | 'isGranted'>): boolean {
+  #add(of: Omit<QueuedTurn, 'footprint' | 'untilMs' | 'firstMs' | 'isGranted'>): boolean {
     const former = this.#turns.get(of.name);
     const claimCount = this.#claimCount + of.claims.length - (former?.claims.length ?? 0);
     if (claimCount > CLAIM_COUNT_MAX || (!former && this.#turns.size >= TURN_COUNT_MAX)) {
@@ -161,13 +161,13 @@ export class TurnServer {
     return true;
   }
 
-  #drop(turn: Turn): void {
+  #drop(turn: QueuedTurn): void {
     this.#turns.delete(turn.name);
     this.#claimCount -= turn.claims.length;
     this.#line.leave(turn);
   }
 
-  #onChanged(turn: Turn): void {
+  #onChanged(turn: QueuedTurn): void {
     const { now } = this.#out;
     turn.firstMs = this.#line.isFirst(turn) ? now : null;
     turn.isGranted = false;
@@ -178,14 +178,14 @@ export class TurnServer {
   }
 
   /** The changes in its grant are about to be outdated. The next tick grants it again. */
-  #takeBack(turn: Turn): void {
+  #takeBack(turn: QueuedTurn): void {
     if (!turn.isGranted) return;
     turn.isGranted = false;
     turn.firstMs = this.#out.now;
     this.#answer(turn);
   }
 
-  #grant(turn: Turn): void {
+  #grant(turn: QueuedTurn): void {
     const { name, firstMs, claims } = turn;
     if (firstMs === null || turn.isGranted || turn.isOpen || this.#turns.get(name) !== turn) return;
     const locked = firstMs + DRAIN_MS > this.#out.now && claims.find(one => this.#isLocked(one));
@@ -201,12 +201,12 @@ export class TurnServer {
     return this.#parts.replicas.locks.rivals(key, op === 'read', null, ranges).length > 0;
   }
 
-  #answer(turn: Turn): void {
+  #answer(turn: QueuedTurn): void {
     if (turn.isGranted) this.#tell(turn, 'granted', this.#changesOf(turn));
     else this.#tell(turn, 'waiting');
   }
 
-  #changesOf({ claims }: Turn): Change[] {
+  #changesOf({ claims }: QueuedTurn): Change[] {
     const { replicas } = this.#parts;
     let bytesLeft = VALUE_BYTES_MAX;
     return claims.flatMap((claim): Change[] => {
@@ -227,7 +227,7 @@ export class TurnServer {
   }
 
   #tell(
-    { by, ticket, round }: Pick<Turn, 'by' | 'ticket' | 'round'>,
+    { by, ticket, round }: Pick<QueuedTurn, 'by' | 'ticket' | 'round'>,
     state: TransactionTurn['state'],
     changes: Change[] = [],
   ): void {

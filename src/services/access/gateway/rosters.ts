@@ -33,7 +33,7 @@ export type Membership = {
 export type Roster = ReadonlyMap<string, Membership>;
 
 /** One person in one group. */
-export interface Seat {
+export interface PersonInGroup {
   readonly group: string;
   readonly person: string;
 }
@@ -67,7 +67,7 @@ async function readRoster(from: Reader, name: string): Promise<Roster> {
 export async function writeMembership(
   tx: Transaction,
   root: Root,
-  { group, person }: Seat,
+  { group, person }: PersonInGroup,
   membership: Membership | null,
   ended: string | null = null,
 ): Promise<void> {
@@ -99,7 +99,7 @@ export async function dropMemberships(
   }
 }
 
-function deleteMembership(tx: Transaction, root: Root, { group, person }: Seat): void {
+function deleteMembership(tx: Transaction, root: Root, { group, person }: PersonInGroup): void {
   tx.partition(namesOf(root).memberships(person)).delete(group);
   tx.partition(namesOf(root).members(group)).delete(person);
 }

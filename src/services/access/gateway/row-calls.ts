@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../kit/semaphore.ts';
-import { Turns } from '../../../kit/turns.ts';
+import { SerialQueue } from '../../../kit/serial-queue.ts';
 import { sizeOf } from '../../../kit/value-size.ts';
 import { isSameValue, type StoredRow } from '../../collections/remote/client-side.ts';
 import { rowKey, type RowChange } from '../../collections/remote/gateway-side.ts';
@@ -28,7 +28,7 @@ export class RowCalls {
   readonly #reads = new Semaphore(READS_AT_ONCE);
   /** The large answers that are being sent, with their sizes. */
   readonly #unsent = new Map<Promise<void>, number>();
-  readonly #later = new Turns();
+  readonly #later = new SerialQueue();
 
   constructor(
     services: Services,

@@ -1,5 +1,5 @@
 import { inMicrotask } from '../../../kit/microtask.ts';
-import { Turns } from '../../../kit/turns.ts';
+import { SerialQueue } from '../../../kit/serial-queue.ts';
 import type { RowId, StoredRow } from '../model/index-entry.ts';
 import type { RowOrder, RowPage, RowWindow } from '../model/queries/row-order.ts';
 import { visible } from '../model/schema/row-validator.ts';
@@ -41,7 +41,7 @@ class PendingWrites {
   readonly writes = new Set<PendingWrite>();
   readonly views = new Set<PendingView>();
   /** The function of an update gets the row with the previews of the earlier ones. */
-  readonly #previews = new Turns();
+  readonly #previews = new SerialQueue();
   readonly #byStep = new WeakMap<Promise<RowStep>, PendingWrite>();
   #isRedrawDue = false;
 

@@ -9,7 +9,7 @@ import type {
 import { onLeave } from '../../../kit/closing.ts';
 import { codeOf } from '../../../kit/errors.ts';
 import { Listeners } from '../../../kit/listeners.ts';
-import { Turns } from '../../../kit/turns.ts';
+import { SerialQueue } from '../../../kit/serial-queue.ts';
 import { isMistake } from '../model/errors.ts';
 import { Members } from './members.ts';
 import { PointerSender, readPointer } from './pointer-sender.ts';
@@ -40,7 +40,7 @@ export class Room {
   readonly #asked = new Set<PeerId>();
   readonly #listeners: Listeners;
   /** Publications that do not wait for each other may arrive in any order. */
-  readonly #turns = new Turns();
+  readonly #turns = new SerialQueue();
   #state: Value = null;
   /** That of the object which has set the state; it gets the errors. */
   #environment: Environment;

@@ -8,7 +8,7 @@ export type Claimant = {
   readonly rank: Rank;
 };
 
-interface Turn {
+interface DomainClaim {
   readonly claimant: Claimant;
   /** The loop holds its domain until then. */
   holdsUntilMs: number;
@@ -20,7 +20,7 @@ interface Turn {
 export class DomainGate {
   readonly #environment: Environment;
   /** By the name of the loop, in the order of arrival. */
-  readonly #turns = new Map<string, Turn>();
+  readonly #turns = new Map<string, DomainClaim>();
 
   constructor(environment: Environment) {
     this.#environment = environment;

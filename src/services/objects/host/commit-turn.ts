@@ -9,7 +9,7 @@ import { checkWritable, isHost, type Tab } from '../tab.ts';
 import { CallerRows } from './caller-rows.ts';
 import { take, takesWithCall } from './claim.ts';
 import type { Hosted } from './hosted.ts';
-import { Abandoned, Turn, Visit, type Job } from './turn.ts';
+import { Abandoned, TurnAttempt, Visit, type Job } from './turn.ts';
 
 /** An object whose methods took longer delays no other object's next turn. */
 const SLOW_MS = 100;
@@ -26,7 +26,7 @@ export class TurnCommit {
   readonly #tab: Tab;
   readonly #group: readonly Hosted[];
   /** The latest run of the transaction. */
-  #turn: Turn | null = null;
+  #turn: TurnAttempt | null = null;
   #lastJob: Job | null = null;
   #hasAssumed = false;
 
@@ -48,9 +48,9 @@ export class TurnCommit {
     }
   }
 
-  async #work(workspace: Workspace): Promise<Turn> {
+  async #work(workspace: Workspace): Promise<TurnAttempt> {
     const tab = this.#tab;
-    const turn = new Turn(
+    const turn = new TurnAttempt(
       workspace,
       this.#group.some(({ singleTurns }) => singleTurns > 0),
     );
@@ -72,7 +72,7 @@ export class TurnCommit {
 
   /** Reads what the object's jobs need. Refuses them if this tab is not its host. */
   async #prepare(
-    turn: Turn,
+    turn: TurnAttempt,
     hosted: Hosted,
   ): Promise<{ hosted: Hosted; visit: Visit; jobs: readonly Job[] }> {
     const [tab, { workspace }, { ref, memory }] = [this.#tab, turn, hosted];
@@ -97,7 +97,10 @@ export class TurnCommit {
   }
 
   /** Follows a class that was replaced in this tab. Returns false if it cannot run the object. */
-  async #upgrade({ workspace, effects }: Turn, { ref, head: last }: Hosted): Promise<boolean> {
+  async #upgrade(
+    { workspace, effects }: TurnAttempt,
+    { ref, head: last }: Hosted,
+  ): Promise<boolean> {
     const head = workspace.head(ref) as Head;
     const info = this.#tab.classes.runnable(ref.type, head.oldestVersion);
     if (!info || info.version === head.hostVersion) return info !== undefined;

@@ -65,7 +65,7 @@ export class Abandoned extends Error {
 }
 
 /** One run of the transaction that commits the turns of one or more objects. */
-export class Turn {
+export class TurnAttempt {
   readonly workspace: Workspace;
   /** The calls that it has run. */
   readonly items: { readonly job: Job; readonly key: string }[] = [];
@@ -109,7 +109,7 @@ export class Turn {
 
 /** The part of a turn that belongs to one object. */
 export class Visit {
-  readonly turn: Turn;
+  readonly turn: TurnAttempt;
   readonly workspace: Workspace;
   readonly ref: Ref;
   readonly callers: CallerRows;
@@ -118,7 +118,7 @@ export class Visit {
   /** The calls that this turn runs, by caller. */
   readonly calls: PeerId[] = [];
 
-  constructor(turn: Turn, ref: Ref, callers: CallerRows) {
+  constructor(turn: TurnAttempt, ref: Ref, callers: CallerRows) {
     this.turn = turn;
     this.workspace = turn.workspace;
     this.ref = ref;

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../index.ts';
-import { Turns } from '../../../kit/turns.ts';
+import { SerialQueue } from '../../../kit/serial-queue.ts';
 import { WatchedCalls } from '../../../kit/unawaited.ts';
 import { sleep } from '../../../kit/waiting.ts';
 import { invalid } from '../errors.ts';
@@ -7,7 +7,7 @@ import { invalid } from '../errors.ts';
 /** The calls that one method makes through `in`, including those that it does not await. */
 export class Nested {
   /** The calls run one at a time, so that each can be taken back. */
-  readonly #turns = new Turns();
+  readonly #turns = new SerialQueue();
   readonly #calls = new WatchedCalls({ isSilent: true });
   #isOver = false;
 

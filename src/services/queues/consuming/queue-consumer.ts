@@ -12,7 +12,7 @@ import { JOB_PREFIX } from '../rows.ts';
 import type { Consumer, Message, TransactHandler, WorkHandler } from '../types.ts';
 import type { Lane } from './lane.ts';
 import { addRoute, findRoute, type Route } from './router.ts';
-import { RELEASED_KEY, Seat } from './seat.ts';
+import { RELEASED_KEY, LaneConsumer } from './lane-consumer.ts';
 import type { Settings } from './settings.ts';
 import { TransactRunner } from './transact-runner.ts';
 import { WorkRunner } from './work-runner.ts';
@@ -22,7 +22,7 @@ const CHECK_TIMEOUT_MS = 3_000;
 type Handler = TransactHandler | WorkHandler;
 
 /**
- * A handler of one queue in this tab. It has a seat at every lane.
+ * A handler of one queue in this tab. It has a `LaneConsumer` for every lane.
  *
  * Lanes spread evenly without a list of consumers: a tab that stands by tells each holder its own
  * number of lanes, and a holder with two more hands one over.
@@ -34,7 +34,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
   /** Limits the `work` handlers of all lanes; null for `transact`. */
   readonly #slots: Semaphore | null;
   readonly #cleanups: (() => void)[];
-  readonly #seats: Seat[] = [];
+  readonly #laneConsumers: LaneConsumer[] = [];
   readonly #runs: Promise<void>[] = [];
   readonly #stopping = new AbortController();
   /** One check at a time, so that each tells the load that the one before has left. */
@@ -83,7 +83,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
   }
 
   get lanes(): readonly number[] {
-    return this.#seats.flatMap((seat, index) => (seat.lane ? [index] : []));
+    return this.#laneConsumers.flatMap((consumer, index) => (consumer.lane ? [index] : []));
   }
 
   /** Whether `stopped` waits for a handler. */
@@ -104,7 +104,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
 
   #stop(isAbrupt: boolean): void {
     this.#stopping.abort();
-    for (const seat of this.#seats) seat.stop(isAbrupt);
+    for (const consumer of this.#laneConsumers) consumer.stop(isAbrupt);
   }
 
   #onFatal(error: unknown): void {
@@ -148,7 +148,7 @@ export class QueueConsumer extends Resource implements Consumer, Route {
 
   #onLineageChange(): void {
     this.#settings.merged.clear();
-    for (const seat of this.#seats) seat.onNews();
+    for (const consumer of this.#laneConsumers) consumer.onNews();
   }
 
   #onControl(changes: readonly ObservedRowChange[]): void {
@@ -160,7 +160,9 @@ export class QueueConsumer extends Resource implements Consumer, Route {
       definition.learn({ ...definition.shape, capacity: shape.value.capacity });
     }
     const written = changes.flatMap(({ sortKey, value }) => (value === undefined ? [] : sortKey));
-    if (written.includes(RELEASED_KEY)) for (const seat of this.#seats) seat.onNews();
+    if (written.includes(RELEASED_KEY)) {
+      for (const consumer of this.#laneConsumers) consumer.onNews();
+    }
     this.#addSeats(usedLaneCount(written));
     if (written.some(sortKey => sortKey.startsWith(JOB_PREFIX))) this.#startJobs();
   }
@@ -182,39 +184,45 @@ export class QueueConsumer extends Resource implements Consumer, Route {
 
   #addSeats(count: number): void {
     const { ring, definition } = this.#settings;
-    while (this.#seats.length < count && !this.#stopping.signal.aborted) {
-      const lane = this.#seats.length;
-      const load = (): number => this.#seats.filter(seat => seat.isCounted).length;
+    while (this.#laneConsumers.length < count && !this.#stopping.signal.aborted) {
+      const lane = this.#laneConsumers.length;
+      const load = (): number => this.#laneConsumers.filter(consumer => consumer.isCounted).length;
       const check = (holder: PeerId, onReply: (reply: Reply) => void): Promise<void> =>
         this.#checks.run(async () => {
-          const others = load() - Number(seat.isCounted);
+          const others = load() - Number(consumer.isCounted);
           const request = { type: 'check', queue: definition.name, lane, load: others } as const;
           onReply(await askHolder(ring, holder, request, CHECK_TIMEOUT_MS));
         });
-      const seat = new Seat(this.#settings, lane, { load, check, run: one => this.#runLane(one) });
-      this.#seats.push(seat);
-      this.#runs.push(seat.run().catch((error: unknown) => this.#onFatal(error)));
+      const consumer = new LaneConsumer(this.#settings, lane, {
+        load,
+        check,
+        run: one => this.#runLane(one),
+      });
+      this.#laneConsumers.push(consumer);
+      this.#runs.push(consumer.run().catch((error: unknown) => this.#onFatal(error)));
     }
   }
 
   async answer(request: Request, from: PeerId, context: HandlerContext): Promise<Reply> {
     if (this.#previous) return this.#previous.answer(request, from, context);
-    const seat = this.#seats[request.lane];
-    if (!seat) return { type: 'absent' };
-    if (request.type === 'check') return seat.onCheck(from, request.load);
+    const consumer = this.#laneConsumers[request.lane];
+    if (!consumer) return { type: 'absent' };
+    if (request.type === 'check') return consumer.onCheck(from, request.load);
     if (request.type === 'hold') {
-      seat.hold(request.forMs);
+      consumer.hold(request.forMs);
       return { type: 'running' };
     }
     const hasSegment = request.type === 'store' || request.type === 'append';
-    if (hasSegment && seat.isLoading) {
-      await seat.awaitLoad();
-      if (seat.isLoading) return { type: 'loading' };
+    if (hasSegment && consumer.isLoading) {
+      await consumer.awaitLoad();
+      if (consumer.isLoading) return { type: 'loading' };
     }
-    if (!seat.lane) return { type: 'absent' };
-    if (hasSegment) return seat.lane.intake.offer(request, context.deadlineMs);
-    if (request.type === 'find') return { type: 'found', ids: seat.lane.findWaiting(request.ids) };
-    const summary = await seat.lane.summarize(context.signal);
+    if (!consumer.lane) return { type: 'absent' };
+    if (hasSegment) return consumer.lane.intake.offer(request, context.deadlineMs);
+    if (request.type === 'find') {
+      return { type: 'found', ids: consumer.lane.findWaiting(request.ids) };
+    }
+    const summary = await consumer.lane.summarize(context.signal);
     return summary ? { type: 'summary', summary } : { type: 'absent' };
   }
 }

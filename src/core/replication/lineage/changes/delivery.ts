@@ -10,7 +10,7 @@ import { EXCHANGE_ITEMS_MAX, type Commit, type FoundItem } from '../lineage-mess
 import type { LineageNotes } from '../lineage-notes.ts';
 import { hasBases, lineageOf, nameOf, overKey, replacedKey } from '../lineage-tag.ts';
 import { unknownKey } from '../origins-key.ts';
-import type { Gate } from '../put-back.ts';
+import type { MergeTarget } from '../key-by-key-merge.ts';
 import { isUnknownSlot } from '../unknown-slots.ts';
 import {
   Copies,
@@ -63,7 +63,11 @@ export class Delivery {
    * Calls back with null if the two lineages have to merge key by key: they were founded apart, or an earlier release
    * has continued one of them. Calls nothing but `onFailed` if that cannot be known now.
    */
-  relate(gate: Gate, onFound: (kinship: Kinship | null) => void, onFailed: () => void): void {
+  relate(
+    gate: MergeTarget,
+    onFound: (kinship: Kinship | null) => void,
+    onFailed: () => void,
+  ): void {
     const isContinuation = this.#parts.ring.terms?.continues !== undefined;
     if (gate.shape === null || (isContinuation && !hasBases(this.#notes.of))) return onFound(null);
     let kinship: Kinship | null | undefined;
@@ -78,7 +82,7 @@ export class Delivery {
   /** `onEnd` is called once, with the slots that are settled. */
   start(
     slots: readonly number[],
-    [kinship, gate]: readonly [Kinship, Gate],
+    [kinship, gate]: readonly [Kinship, MergeTarget],
     out: ReplicaOut,
     onEnd: (settled: ReadonlySet<number>) => void,
   ): void {
@@ -116,7 +120,7 @@ export class Delivery {
     next();
   }
 
-  *#kinship({ lineage: to, continues }: Gate): Job<Kinship | null> {
+  *#kinship({ lineage: to, continues }: MergeTarget): Job<Kinship | null> {
     const { items, ring } = this.#parts;
     const { terms } = ring;
     const root = terms?.continues?.map(lineageOf).at(-1) ?? this.#notes.of;

@@ -3,7 +3,7 @@ import { isSameLineage, type Lineage } from '../../views/view.ts';
 import type { LineageParts } from '../lineage-contract.ts';
 import type { Heir } from '../lineage-message.ts';
 import { hasBases, lineageOf } from '../lineage-tag.ts';
-import type { Gate } from '../put-back.ts';
+import type { MergeTarget } from '../key-by-key-merge.ts';
 import type { Ending } from './ending.ts';
 import { READY_MS, type ForeignPeers } from './foreign-peers.ts';
 import { type Meeting, SEND_AWAY_MS, type Out } from './meeting.ts';
@@ -97,7 +97,7 @@ export class Giver {
     out.emit({ type: 'ring.probe', peers: [] });
   }
 
-  #gate(contact: PeerId, [of, lineage]: readonly [Lineage, Lineage], out: Out): Gate {
+  #gate(contact: PeerId, [of, lineage]: readonly [Lineage, Lineage], out: Out): MergeTarget {
     const { continues = [], shape = null } = this.#foreign.get(contact) ?? {};
     // A job outlasts this call, and a peer of an earlier release does not check `to`.
     const isThere = (): boolean =>

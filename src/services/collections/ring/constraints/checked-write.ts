@@ -1,5 +1,5 @@
 import { codeOf } from '../../../../kit/errors.ts';
-import { Turns } from '../../../../kit/turns.ts';
+import { SerialQueue } from '../../../../kit/serial-queue.ts';
 import { checkAttachments } from '../../model/attachment.ts';
 import { constraintCount, type WriteMode } from '../../model/constraints/constraint.ts';
 import { rowKey, type RowId, type StoredRow } from '../../model/index-entry.ts';
@@ -21,7 +21,7 @@ import { checkParents, checkRow, needsUnbuilt } from './row-checks.ts';
 export const KEYS_PER_CHECK = 4;
 
 /** Writes that one transaction makes at the same time are checked one after the other, so that each sees the others. */
-const turns = new WeakMap<StoreTransaction, Turns>();
+const turns = new WeakMap<StoreTransaction, SerialQueue>();
 
 /** One attempt to write a row. `write` returns false if the row has to be read again. */
 interface Attempt {
@@ -53,7 +53,7 @@ export async function writeChecked(
     }
     if (!deferred && !hasChecks(context, planned)) return write();
     const attempt = { context, tx, planned, write, deferred };
-    const own = turns.get(tx) ?? new Turns();
+    const own = turns.get(tx) ?? new SerialQueue();
     turns.set(tx, own);
     // Otherwise each of many parents would cost a round trip. The check in its turn decides.
     const ahead =

@@ -1,7 +1,7 @@
 import type { Value } from '../../../../index.ts';
 import { codeOf } from '../../../../kit/errors.ts';
 import { asUpkeep } from '../../../../kit/transactions.ts';
-import { Turns } from '../../../../kit/turns.ts';
+import { SerialQueue } from '../../../../kit/serial-queue.ts';
 import { findConstraint, type Referrer } from '../../model/constraints/constraint.ts';
 import { isSpanIndex } from '../../model/constraints/span-index.ts';
 import { CollectionError } from '../../model/errors.ts';
@@ -31,7 +31,7 @@ const UNDELETABLE = new Set<unknown>(['referenced', 'invalid-argument', 'outdate
 export class ConstraintUpkeep {
   readonly #context: OperationContext;
   readonly #declared: readonly Declared[];
-  readonly #audits = new Turns();
+  readonly #audits = new SerialQueue();
 
   constructor(context: OperationContext, declared: readonly Declared[]) {
     this.#context = context;

@@ -33,7 +33,7 @@ interface Call<Step> extends RowWrite<Step> {
   reject(error: unknown): void;
 }
 
-interface Turn<Step> {
+interface WriteBatch<Step> {
   readonly calls: Call<Step>[];
   /** Whether later calls may still join. */
   isOpen: boolean;
@@ -50,7 +50,7 @@ interface Bulk {
 /** Commits one tab's writes of a row in call order. Writes of different rows do not wait for each other's commits. */
 export class WriteQueue<Step> {
   /** The last turn of each row that has one. */
-  readonly #turns = new Map<string, Turn<Step>>();
+  readonly #turns = new Map<string, WriteBatch<Step>>();
   readonly #bulks = new Set<Bulk>();
   /** Resolves when all calls so far have their place: the key of a new row is known only after its validation. */
   #admitted: Promise<unknown> = Promise.resolve();
@@ -103,7 +103,7 @@ export class WriteQueue<Step> {
     }
     const bulks = [...this.#bulks].filter(({ keys }) => !keys || keys.has(key));
     const earlier = Promise.all([last?.done, ...bulks.map(({ done }) => done)]);
-    const turn: Turn<Step> = { calls: [call], isOpen: true, done: earlier };
+    const turn: WriteBatch<Step> = { calls: [call], isOpen: true, done: earlier };
     const run = async (): Promise<void> => {
       try {
         await mayStart(this.#environment, earlier, options, calledMs).finally(

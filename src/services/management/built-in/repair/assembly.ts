@@ -6,7 +6,7 @@ import {
   type Space,
   type WaitOptions,
 } from '../../../objects/index.ts';
-import { portsOf, seatsOf, type Seat, type Stored } from './description.ts';
+import { portsOf, seatsOf, type InstancePlace, type Stored } from './description.ts';
 
 /** The composite whose parts are the present instances of a deployment. */
 export class Assembly extends RingObject {
@@ -15,7 +15,7 @@ export class Assembly extends RingObject {
 
 /** One seat as the ring has it. */
 export interface Instance {
-  readonly seat: Seat;
+  readonly seat: InstancePlace;
   readonly ref: Ref;
   readonly view: Inspection;
   /** Whether the composite lists it. */

@@ -91,7 +91,7 @@ export type Stored = v.InferOutput<typeof STORED>;
 export type StoredPart = Stored['parts'][string];
 
 /** The place of one instance in a deployment. */
-export interface Seat {
+export interface InstancePlace {
   /** Such as `payment/0`. */
   readonly name: string;
   readonly partName: string;
@@ -101,7 +101,7 @@ export interface Seat {
   readonly first: Ref;
 }
 
-export function seatsOf(stored: Stored): Seat[] {
+export function seatsOf(stored: Stored): InstancePlace[] {
   return Object.entries(stored.parts).flatMap(([partName, part]) =>
     Array.from({ length: part.count }, (_, index) => {
       const seat = `${partName}/${index}`;
@@ -117,7 +117,10 @@ export function seatsOf(stored: Stored): Seat[] {
 }
 
 /** The seat that each bound port of a seat leads to. */
-export function portsOf({ bindings, parts }: Stored, seat: Seat): { port: string; to: string }[] {
+export function portsOf(
+  { bindings, parts }: Stored,
+  seat: InstancePlace,
+): { port: string; to: string }[] {
   return bindings
     .filter(({ from }) => from === seat.partName)
     .map(({ port, to }) => ({ port, to: `${to}/${seat.index % (parts[to]?.count ?? 1)}` }));

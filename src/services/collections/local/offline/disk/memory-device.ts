@@ -1,11 +1,11 @@
 import { hasSimulatedPageEnded, simulatedBrowsers } from '../../../../../kit/simulated-storage.ts';
-import { Turns } from '../../../../../kit/turns.ts';
+import { SerialQueue } from '../../../../../kit/serial-queue.ts';
 import type { Device, DiskTransaction } from './device.ts';
 
 /** Records in memory. A transaction that throws writes nothing. */
 export class MemoryRecords {
   readonly records: Map<string, unknown>;
-  readonly #turns = new Turns();
+  readonly #turns = new SerialQueue();
 
   constructor(records: Iterable<readonly [string, unknown]> = []) {
     this.records = new Map(records);

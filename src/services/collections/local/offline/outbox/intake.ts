@@ -1,7 +1,7 @@
 import type { Environment } from '../../../../../index.ts';
 import { randomHex } from '../../../../../kit/bytes.ts';
 import { codeOf } from '../../../../../kit/errors.ts';
-import { Turns } from '../../../../../kit/turns.ts';
+import { SerialQueue } from '../../../../../kit/serial-queue.ts';
 import { withTimeout, type WaitOptions } from '../../../../../kit/waiting.ts';
 import { beginWrite } from '../../../../../kit/writes.ts';
 import { CollectionError } from '../../../model/errors.ts';
@@ -76,7 +76,7 @@ interface Waiter {
 export class Intake {
   readonly #ports: IntakePorts;
   readonly #writer: string;
-  readonly #turns = new Turns();
+  readonly #turns = new SerialQueue();
   readonly #waiters = new Map<string, Waiter>();
   /** Those of the actions that wait for a file, and get their position later. */
   readonly #unplaced = new Map<string, Waiter>();

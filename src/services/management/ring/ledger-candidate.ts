@@ -17,7 +17,7 @@ import { HANDLERS, leaseSchema } from './messages.ts';
 import { RingSite, type Tenure } from './ring-site.ts';
 import { Rounds } from './rounds.ts';
 
-export interface SeatParts {
+export interface LedgerCandidateParts {
   readonly ring: Tabring;
   readonly space: Space;
   readonly loops: LoopSet;
@@ -26,13 +26,13 @@ export interface SeatParts {
 }
 
 /** Offers this tab as the host of the ledger, and runs the rounds and the ring loops while it is. */
-export class Seat {
-  readonly #parts: SeatParts;
+export class LedgerCandidate {
+  readonly #parts: LedgerCandidateParts;
   readonly #Class: ObjectClass<LoopLedger>;
   readonly #ledger: Remote<LoopLedger>;
   #tenure: Tenure | null = null;
 
-  constructor(parts: SeatParts) {
+  constructor(parts: LedgerCandidateParts) {
     this.#parts = parts;
     this.#Class = standingLedger(
       ({ signal, epoch }) =>

@@ -25,7 +25,7 @@ import type { Version } from '../content/version.ts';
 import { isSameLineage, type Lineage } from '../views/view.ts';
 
 /** Passes items to the other network. `onDone` gets null if there was no answer. */
-export interface Gate {
+export interface MergeTarget {
   /** The other network. */
   readonly lineage: Lineage;
   /** The networks that it continues. */
@@ -79,7 +79,7 @@ type Job = {
   readonly offered: ReadonlyMap<string, Uint8Array | null>;
   /** How many items of each slot are not settled yet. */
   readonly left: Map<number, number>;
-  readonly gate: Gate;
+  readonly gate: MergeTarget;
   readonly out: ReplicaOut;
   readonly onEnd: OnEnd;
   failureCount: number;
@@ -89,7 +89,7 @@ type Job = {
  * Puts the values of closed slots into another network key by key, and resolves conflicts with the values there. That is
  * the way for networks that were founded apart, and for those of earlier releases; `Delivery` is for all others.
  */
-export class PutBack {
+export class KeyByKeyMerge {
   readonly #parts: ReplicaParts;
   readonly #of: Lineage;
   readonly #onConflict: OnLineageConflict | null;
@@ -101,14 +101,14 @@ export class PutBack {
   }
 
   /** Whether there may be anything to put back of the slot. */
-  hasAny(slot: number, gate: Gate): boolean {
+  hasAny(slot: number, gate: MergeTarget): boolean {
     if (this.#isRelative(gate)) return true;
     for (const { value } of this.#parts.items.in(slot)) if (value !== null) return true;
     return false;
   }
 
   /** `onEnd` is called once, with the slots whose items are all settled. */
-  start(slots: readonly number[], gate: Gate, out: ReplicaOut, onEnd: OnEnd): void {
+  start(slots: readonly number[], gate: MergeTarget, out: ReplicaOut, onEnd: OnEnd): void {
     const changed = (slot: number): HeldOffer[] => this.#changed(slot, gate);
     if (!this.#isRelative(gate)) return this.#send(slots, changed, { gate, out, onEnd });
     // In this order: the origins decide about the items, and the mark protects deletions until their origins are there.
@@ -148,7 +148,7 @@ export class PutBack {
   }
 
   /** Whether the other network continues this one, or one that this one continues. */
-  #isRelative({ lineage, continues }: Gate): boolean {
+  #isRelative({ lineage, continues }: MergeTarget): boolean {
     if (isAmong(lineage, this.#continued)) return false;
     return [this.#of, ...this.#continued].some(one => isAmong(one, continues));
   }
@@ -157,7 +157,7 @@ export class PutBack {
    * The items of a slot to put back. If one of the networks continues another, that includes deletions; if this one
    * continues the target network itself, it leaves out items that have not changed since.
    */
-  #changed(slot: number, { lineage: to, continues, shape }: Gate): HeldOffer[] {
+  #changed(slot: number, { lineage: to, continues, shape }: MergeTarget): HeldOffer[] {
     const { items } = this.#parts;
     const continued = this.#continued;
     const isOwn = (key: string): boolean => !isOriginsKey(key) && !isReunionKey(key);
@@ -210,7 +210,7 @@ export class PutBack {
   }
 
   /** Records in the other network that all of the lineage has been put back. */
-  end(gate: Gate, { way, isWhole, areSlotsWhole }: Ending, onEnd: () => void): void {
+  end(gate: MergeTarget, { way, isWhole, areSlotsWhole }: Ending, onEnd: () => void): void {
     const value = Uint8Array.of(isWhole ? WHOLE : LOSSY);
     const item = { key: overKey(this.#of), version: this.#firstVersion, value, over: null };
     // The origins tell the other network that the data of the two has been mixed.

@@ -32,7 +32,7 @@ const LOAD_REPLY_MS = 400;
 /** The row of the control partition that is written when a lane is released. */
 export const RELEASED_KEY = 'released';
 
-export interface SeatPorts {
+export interface LaneConsumerPorts {
   /** The number of lanes that this tab holds or is about to get. */
   load(): number;
   /** Asks the holder whether it still runs the lane, or would hand it over. */
@@ -42,11 +42,11 @@ export interface SeatPorts {
 }
 
 /** This tab's part in one lane: it stands by, takes the lane over, runs it, and releases it. */
-export class Seat {
+export class LaneConsumer {
   readonly #settings: Settings;
   readonly #index: number;
   readonly #partition: string;
-  readonly #ports: SeatPorts;
+  readonly #ports: LaneConsumerPorts;
   readonly #stopping = new AbortController();
   readonly #wakeup = new Wakeup();
   readonly #loaded = new Wakeup();
@@ -64,7 +64,7 @@ export class Seat {
   /** Whether the head may have changed since it was read. */
   #hasNews = false;
 
-  constructor(settings: Settings, lane: number, ports: SeatPorts) {
+  constructor(settings: Settings, lane: number, ports: LaneConsumerPorts) {
     this.#settings = settings;
     this.#index = lane;
     this.#partition = partitionOf(settings.definition.name, lane);

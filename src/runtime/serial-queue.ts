@@ -1,5 +1,5 @@
 /** Runs asynchronous jobs one after the other, in call order. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
   #openCount = 0;
 

@@ -2,7 +2,10 @@ import { expect } from 'chai';
 import { deliveryName } from '../../../../src/core/replication/lineage/changes/names.ts';
 import { deliveryKey } from '../../../../src/core/replication/lineage/changes/records.ts';
 import { nameOf, overKey } from '../../../../src/core/replication/lineage/lineage-tag.ts';
-import { PutBack, type Gate } from '../../../../src/core/replication/lineage/put-back.ts';
+import {
+  KeyByKeyMerge,
+  type MergeTarget,
+} from '../../../../src/core/replication/lineage/key-by-key-merge.ts';
 import type { ReplicaParts } from '../../../../src/core/replication/replica-parts.ts';
 import type { Lineage } from '../../../../src/core/replication/views/view.ts';
 
@@ -11,9 +14,9 @@ const TO = { foundedAtMs: 1, id: 'ann' } as Lineage;
 const NOTE = deliveryKey(deliveryName(nameOf(FROM), nameOf(TO)));
 
 /** The keys that the end of a merge sends to a peer that gives this answer to each. */
-function keysOfEnd(shape: Gate['shape'], type: 'settled' | 'failed'): string[] {
+function keysOfEnd(shape: MergeTarget['shape'], type: 'settled' | 'failed'): string[] {
   const keys: string[] = [];
-  const gate: Gate = {
+  const gate: MergeTarget = {
     lineage: TO,
     continues: [],
     shape,
@@ -23,7 +26,7 @@ function keysOfEnd(shape: Gate['shape'], type: 'settled' | 'failed'): string[] {
       onDone(items.map(() => ({ type })));
     },
   };
-  new PutBack({ ring: { terms: null } } as ReplicaParts, FROM, null).end(
+  new KeyByKeyMerge({ ring: { terms: null } } as ReplicaParts, FROM, null).end(
     gate,
     { way: 'keys', isWhole: false, areSlotsWhole: false },
     () => {},

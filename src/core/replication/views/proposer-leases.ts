@@ -11,7 +11,7 @@ const TURN_MS_MAX = 15_000;
  *
  * A turn only delays proposers, as a lost message does. Safety does not depend on it, and it is not stored.
  */
-export class Turns {
+export class ProposerLeases {
   readonly #post: ReplicaParts['post'];
   /** Each epoch has its own `Slot`, so a new view ends the turn. */
   readonly #turns = new WeakMap<Slot, { readonly peer: PeerId; readonly untilMs: number }>();

@@ -1,0 +1,1 @@
+export { SerialQueue } from '../runtime/serial-queue.ts';
