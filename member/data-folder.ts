@@ -7,7 +7,7 @@ export const PROFILE = 'Default';
 
 /**
  * The permission to found a network. It is a file that a new folder has and a used one lacks, so that folders of
- * earlier releases count as used, even if a hand-over has emptied them.
+ * releases before 0.4.0 count as used, even if a hand-over has emptied them (stored data).
  */
 export const MAY_FOUND = 'may-found';
 

@@ -44,7 +44,7 @@ async function run(options: CommandOptions, context: Context): Promise<void> {
   const folder = new DataFolder(data);
   // The name marks the network before the browser runs. The token does so if the application has the secret.
   const name = secret === undefined ? network : (await closedNetwork(network, secret)).network;
-  // An application's page may have an earlier release, which cannot found a marked network.
+  // An application's page may have a release before 0.4.0, which cannot found a marked network.
   const isFoundingPage = folder.mayFound && application !== null && application.type !== 'module';
   const server =
     options.serve &&

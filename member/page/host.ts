@@ -81,7 +81,7 @@ const host: MemberHost = async (options, join) => {
       ...options.config,
       replicas: { ...tabringSettings.limits, ...options.config?.replicas },
     },
-    // A page with an earlier release warns of options that it does not know.
+    // A page with a release before 0.4.0 warns of options that it does not know.
     ...(signalingToken !== undefined && { signalingToken }),
   };
   connection = {

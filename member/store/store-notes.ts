@@ -16,7 +16,7 @@ const notesSchema = v.object({
 /** What the command knows about a data folder, apart from the browser's files. */
 export type StoreNotes = v.InferOutput<typeof notesSchema>;
 
-/** Folders of earlier releases have no notes. Damaged notes count as none: the browser's files are checked anyway. */
+/** Stored: folders from before 0.5.0 have no notes. Damaged notes count as none: the browser's files are checked anyway. */
 export function readNotes(data: string): StoreNotes {
   const read = (name: string): string =>
     existsSync(join(data, name)) ? readFileSync(join(data, name), 'utf8') : '';

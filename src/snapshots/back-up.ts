@@ -49,13 +49,13 @@ type Step = Omit<SnapshotProgress, 'bytes'> & { readonly block: Block };
 
 /**
  * Streams a snapshot of the whole network at one instant. It contains every write that was confirmed before the call,
- * and no transaction in part. Writes pause for a moment when the stream is first read. Works in any tab, also in a guest.
- * A file that cannot be read is listed in the summary's `missingFiles`, and the ring fires a `problem`.
- * In a continuation it has only the data of that side: see `continues` and `lackingShare` in its summary.
+ * and no transaction in part. Writes pause for a moment when the stream is first read. Works in any tab, also in a
+ * guest. A file that cannot be read is listed in the summary's `missingFiles`, and the ring fires a `problem`. In a
+ * continuation it has only the data of that side: see `continues` and `lackingShare` in its summary.
  *
- * The stream fails with TabringError `no-majority`; `busy` during a merge of networks, or when peers
- * lose their part of the snapshot before it is read; `other-release` when peers of an earlier release hold half of a
- * key's replicas; `aborted`, `left`.
+ * The stream fails with TabringError `no-majority`; `busy` during a merge of networks, or when peers lose their part of
+ * the snapshot before it is read; `other-release` when peers of a release before 0.4.0 hold half of a key's replicas;
+ * `aborted`, `left`.
  *
  * @throws TabringError `invalid-argument`.
  */

@@ -18,7 +18,7 @@ export type Inspection = {
   readonly diskCount: number;
   /** The always-on peers that this peer knows, including itself. */
   readonly alwaysOn: readonly string[];
-  /** The share of its nearest storage limit that this peer uses. Absent in earlier releases. */
+  /** The share of its nearest storage limit that this peer uses. Wire: absent in releases before 0.5.0. */
   readonly load?: number;
 };
 

@@ -232,7 +232,7 @@ export class Services {
   }
 
   #onMessage(event: HeardEvent, channel?: 'media'): void {
-    if (event.type === 'message.broadcast' && isQuestion(event.payload)) return; // From a tab of an older release.
+    if (event.type === 'message.broadcast' && isQuestion(event.payload)) return; // Wire: from a tab of a release before 0.2.0.
     const decoded = decode(event.payload.slice());
     if (!decoded) return this.#ports.onMalformed();
     const message: InterceptedMessage = {

@@ -22,11 +22,11 @@ export interface RingMember {
   readonly succ: PeerRef;
   /** Number of items of which this peer has a copy. */
   readonly items: number;
-  /** Number of its active cells. Missing if it, or a peer that passed the survey on, runs an earlier release. */
+  /** Number of its active cells. Wire: missing if it, or a peer that passed the survey on, runs a release before 0.5.0. */
   readonly cells?: number;
   /** Set if it keeps a standby copy. */
   readonly hasStandby?: true;
-  /** Set if its tab is closed or suspended, and another tab runs it. An earlier release does not pass this on. */
+  /** Set if its tab is closed or suspended, and another tab runs it. Wire: a release before 0.6.0 does not pass this on. */
   readonly isAdopted?: true;
   /** The application's version of its page, if it was given to `join`. */
   readonly version?: string;

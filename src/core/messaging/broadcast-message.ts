@@ -73,12 +73,12 @@ export const broadcastDelegate = v.object({
   /** Another peer had this task before and did not report: the peers that it reached are counted again. */
   isAgain: v.boolean(),
   /**
-   * A peer that receives a routed task starts a new attempt, and all tasks below it carry its number. Absent in the
-   * origin's attempt, and behind a peer of an earlier release.
+   * A peer that receives a routed task starts a new attempt, and all tasks below it carry its number. Wire: absent in
+   * the origin's attempt, and behind a peer of a release before 0.4.0.
    */
   attempt: v.exactOptional(count),
   /**
-   * Earlier releases do not know this field: they pass the message on as a broadcast without content for
+   * Wire: releases before 0.2.0 do not know this field: they pass the message on as a broadcast without content for
    * applications.
    */
   question: v.exactOptional(question),

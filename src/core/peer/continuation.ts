@@ -301,8 +301,8 @@ function writtenBy({ id, plan, values, votes = [], outcome }: Open): Item[] {
 }
 
 /**
- * The versions of the items in the networks that are continued, by which tabs of earlier releases merge. Records of
- * continuations that have dropped out of the terms are removed.
+ * The versions of the items in the networks that are continued, by which tabs of releases before 0.6.0 merge (stored
+ * data). Records of continuations that have dropped out of the terms are removed.
  */
 function originsOf(
   items: readonly Item[],

@@ -57,7 +57,7 @@ const viewAskOk = v.object({
   groups: groups(
     v.object({ slots: slotRuns, view, holding: replicas, before: v.exactOptional(view) }),
   ),
-  /** Missing from peers of earlier releases. */
+  /** Wire: missing from peers of releases before 0.3.0. */
   card: v.exactOptional(card),
 });
 
@@ -86,7 +86,7 @@ const viewPrepare = v.object({
   knowsBatches: v.exactOptional(v.literal(true)),
   /** The proposer can read large plans. Releases up to 0.4.0 cannot. */
   knowsLargePlans: v.exactOptional(v.literal(true)),
-  /** Asks the senior for the slots' turn, for this time: see `ProposerLeases`. Earlier releases ignore it. */
+  /** Asks the senior for the slots' turn, for this time: see `ProposerLeases`. Wire: releases before 0.4.0 ignore it. */
   turnMs: v.exactOptional(count),
 });
 
@@ -173,7 +173,7 @@ const replicaPullOk = v.object({
   newer: groups(slotsOfView),
   /** Slots that have data here, with its epoch and replicas. */
   holders: groups(v.object({ slots: slotRuns, epoch: count, replicas })),
-  /** `holders` names only frozen slots, as wanted. Earlier releases ignore that wish. */
+  /** `holders` names only frozen slots, as wanted. Wire: releases before 0.5.0 ignore that wish. */
   isFrozen: v.exactOptional(v.literal(true)),
   same: slotRuns,
   /** The items that slots of `same` have got since they had the asker's digest. */
@@ -277,8 +277,8 @@ const replicaReadSetOk = v.object({
 });
 
 /**
- * What do these replicas hold of this range of the partition, from its end on if `isReverse`? Sets are asked
- * for by `replica.readSet`, which earlier releases know.
+ * What do these replicas hold of this range of the partition, from its end on if `isReverse`? Sets are asked for by
+ * `replica.readSet`, which releases before 0.2.0 know (wire).
  */
 const replicaReadRange = v.object({
   type: v.literal('replica.readRange'),

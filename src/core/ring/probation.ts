@@ -25,7 +25,10 @@ export class Probation {
   /** The founder of the peer's network; null until the peer has a place. */
   #founder: PeerId | null = null;
 
-  /** `hadPlace`: a store with a place but without a recorded tenure is from an earlier release, and not new. */
+  /**
+   * `hadPlace`: a store with a place but without a recorded tenure is from a release before 0.3.0, and not new (stored
+   * data).
+   */
   constructor(profile: Profile, hadPlace: boolean, lengthMs = PROBATION_MS) {
     this.#lengthMs = lengthMs;
     this.#profile = profile;

@@ -37,7 +37,10 @@ export const traits = v.object({
   sinceMs: quantity,
   /** The same time, corrected to be later than that of the browsers that it found there. */
   joinedMs: v.exactOptional(quantity),
-  /** The role in effect: `'auto'` is `'probation'` or `'member'`. Earlier releases accept no other values. */
+  /**
+   * The role in effect: `'auto'` is `'probation'` or `'member'`. Wire: all releases from 0.3.0 on accept no other
+   * values.
+   */
   role: v.picklist(['guest', 'probation', 'member', 'always-on']),
   /** Whether its goodbye can be expected to arrive when its tab is closed. */
   isReliable: v.boolean(),
@@ -45,13 +48,16 @@ export const traits = v.object({
   isLeaving: flag,
   /** Its page is hidden on a phone, and may stop at any moment. Wire: missing up to 0.7.0. */
   isHidden: flag,
-  /** Its store ends with its page. Earlier releases do not tell. */
+  /** Its store ends with its page. Wire: releases before 0.6.0 do not tell. */
   isInMemory: flag,
   /** A member with the role `'host'`. */
   isHost: flag,
   /** The real role of a peer that calls itself a guest because another peer holds the cells of its browser. */
   siblingRole: v.exactOptional(v.picklist(['probation', 'member'])),
-  /** `'spread'`: it asks the whole network for that placement. Missing in cards from or through earlier releases. */
+  /**
+   * `'spread'`: it asks the whole network for that placement. Wire: missing in cards from or through releases before
+   * 0.5.0.
+   */
   placement: v.exactOptional(v.picklist(['compact', 'spread'])),
   /** It is the senior, and keeps half of the cells because members are leaving. */
   keepsHalf: flag,

@@ -169,7 +169,7 @@ export class Orphans {
     if (outcome && !part.outcome) this.#ports.decided(id, outcome);
   }
 
-  /** For transactions of an earlier release: asks their replicated managers, one after the other, to end them. */
+  /** For transactions of release 0.1.0: asks their replicated managers, one after the other, to end them (stored data). */
   #askFormer({ id, plan }: Part, resolving: Resolving, out: TransactionOut): void {
     const { post, config, replicas } = this.#parts;
     const managers = managersOf(plan);

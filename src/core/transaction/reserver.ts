@@ -30,8 +30,8 @@ type Ports = {
 };
 
 /**
- * The manager's step before a large plan: asks all owners whether they can read one, and has them keep earlier releases
- * out of their views. It takes no locks, so a refusal leaves nothing behind.
+ * The manager's step before a large plan: asks all owners whether they can read one, and has them keep releases before
+ * 0.5.0 out of their views (wire). It takes no locks, so a refusal leaves nothing behind.
  */
 export function reserve(
   parts: TransactionParts,
@@ -84,7 +84,7 @@ export function reserve(
   };
 
   for (const [owner, near] of cells) {
-    // A peer of an earlier release could not pass on a message of this size.
+    // Wire: a peer of a release before 0.5.0 could not pass on a message of this size.
     if (owner !== ring.self.peer) post.link(owner);
     const onUnknown = (): void => void (hasOlder = true);
     post.ask(

@@ -251,9 +251,9 @@ export class Settler {
   }
 
   /**
-   * A large plan must not wait for the replacement of an absent owner: that may be a peer of an earlier release, which
-   * gets no cells until the plan is settled. A majority is safe, because every later read, copy and takeover meets a
-   * cell that has applied the outcome. The absent cells then count as behind, and are repaired.
+   * A large plan must not wait for the replacement of an absent owner: that may be a peer of a release before 0.5.0,
+   * which gets no cells until the plan is settled (wire). A majority is safe, because every later read, copy and
+   * takeover meets a cell that has applied the outcome. The absent cells then count as behind, and are repaired.
    */
   #isSettledByMajority(telling: Telling): boolean {
     const { plan, done, roundCount } = telling;

@@ -87,7 +87,10 @@ export type CommitResult =
   | { readonly type: 'noMajority'; readonly answerCount: number; readonly neededCount: number }
   /** A partition or a vault would exceed its limits; nothing was written. */
   | { readonly type: 'full'; readonly vaultBytesMax?: number }
-  /** It exceeds the limit of its keys' size, or the limits of an owner of an earlier release; nothing was written. */
+  /**
+   * It exceeds the limit of its keys' size, or the limits of an owner of a release before 0.5.0; nothing was written
+   * (wire).
+   */
   | { readonly type: 'tooLarge'; readonly limit: 'keys' | 'older' }
   /** This peer has too many open transactions; nothing was written. */
   | { readonly type: 'busy' }

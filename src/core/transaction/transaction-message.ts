@@ -36,8 +36,8 @@ const transactionPrepare = v.object({
 });
 
 /**
- * Manager to the owners, before a large plan: give no cells to peers of earlier releases until the plan arrives, at most
- * for this time. A time of 0 ends the reservation.
+ * Manager to the owners, before a large plan: give no cells to peers of releases before 0.5.0 until the plan arrives,
+ * at most for this time (wire). A time of 0 ends the reservation.
  */
 const transactionReserve = v.object({
   type: v.literal('transaction.reserve'),
@@ -128,7 +128,7 @@ const transactionEnded = v.object({
   outcome,
 });
 
-/** For transactions of earlier releases: phase 1 of the peer that wants to end one. */
+/** For transactions of release 0.1.0: phase 1 of the peer that wants to end one (stored data). */
 const transactionLead = v.object({
   type: v.literal('transaction.lead'),
   id: transactionId,

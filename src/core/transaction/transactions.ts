@@ -82,7 +82,7 @@ export class Transactions {
   readonly #held: HeldRequests;
   readonly #acceptor: Acceptor;
   readonly #orphans: Orphans;
-  /** Ends transactions that stores of earlier releases have left open. */
+  /** Ends transactions that stores of release 0.1.0 have left open. */
   readonly #former: ReplicatedManager;
   readonly #settler: Settler;
   readonly #leader: Leader;

@@ -54,8 +54,8 @@ export interface DatabaseOptions {
   /** Whether the database may be created if there is none. */
   readonly mayCreate: boolean;
   /**
-   * Only to read, without the store's lock. A database that a page of an earlier release may be using is then
-   * not upgraded: that page would lose it.
+   * Only to read, without the store's lock. A database that a page of a release before 0.3.0 may be using is then not
+   * upgraded: that page would lose it (stored data).
    */
   readonly isLook?: boolean;
   /** The content of a new database; then it is an error if one exists. */

@@ -89,7 +89,7 @@ export class People {
   /** The people, with their devices. Unordered. */
   async list(options: WaitOptions = {}): Promise<readonly Person[]> {
     const people = (await this.#call({ type: 'list' }, options)).items as Person[];
-    // A gateway of an earlier release sends no names.
+    // Wire: a gateway of a release before 0.5.0 sends no names.
     return people.map(person => ({ ...person, name: person.name ?? '' }));
   }
 

@@ -216,7 +216,10 @@ export function addCounts(a: EndCounts, b: Partial<EndCounts>): Head['counts'] {
   return { done: sum('done'), dead: sum('dead'), expired: sum('expired'), purged: sum('purged') };
 }
 
-/** What a dead letter keeps of a thrown value. Earlier releases cannot read a letter whose code is a number. */
+/**
+ * What a dead letter keeps of a thrown value. Stored: releases before 0.4.0 cannot read a letter whose code is a
+ * number.
+ */
 export function describeError(thrown: unknown): DeadRow['error'] {
   const data = toErrorData(thrown);
   return { ...data, code: data.code === null ? null : String(data.code) };

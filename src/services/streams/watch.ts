@@ -100,8 +100,8 @@ export class Player extends ChangeTarget {
   }
 
   /**
-   * Whether each track of the sender is live, muted, ended or absent. Behind a sender or relay of an
-   * earlier release, a track is `live` while its frames arrive.
+   * Whether each track of the sender is live, muted, ended or absent. Behind a sender or relay of a release before
+   * 0.4.0, a track is `live` while its frames arrive.
    */
   get tracks(): Tracks {
     if (this.#viewer.tracks) return this.#viewer.tracks;

@@ -6,7 +6,7 @@ import { compareAges, isEligible, type Card, type PlacementMode } from '../../co
  * shares no code with the planner.
  */
 export class PlacementCheck {
-  /** Compact unless a present peer asks for spread placement, or runs an earlier release. */
+  /** Compact unless a present peer asks for spread placement, or runs a release before 0.5.0. */
   readonly placement: PlacementMode;
   readonly #cards: ReadonlyMap<string, Card>;
   readonly #alwaysOn: readonly string[];

@@ -64,7 +64,7 @@ function findCellFaults(sim: Simulation, holders: readonly Holder[]): string[] {
     sortedMembers(sim).flatMap(({ peer }) => peer?.roster.own ?? []),
   );
   for (const { id, peer } of sortedMembers(sim)) {
-    // The core of an earlier release has no such field.
+    // The core of a release before 0.5.0 has no such field.
     const inEffect = peer?.roster.placement ?? 'spread';
     if (inEffect !== check.placement) faults.push(`the placement is still ${inEffect} at ${id}`);
   }

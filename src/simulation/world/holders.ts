@@ -89,7 +89,7 @@ export class Holders {
 
   onStart(run: PeerRun): void {
     const { profile, isInMemory } = run.host;
-    // The core of an earlier release knows no holder.
+    // The core of a release before 0.5.0 knows no holder.
     if (profile.placement !== 'auto' || isInMemory || !(run.peer instanceof Peer)) return;
     const known = this.#browsers.get(profile.browser);
     const browser = known ?? { runs: new Set(), named: new Map(), orphans: new Set() };

@@ -45,7 +45,7 @@ const holderReadRange = v.object({
   isReverse: v.boolean(),
   countMax: v.pipe(count, v.minValue(1), v.maxValue(HOLDER_ROWS_MAX)),
   timeoutMs,
-  /** For a transaction, which compares the rows. Earlier releases answer with a local read, which does as well. */
+  /** For a transaction, which compares the rows. */
   willConfirm: v.exactOptional(v.literal(true)),
 });
 

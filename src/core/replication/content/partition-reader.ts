@@ -70,7 +70,7 @@ type Told = Ok['elements'][number];
 type Reading = RangeQuery & {
   readonly timeoutMs: number;
   deadlineMs: number;
-  /** Sets are read with the request that earlier releases know. */
+  /** Sets are read with the request that releases before 0.2.0 know (wire). */
   readonly isSet: boolean;
   readonly rows: RangeRow[];
   readonly onResult: (

@@ -86,8 +86,9 @@ type Job = {
 };
 
 /**
- * Puts the values of closed slots into another network key by key, and resolves conflicts with the values there. That is
- * the way for networks that were founded apart, and for those of earlier releases; `Delivery` is for all others.
+ * Puts the values of closed slots into another network key by key, and resolves conflicts with the values there. That
+ * is the way for networks that were founded apart, and for those of releases before 0.6.0; `Delivery` is for all others
+ * (wire).
  */
 export class KeyByKeyMerge {
   readonly #parts: ReplicaParts;
@@ -185,8 +186,8 @@ export class KeyByKeyMerge {
       if (isCopy && common && isSameLineage(common.of, to)) return [];
       const version = isCopy ? origin : own;
       const offer = { key, version, value: item?.value ?? null, over: null, isBlind };
-      // In a recovery, a peer of an earlier release lets our change replace that of another continuation. Without
-      // origins, it reports the conflict.
+      // Wire: in a recovery, a peer of a release before 0.4.0 lets our change replace that of another continuation.
+      // Without origins, it reports the conflict.
       const isOwnChange = origins.every(one => !isUnchanged({ version, origin: one.version }));
       return [shape === null && isRecovery(to) && isOwnChange ? offer : { ...offer, origins }];
     });
@@ -220,7 +221,8 @@ export class KeyByKeyMerge {
     // The receiver would note this delivery as lossy, and collections would take some deletions for halves of moves.
     const hasWholeMoves = !isWhole && way === 'changes' && areSlotsWhole;
     if (gate.shape !== null && !hasWholeMoves) return end();
-    // A peer of an earlier release does not note the delivery. Rows that went through another peer wait for that note.
+    // Wire: a peer of a release before 0.6.0 does not note the delivery. Rows that went through another peer wait for
+    // that note.
     const delivery = deliveryName(nameOf(this.#of), nameOf(gate.lineage));
     gate.settle([{ ...item, ...deliveryNote(delivery, isWhole || hasWholeMoves) }], way, outcomes =>
       (outcomes?.[0]?.type ?? 'failed') === 'failed' ? onEnd() : end(),

@@ -325,7 +325,10 @@ export class LineageHost {
     return way === 'keys' && item.over === null && !inherited && !isRelated;
   }
 
-  /** A peer of an earlier release drops the value that loses, so it is stored here before that peer hears of it. */
+  /**
+   * Wire: a peer of a release before 0.6.0 drops the value that loses, so it is stored here before that peer hears of
+   * it.
+   */
   #refuse(
     { of, item, way }: Offer,
     conflict: SettleOutcome,

@@ -40,7 +40,7 @@ export class LineageNotes {
     return this.#areWhole;
   }
 
-  /** Notes whether some slots are whole. A peer of an earlier release says nothing, which counts as no. */
+  /** Notes whether some slots are whole. Wire: a peer of a release before 0.6.0 says nothing, which counts as no. */
   hear(areWhole: boolean | undefined): void {
     if (areWhole || !this.#areWhole) return;
     this.#areWhole = false;

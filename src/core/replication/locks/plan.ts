@@ -31,7 +31,7 @@ const readRange = v.object({
 });
 
 /**
- * The `content` of a partition that was read by ranges. An earlier release takes it for a set, which never
+ * The `content` of a partition that was read by ranges. Wire: a release before 0.2.0 takes it for a set, which never
  * holds this: its cells vote no.
  */
 export const RANGES_CONTENT = 'ranges';
@@ -62,7 +62,8 @@ export const plannedItem = v.object({
   wasAbsent: v.exactOptional(v.literal(true)),
   /**
    * The item had a value, and the transaction has only asked whether it has one: other transactions may replace the
-   * value, but not delete it. Earlier releases ignore this, and so check and lock the item like any other read.
+   * value, but not delete it. Wire: releases before 0.5.0 ignore this, and so check and lock the item like any other
+   * read.
    */
   isPresence: v.exactOptional(v.literal(true)),
   /** The digest of a set that was read as a whole. Other transactions may make writes that do not change it. */
@@ -94,7 +95,7 @@ export const plan = v.pipe(
     items: v.pipe(v.array(plannedItem), v.minLength(1), v.maxLength(LARGE_ITEMS_MAX)),
     /**
      * The item whose cells decide if the votes alone do not; its group is the first one. Without it the transaction is
-     * of an earlier release, and the owners that the first group names decide it.
+     * of release 0.1.0, and the owners that the first group names decide it (stored data).
      */
     home: v.exactOptional(itemNumber),
     /**
@@ -265,8 +266,8 @@ export function replicasAt({ groups, items }: Plan, number: number, peer: PeerId
 }
 
 /**
- * The peers that decide a transaction of an earlier release, by place: a peer with several cells counts for each. For
- * later transactions, the first peers to ask for the outcome.
+ * The peers that decide a transaction of release 0.1.0, by place: a peer with several cells counts for each (stored
+ * data). For later transactions, the first peers to ask for the outcome.
  */
 export function managersOf({ groups }: Plan): readonly PeerId[] {
   return groups[0]?.owners ?? [];

@@ -1,4 +1,7 @@
-/** Prefix of the records of a standby copy in the table `meta`. Earlier releases ignore unknown keys of that table. */
+/**
+ * Prefix of the records of a standby copy in the table `meta`. Stored: releases before 0.5.0 ignore unknown keys of
+ * that table.
+ */
 export const STANDBY_PREFIX = 'standby ';
 
 export function isStandbyRecord(record: {

@@ -209,7 +209,7 @@ function excessOf(seats: readonly CellOwner[]): number {
   return Math.max(0, Math.max(...counts) - Math.ceil(seats.length / 2));
 }
 
-/** An owner of an earlier release confirms no senior, so seniority does not matter in its slots. */
+/** An owner of a release before 0.3.0 confirms no senior, so seniority does not matter in its slots (wire). */
 function hasFixed(seats: readonly CellOwner[]): boolean {
   return seats.some(({ openTo }) => openTo === 'nobody');
 }

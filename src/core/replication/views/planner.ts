@@ -49,7 +49,8 @@ type Offer = { readonly view: View } & Wish;
 /**
  * Decides which peers should own the cells of this peer's range, by the rules of `balance.ts`. Each cell has one such
  * host, which need not own it, and may be a guest. The host offers the cell to the chosen peer, whose `Steward` has the
- * view changed. A peer of an earlier release takes every cell of its own range, and is never asked to give one up.
+ * view changed. Wire: a peer of a release before 0.3.0 takes every cell of its own range, and is never asked to give
+ * one up.
  */
 export class Planner {
   readonly census: Census;

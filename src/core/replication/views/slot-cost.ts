@@ -14,7 +14,7 @@ export type CellOwner = {
 /** The rules in effect in the whole network. */
 export type Rules = {
   readonly isCompact: boolean;
-  /** False beside earlier releases, which would take a host's second cell away. */
+  /** False beside releases before 0.5.0, which would take a host's second cell away (wire). */
   readonly allowsHosts: boolean;
 };
 

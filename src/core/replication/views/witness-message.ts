@@ -86,7 +86,7 @@ type Opened = {
 
 /**
  * The record that the previous run has left, with the number of this run. Null if there is none, or if a run in between
- * has not signed it: that may have been of an earlier release, which sends last words to every owner.
+ * has not signed it: that may have been of a release before 0.6.0, which sends last words to every owner (stored data).
  */
 export function inheritedRecord({ records, incarnation }: Opened): ConfirmationsRecord | null {
   const stored = records.find(({ table, key }) => table === 'meta' && key === CONFIRMATIONS_KEY);

@@ -21,10 +21,10 @@ import type {
 } from '../transaction-message.ts';
 
 /**
- * Ends a transaction of an earlier release that its participants and its manager have not ended: asks the replicated
+ * Ends a transaction of release 0.1.0 that its participants and its manager have not ended: asks the replicated
  * managers for the votes that they have accepted, proposes these again, and *no* for every replica whose vote is
- * unknown to a majority. So no leader decides against a vote that may be chosen, and any number of concurrent leaders
- * do no harm. (Lamport, "Paxos made simple", 2001.)
+ * unknown to a majority (stored data). So no leader decides against a vote that may be chosen, and any number of
+ * concurrent leaders do no harm. (Lamport, "Paxos made simple", 2001.)
  */
 export class FormerLeader {
   readonly #parts: TransactionParts;

@@ -67,10 +67,10 @@ export type CaseRecord = v.InferOutput<typeof caseRecord>;
 export const parseCase = parserOf(caseRecord);
 
 /**
- * Earlier releases had the votes of a transaction kept by replicated managers (rTM), peers that it named for its whole
- * life. Transactions that such stores have left open end by these rules: the replicated managers are the acceptors of
- * the votes, each vote an instance of Paxos, and the first of them that is present ends the transaction. No new
- * transactions use this class.
+ * Stored: release 0.1.0 had the votes of a transaction kept by replicated managers (rTM), peers that it named for its
+ * whole life. Transactions that such stores have left open end by these rules: the replicated managers are the
+ * acceptors of the votes, each vote an instance of Paxos, and the first of them that is present ends the transaction.
+ * No new transactions use this class.
  */
 export class ReplicatedManager {
   readonly #parts: TransactionParts;

@@ -35,7 +35,7 @@ export type TurnRequest = {
 export type TurnResult =
   /** All other claims are unchanged at a majority. */
   | { readonly type: 'turn'; readonly changes: ReadonlyMap<string, Change> }
-  /** The owners are too few, too busy, or of earlier releases. */
+  /** The owners are too few, too busy, or of releases before 0.5.0 (wire). */
   | { readonly type: 'noTurn' }
   /** The time is up, and the turn keeps its place. `isMoving`: other turns were completed meanwhile. */
   | { readonly type: 'notYet'; readonly isMoving: boolean };

@@ -20,7 +20,7 @@ export const OPEN_ATTEMPT = 2;
 /** An open turn covers its caller's pause after the conflict, its reads and its commit. */
 const OPEN_MS = 1_500;
 
-/** Further turns are refused, and their callers compete as those of earlier releases do. */
+/** Further turns are refused, and their callers compete as those of releases before 0.5.0 do (wire). */
 const TURN_COUNT_MAX = 1_024;
 const CLAIM_COUNT_MAX = 100_000;
 
@@ -45,12 +45,12 @@ type QueuedTurn = Entry & {
 
 /**
  * An owner's part in turns. A transaction that has conflicted claims what it has used. While its turn is first, this
- * owner refuses the votes of later transactions on these items. It grants the turn once their locks are gone, and
- * sends what has changed.
+ * owner refuses the votes of later transactions on these items. It grants the turn once their locks are gone, and sends
+ * what has changed.
  *
- * A caller of an earlier release cannot ask. When it is refused repeatedly, it gets an open turn, in which all such
- * callers compete as they would without turns. Owners may put an open turn at different places, so a turn that is
- * stalled at another owner lets such callers pass: it may be waiting for them.
+ * Wire: a caller of a release before 0.5.0 cannot ask. When it is refused repeatedly, it gets an open turn, in which
+ * all such callers compete as they would without turns. Owners may put an open turn at different places, so a turn that
+ * is stalled at another owner lets such callers pass: it may be waiting for them.
  *
  * Invariants: 1. turns only refuse votes, and the commit validates the values of a grant, so no fault here can break
  * isolation; 2. nothing is stored; 3. a turn ends `LEASE_MS` after the last message of its caller.

@@ -121,7 +121,7 @@ export class RemoteCopy extends RowCopy implements RowSource {
       return { type: 'copy', collection: this.#name, ...digests };
     };
     return connection.subscribe(topic, {
-      // An earlier release says only at the end whether the items replace all rows.
+      // Wire: a release before 0.5.0 says only at the end whether the items replace all rows.
       onItems: items => void (isResumed() && touch(this.#latest.apply(items.splice(0)))),
       onAnswer: ({ items, value }) => {
         const { head } = value as Update;

@@ -80,7 +80,7 @@ export class RemoteWatch implements Watch {
     this.#sent = new Set();
   }
 
-  /** The next link may lead to a gateway of an earlier release, so only `take` subscribes again. */
+  /** The next link may lead to a gateway of a release before 0.5.0, so only `take` subscribes again (wire). */
   #unsubscribe(): void {
     this.#subscription?.stop();
     this.#subscription = undefined;

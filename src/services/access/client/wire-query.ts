@@ -24,7 +24,10 @@ export function oldGateway(what: string): AccessError {
   return new AccessError('unsupported', `the gateway's release does not know ${what}: update it`);
 }
 
-/** The error that a query's caller gets. An earlier release takes a condition that it does not know for a malformed range. */
+/**
+ * The error that a query's caller gets. Wire: a gateway takes `in` before 0.5.0, and `has` before 0.7.0, for a
+ * malformed range.
+ */
 export function explained(
   connection: Connection,
   error: unknown,

@@ -234,7 +234,7 @@ const callSchema = v.variant('type', [
     drop: list(count, READ_COUNT_MAX),
     isFresh: v.boolean(),
   }),
-  /** The only item of the answer says whether a restore has replaced the lineage. Earlier releases send none. */
+  /** The only item of the answer says whether a restore has replaced the lineage. Wire: releases before 0.6.0 send none. */
   kind('hasMerged', { lineage: name }),
 ]);
 
@@ -282,7 +282,7 @@ const userSchema = v.object({
   id: v.nullable(id),
   level: v.picklist(LEVELS),
   isRemoved: v.boolean(),
-  /** A gateway of an earlier release sends none. */
+  /** A gateway of a release before 0.5.0 sends none (wire). */
   groups: v.optional(v.record(id, memberLevel), () => ({})),
 });
 

@@ -40,14 +40,14 @@ export interface Remote {
   receipts(browser: string | null, signal: AbortSignal): Promise<StorePage>;
   /**
    * All rows of these collections as of one moment. A copy that has exactly these rows is returned itself. Null if the
-   * other side is of an earlier release.
+   * other side is of a release before 0.5.0 (wire).
    */
   wholeRows(
     contexts: readonly RowContext[],
     copies: readonly (readonly StoredRow[])[],
     options: StoreCallOptions,
   ): Promise<(readonly StoredRow[])[] | null>;
-  /** Whether a restore has replaced this lineage. False if the other side is of an earlier release. */
+  /** Whether a restore has replaced this lineage. False if the other side is of a release before 0.6.0 (wire). */
   isRetired(lineage: string, signal: AbortSignal): Promise<boolean>;
   /** Calls `onChange` when the other side appears or vanishes. The store's `close` calls and awaits `onClose`. */
   watch(onChange: (isReachable: boolean) => void, onClose: () => Promise<void>): void;

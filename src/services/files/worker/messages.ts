@@ -6,7 +6,7 @@ export interface RelayedRequest {
   readonly integrity: string;
   /** The `Range` header. */
   readonly range: string | null;
-  /** The `Accept` header. The worker of an earlier release does not send it. */
+  /** The `Accept` header. Wire: the worker of a release before 0.4.0 does not send it. */
   readonly accept?: string | null;
 }
 

@@ -62,12 +62,12 @@ type Gathering = {
 /**
  * Brings the segments of a lane into memory, those of each session in order.
  *
- * An observer can report a segment late, out of order, or after it was deleted. So its reports are only
- * hints: a segment enters memory from this tab's own commit, or from a read of its session's range up
- * to the hint. That range ends before the rows that are being written, so it does not conflict.
+ * An observer can report a segment late, out of order, or after it was deleted. So its reports are only hints: a
+ * segment enters memory from this tab's own commit, or from a read of its session's range up to the hint. That range
+ * ends before the rows that are being written, so it does not conflict.
  *
- * Usually only the lane's sequence has keys. Senders of earlier releases and merged networks add further such
- * sessions. Only the times of their segments tell the order among those.
+ * Usually only the lane's sequence has keys. Stored: senders of releases before 0.5.0 and merged networks add further
+ * such sessions. Only the times of their segments tell the order among those.
  */
 export class Inbox {
   readonly #ports: InboxPorts;

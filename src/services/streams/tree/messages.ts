@@ -119,7 +119,7 @@ export const control = v.variant('type', [
     sentMs: amount,
     clockOffsetMs: amount,
     depthGoal: count,
-    /** Absent if the source or a relay on the path is of an earlier release. */
+    /** Wire: absent if the source or a relay on the path is of a release before 0.4.0. */
     tracks: v.optional(tracks),
   }),
   /** Possible spares: the child's siblings with places, and relays outside the sender's subtree. */

@@ -16,7 +16,10 @@ export const conflictRecord = v.object({
   collection: v.exactOptional(v.string()),
   id: v.exactOptional(v.union([v.string(), v.number()])),
   fields: v.exactOptional(v.array(v.string())),
-  /** The partition and the sort key under which the collection lists the same conflict for earlier releases. */
+  /**
+   * The partition and the sort key under which the collection lists the same conflict for releases before 0.6.0 (stored
+   * data).
+   */
   twin: v.exactOptional(v.tuple([v.string(), v.string()])),
   /** Part of the record, because tabs of release 0.6.0 would leave an entry of its own behind when they resolve it. */
   base: v.exactOptional(v.custom<Uint8Array>(bytes => bytes instanceof Uint8Array)),

@@ -60,8 +60,8 @@ export class Delivery {
   }
 
   /**
-   * Calls back with null if the two lineages have to merge key by key: they were founded apart, or an earlier release
-   * has continued one of them. Calls nothing but `onFailed` if that cannot be known now.
+   * Calls back with null if the two lineages have to merge key by key: they were founded apart, or a release before
+   * 0.6.0 has continued one of them (stored data). Calls nothing but `onFailed` if that cannot be known now.
    */
   relate(
     gate: MergeTarget,

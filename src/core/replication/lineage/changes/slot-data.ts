@@ -59,7 +59,7 @@ export class SlotData {
     const { entries } = this.current();
     for (const key of new Set([...base.keys(), ...entries.keys()])) {
       const start = base.get(key) ?? { counter: 0, state: this.isUnknown ? UNKNOWN : null };
-      // Tabs of earlier releases forget deletions in a continuation, too.
+      // Stored: tabs of releases before 0.6.0 forget deletions in a continuation, too.
       const now = entries.get(key) ?? {
         counter: start.counter + Number(start.state !== null),
         state: null,

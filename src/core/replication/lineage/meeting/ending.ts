@@ -134,7 +134,7 @@ export class Ending {
     const endNotice =
       end && of && ({ type: 'lineage.met', of, heir, isOver: true, ...end } as const);
     if (endNotice) out.persist([withEndNotice(this.#parts.endNotices, endNotice)], 'strict');
-    // A peer of an earlier release does not say why the network is over. Only a merge closes its slots.
+    // Wire: a peer of a release before 0.4.0 does not say why the network is over. Only a merge closes its slots.
     const isUnmerged = !this.#parts.keeper()?.isClosing;
     // A vault's log may have been put back since its lineage ended, and have taken writes again.
     const isPutBack = isUnmerged && isVaultPeer(this.#parts.ring.self.peer);

@@ -99,7 +99,7 @@ export class Giver {
 
   #gate(contact: PeerId, [of, lineage]: readonly [Lineage, Lineage], out: Out): MergeTarget {
     const { continues = [], shape = null } = this.#foreign.get(contact) ?? {};
-    // A job outlasts this call, and a peer of an earlier release does not check `to`.
+    // A job outlasts this call, and a peer of a release before 0.6.0 does not check `to` (wire).
     const isThere = (): boolean =>
       isSameLineage(this.#foreign.get(contact)?.lineage ?? lineage, lineage);
     const send = (request: Request, onDone: OnDone): void =>

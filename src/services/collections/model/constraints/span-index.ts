@@ -58,7 +58,7 @@ export function spanEntryOf(id: RowId, interval: Interval | 'invalid'): Value {
   return interval === 'invalid' ? { id } : { id, from: interval.from, to: interval.to };
 }
 
-/** The bounds that an entry tells; null if only its row does. Earlier releases write ordinary entries. */
+/** The bounds that an entry tells; null if only its row does. Stored: releases before 0.5.0 write ordinary entries. */
 export function spanIn(rule: IntervalRule, value: Value): Span | null {
   const entry = value as SpanEntry | IndexEntry;
   if ('from' in entry) return entry;
@@ -74,7 +74,7 @@ export function ordinaryIndexOf({ equal, from }: IntervalRule): IndexDeclaration
 /** The span indexes that the constraints of a schema need. */
 export function spanIndexesFor({ indexes, latest }: SchemaRecord): IndexDeclaration[] {
   return rulesOf(indexes).map(rule => {
-    // An earlier release drops `openEnd` when it rewrites the constraint, but keeps the index.
+    // Stored: a release before 0.5.0 drops `openEnd` when it rewrites the constraint, but keeps the index.
     const open = fieldsOf({ ...rule, openEnd: true }).join('\n');
     const isOpen = rule.openEnd || indexes.some(({ fields }) => fields.join('\n') === open);
     // Once the end is renamed, all upgraded rows would look endless.

@@ -25,7 +25,8 @@ type Pair = readonly [row: RowId, fileId: string];
 
 /**
  * Makes the pins equal to the rows, and the counters equal to the pins. That is due after a merge, which combines all
- * three key by key, and when a field becomes one of `files`. Tabs of earlier releases also write rows without pins.
+ * three key by key, and when a field becomes one of `files`. Stored: tabs of releases before 0.5.0 also write rows
+ * without pins.
  */
 export async function recount(
   context: OperationContext,

@@ -138,7 +138,10 @@ export class IndexUpkeep {
     console.warn(`tabring: some rows of ${this.#context.name} cannot be indexed: ${error.message}`);
   }
 
-  /** Like `build`, but it also adds the span index of a `noOverlap` that an earlier release has just stored. */
+  /**
+   * Like `build`, but it also adds the span index of a `noOverlap` that a release before 0.5.0 has just stored (stored
+   * data).
+   */
   async complete(): Promise<void> {
     if (lacksSpans(await this.#context.layout.schema(1))) await this.#declare(false);
     await this.build();

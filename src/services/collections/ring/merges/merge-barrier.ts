@@ -83,7 +83,10 @@ export class MergeBarrier {
     return this.#pass ? (JSON.parse(this.#pass.history) as History) : [null, null];
   }
 
-  /** Makes the next call look for work again. A merge by tabs of an earlier release does not change `merged`. */
+  /**
+   * Makes the next call look for work again. Stored: a merge by tabs of a release before 0.4.0 does not change
+   * `merged`.
+   */
   suspect(): void {
     if (this.#pass) this.#pass.isStale = true;
   }

@@ -86,8 +86,8 @@ export const TWICE_BYTES_MAX = 2 ** 18;
 
 /**
  * Records a row that breaks a constraint, and returns the bytes that this has written. The key names no lost field, so
- * earlier releases do not list the record: their listeners would try to restore that field. The ring's list has the
- * row as both versions, so no choice changes it, not even in a tab of release 0.6.0.
+ * releases before 0.5.0 do not list the stored record: their listeners would try to restore that field. The ring's list
+ * has the row as both versions, so no choice changes it, not even in a tab of release 0.6.0.
  */
 export async function recordBreach(
   layout: Layout,
@@ -270,7 +270,10 @@ export class RowConflicts {
     return (await Promise.all(reads.map(read => unlessWithoutCopy(layout.store, read, [])))).flat();
   }
 
-  /** The rows that both sides have changed. Only the ring's list has them, because earlier releases would misread them. */
+  /**
+   * The rows that both sides have changed. Only the ring's list has them, because releases before 0.6.0 would misread
+   * them (stored data).
+   */
   async #readListed(name: string, options: StoreCallOptions): Promise<Found[]> {
     const { name: collection, store, validator } = this.#context;
     const [partition, prefix] = [store.partition(name), LISTED + conflictsPrefix(collection)];

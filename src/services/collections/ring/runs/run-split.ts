@@ -133,7 +133,7 @@ export async function makeRoomIn(
       if (mayMoveMany && entries.length > FULL_COUNT_MAX) runs = await split(LARGE_MOVE, {});
     } catch (error) {
       if (codeOf(error) !== 'invalid-argument') throw error;
-      mayMoveMany = false; // Owners of earlier releases have lower limits.
+      mayMoveMany = false; // Wire: owners of releases before 0.5.0 have lower limits.
     }
     runs ??= await split(SMALL_MOVE, options);
     if (origin) await journal?.afterSplit(origin, runs);

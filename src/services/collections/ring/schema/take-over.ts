@@ -124,7 +124,7 @@ export class TakeOver {
     try {
       return (await moving) ?? (await this.#move(run, rows));
     } catch (error) {
-      // With many conflicts, the transaction exceeds the limits of owners of earlier releases.
+      // With many conflicts, the transaction exceeds the limits of owners of releases before 0.5.0 (wire).
       if (codeOf(error) !== 'invalid-argument' || rows.length === 1) throw error;
       const half = Math.ceil(rows.length / 2);
       return (

@@ -4,7 +4,8 @@ import { actionSchema, idOf, parseRecord, type Action, type SavedAction } from '
 
 /*
  * The actions that wait for the upload of a file lie beside the outbox, in their order. The `position` of such an
- * action is its place in this list. The list has a record of its own, which tabs of earlier releases do not rewrite.
+ * action is its place in this list. The list has a record of its own, which tabs of releases before 0.5.0 do not
+ * rewrite (stored data).
  */
 
 const LIST = 'waiting';

@@ -20,7 +20,7 @@ export function withIds(tx: Transaction, action: Action, device?: string): Actio
   const [writer = '', number = ''] = call.split('-');
   let count = 0n;
   const id = (name?: unknown, ...others: unknown[]): string => {
-    // Programs for earlier releases may pass it to `map`, and expect another id for each element.
+    // Programs for releases before 0.6.0 may pass it to `map`, and expect another id for each element.
     const isNamed = name !== undefined && others.length === 0;
     if (isNamed && typeof name !== 'string' && typeof name !== 'number') {
       throw checks.refusal('the name of an id', 'a string or a number', name);

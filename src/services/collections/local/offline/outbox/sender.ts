@@ -136,7 +136,7 @@ export class Sender {
     return receipts;
   }
 
-  /** Such an action still commits, because programs for earlier releases return anything. */
+  /** Such an action still commits, because programs for releases before 0.5.0 return anything. */
   #pack({ group, name }: SavedAction, result: unknown): Value | undefined {
     const packed = packResult(result);
     const text = `committed resolves to undefined, because the result of ${group}.${name} ${RESULT_LIMIT}`;
