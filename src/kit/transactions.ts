@@ -35,6 +35,13 @@ export function asService<Ring extends { transaction: unknown }>(
   return methods as unknown as Pick<Ring, Method & keyof Ring>;
 }
 
+/** A full vault admits a transaction that deletes a key, even one that has no value. */
+export function passFullVault(tx: {
+  partition(name: string): { delete(key: string): void };
+}): void {
+  tx.partition('tabring/upkeep').delete('-');
+}
+
 /**
  * Like `asService`, for writes that reads and deletions depend on, such as a schema, an index or a claim. They commit in
  * a full vault too. So they must not store new data of the application.
@@ -48,8 +55,7 @@ export function asUpkeep<Ring extends { transaction: unknown }>(
     (service[method](work, options) as Promise<unknown>).catch((error: unknown) => {
       if (!isVaultFull(error)) throw error;
       const again: Work = tx => {
-        // A full vault admits a transaction that deletes a key, even one that has no value.
-        tx.partition('tabring/upkeep').delete('-');
+        passFullVault(tx);
         return work(tx);
       };
       return service[method](again, options);

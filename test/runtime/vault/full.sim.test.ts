@@ -219,3 +219,18 @@ describe('a full vault', () => {
     }),
   );
 });
+
+describe('a row with an index in a full vault', () => {
+  it(
+    'can lose a long field, although its index entry then has the whole row',
+    inHome(async home => {
+      const rows = collection(await home.open(), 'rows', { indexes: { byDay: ['day'] } });
+      await rows.insert({ id: 'a', day: 1, scan: noise(1, 4_000) });
+      home.sim.vault.log.dataBytesMax = 1_000;
+      await home.sim.sleep(3_000);
+      expect(await codeOf(rows.update('a', { note: LONG }))).to.equal('store-full');
+      await rows.update('a', { scan: null });
+      expect(await rows.get('a')).to.eql({ id: 'a', day: 1, scan: null });
+    }),
+  );
+});

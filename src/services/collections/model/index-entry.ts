@@ -41,7 +41,7 @@ export interface NewRow {
  * Index entries have the whole row up to this size, so that a page of an index is one read of one run. Of
  * larger ones, which would be written many times over, they have the key.
  */
-const EMBEDDED_BYTES_MAX = 2_048;
+export const EMBEDDED_BYTES_MAX = 2_048;
 
 /** Sort keys of a ring have at most 1 KiB, together with what their partition takes. */
 const KEY_BYTES_MAX = 768;

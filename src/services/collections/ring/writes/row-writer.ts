@@ -1,9 +1,11 @@
 import { CodedError } from '../../../../kit/errors.ts';
+import { passFullVault } from '../../../../kit/transactions.ts';
 import { sleep } from '../../../../kit/waiting.ts';
 import { entryKey } from '../../model/entries.ts';
 import { invalid } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
 import {
+  EMBEDDED_BYTES_MAX,
   indexKey,
   rowKey,
   type NewRow,
@@ -125,6 +127,11 @@ export async function writeRow(
     const uniques = indexes.flatMap(index =>
       after && index.isUnique ? `${index.id} ${indexKey(index, after, id)}` : [],
     );
+    // The index entries of a row that has shrunk this far grow, because they now contain it.
+    const isLarge = (row: StoredRow): boolean => sizeOf(row) > EMBEDDED_BYTES_MAX;
+    if (indexes[0] && before && after && isLarge(before) && !isLarge(after)) {
+      writes.push(() => passFullVault(tx));
+    }
     const { journal } = layout.rows;
     if (journal?.isActive && !isSameValue(before, after)) {
       writes.push(await journal.prepare(tx, place, key, after));
