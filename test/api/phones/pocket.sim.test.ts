@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'mocha';
 import type { Tabring, TabringError } from '../../../src/index.ts';
+import { collection } from '../../../src/services/collections/index.ts';
 import { Room } from './room.ts';
 
 const BRIEFLY = { runsForMs: 500 };
@@ -142,6 +143,41 @@ describe('a hidden phone', () => {
       });
     });
   }
+
+  it('does not show its old rows as current when it is unlocked', () => {
+    const room = new Room({ hasVault: true });
+    return room.play(2, async ([ann, bob]) => {
+      const [own, other] = [bob, ann].map(ring => collection(ring, 'moves', { offline: true }));
+      await other!.put({ id: 'last', move: 'e4' });
+      await room.sim.sleep(2_000);
+      const current: unknown[] = [];
+      own!.where({}).observe(([row], { isLocal }) => isLocal || current.push(row?.['move']));
+      room.sim.lock(bob);
+      await room.sim.sleep(2_000);
+      await other!.put({ id: 'last', move: 'e5' });
+      await room.sim.sleep(10_000);
+      current.length = 0;
+      room.sim.unlock(bob);
+      await room.sim.sleep(3_000);
+      assert.deepEqual(current, ['e5']);
+    });
+  });
+
+  it('goes on joining after a lock that outlasts the default timeout', () => {
+    const room = new Room({ hasVault: true });
+    return room.play(1, async ([ann]) => {
+      await ann.put('ballast', new Uint8Array(100_000));
+      await ann.close();
+      room.sim.vault.kbps.down = 200;
+      const joining = room.join();
+      await room.sim.sleep(200);
+      const tab = room.sim.livePeers.at(-1)!;
+      room.sim.lock(tab);
+      await room.sim.sleep(100_000);
+      room.sim.unlock(tab);
+      assert.equal(await (await joining).get('board'), 'e4');
+    });
+  });
 
   it('takes the cells of the last visible page when that leaves', () => {
     const room = new Room();
