@@ -88,6 +88,38 @@ describe('a new device with localFirst (simulated)', () => {
   );
 
   it(
+    'has the rows at its next start without a connection, although it never had a link',
+    inHome(
+      async home => {
+        const { sim } = home;
+        const ann = await annWith(home, [{ name: 'jam' }, { name: 'tea' }]);
+        const opening = home.open(NEWCOMER);
+        await sim.sleep(1);
+        sim.partition([[ann.id]]);
+        const bob = await opening;
+        expect(await namesIn(bob)).to.deep.equal(['jam', 'tea']);
+        await sim.sleep(DELAY_MS);
+        sim.crash(bob);
+        sim.stopSignaling();
+        expect(await namesIn(await home.open(NEWCOMER, bob))).to.deep.equal(['jam', 'tea']);
+      },
+      { hasEarlyJoins: true },
+    ),
+  );
+
+  it(
+    'sees its own transaction before its copy has caught up',
+    inHome(async home => {
+      await annWith(home, [{ name: 'tea' }]);
+      const bob = await home.open(NEWCOMER);
+      const items = itemsOf(bob);
+      await bob.transaction(tx => items.in(tx).insert({ name: 'jam' }));
+      const [read] = await Promise.all([items.get('jam'), items.update('jam', { note: 'red' })]);
+      expect(read).to.include({ name: 'jam' });
+    }),
+  );
+
+  it(
     'takes few round trips from its join to its rows, alone or not',
     inHome(async home => {
       const ann = await annWith(home, [{ name: 'tea' }]);

@@ -395,14 +395,19 @@ export class Engine {
   async #seed(table: Table): Promise<void> {
     // If the code of the backend fails to load, the round reports that.
     const logged = await table.context.use(backend => backend.loggedRows?.()).catch(() => null);
-    if (logged) await this.#mirror.seed(table, logged);
+    if (!logged) return;
+    await this.#mirror.seed(table, logged);
+    // Another tab has been faster, or the disk fails. The first round then saves the rows, or reports it.
+    this.#mirror.saveSeed(table).catch(() => {});
   }
 
-  /** Waits for the ring if it answered until just now, and longer if a table has no copy yet. */
+  /** Waits for the ring if it answered until just now, and longer if a table has no copy yet, or lacks this tab's writes. */
   async refresh(): Promise<void> {
     const { status } = this.#synchronizer;
-    const hasCopies = [...this.#catalog.tables.values()].every(({ hasCopy }) => hasCopy);
-    if (status !== 'online' && (hasCopies || status !== 'connecting')) return;
+    const tables = [...this.#catalog.tables.values()];
+    const isBehind = tables.some(({ lacksOwnWrites }) => lacksOwnWrites);
+    const hasCopies = !isBehind && tables.every(({ hasCopy }) => hasCopy);
+    if (status !== 'online' && !isBehind && (hasCopies || status !== 'connecting')) return;
     await within(
       this.#environment,
       this.#synchronizer.nextRound(),

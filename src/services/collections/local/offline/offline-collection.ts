@@ -131,7 +131,8 @@ export class OfflineCollection implements Rows {
       routeOf({
         isLinearizable,
         isWithoutCopy: this.#ports.hasLeft() || table.isTooLarge,
-        ...{ isOptimistic, isPaged, isBehind, isOnline: this.#isOnline },
+        ...{ isOptimistic, isPaged, isBehind },
+        isOnline: this.#isOnline || table.lacksOwnWrites, // The ring has answered that write.
         hasCopy: table.hasCopy || isRefused(),
         ...facts,
       });

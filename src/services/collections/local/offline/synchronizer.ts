@@ -283,7 +283,8 @@ export class Synchronizer {
       try {
         await table.ring.open(isMoved);
         // Observers report what they have missed only some time after the ring answers again.
-        if (isMoved || (this.status === 'offline' && this.error !== null)) table.ring.suspect();
+        const wasCut = this.status === 'offline' && (this.error ?? this.contactMs) !== null;
+        if (isMoved || wasCut) table.ring.suspect();
         this.#setFailure(table, null);
       } catch (error) {
         const isNeeded = isTransient(error) && !(table instanceof Companion);

@@ -242,6 +242,15 @@ export class Disk {
     });
   }
 
+  /** Writes the first rows of a table. Rejects with `aborted` if they may lack a commit of this browser. */
+  async seed(name: string, lineage: string, table: TableWrite): Promise<void> {
+    await this.#change(async (tx, { tried }) => {
+      if (tried > 0) throw superseded();
+      await writeTable(tx, name, lineage, table, this.#latest);
+      return {};
+    });
+  }
+
   /** Rewrites pending and rejected actions. */
   async revise(revise: Revise): Promise<void> {
     await this.#change(revise);
