@@ -129,8 +129,10 @@ export async function makeRoomIn(
       return asUpkeep(store).transaction(tx => splitAt(tx, place, cut), call);
     };
     let runs: RunEntry[] | undefined;
+    const isOverfull =
+      entries.length > FULL_COUNT_MAX || bytesIn(withComing(entries, [])) > 2 * RUN_BYTES_MAX;
     try {
-      if (mayMoveMany && entries.length > FULL_COUNT_MAX) runs = await split(LARGE_MOVE, {});
+      if (mayMoveMany && isOverfull) runs = await split(LARGE_MOVE, {});
     } catch (error) {
       if (codeOf(error) !== 'invalid-argument') throw error;
       mayMoveMany = false; // Wire: owners of releases before 0.5.0 have lower limits.
