@@ -281,6 +281,7 @@ export class MergeBarrier {
     if (this.#pass) return (await this.#readNote(LATEST)) !== null;
     // Most collections have never met a merge. These reads show that, and so spare the first write two round trips.
     const { store, layout } = this.#context;
+    await Promise.resolve(); // A transaction's function may be opening the collection, and no range is read inside that.
     const [latest, history, foundings] = await Promise.all([
       this.#readNote(LATEST),
       this.#readHistory({}),
