@@ -406,12 +406,14 @@ export class Engine {
     const { status } = this.#synchronizer;
     const tables = [...this.#catalog.tables.values()];
     const isBehind = tables.some(({ lacksOwnWrites }) => lacksOwnWrites);
-    const hasCopies = !isBehind && tables.every(({ hasCopy }) => hasCopy);
+    const hasCopies = tables.every(({ hasCopy }) => hasCopy);
     if (status !== 'online' && !isBehind && (hasCopies || status !== 'connecting')) return;
+    // A round after an outage takes longer. If it does not come, the write must still have time to be saved.
+    const patienceMs = isBehind && status !== 'online' ? TIMEOUT_MS / 2 : PATIENCE_MS;
     await within(
       this.#environment,
       this.#synchronizer.nextRound(),
-      hasCopies ? PATIENCE_MS : TIMEOUT_MS,
+      hasCopies ? patienceMs : TIMEOUT_MS,
     );
   }
 
