@@ -124,6 +124,7 @@ for (const offline of [false, true]) {
         db.comments.where({}).observe(rows => (shown = ids(rows)));
         await db.comments.insert(text('a', id));
         await outbox(client).flush();
+        await club.until(() => shown.join('') === 'a'); // A query without its first rows would report the crash.
         const written = db.comments.insert(text('b', id));
         await club.sim.sleep(15);
         club.crash(first);

@@ -10,12 +10,13 @@ function editDeleted(hasSplit: boolean): Promise<unknown[]> {
   const world = new World({ coreOf: olderCores('56a692f7', host => host.profile.label === 'dia') });
   const { sim } = world;
   const story = async (): Promise<unknown[]> => {
-    const [ann] = await world.joinAll(2);
+    const [ann, bob] = await world.joinAll(2);
     const dia = await world.join({ label: 'dia' });
     const [anns, dias] = [collection(ann, 'cards'), collection(dia, 'cards')];
     await anns.insertAll([{ id: 900 }, { id: 901 }]);
     await ann.put('note', 'first');
     await sim.sleep(10_000);
+    const former = dia.id;
     world.cut(dia);
     await world.until(() => dia.missing?.canContinue);
     await dia.continueWithout();
@@ -24,7 +25,12 @@ function editDeleted(hasSplit: boolean): Promise<unknown[]> {
     if (hasSplit) await anns.insertAll(Array.from({ length: 300 }, (_, id) => ({ id })));
     await Promise.all([ann.delete('note'), anns.delete(900)]);
     await sim.sleep(150_000); // Deletions are forgotten by then.
+    // Her former peer stays away. If it received the merge, only release 0.5.0 would take part, and that lists nothing.
     sim.heal();
+    for (const other of [ann.id, bob.id, dia.id]) {
+      sim.block(former, other);
+      sim.block(other, former);
+    }
     await world.until(() => dia.lineage.id === ann.lineage.id, 120_000);
     await anns.ready();
     return (await ann.conflicts()).map(({ key, kept, other }) => ({ key, kept, other }));

@@ -60,7 +60,7 @@ describe('a group', () => {
       await club.sim.sleep(10_000);
       const count = () => teamsOf(second).tasks.where({}).count();
       await first.gateway.groups.delete(a);
-      await club.until(async () => (await count()) < 201);
+      for (let left = 201; left === 201;) left = await count();
       club.crash(first);
       await club.sim.sleep(10_000);
       expect(await count(), 'rows that the crash has left').to.be.above(1);
