@@ -281,11 +281,16 @@ export class MergeBarrier {
     if (this.#pass) return (await this.#readNote(LATEST)) !== null;
     // Most collections have never met a merge. These reads show that, and so spare the first write two round trips.
     const { store, layout } = this.#context;
-    await Promise.resolve(); // A transaction's function may be opening the collection, and no range is read inside that.
+    // A transaction's function may be opening the collection. A store refuses a range until that call has returned.
+    const listed = layout
+      .foundings()
+      .catch((error: unknown) =>
+        codeOf(error) === 'invalid-argument' ? layout.foundings() : Promise.reject(error),
+      );
     const [latest, history, foundings] = await Promise.all([
       this.#readNote(LATEST),
       this.#readHistory({}),
-      unlessWithoutCopy(store, layout.foundings(), []),
+      unlessWithoutCopy(store, listed, []),
       opened,
     ]);
     const [only, other] = foundings;
