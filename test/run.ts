@@ -38,6 +38,9 @@ const STOP_TIMEOUT_MS = 10_000;
 /** Simulations make much short-lived garbage, and take a fifth longer with Node's default. */
 const YOUNG_HEAP = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 
+/** With all cores busy, the compiler's inlining costs about a tenth more than it saves. */
+const CORE_FLAGS = [...YOUNG_HEAP, '--no-turbo-inlining'];
+
 interface Options {
   readonly help: boolean;
   readonly isLong: boolean;
@@ -152,7 +155,7 @@ function runProcess(args: readonly string[], timeoutMs: number): Promise<string>
   const guard = ['--import', loader, '--import', './scripts/node-guard.ts'];
   // Nothing may wait for a keyboard, and a log file wants no colours.
   const colours = process.stdout.isTTY ? {} : { NO_COLOR: '1', FORCE_COLOR: undefined };
-  const child = spawn(process.execPath, [...(isCore ? YOUNG_HEAP : []), ...guard, ...args], {
+  const child = spawn(process.execPath, [...(isCore ? CORE_FLAGS : []), ...guard, ...args], {
     cwd: ROOT,
     env: { ...process.env, ...colours },
     stdio: ['ignore', 'inherit', 'inherit'],
