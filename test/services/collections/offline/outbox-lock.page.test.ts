@@ -3,6 +3,8 @@ import type { Environment } from '../../../../src/index.ts';
 import { Deferred } from '../../../../src/kit/waiting.ts';
 import { OutboxLock } from '../../../../src/services/collections/local/offline/disk/outbox-lock.ts';
 
+const never: Environment['after'] = () => () => {};
+
 describe("the outbox's lock", () => {
   it('is taken from a holder that stops answering, and not before', async () => {
     let [callCount, isAnswering, callAgain] = [0, true, (): void => {}];
@@ -15,7 +17,6 @@ describe("the outbox's lock", () => {
       else callAgain = callback;
       return () => {};
     };
-    const never: Environment['after'] = () => () => {};
     const name = `tabring/${crypto.randomUUID()}`;
     const holder = new OutboxLock(name, { after: never } as Environment);
     const next = new OutboxLock(name, { after } as Environment);
@@ -50,16 +51,15 @@ describe("the outbox's lock", () => {
         return () => {};
       };
       const name = `tabring/${crypto.randomUUID()}`;
-      const [holder, next] = [1, 2].map(() => new OutboxLock(name, { after } as Environment));
+      const holder = new OutboxLock(name, { after: never } as Environment);
+      const next = new OutboxLock(name, { after } as Environment);
       const held = new Deferred<void>();
-      const lost = holder!.run(() => new Promise(() => held.reach())).catch(() => {});
+      const lost = holder.run(() => new Promise(() => held.reach())).catch(() => {});
       await held.reached;
-      holder!.close();
-      await new Promise(resolve => setTimeout(resolve)); // The holder's own timer ends.
-      callCount = 0;
+      holder.close();
       Object.defineProperty(navigator, 'userAgent', { value: userAgent, configurable: true });
-      await next!.run(() => lost).finally(() => Reflect.deleteProperty(navigator, 'userAgent'));
-      next!.close();
+      await next.run(() => lost).finally(() => Reflect.deleteProperty(navigator, 'userAgent'));
+      next.close();
       expect(callCount).to.equal(expected);
     });
   }
