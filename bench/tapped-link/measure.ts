@@ -19,6 +19,9 @@ const STEP_COUNT = 20;
 
 /** The background work of a step ends within this time. */
 const REST_MS = 3_000;
+
+/** A ring stabilizes less often after 40 quiet rounds. */
+const CALM_MS = 45_000;
 const IDLE_MS = 60_000;
 
 interface FirstVisit {
@@ -33,6 +36,7 @@ interface Figures {
   readonly returnMs: number;
   readonly editMs: number;
   readonly secondEditMs: number;
+  readonly idleMsPerHour: number;
   readonly idleBytesPerHour: number;
   readonly offlineMs: number;
 }
@@ -127,14 +131,12 @@ async function play({ newPhone, untilStored }: Stage): Promise<Figures> {
   await ann.untilListed('of Bob');
   const returnMs = await ann.nowMs();
   const editMs = await medianMs(name => commit(ann, `${name} of Ann`));
+  const idleMsPerHour = await perIdleHour(() => ann.processorMs());
 
   const cyd = await newPhone();
   const beside = await tap(cyd, 'of Cyd');
   const secondEditMs = await medianMs(name => commit(cyd, `${name} of Cyd`));
-  await wait(5 * REST_MS);
-  const bytesBefore = ann.line.bytes + cyd.line.bytes;
-  await wait(IDLE_MS);
-  const idleBytesPerHour = ((ann.line.bytes + cyd.line.bytes - bytesBefore) * 3_600_000) / IDLE_MS;
+  const idleBytesPerHour = await perIdleHour(() => ann.line.bytes + cyd.line.bytes);
   await cyd.tab.close();
   await wait(REST_MS);
   await cyd.end();
@@ -148,7 +150,24 @@ async function play({ newPhone, untilStored }: Stage): Promise<Figures> {
     await ann.tab.evaluate(() => void dispatchEvent(new Event('online')));
     await untilStored(ann, OFFLINE.at(-1) ?? '');
   });
-  return { alone, beside, returnMs, editMs, secondEditMs, idleBytesPerHour, offlineMs };
+  return {
+    alone,
+    beside,
+    returnMs,
+    editMs,
+    secondEditMs,
+    idleMsPerHour,
+    idleBytesPerHour,
+    offlineMs,
+  };
+}
+
+/** How much a total grows in an hour without edits. */
+async function perIdleHour(readTotal: () => number | Promise<number>): Promise<number> {
+  await wait(CALM_MS);
+  const before = await readTotal();
+  await wait(IDLE_MS);
+  return (((await readTotal()) - before) * 3_600_000) / IDLE_MS;
 }
 
 async function durationOf(work: () => Promise<void>): Promise<number> {
@@ -182,6 +201,7 @@ function tableOf(own: Figures, yjs: Figures): string {
     ['A later edit, alone', ({ editMs }) => seconds(editMs), ''],
     ['A later edit, second person', ({ secondEditMs }) => seconds(secondEditMs), '1 s'],
     ['100 offline edits', ({ offlineMs }) => seconds(offlineMs), ''],
+    ['One idle tab, processor time an hour', one => seconds(one.idleMsPerHour), ''],
     ['Two idle phones, an hour', one => `${(one.idleBytesPerHour / 1e6).toFixed(1)} MB`, '3.7 MB'],
   ];
   return table(

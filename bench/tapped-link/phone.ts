@@ -1,4 +1,5 @@
 import type { Lab, Tab, TabBrowser } from '../../scripts/lab/lab.ts';
+import { processorMs } from '../processor-time.ts';
 import { PHONE } from '../visits/visit.ts';
 import { MobileLine } from './line.ts';
 import type { Proxy } from './proxy.ts';
@@ -82,6 +83,12 @@ export class Phone {
 
   nowMs(): Promise<number> {
     return this.tab.evaluate(() => performance.now());
+  }
+
+  /** The processor time that the processes of this browser's pages have taken so far. */
+  async processorMs(): Promise<number> {
+    const pids = await this.#browser.rendererPids();
+    return pids.reduce((sum, pid) => sum + processorMs(pid), 0);
   }
 
   /** The compressed size of the scripts that had arrived at this time of the page. */
