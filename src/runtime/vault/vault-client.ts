@@ -90,7 +90,8 @@ export class VaultClient {
 
   /** Null if the network has no vault. */
   get snapshot(): VaultSnapshot | null {
-    const { status = 'starting', runner = null, log = null, progress } = this.#note ?? {};
+    const { status = 'starting', runner = null, log = null } = this.#note ?? {};
+    const progress = this.copy.progress ?? this.#note?.progress;
     if (this.#isNeedless) return null;
     const known = this.#server?.vaultId ? { id: this.#server.vaultId } : {};
     const error = this.#unusable ?? this.#failure;

@@ -13,6 +13,7 @@ import { judgeLog, type Order, type Verdict } from './repairs/log-verdict.ts';
 import { mendLog, nextGeneration } from './repairs/mend-log.ts';
 import { releaseCopies } from './copy/release-copies.ts';
 import type { Log } from './log/read-log.ts';
+import { TransferProgress } from './log/transfer-progress.ts';
 import type { Ask } from './vault-connection.ts';
 import type { VaultPeer, VaultSite } from './vault-contract.ts';
 import { isAtLimit, tailShare, wouldFill } from './log/vault-size.ts';
@@ -30,9 +31,6 @@ const ROSTER_MS = 3_000;
 
 /** A lineage that has ended the log's must serve the tab within this time. Otherwise it is gone itself. */
 const HEIR_MS = 15_000;
-
-/** A shorter transfer is not worth a message, and a longer one is reported this often. */
-const REPORT_MS = 500;
 
 const PROFILE: Omit<Profile, 'browser'> = {
   role: 'always-on',
@@ -71,9 +69,8 @@ export class VaultRunner {
   #state: Pick<Note, 'status' | 'cause'> = { status: 'starting', cause: null };
   #store: VaultStore | null = null;
   #run: VaultPeer | null = null;
-  #reportedMs: number;
-  /** From 0 to 1 while the log is read, written or filled. */
-  #progress: number | null = null;
+  /** Of reading, writing or filling the log. */
+  readonly #progress: TransferProgress;
   /** Until the tab's peer is in the log's lineage, it needs the copy of its own to continue. */
   #release: (() => void) | null = null;
   #isEnding = false;
@@ -83,7 +80,7 @@ export class VaultRunner {
   constructor(site: VaultSite, ports: Ports) {
     this.#site = site;
     this.#ports = ports;
-    this.#reportedMs = site.environment.now();
+    this.#progress = new TransferProgress(site.environment, () => ports.onChanged());
     this.#watch(this.#start());
   }
 
@@ -94,7 +91,7 @@ export class VaultRunner {
       cause,
       runner: this.#site.own()?.peer.ring.state.self.peer ?? null,
       log: this.#store?.state ?? null,
-      ...(this.#progress !== null && { progress: this.#progress }),
+      ...(this.#progress.share !== null && { progress: this.#progress.share }),
     };
   }
 
@@ -203,12 +200,12 @@ export class VaultRunner {
 
   async #judge(order: Order | null): Promise<Exclude<Verdict, { type: 'plan' }>> {
     const [site, { ask }] = [this.#site, this.#ports];
-    const onProgress = (share: number): void => this.#advance(share);
+    const onProgress = this.#progress.advance;
     const verdict = await judgeLog(site, ask, { order, onProgress });
     const job = { order, hasLog: this.#ports.server().hasLog, onProgress };
     if (verdict.type === 'plan') await mendLog(site, ask, { ...job, plan: verdict });
     throwIfAborted(this.#stopped.signal);
-    this.#advance(null);
+    this.#progress.advance(null);
     if (order === this.#ports.order) this.#ports.onOrderDone(verdict.type === 'plan');
     return verdict.type === 'plan' ? this.#judge(null) : verdict;
   }
@@ -346,16 +343,8 @@ export class VaultRunner {
     const share = knowsAlwaysOn(peer) ? 1 : filledShare(peer);
     this.#isFilled = share >= 1;
     // The cells of a log that has them all become active at once.
-    this.#advance(this.#isFilled || share === 0 ? null : share);
+    this.#progress.advance(this.#isFilled || share === 0 ? null : share);
     if (this.#isFilled) this.#ports.onChanged();
-  }
-
-  #advance(progress: number | null): void {
-    const nowMs = this.#site.environment.now();
-    const isDue = progress === null || nowMs >= this.#reportedMs + REPORT_MS;
-    if (!isDue || progress === this.#progress) return;
-    [this.#progress, this.#reportedMs] = [progress, nowMs];
-    this.#ports.onChanged();
   }
 
   #become(status: Note['status'], cause: string | null = null): void {
@@ -365,7 +354,6 @@ export class VaultRunner {
     this.#ports.onChanged();
   }
 
-  /** Puts the progress of a transfer that begins now into the note. */
   #watch(work: Promise<void>): void {
     work.catch((error: unknown) => this.#end(error));
   }

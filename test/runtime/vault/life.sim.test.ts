@@ -248,6 +248,7 @@ describe('a vault on a slow line', () => {
       const bob = await home.open({ onProgress: share => shares.push(share) });
       expect(home.sim.nowMs - startMs).to.be.above(90_000);
       expect(shares).to.have.length.above(10);
+      expect(shares.at(-1)).to.equal(1);
       expect(shares).to.eql(shares.toSorted((a, b) => a - b));
       expect(bob.snapshot().vault)
         .to.include({ status: 'running' })

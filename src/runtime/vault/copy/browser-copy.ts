@@ -54,6 +54,11 @@ export class BrowserCopy implements LogCopies {
     return memory.isOnDisk && !memory.failure && !this.isRemoved && this.#follower.isAble;
   }
 
+  /** How much of a long first download is done. */
+  get progress(): number | undefined {
+    return this.#follower.progress?.share ?? undefined;
+  }
+
   get isRemoved(): boolean {
     return this.#ports.isRemoved();
   }

@@ -3,6 +3,7 @@ import type { StoredCopy } from './copy-write.ts';
 import { followLog } from '../log/follow-log.ts';
 import { VaultRefusal, type Mark } from '../frames.ts';
 import { isUnusable, type Log } from '../log/read-log.ts';
+import { TransferProgress } from '../log/transfer-progress.ts';
 import { releaseCopies } from './release-copies.ts';
 import type { Ask } from '../vault-connection.ts';
 import type { VaultSite } from '../vault-contract.ts';
@@ -34,6 +35,8 @@ export type FollowerPorts = {
 
 /** Brings the browser's copy up to the runner's last record. The runner's own steps usually have done so already. */
 export class LogFollower {
+  /** Of the first download, if `join` waits for it. */
+  progress: TransferProgress | null = null;
   readonly #site: VaultSite;
   readonly #ports: FollowerPorts;
   #log: Log | null = null;
@@ -134,10 +137,15 @@ export class LogFollower {
   async #download(ask: Ask, copy: StoredCopy | undefined): Promise<Log | null> {
     const site = this.#site;
     const memory = this.#trustsCache ? site.memory : site.memory.viewOf(null);
+    const isAwaited = !copy && site.onFirstCopy;
+    this.progress = isAwaited
+      ? new TransferProgress(site.environment, () => site.onChanged())
+      : null;
     try {
       this.#log = await followLog({ ...site, memory }, ask, {
         known: this.#log,
         copied: copy?.mark,
+        onProgress: this.progress?.advance,
       });
       await memory.copies();
       site.memory.failure ??= memory.failure;
@@ -149,6 +157,8 @@ export class LogFollower {
       } else if (!(error instanceof VaultRefusal || error instanceof TabringError)) throw error;
       // The client reports a server that is away or refuses, and the standby copy takes over.
       return null;
+    } finally {
+      this.progress?.advance(null);
     }
   }
 

@@ -5,6 +5,7 @@ import { readBlocks, type BlobFault } from './read-blocks.ts';
 import { checkMark, GONE, headOf, keepLog, type Log, type LogSite } from './read-log.ts';
 import { addRecords, fetchRecords, isUnusable, readRecords } from './read-records.ts';
 import { RecordCipher } from './record-cipher.ts';
+import { stepsOf, type OnProgress } from './transfer-progress.ts';
 import { FETCH_BYTES, type Ask } from '../vault-connection.ts';
 
 type FollowOptions = {
@@ -14,6 +15,7 @@ type FollowOptions = {
   readonly copied?: Mark | undefined;
   /** Gets each write that is added to `known`. */
   readonly onWrite?: (entries: readonly Entry[]) => void;
+  readonly onProgress?: OnProgress | undefined;
 };
 
 /**
@@ -23,13 +25,14 @@ type FollowOptions = {
 export async function followLog(
   site: LogSite,
   ask: Ask,
-  { known = null, copied, onWrite }: FollowOptions = {},
+  { known = null, copied, onWrite, onProgress }: FollowOptions = {},
 ): Promise<Log | null> {
   const { mark } = site.memory;
+  const steps = stepsOf(onProgress);
   let [log, fault]: [Log | null, BlobFault | null] = [known, null];
   do {
     if (!log || !(await extend(site, ask, log, log === known ? onWrite : undefined))) {
-      const content = await readAnew(site, ask);
+      const content = await readAnew(site, ask, steps.records);
       if (!content && mark) throw unusable(GONE);
       if (!content) return null;
       log = { content, head: headOf(content) };
@@ -40,7 +43,7 @@ export async function followLog(
     else if (copied && !succeeds(log, copied)) checkMark(log, copied);
     // A compaction deletes a block only after the log has stopped naming it.
     if (fault && log.content.blocks.names().includes(fault.name)) throw unusable(fault.cause);
-    fault = await readBlocks(site, log.content, { ask, usesCache: true });
+    fault = await readBlocks(site, log.content, { ask, usesCache: true, onProgress: steps.blocks });
   } while (fault);
   keepLog(site, log);
   return log;
@@ -70,10 +73,14 @@ async function extend(
 }
 
 /** Begins again if a compaction removes the records meanwhile. */
-export async function readAnew(site: LogSite, ask: Ask): Promise<LogContent | null> {
+export async function readAnew(
+  site: LogSite,
+  ask: Ask,
+  onProgress?: OnProgress,
+): Promise<LogContent | null> {
   for (let range = await ask({ type: 'follow', from: 0 }); range.last > 0;) {
     try {
-      return await readRecords(site, range, { fetch: fetcherOf(ask), usesCache: true });
+      return await readRecords(site, range, { fetch: fetcherOf(ask), usesCache: true, onProgress });
     } catch (error) {
       if (!isUnusable(error)) throw error;
       const before = range;

@@ -4,6 +4,7 @@ import { TAG_BYTES, VaultRefusal, type Mark } from '../frames.ts';
 import { laterFormat, LogContent, parseHead, unusable, type Head } from './log-content.ts';
 import { readBlocks } from './read-blocks.ts';
 import { addRecords, isUnusable, readRecords, type Range } from './read-records.ts';
+import { stepsOf } from './transfer-progress.ts';
 import { RecordCipher } from './record-cipher.ts';
 import type { Ask } from '../vault-connection.ts';
 import type { LogSite } from '../vault-contract.ts';
@@ -20,9 +21,6 @@ export type Log = {
 };
 
 export const GONE = 'the server no longer has its log';
-
-/** The size of the blocks is known only after the records, so these stand for a fixed share of a download. */
-const RECORDS_SHARE = 0.25;
 
 type ReadOptions = {
   /** Without the cache, the read also finds a block that only the server has lost. */
@@ -58,7 +56,7 @@ export async function readLog(
         fetch: async (from, bytesMax) =>
           (await ask({ type: 'read', from, bytesMax })).records.slice(0, end + 1 - from),
         usesCache,
-        onProgress: share => onProgress?.(RECORDS_SHARE * share),
+        onProgress: stepsOf(onProgress).records,
       },
     );
     const log = { content, head: headOf(content) };
@@ -67,7 +65,7 @@ export async function readLog(
     const fault = await readBlocks(site, content, {
       ask,
       usesCache,
-      onProgress: share => onProgress?.(RECORDS_SHARE + (1 - RECORDS_SHARE) * share),
+      onProgress: stepsOf(onProgress).blocks,
     }).catch(async (error: unknown) => {
       if (isDamaged(error)) await noteDamage(ask);
       throw error;

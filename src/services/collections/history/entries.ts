@@ -38,6 +38,7 @@ export const LAST = '~';
 
 /** An id has the time of its commit in nine digits, a count in two, and eight random ones. */
 export const ID_PATTERN = /^[0-9a-z]{11}[0-9a-f]{8}$/;
+export const ID_LENGTH = 19;
 
 /** The stored form of a `HistoryEntry`. */
 export type StoredEntry = {

@@ -3,13 +3,11 @@ import { CollectionError } from '../model/errors.ts';
 import { fieldsOf, rowName, type RowChange } from '../support/row-changes.ts';
 import type { StoreCallOptions } from '../support/store.ts';
 import type { StoredChange } from './changes.ts';
-import { ENTRY, POINTER, prefixOf, scan, shardOf, wholeEntry } from './entries.ts';
+import { ENTRY, ID_LENGTH, POINTER, prefixOf, scan, shardOf, wholeEntry } from './entries.ts';
 import type { StoredEntry } from './entries.ts';
 
 /** Each row's list costs a read of every shard. A read costs about as much as this many keys in its answer. */
 const KEYS_PER_READ = 20;
-
-const ID_LENGTH = 19;
 
 /** A change of the entry that is to be reverted, as it is stored and in this page's version. */
 export type OwnChange = { readonly stored: StoredChange; readonly current: RowChange };

@@ -3,11 +3,12 @@
 import { expect } from 'chai';
 import type { Tabring } from '../../../../src/index.ts';
 import { collection, live, outbox } from '../../../../src/services/collections/index.ts';
+import { noise } from '../../../runtime/vault/group-life/book.ts';
 import { codeOf, DELAY_MS, inHome, type Home } from '../../../runtime/vault/home.ts';
 
 const NEWCOMER = { localFirst: true, mayFound: false };
 
-type Item = { name: string; note?: string };
+type Item = { name: string; note?: string; picture?: Uint8Array };
 
 const itemsOf = (ring: Tabring, name = 'items') =>
   collection<Item>(ring, name, { key: 'name', offline: true });
@@ -85,6 +86,26 @@ describe('a new device with localFirst (simulated)', () => {
       },
       { hasCodec: true },
     ),
+  );
+
+  it(
+    'reports a download that outlasts the default timeout, and waits for it, alone or not',
+    inHome(async home => {
+      const { sim } = home;
+      const rowOf = (_: unknown, at: number) => ({ name: `${at}`, picture: noise(at, 10_000) });
+      const ann = await annWith(home, Array.from({ length: 80 }, rowOf));
+      sim.vault.kbps.down = 64;
+      for (const others of [[ann], []]) {
+        const [beganMs, shares] = [sim.nowMs, [] as number[]];
+        const ring = await home.open({ ...NEWCOMER, onProgress: share => shares.push(share) });
+        expect(sim.nowMs - beganMs).to.be.above(90_000);
+        expect(shares).to.have.length.above(5);
+        expect(shares).to.eql([...new Set([...shares, 1])].sort((a, b) => a - b));
+        expect(await namesIn(ring)).to.have.length(80);
+        expect(ring.snapshot().vault).not.to.have.property('progress');
+        await leave(home, ring, ...others);
+      }
+    }),
   );
 
   it(
