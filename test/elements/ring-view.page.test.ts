@@ -373,6 +373,8 @@ describe('<ring-view> drawing a snapshot', () => {
     const view = await draw({ ...snapshot, members, hosted });
     expect(textOf(one(view, '.count'))).to.equal('2 peers');
     expect(all(view, '[aria-label*="from a closed tab"]')).to.have.length(2);
+    expect(all(view, '[role=option].closed')).to.have.length(2);
+    expect(all(view, '.legend .closed')).to.have.length(1);
     members[1] = { ...other!, isAdopted: true };
     await update(view, { snapshot: { ...snapshot, members, hosted } });
     expect(textOf(one(view, '.centre'))).to.include('Only this tab so far');
@@ -387,6 +389,7 @@ describe('<ring-view> drawing a snapshot', () => {
     expect(labels()[1]).to.include(`Vault, stored on the server, run by ${peerName('b')}`);
     expect(one(view, '[aria-label*="runs the vault"]').dataset['peer']).to.equal('b');
     expect(labels().join()).not.to.include('closed tab');
+    expect(all(view, '.closed')).to.have.length(0);
     await update(view, {
       snapshot: { ...ringOf([own, peer]), vault: { ...vault, runner: own.peer } },
     });

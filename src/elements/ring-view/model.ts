@@ -111,6 +111,11 @@ export function ringModel(
   };
 }
 
+/** Whether the peer's own tab has ended, and another tab runs it. */
+export function isFromClosedTab(peer: PeerModel): boolean {
+  return peer.isAdopted && !isVaultPeer(peer.ref.peer);
+}
+
 /** Every peer that the snapshot mentions, in its newest incarnation. */
 export function knownRefs(
   snapshot: RingSnapshot,

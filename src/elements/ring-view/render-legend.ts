@@ -1,6 +1,6 @@
 import { svg, type SVGTemplateResult, type TemplateResult } from 'lit';
 import { legendOf, type LegendEntry } from '../shared/legend.ts';
-import type { RingModel } from './model.ts';
+import { isFromClosedTab, type RingModel } from './model.ts';
 import { KEPT_TEXTS } from './render-peers.ts';
 import type { Scene } from './scene.ts';
 import { transportOf, type Transport } from './transports.ts';
@@ -47,6 +47,7 @@ export function renderLegend(model: RingModel, scene: Scene): TemplateResult {
       line(['local', 'tunnel', 'relayed'].includes(transport) ? `chord ${transport}` : 'chord'),
     ]),
     [others.some(peer => peer.link?.state === 'opening'), 'link opening', line('chord opening')],
+    [peers.some(isFromClosedTab), 'from a closed tab', dot('closed')],
     [peers.some(peer => peer.isBranch), 'on a branch', dot('branch')],
     [peers.some(peer => peer.isSuspected), 'suspected', dot('suspected')],
     [peers.some(peer => peer.isCleared), 'responding again', dot('cleared', clearedMark)],

@@ -8,7 +8,7 @@ import { peerColour } from '../shared/names.ts';
 import { count } from './announcer.ts';
 import { arcPath, show, TURN } from './circle.ts';
 import type { PlacedLabel } from './labels.ts';
-import { colourOf, type PeerModel } from './model.ts';
+import { colourOf, isFromClosedTab, type PeerModel } from './model.ts';
 import type { PeerShape, Scene } from './scene.ts';
 import type { Stage } from './stage.ts';
 import { transportOf } from './transports.ts';
@@ -55,6 +55,7 @@ function renderPeer(
     peer: true,
     self: peer.isSelf,
     unconfirmed: !peer.isMember,
+    closed: isFromClosedTab(peer),
     passive: peer.isPassive,
     suspected: peer.isSuspected,
     cleared: peer.isCleared,
@@ -122,6 +123,7 @@ function renderLabel(
   const classes = {
     label: true,
     self: subject.isSelf,
+    closed: isFromClosedTab(subject),
     unconfirmed: !subject.isMember,
     suspected: subject.isSuspected,
     active: subject.ref.peer === active,

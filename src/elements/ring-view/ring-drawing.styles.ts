@@ -213,7 +213,7 @@ export const drawing = css`
       stroke 0.2s;
   }
 
-  .with-key .peer:not(.self, .holder, .active, .suspected, .unconfirmed) .dot {
+  .with-key .peer:not(.self, .holder, .active, .suspected, .unconfirmed, .closed) .dot {
     fill: color-mix(in srgb, var(--_colour) 45%, var(--_surface));
   }
 
@@ -227,6 +227,7 @@ export const drawing = css`
     fill: var(--_surface);
   }
 
+  .closed .dot,
   .unconfirmed .dot {
     fill: var(--_surface);
   }
@@ -243,6 +244,7 @@ export const drawing = css`
     stroke-dasharray: 3 2.5;
   }
 
+  .closed,
   .passive {
     --_colour: var(--_muted);
   }
@@ -304,6 +306,11 @@ export const drawing = css`
     pointer-events: none;
   }
 
+  .label.closed {
+    text-decoration: line-through;
+  }
+
+  .label.closed,
   .label.unconfirmed {
     fill: var(--_muted);
   }
