@@ -59,6 +59,6 @@ async function read(transaction: Transaction, accounts: readonly Account[]): Pro
   return values.map(value => (typeof value === 'number' ? value : 0));
 }
 
-function keyOf(account: Account): string {
+export function keyOf(account: Account): string {
   return `account/${account}`;
 }

@@ -1,10 +1,17 @@
-import { peerName, RingTransaction } from 'tabring/elements';
+import type { Tabring } from 'tabring';
+import { peerName } from 'tabring/elements';
+import { pageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
 import { ownCommits } from '../frame/own-commits.ts';
 import { showEndIfKilled } from '../frame/sudden-end.ts';
-import { ACCOUNTS } from './bank.ts';
+import { Picture } from '../tour/picture.ts';
+import { Tour } from '../tour/tour.ts';
+import { ACCOUNTS, Bank, keyOf } from './bank.ts';
 import { BankPage } from './page.ts';
+
+const OPTIONS = { placement: 'spread', mayContinue: false } as const;
+const TOUR_AMOUNT = 10;
 
 function option(account: string): HTMLOptionElement {
   return new Option(account, account);
@@ -26,9 +33,25 @@ function setUsable(isUsable: boolean): void {
   }
 }
 
+/** Pays Ada from the first account that can afford it. If she has all the money, she pays Ben. */
+async function moveMoney(ring: Tabring): Promise<string> {
+  const bank = new Bank(ring);
+  await bank.open();
+  for (const from of ACCOUNTS.toReversed()) {
+    const to = from === 'Ada' ? 'Ben' : 'Ada';
+    const isDone = await bank.transfer({ from, to, amount: TOUR_AMOUNT });
+    if (isDone) return `A transfer of ${TOUR_AMOUNT} from ${from} to ${to}`;
+  }
+  throw new Error('No account has enough money.');
+}
+
 function start(): void {
   const query = new URLSearchParams(location.search);
-  const peer = joinPage('bank', { placement: 'spread', mayContinue: false });
+  const peer = joinPage('bank', OPTIONS);
+  const picture = new Picture('commit');
+  const join = { ...pageOptions('bank'), ...OPTIONS };
+  new Tour(peer, { join, picture, key: keyOf('Ada'), write: moveMoney }).start();
+  find('#transfer', HTMLFormElement).addEventListener('submit', () => picture.show('commit'));
   linkToOthers();
   find('#automatic', HTMLInputElement).checked = query.has('automatic');
   find('#from', HTMLSelectElement).append(...ACCOUNTS.map(option));
@@ -41,7 +64,7 @@ function start(): void {
     work.abort();
     work = new AbortController();
     setUsable(true);
-    find('ring-transaction', RingTransaction).source = ownCommits(ring);
+    picture.commits.source = ownCommits(ring);
     void new BankPage(find, ring, work.signal).run();
   });
   peer.addEventListener('ringerror', () => {

@@ -113,8 +113,9 @@ export class BankPage {
           : `unchanged in ${count} reads`;
     this.#find('#alarm', HTMLElement).hidden = wrongCount === 0;
     this.#find('#wrong-totals', HTMLElement).textContent = this.#wrongTotals.slice(-5).join(', ');
-    const tabCount = Math.max(1, this.#ring.snapshot().members.length);
-    this.#find('#tabs', HTMLElement).textContent = tabCount === 1 ? 'this tab' : `${tabCount} tabs`;
+    const peerCount = this.#ring.snapshot().members.filter(peer => !peer.isAdopted).length;
+    this.#find('#tabs', HTMLElement).textContent =
+      peerCount > 1 ? `${peerCount} peers` : 'this tab';
     ACCOUNTS.forEach((account, i) => {
       const row = this.#find(`[data-account=${account}]`, HTMLElement);
       const balance = balances[i] ?? 0;

@@ -8,6 +8,11 @@ export function euros(cents: number): string {
   return EUROS.format(cents / 100);
 }
 
+/** A number with its noun, such as "1 peer" or "3 peers". */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
 /** An error as one or two sentences. */
 export function inWords(error: unknown): string {
   if (error instanceof Error && !(error instanceof TabringError)) {

@@ -1,16 +1,21 @@
 import type { KeyMerge, Tabring, Value } from 'tabring';
-import { explainError, peerName, RingStore, RingView } from 'tabring/elements';
+import { explainError, peerName, RingStore } from 'tabring/elements';
+import { pageOptions } from '../frame/address.ts';
 import { find } from '../frame/find.ts';
 import { joinPage } from '../frame/frame.ts';
+import { ownCommits } from '../frame/own-commits.ts';
+import { Picture } from '../tour/picture.ts';
+import { Tour } from '../tour/tour.ts';
 import { offerSnapshots } from './snapshots.ts';
 import { showTogether } from './together.ts';
 
 /** A ring cannot list its keys, so the page stores the list as a value. */
 const LIST_KEY = 'demo/keys';
-const FIRST_KEYS = ['greeting'];
+const FIRST_KEY = 'greeting';
+const OPTIONS = { placement: 'spread', onMerge: mergeLists } as const;
 
-const element = joinPage('demo', { placement: 'spread', onMerge: mergeLists });
-const view = find('ring-view', RingView);
+const element = joinPage('demo', OPTIONS);
+const picture = new Picture('ring');
 const store = find('ring-store', RingStore);
 const fallback = find('.fallback', HTMLElement);
 
@@ -20,14 +25,27 @@ find('#signaling', HTMLElement).textContent = element.signaling
 
 offerSnapshots(() => element.ring);
 
-store.keys = FIRST_KEYS;
+new Tour(element, {
+  join: { ...pageOptions('demo'), ...OPTIONS },
+  picture,
+  key: FIRST_KEY,
+  async write(ring: Tabring): Promise<string> {
+    await ring.put(FIRST_KEY, `hello at ${new Date().toLocaleTimeString()}`);
+    return `A new value of “${FIRST_KEY}”`;
+  },
+}).start();
+
+store.keys = [FIRST_KEY];
 // The first click on Store has something to store.
 void store.updateComplete.then(() => {
   for (const field of store.renderRoot.querySelectorAll<HTMLInputElement>('[placeholder]')) {
     field.value ||= field.placeholder;
   }
 });
-store.addEventListener('keyselect', ({ key }) => (view.key = key));
+store.addEventListener('keyselect', ({ key }) => {
+  picture.view.key = key;
+  picture.show('ring');
+});
 store.addEventListener('keyschange', ({ keys }) => {
   element.ring?.put(LIST_KEY, keys).catch((error: unknown) => {
     find('#keys-hint', HTMLElement).textContent =
@@ -55,6 +73,7 @@ element.addEventListener('ringready', ({ ring }) => {
   // The name tells which tab of the browser is which dot on the ring.
   document.title = `${peerName(ring.id)} · tabring`;
   fallback.hidden = true;
+  picture.commits.source = ownCommits(ring, LIST_KEY);
   followKeys(ring);
   showTogether(ring);
 });

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { Page } from 'playwright-core';
+import { withBrowser } from '../harness.ts';
+
+/** What a phone's browser leaves for the page. */
+const PHONE = { width: 390, height: 664 };
+
+function untilNarrated(page: Page, hasText: RegExp): Promise<void> {
+  return page.locator('#narration', { hasText }).waitFor();
+}
+
+async function pressNext(page: Page): Promise<void> {
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+}
+
+async function assertOnFirstScreen(page: Page, selector: string): Promise<void> {
+  const { bottom, right } = await page.locator(selector).evaluate(element => {
+    const box = element.getBoundingClientRect();
+    return { bottom: box.bottom + scrollY, right: box.right };
+  });
+  assert.ok(
+    bottom <= PHONE.height && right <= PHONE.width,
+    `${selector} ends at ${right}, ${bottom}`,
+  );
+}
+
+describe('the three buttons of the first page', () => {
+  it('add peers, commit among them and repair a crash, by keyboard on a phone; a reload blocks no data', () =>
+    withBrowser({}, async browser => {
+      const tab = await browser.openTab('/index.html?network=tour');
+      const { page } = tab;
+      page.setDefaultTimeout(90_000);
+      await page.setViewportSize(PHONE);
+      await page.emulateMedia({ reducedMotion: 'reduce' }); // Animations cost processor time.
+      await untilNarrated(page, /^This tab is the peer/);
+      const title = await page.title();
+
+      await page.locator('header nav a').last().focus();
+      await pressNext(page);
+      await untilNarrated(page, /run in this tab, and share the replicas/);
+      for (const part of ['.tour', 'ring-view svg.ring']) await assertOnFirstScreen(page, part);
+
+      await pressNext(page);
+      await untilNarrated(page, /committed on 4 peers/);
+      await page.locator('ring-transaction [part=peer]').nth(3).waitFor();
+      const written = await tab.evaluate(() =>
+        document.querySelector('tab-ring')!.ring!.get('greeting'),
+      );
+      assert.match(written as string, /^hello at/);
+
+      await pressNext(page);
+      await untilNarrated(page, /Repaired: “greeting” has all 4 replicas, on 3 peers/);
+      assert.equal(await page.locator('iframe').count(), 2);
+
+      // The reload ends all three peers. Among many keys, some had their majority on the added ones.
+      await page.reload();
+      await page.locator('#tour-write[aria-disabled=false]').waitFor();
+      const read = await tab.evaluate(() =>
+        document.querySelector('tab-ring')!.ring!.transaction(
+          transaction => {
+            for (let i = 0; i < 16; i++) transaction.put(`key ${i}`, i);
+            return transaction.get('greeting');
+          },
+          { timeoutMs: 60_000 },
+        ),
+      );
+      assert.equal(read, written);
+      assert.equal(await page.title(), title, 'the tab runs its own peer again');
+    }));
+});
