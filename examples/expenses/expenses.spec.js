@@ -18,6 +18,7 @@ async function addExpense(page, { title, amount, tags, photo }) {
   if (photo) await page.getByLabel('Photo').setInputFiles(photo);
   await press(page, 'Save');
   await expect(page.getByRole('link', { name: title })).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Add an expense' })).toBeFocused();
 }
 
 test('the life of a group, from its first expense to its deletion', async ({ net }) => {
@@ -122,10 +123,17 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await sees(bob, 'Bob owes Ann €20.00');
     await press(bob, 'Paid');
     await follow(bob, 'Expenses');
+    await bob.setViewportSize({ width: 390, height: 300 }); // Makes the short list scroll.
     for (const title of ['Hotel', 'Boat']) {
-      await follow(bob, title);
+      const link = bob.getByRole('link', { name: title, exact: true });
+      await link.focus();
+      const top = await bob.evaluate(() => scrollY);
+      expect(top).toBeGreaterThan(0);
+      await link.press('Enter');
       await bob.getByLabel('Tags').fill('trip');
       await press(bob, 'Save');
+      await expect(link).toBeFocused();
+      expect(await bob.evaluate(() => scrollY)).toBe(top);
     }
     await follow(bob, '‹ Groups');
     await sees(bob, '3 unsent');
@@ -152,7 +160,9 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await bobsPhone.online();
     await expect(bob.getByText('unsent')).toBeHidden();
     await expect(ann.getByRole('article')).toHaveText([/Bob paid Ann €90/, /Hotel €180.*#trip/]);
-    await follow(bob, 'Porto');
+    await sees(bob, '2 not saved');
+    await bob.reload();
+    await follow(bob, 'Porto 2 not saved');
     await sees(bob, 'This payment has already been recorded.');
     await sees(bob, 'Not saved: Boat');
   });
@@ -164,5 +174,13 @@ test('two people work on the same entries, one of them offline', async ({ net })
     await expect(deletion).toContainText('Ann');
     await press(deletion, 'Take back');
     await expect(ann.getByRole('link', { name: 'Boat' })).toBeVisible();
+  });
+
+  await test.step('A dismissed edit no longer counts in the list of groups', async () => {
+    const dismiss = bob.getByRole('button', { name: 'Dismiss' });
+    await dismiss.first().click();
+    await expect(dismiss).toHaveCount(1);
+    await follow(bob, '‹ Groups');
+    await sees(bob, '1 not saved');
   });
 });

@@ -1,4 +1,4 @@
-import { actions, collection } from 'tabring/collections';
+import { actions, collection, outbox, Outbox } from 'tabring/collections';
 import { history } from 'tabring/collections/history';
 import { openDocuments } from 'tabring/yjs';
 import * as v from 'valibot';
@@ -37,8 +37,18 @@ export function openDb(ring) {
     },
   });
   const changes = history(ring, { of: [entries], author: () => localStorage.author });
+  recordRejections(ring);
   return { ring, info, entries, changes, edit, settle, notes: openDocuments(ring, 'notes') };
 }
+
+// An edit can be rejected after the group's page has closed, so this listener lasts as long as the ring.
+function recordRejections(ring) {
+  outbox(ring).observe(state => {
+    if (state === Outbox.LOADING || !ring.storagePrefix) return;
+    localStorage.setItem(`${ring.storagePrefix}rejected`, state.rejected.length);
+  });
+}
+export const rejectedCount = prefix => Number(localStorage.getItem(`${prefix}rejected`));
 
 // This browser's groups, by id: a changed link replaces the former one.
 export const savedGroups = () => JSON.parse(localStorage.groups ?? '[]');

@@ -1,22 +1,48 @@
-import { useEffect, useMemo, useState } from 'react';
-import { Link, useNavigate, useParams, useSearchParams } from 'react-router';
+import { useEffect, useLayoutEffect, useMemo, useState } from 'react';
+import { Link, useLocation, useNavigate, useParams, useSearchParams } from 'react-router';
 import { openFiles } from 'tabring/files';
 import { useOutbox } from 'tabring/react';
 import { Field, Form, listOf, Problem } from './form.jsx';
 import { debtsOf, format, toCents } from './money.js';
 
-export function Entries({ rows, home }) {
+/** Returns a click handler that opens a form. The form passes the state back, which restores focus and scroll position. */
+function useOpenForm() {
   const navigate = useNavigate();
+  const { search, state } = useLocation();
+  useLayoutEffect(() => {
+    if (!state) return;
+    const opener = document.getElementById(state.openerId) ?? document.getElementById('add');
+    opener.focus({ preventScroll: true });
+    scrollTo(0, state.scrollY);
+  }, [state]);
+  return (event, path) => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return; // The browser opens the link elsewhere.
+    event.preventDefault();
+    void navigate(path, { state: { openerId: event.currentTarget.id, scrollY, search } });
+  };
+}
+
+export function Entries({ rows, home }) {
+  const openForm = useOpenForm();
   const tag = useSearchParams()[0].get('tag');
   const shown = rows.filter(row => !tag || row.tags.includes(tag));
   return (
     <>
-      <button onClick={() => void navigate(`${home}/entry`)}>Add an expense</button>
+      <button id="add" onClick={event => openForm(event, `${home}/entry`)}>
+        Add an expense
+      </button>
       {tag && <Link to={home}>Only #{tag}. Show all</Link>}
       {shown.length === 0 && <p>No expenses yet.</p>}
       {shown.map(({ id, title, cents, from, to, tags, atMs }) => (
         <article className="card" key={id}>
-          <Link to={`${home}/entry/${id}`}>{title}</Link> <b>{format(cents)}</b>
+          <Link
+            id={`entry-${id}`}
+            to={`${home}/entry/${id}`}
+            onClick={event => openForm(event, `${home}/entry/${id}`)}
+          >
+            {title}
+          </Link>{' '}
+          <b>{format(cents)}</b>
           <small>
             {new Date(atMs).toLocaleDateString()} · {to ? 'Payment' : `${from} paid`}
             {tags.map(name => (
@@ -45,7 +71,8 @@ export function Expense({ db, group, rows, home }) {
   const row = rows.find(each => each.id === id);
   const seen = useMemo(() => row, [row?.id]); // The row as the form shows it.
   const navigate = useNavigate();
-  const close = () => navigate(home, { replace: true });
+  const { state } = useLocation();
+  const close = () => navigate({ pathname: home, search: state?.search }, { replace: true, state });
   async function save({ title, amount, from, tags, file }) {
     const fields = { title, cents: toCents(amount), from, tags: listOf(tags) };
     if (file.size > 0) fields.photo = await (await openFiles(db.ring)).add(file);

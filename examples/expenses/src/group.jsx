@@ -22,7 +22,11 @@ export function Group() {
   }));
   const group = value?.group;
   const [isNameless] = useState(!localStorage.author);
-  useEffect(() => void (group && saveGroup(group.id, { name: group.name, secret })), [group]);
+  useEffect(() => {
+    if (group && ring) {
+      saveGroup(group.id, { name: group.name, secret, prefix: ring.storagePrefix });
+    }
+  }, [group]);
   return (
     <>
       <Link to="/">‹ Groups</Link>

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { HashRouter, Link, Route, Routes, useNavigate } from 'react-router';
 import { Tabring } from 'tabring';
-import { openDb, optionsOf, savedGroups } from './db.js';
+import { openDb, optionsOf, rejectedCount, savedGroups } from './db.js';
 import { Field, Form, listOf } from './form.jsx';
 import { Group } from './group.jsx';
 
@@ -34,17 +34,22 @@ function Home() {
   );
 }
 
-function SavedGroup({ name, secret }) {
-  const [count, setCount] = useState(0);
+function SavedGroup({ name, secret, prefix }) {
+  const [{ unsent, rejected }, setCounts] = useState({});
   useEffect(() => {
-    const update = () => void Tabring.pending(optionsOf(secret)).then(setCount, reportError);
+    const show = count => setCounts({ unsent: count, rejected: rejectedCount(prefix) });
+    const update = () => void Tabring.pending(optionsOf(secret)).then(show, reportError);
     update();
     const timer = setInterval(update, 3_000); // The group's ring keeps sending after its page has closed.
     return () => clearInterval(timer);
-  }, [secret]);
+  }, [secret, prefix]);
   return (
     <Link className="card" to={`/${secret}`}>
-      <b>{name}</b> {count > 0 && <mark>{count} unsent</mark>}
+      <b>{name}</b>
+      <span>
+        {unsent > 0 && <mark>{unsent} unsent</mark>}{' '}
+        {rejected > 0 && <mark>{rejected} not saved</mark>}
+      </span>
     </Link>
   );
 }
