@@ -28,7 +28,7 @@ export const PAGES: readonly DemoPage[] = [
     name: 'Bank',
     group: 'The ring',
     summary: 'Transfers between accounts are transactions, so the total never changes.',
-    firstAction: 'Press Transfer, and watch the commit.',
+    firstAction: 'Add tabs or peers, and move money.',
     isLive: true,
   },
   {

@@ -7,7 +7,7 @@ import { ownCommits } from '../frame/own-commits.ts';
 import { Picture } from '../tour/picture.ts';
 import { Tour } from '../tour/tour.ts';
 import { offerSnapshots } from './snapshots.ts';
-import { showTogether } from './together.ts';
+import { answerSummaries, showTogether } from './together.ts';
 
 /** A ring cannot list its keys, so the page stores the list as a value. */
 const LIST_KEY = 'demo/keys';
@@ -29,6 +29,7 @@ new Tour(element, {
   join: { ...pageOptions('demo'), ...OPTIONS },
   picture,
   key: FIRST_KEY,
+  onAdded: ring => answerSummaries(ring, { isTab: false }),
   async write(ring: Tabring): Promise<string> {
     await ring.put(FIRST_KEY, `hello at ${new Date().toLocaleTimeString()}`);
     return `A new value of “${FIRST_KEY}”`;

@@ -31,7 +31,7 @@ function mergeSummaries(a: Summary, b: Summary): Summary {
 
 /** Shows the totals of all tabs, a button to ping each of them, and the setting of the failure detector. */
 export function showTogether(ring: Tabring): void {
-  answerSummaries(ring);
+  answerSummaries(ring, { isTab: true });
   answerWaves(ring);
   const others = find('#others', HTMLElement);
   const said = find('#wave', HTMLElement);
@@ -69,10 +69,11 @@ export function showTogether(ring: Tabring): void {
   followNoticing(ring);
 }
 
-function answerSummaries(ring: Tabring): void {
+/** A peer that was added to a tab reports its replicas, but does not count as a tab. */
+export function answerSummaries(ring: Tabring, { isTab }: { readonly isTab: boolean }): void {
   const summarize = (): Summary => {
     const { items, bytes } = ring.snapshot().replicas;
-    return { tabs: [ring.id], copies: items, bytes, ageMs: performance.now() };
+    return { tabs: isTab ? [ring.id] : [], copies: items, bytes, ageMs: performance.now() };
   };
   ring.handle(SUMMARY.handler, summarize, { merge: mergeSummaries });
 }

@@ -1,8 +1,8 @@
-import type { JoinOptions, PeerId } from 'tabring';
+import type { JoinOptions, Tabring } from 'tabring';
 import type { PeerWindow } from './peer-script.ts';
 
 export interface AddedPeer {
-  readonly id: PeerId;
+  readonly ring: Tabring;
   /** Ends the peer at once, without a goodbye or a hand-over. */
   crash(): void;
 }
@@ -24,9 +24,7 @@ export async function addPeer(options: JoinOptions): Promise<AddedPeer> {
     inner.addEventListener('pagehide', event => isCrashing && event.stopImmediatePropagation());
     const ring = await inner.joinRing(options);
     return {
-      get id(): PeerId {
-        return ring.id;
-      },
+      ring,
       crash(): void {
         isCrashing = true;
         iframe.remove();

@@ -58,14 +58,17 @@ export class Narrator {
     const before = this.#running;
     const members = await this.#ring.survey();
     if (before !== this.#running) return; // The survey may lack the peers that were added meanwhile.
-    this.#surveyedPeers = peers;
+    const skipped = this.#skippedBy(members);
+    this.#surveyedPeers = skipped.length > 0 ? '' : peers;
 
     const running = members.filter(({ isAdopted }) => !isAdopted).map(({ ref }) => ref.peer);
+    running.push(...skipped);
     const adopted = members.filter(({ isAdopted, cells }) => isAdopted && cells !== 0);
     const arrived = running.filter(peer => before && !before.includes(peer));
     this.#running = running;
-    for (const peer of [...(before ?? []), ...adopted.map(({ ref }) => ref.peer)])
+    for (const peer of [...(before ?? []), ...adopted.map(({ ref }) => ref.peer)]) {
       this.#lost.add(peer);
+    }
     for (const peer of running) this.#lost.delete(peer);
     for (const peer of arrived) this.#crashed.delete(peer);
 
@@ -75,6 +78,17 @@ export class Narrator {
       const loss = this.#describeLoss();
       this.#report(`${loss} ${await this.#checkRepair(running, adopted)}`);
     }
+  }
+
+  /** A survey of a changing ring can skip a peer that still answers on its link. */
+  #skippedBy(members: readonly RingMember[]): PeerId[] {
+    const { links } = this.#ring.snapshot();
+    return links
+      .filter(({ state, isSuspected }) => state === 'open' && !isSuspected)
+      .map(({ peer }) => peer)
+      .filter(
+        peer => this.#running?.includes(peer) && !members.some(({ ref }) => ref.peer === peer),
+      );
   }
 
   #describeLoss(): string {

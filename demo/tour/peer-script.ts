@@ -10,14 +10,10 @@ export interface PeerWindow extends Window {
   joinRing(options: JoinOptions): Promise<Tabring>;
 }
 
-function joinRing({ onMerge, ...options }: JoinOptions): Promise<Tabring> {
+function joinRing(options: JoinOptions): Promise<Tabring> {
   // An iframe shares the tab's session storage, where the library notes which peer the tab runs after a reload.
   Object.defineProperty(window, 'sessionStorage', { value: null });
-  return Tabring.join({
-    ...options,
-    // A stored value must consist of this window's objects.
-    ...(onMerge && { onMerge: merge => structuredClone(onMerge(merge)) }),
-  });
+  return Tabring.join(options);
 }
 
 Object.assign(window, { joinRing });

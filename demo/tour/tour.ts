@@ -22,6 +22,8 @@ export interface TourOptions {
   readonly key: string;
   /** Commits a write of that key. Resolves to its description, as the subject of a sentence. */
   write(ring: Tabring): Promise<string>;
+  /** Registers the page's handlers on an added peer. */
+  onAdded?(ring: Tabring): void;
 }
 
 /** The three buttons that add peers to this tab, commit a write among them, and crash one. */
@@ -92,10 +94,12 @@ export class Tour {
   async #add(ring: Tabring): Promise<void> {
     while (this.#added.length < ADDED_COUNT) {
       say(`Starting peer ${this.#added.length + 1} of ${ADDED_COUNT} in this tab…`);
-      this.#added.push(await addPeer({ ...this.#options.join, mayFound: false }));
+      const peer = await addPeer({ ...this.#options.join, mayFound: false });
+      this.#added.push(peer);
+      this.#options.onAdded?.(peer.ring);
     }
-    const peers = this.#added.map(({ id }) => id);
-    say(`${namesOf(peers)} joined. Replicas are moving to them…`);
+    const peers = this.#added.map(peer => peer.ring.id);
+    say(`${namesOf(peers)} run in this tab. Replicas are moving…`);
     await untilSpread(ring, this.#options.key, [ring.id, ...peers]);
     this.#narrator?.noteAdded(peers);
     say(`${namesOf(peers)} run in this tab, and share the replicas.`);
@@ -115,7 +119,7 @@ export class Tour {
   #crash(): void {
     const peer = this.#added.pop();
     if (!peer) return;
-    this.#narrator?.noteCrash(peer.id);
+    this.#narrator?.noteCrash(peer.ring.id);
     peer.crash();
   }
 }

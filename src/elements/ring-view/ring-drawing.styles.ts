@@ -307,6 +307,7 @@ export const drawing = css`
   }
 
   .label.closed {
+    stroke: none;
     text-decoration: line-through;
   }
 

@@ -1,13 +1,29 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
-import { withBrowser } from '../harness.ts';
+import { withBrowser, type Tab } from '../harness.ts';
 
 /** What a phone's browser leaves for the page. */
 const PHONE = { width: 390, height: 664 };
 
-function untilNarrated(page: Page, hasText: RegExp): Promise<void> {
-  return page.locator('#narration', { hasText }).waitFor();
+const TIMEOUT_MS = 90_000;
+
+declare const narrated: string[];
+
+/** Runs in the page. Keeps every line, because the next event may replace one before the test sees it. */
+function recordNarration(): void {
+  const line = document.querySelector('#narration')!;
+  Object.assign(window, { narrated: [line.textContent] });
+  new MutationObserver(() => narrated.push(line.textContent)).observe(line, { childList: true });
+}
+
+async function untilNarrated(tab: Tab, text: string): Promise<void> {
+  await tab.waitFor(wanted => narrated.some(line => line.includes(wanted)), {
+    arg: text,
+    what: text,
+    timeoutMs: TIMEOUT_MS,
+    state: () => narrated,
+  });
 }
 
 async function pressNext(page: Page): Promise<void> {
@@ -31,19 +47,20 @@ describe('the three buttons of the first page', () => {
     withBrowser({}, async browser => {
       const tab = await browser.openTab('/index.html?network=tour');
       const { page } = tab;
-      page.setDefaultTimeout(90_000);
+      page.setDefaultTimeout(TIMEOUT_MS);
       await page.setViewportSize(PHONE);
       await page.emulateMedia({ reducedMotion: 'reduce' }); // Animations cost processor time.
-      await untilNarrated(page, /^This tab is the peer/);
+      await tab.evaluate(recordNarration);
+      await untilNarrated(tab, 'This tab is the peer');
       const title = await page.title();
 
       await page.locator('header nav a').last().focus();
       await pressNext(page);
-      await untilNarrated(page, /run in this tab, and share the replicas/);
+      await untilNarrated(tab, 'run in this tab, and share the replicas');
       for (const part of ['.tour', 'ring-view svg.ring']) await assertOnFirstScreen(page, part);
 
       await pressNext(page);
-      await untilNarrated(page, /committed on 4 peers/);
+      await untilNarrated(tab, 'committed on 4 peers');
       await page.locator('ring-transaction [part=peer]').nth(3).waitFor();
       const written = await tab.evaluate(() =>
         document.querySelector('tab-ring')!.ring!.get('greeting'),
@@ -51,7 +68,7 @@ describe('the three buttons of the first page', () => {
       assert.match(written as string, /^hello at/);
 
       await pressNext(page);
-      await untilNarrated(page, /Repaired: “greeting” has all 4 replicas, on 3 peers/);
+      await untilNarrated(tab, 'Repaired: “greeting” has all 4 replicas, on 3 peers');
       assert.equal(await page.locator('iframe').count(), 2);
 
       // The reload ends all three peers. Among many keys, some had their majority on the added ones.
