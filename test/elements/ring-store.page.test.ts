@@ -98,6 +98,17 @@ describe('<ring-store>', () => {
     await until(() => all(element, '[part=last-known]').length === 0, 'the current values');
   });
 
+  it('keeps a value that it has shown while the replicas do not answer', async () => {
+    ring.values.set('a', 'old');
+    await update(element, { keys: ['a'] });
+    await until(() => rows().join() === 'old', 'the value');
+    ring.failure = new TabringError('no-majority', '2 of 4 replicas answered');
+    await update(element, { keys: ['a', 'b'] });
+    await until(() => rows().join().includes('not available'), 'the failure');
+    expect(rows()[0]).to.equal('old');
+    expect(all(element, '[part=last-known]')).to.have.length(1);
+  });
+
   it('does one thing at a time', async () => {
     submit('put', 'greeting', 'hello');
     click('delete');

@@ -7,7 +7,7 @@ import { toTabringError } from '../shared/error-text.ts';
 import { formatValue } from '../shared/format-value.ts';
 import { PollController } from '../shared/poll-controller.ts';
 
-/** `isLastKnown`: the key waits for missing browsers, so this is the nearest copy. */
+/** `isLastKnown`: the key waits for its replicas, so this is the nearest copy or an earlier reading. */
 type Found = { readonly value: Value | undefined; readonly isLastKnown: boolean };
 
 type Result =
@@ -73,8 +73,11 @@ export class ReadingsController {
     }
   }
 
-  #note(key: string, reading: Result): void {
+  #note(key: string, result: Result): void {
     const before = this.#readings.get(key);
+    // A closed tab's replicas return when another tab has adopted them. On a busy machine that outlasts a read.
+    const isKept = before?.type === 'found' && result.type === 'failed' && isWait(result.error);
+    const reading = isKept ? { ...before, isLastKnown: true } : result;
     if (before !== undefined && textOf(before) === textOf(reading)) {
       // It looks the same in the list, where long values are truncated; the form shows the whole value.
       this.#readings.set(key, { ...reading, changes: before.changes });
@@ -91,10 +94,13 @@ export async function readKey(ring: Tabring, key: string, options: CallOptions):
     const brief = ring.missing && { timeoutMs: WAITING_TIMEOUT_MS };
     return { value: await ring.get(key, { ...options, ...brief }), isLastKnown: false };
   } catch (thrown) {
-    const { code } = toTabringError(thrown);
-    if (!ring.missing || (code !== 'no-majority' && code !== 'timeout')) throw thrown;
+    if (!ring.missing || !isWait(toTabringError(thrown))) throw thrown;
     return { value: await ring.get(key, { ...options, consistency: 'local' }), isLastKnown: true };
   }
+}
+
+function isWait({ code }: TabringError): boolean {
+  return code === 'no-majority' || code === 'timeout';
 }
 
 async function read(ring: Tabring, key: string, signal: AbortSignal): Promise<Result> {

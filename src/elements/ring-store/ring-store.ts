@@ -35,7 +35,7 @@ const KEYS_MAX = 12;
 
 /**
  * A form to store, read and delete values on the ring, and a list of the used keys with their current values. While a
- * key waits for missing browsers, it shows the last known value, and says so.
+ * key waits for its replicas, it shows the last known value, and says so.
  *
  * @summary A form and a list for the values on the ring.
  * @event {KeySelectEvent} keyselect - A key of the list was selected or deselected.
@@ -92,7 +92,7 @@ export class RingStore extends BaseElement {
 
   protected override render(): TemplateResult {
     const note = html`<p class="empty" part="last-known">
-      These are the last known values. A browser that is closed now may have newer ones, so changes
+      These are the last known values. A tab that does not answer may have newer ones, so changes
       wait for it.
     </p>`;
     return html`${this.#renderForm()} ${this.#readings.hasLastKnown ? note : nothing}
