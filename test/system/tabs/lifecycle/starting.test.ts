@@ -138,7 +138,16 @@ describe('a browser with a majority', () => {
       await first.close();
       await second.page.reload();
       await untilJoined(second);
-      await put(second, 'room', 'free');
+      await put(second, 'room', 'cleaned');
+
+      // This page has claimed an empty store, and the tab with the data ends before it has given it a place.
+      await openDialog(second);
+      const third = await browser.openTab(ringPath(withServer(lab)));
+      await third.waitFor(() => sessionStorage.length > 0, { what: 'it has claimed a store' });
+      await second.close();
+      await untilJoined(third);
+      assert.equal(await get(third, 'room'), 'cleaned');
+      await put(third, 'room', 'free');
 
       await wake();
       await bob.waitFor(

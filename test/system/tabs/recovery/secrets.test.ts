@@ -109,7 +109,18 @@ describe('a changed secret', () => {
         });
         await assert.rejects(open(FIRST), /secret has been changed|newer secret/i);
 
-        bob = await open(FIRST, bobs);
+        // A returning page joins early, also if the server is faster than the lock of its store.
+        bob = await browser.openTab(TODAY, bobs);
+        await bob.evaluate(() => {
+          const { locks } = navigator;
+          const request = (...given: Parameters<typeof locks.request>) =>
+            new Promise(resolve => setTimeout(resolve, 500)).then(() =>
+              LockManager.prototype.request.apply(locks, given),
+            );
+          Object.assign(locks, { request });
+        });
+        await bob.evaluate(openBoard, placeOf(FIRST));
+        await bob.evaluate(() => Reflect.deleteProperty(navigator.locks, 'request'));
         await hasEnded(bob);
         assert.equal(await bob.evaluate(named => window.Tabring.pending(named), placeOf(FIRST)), 2);
         const { network } = await closedNetwork('trip', FIRST);
