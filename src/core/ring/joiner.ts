@@ -123,8 +123,6 @@ export class Joiner {
     this.#races = 0;
     this.#inVain.clear();
     for (const [owner, count] of this.#sentAway) this.#inVain.set(owner, count);
-    // A network that sent a new peer away may accept it the next time.
-    if (!this.#parts.state.former) this.#foreign.clear();
     this.#attempt(out);
   }
 
@@ -199,13 +197,11 @@ export class Joiner {
   /** Another contact may be of this peer's own network. */
   #onForeign(contact: PeerId, { terms }: RingOtherLineage, out: RingOut): void {
     this.#foreign.add(contact);
-    const isAny = [...this.#parts.links.openLinks.keys()].some(peer => !this.#foreign.has(peer));
-    if (isAny) return this.#attempt(out);
+    // A new peer may join any network: if no contact is left, others have to be found for it.
+    if (this.#contacts.length > 0 || !this.#parts.state.former) return this.#attempt(out);
     this.stop(out);
     this.#attempts = 0;
     this.#parts.state.standing = 'idle';
-    // A new peer may join any network: other contacts have to be found for it.
-    if (!this.#parts.state.former) return out.emit({ type: 'ring.joinFailed' });
     out.emit({ type: 'ring.refused', contact, terms });
   }
 
@@ -226,6 +222,8 @@ export class Joiner {
       this.stop(out);
       this.#attempts = 0;
       this.#parts.state.standing = 'idle';
+      // The next search may find only the contacts that have refused, and cannot end without their answers.
+      this.#foreign.clear();
       return out.emit({ type: 'ring.joinFailed' });
     }
     this.#lastContact = contact;
@@ -233,14 +231,16 @@ export class Joiner {
     this.#ask({ wish: this.#fixed, isFixed: true, seenWidth: 0 }, null, out);
   }
 
-  /**
-   * Picks another contact than the last one, if possible, since that one did not help. Leaves out silent
-   * contacts: to make a new first contact takes less time than to wait for one in vain.
-   */
-  #pickContact(out: RingOut): PeerId | null {
-    const peers = [...this.#parts.links.openLinks.keys()].filter(
+  /** Leaves out silent contacts: to make a new first contact takes less time than to wait for one in vain. */
+  get #contacts(): PeerId[] {
+    return [...this.#parts.links.openLinks.keys()].filter(
       peer => !this.#foreign.has(peer) && isUsable(this.#parts, peer),
     );
+  }
+
+  /** Picks another contact than the last one, if possible, since that one did not help. */
+  #pickContact(out: RingOut): PeerId | null {
+    const peers = this.#contacts;
     const others = peers.filter(peer => peer !== this.#lastContact);
     const choice = others.length > 0 ? others : peers;
     return anyOf(choice, out) ?? null;

@@ -154,6 +154,11 @@ export class HandmadeWorld {
     this.#command(name, { type: 'join', position: at(place) });
   }
 
+  /** What a driver does after a failed join: the same run asks its contacts again. */
+  searchAgain(name: Name, place: number): void {
+    this.#command(name, { type: 'join', position: at(place) });
+  }
+
   /** A link made without the ring. */
   openLink(a: Name, b: Name): void {
     this.#open({ from: a, to: b, session: null });

@@ -566,6 +566,22 @@ describe('the join table', () => {
     expect(world.state('q').terms).to.deep.equal(terms);
   });
 
+  it('C16: one contact refuses the joiner and the other is silent: the next search asks the first again', () => {
+    const world = new HandmadeWorld();
+    world.found('q', Q);
+    world.close('q');
+    world.found('a', 0.5);
+    world.found('b', 0.7);
+    world.rejoin('q', Q, ['a', 'b'], true);
+    world.crash('b');
+    world.run(10_000);
+    expect(world.state('q').standing).to.equal('idle');
+    world.searchAgain('q', Q);
+    world.run(10_000);
+    // It has founded its own ring again, from where the two networks merge.
+    expect(world.state('q').standing).to.equal('member');
+  });
+
   it('C16: contacts on two rings: the joiner is of the ring that took it in, with its terms', () => {
     // Rings of another name are refused before any of this, by the greeting of the link
     // (`src/runtime/greeting.ts`). Of two rings of one name and two founders a new peer joins one;
