@@ -35,11 +35,15 @@ export function asService<Ring extends { transaction: unknown }>(
   return methods as unknown as Pick<Ring, Method & keyof Ring>;
 }
 
-/** A full vault admits a transaction that deletes a key, even one that has no value. */
-export function passFullVault(tx: {
-  partition(name: string): { delete(key: string): void };
-}): void {
-  tx.partition('tabring/upkeep').delete('-');
+/**
+ * A full vault admits a transaction that deletes a key, even one that has no value. Upkeep that calls this itself is not
+ * refused first. It names a partition that it writes anyway, so that it does not conflict with other upkeep.
+ */
+export function passFullVault(
+  tx: { partition(name: string): { delete(key: string): void } },
+  partition = 'tabring/upkeep',
+): void {
+  tx.partition(partition).delete('-');
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Environment, Value } from '../../../index.ts';
 import { randomHex } from '../../../kit/bytes.ts';
-import { asUpkeep } from '../../../kit/transactions.ts';
+import { asUpkeep, passFullVault } from '../../../kit/transactions.ts';
 import { CollectionError, invalid } from '../model/errors.ts';
 import { findIndex, revised, without, type SchemaWishes } from '../model/schema-revision.ts';
 import type {
@@ -240,6 +240,7 @@ export class Layout {
         }
       }
       this.#write(tx, after);
+      passFullVault(tx, this.name);
     };
     await asUpkeep(this.store).transaction(work);
     return this.readSchema();

@@ -70,6 +70,30 @@ describe('the round trips of an offline collection in a vault (simulated)', () =
     }),
   );
 
+  for (const isFull of [false, true]) {
+    it(
+      `are fewer than the rows that a new version upgrades${isFull ? ', also in a full vault' : ''}`,
+      inHome(async home => {
+        const ann = await home.open();
+        await editorOf(ann)('tea', 90);
+        if (isFull) home.sim.vault.log.dataBytesMax = 1_000;
+        await home.night(ann);
+        await home.open();
+        const bob = await home.open();
+        await home.sim.sleep(2_000);
+        expect(bob.snapshot().vault?.status).to.equal(isFull ? 'full' : 'running');
+        let refusalCount = 0;
+        home.sim.onSend.push((_, message) => {
+          refusalCount += Number(JSON.stringify(message).includes('"isFull":true'));
+        });
+        const upgrade = (row: object): object => ({ ...row, count: 1 });
+        const items = collection(bob, 'items', { key: 'name', version: 1, upgrade });
+        expect(await tripsOf(home, () => items.ready())).to.be.below(60);
+        expect(refusalCount).to.equal(0);
+      }),
+    );
+  }
+
   it(
     'are fewer than the edits of a long outbox, also in a tab that is not the runner',
     inHome(async home => {

@@ -1,5 +1,5 @@
 import { isContended } from '../../../../kit/errors.ts';
-import { asUpkeep } from '../../../../kit/transactions.ts';
+import { asUpkeep, passFullVault } from '../../../../kit/transactions.ts';
 import { migrateRow } from '../schema/backlog.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { withFolded } from '../../model/folded.ts';
@@ -115,8 +115,11 @@ async function buildSome(
     isOld(row as StoredRow) || !isSameValue(withFolded(schema.indexes, row as StoredRow), row);
   const taken = affordable(page.entries, isDue, { indexCount: schema.indexes.length, entriesMax });
   const rest = taken.filter(entry => !isDue(entry));
-  await makeRoomForUpgrades(context, indexes, taken.filter(isDue));
-  for (const [key, row] of taken.filter(isDue)) {
+  const due = taken.filter(isDue);
+  await makeRoomForUpgrades(context, indexes, due);
+  // Each rewrite reads its row by key, which would take a round trip for each row.
+  await Promise.all(due.map(([key]) => run.get(key)));
+  for (const [key, row] of due) {
     try {
       await migrateRow(context, tx, key);
     } catch (error) {
@@ -136,6 +139,7 @@ async function buildSome(
   const next = typeof last === 'string' ? behind(last) : bounds.high;
   if (next !== KEY_END) {
     own.put(PROGRESS, { schema: schema.number, from: next });
+    passFullVault(tx, layout.name);
     return false;
   }
   const ready = schema.indexes.map(index => ({ ...index, isReady: true }));
