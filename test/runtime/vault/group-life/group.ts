@@ -100,6 +100,8 @@ export class Tab {
   page: Book | null = null;
   /** The version of the page that it has cached. */
   version: number | undefined;
+  /** When its phone stops the page; infinite while the screen is not locked. */
+  stopMs = Infinity;
   readonly #group: Group;
 
   constructor(group: Group, traits: Pick<Tab, 'name' | 'browser' | 'isStranger'>) {
@@ -141,6 +143,7 @@ export class Tab {
     if (this.page) this.host = sim.tabOf(this.page.ring);
     sim[how](this.host!);
     this.page = null;
+    this.stopMs = Infinity;
   }
 
   /** Opens the page, works when it is online, stays a little, and lets an hour pass. */

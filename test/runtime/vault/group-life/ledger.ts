@@ -123,8 +123,10 @@ export class Ledger {
       box.dismiss(action.id).catch((error: unknown) => this.#group.say('dismiss', codeOf(error)));
     }
     if (status !== 'online') return;
+    // A stopped page does not list what another tab has saved since, although that edit may be pending.
+    const heardMs = Math.min(nowMs, tab.stopMs);
     for (const edit of open) {
-      const isKnown = edit.state === 'saved' && edit.savedMs! + ANNOUNCED_MS < nowMs;
+      const isKnown = edit.state === 'saved' && edit.savedMs! + ANNOUNCED_MS < heardMs;
       if (!isKnown || pending.some(action => isOf(action, edit))) continue;
       Object.assign(edit, { state: 'done', doneMs: nowMs });
       this.#progressMs.set(tab.browser, nowMs);

@@ -30,12 +30,14 @@ export class Pockets {
     group.say(tab.name, hasEvent ? `is hidden, and runs for ${runsForMs} ms` : 'is stopped');
     this.lockCount += 1;
     sim.lock(page.ring, { hasEvent, runsForMs });
+    tab.stopMs = sim.nowMs + runsForMs;
     // A hidden page that keeps running must keep working.
     if (runsForMs < Infinity) this.#onStopped(tab);
     await sim.sleep(forMs);
     if (tab.page !== page) return;
     group.say(tab.name, 'is unlocked');
     sim.unlock(page.ring);
+    tab.stopMs = Infinity;
     if (runsForMs < Infinity) this.#onStopped(tab);
   }
 }
