@@ -1,15 +1,10 @@
-import { readFileSync } from 'node:fs';
 import { OptionDefaults } from 'typedoc';
-
-const tsconfig = JSON.parse(readFileSync(new URL('../../tsconfig.json', import.meta.url), 'utf8'));
-
-/** The source of every entry point, so that a new one needs no change here. */
-const entryPoints = Object.values(tsconfig.compilerOptions.paths).map(([path]) => `../../${path}`);
+import { ENTRY_NAMES } from './entry-names.js';
 
 export default {
   name: 'tabring',
   includeVersion: true,
-  entryPoints,
+  entryPoints: [...ENTRY_NAMES.keys()].map(path => `../../${path}`),
   tsconfig: 'tsconfig.json',
   // One Markdown page for each entry point. The site renders and searches them like its other pages.
   router: 'module',

@@ -25,6 +25,13 @@ describe('the documentation site', { skip }, () => {
     );
   });
 
+  it('names the pages of the reference as applications import the entries', () => {
+    const { exports } = JSON.parse(read('../package.json')) as { exports: object };
+    const entries = Object.keys(exports).filter(name => name !== './package.json');
+    const pages = entries.map(name => `tabring${name.slice(1).replaceAll('/', '.')}.html`);
+    assert.deepEqual(readdirSync(join(SITE, 'api')).sort(), ['index.html', ...pages].sort());
+  });
+
   it('has no broken link', () => {
     const names = readdirSync(SITE, { recursive: true, encoding: 'utf8' });
     const pages = names.filter(name => name.endsWith('.html')).map(name => `/manual/${name}`);
@@ -57,7 +64,9 @@ describe('the documentation site', { skip }, () => {
       await assertAccessible(page, 'the tutorial');
       await page.getByRole('button', { name: 'Search' }).click();
       await page.getByRole('searchbox').fill('DescribeAction');
-      await page.locator('a.result[href*="/api/"][href$="#describeaction"]').click();
+      await page
+        .locator('a.result[href*="/api/"][href$="ring-outbox.html#describeaction"]')
+        .click();
       await page.getByRole('heading', { name: /^DescribeAction/ }).waitFor();
       assert.match(await page.locator('main').innerText(), /Describes an action to the user/);
       await assertAccessible(page, 'the reference');
