@@ -3,6 +3,8 @@ import { peerName } from 'tabring/elements';
 import { counted } from '../frame/words.ts';
 
 const POLL_MS = 500;
+/** How long the result of a button stays before an event may replace it. */
+const READING_MS = 2_500;
 /** Larger groups of peers are counted, and not named. */
 const NAME_COUNT_MAX = 3;
 const LIST = new Intl.ListFormat('en-GB');
@@ -19,6 +21,7 @@ export class Narrator {
   #running: readonly PeerId[] | undefined;
   #surveyedPeers = '';
   #lastText = '';
+  #reading: Promise<void> | undefined;
 
   /** A repair is confirmed by the replicas of `key`. */
   constructor(ring: Tabring, key: string, say: (text: string) => void) {
@@ -43,6 +46,12 @@ export class Narrator {
   /** Records peers whose arrival the page has reported itself. */
   noteAdded(peers: readonly PeerId[]): void {
     this.#running = [...new Set([...(this.#running ?? [this.#ring.id]), ...peers])];
+  }
+
+  /** Shows the result of a button for long enough to be read. */
+  announce(text: string): void {
+    this.#say(text);
+    this.#reading = new Promise(resolve => setTimeout(resolve, READING_MS));
   }
 
   /** A survey cannot tell a crash from a closed tab. */
@@ -73,10 +82,12 @@ export class Narrator {
     for (const peer of arrived) this.#crashed.delete(peer);
 
     if (arrived.length > 0) {
-      this.#report(`${namesOf(arrived)} joined. The ring has ${counted(running.length, 'peer')}.`);
+      await this.#report(
+        `${namesOf(arrived)} joined. The ring has ${counted(running.length, 'peer')}.`,
+      );
     } else if (this.#lost.size > 0) {
       const loss = this.#describeLoss();
-      this.#report(`${loss} ${await this.#checkRepair(running, adopted)}`);
+      await this.#report(`${loss} ${await this.#checkRepair(running, adopted)}`);
     }
   }
 
@@ -112,7 +123,8 @@ export class Narrator {
     return `Repaired: “${this.#key}” has all ${replicas.length} replicas, on ${peers}.`;
   }
 
-  #report(text: string): void {
+  async #report(text: string): Promise<void> {
+    await this.#reading;
     if (text !== this.#lastText) this.#say(text);
     this.#lastText = text;
   }

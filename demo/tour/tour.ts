@@ -113,7 +113,11 @@ export class Tour {
       participants = new Set(items.flatMap(item => item.participants));
     });
     const subject = await this.#options.write(ring).finally(stop);
-    say(`${subject} committed on ${counted(participants.size, 'peer')}.`);
+    const adopted = ring.snapshot().hosted.filter(({ id }) => participants.has(id));
+    const note = adopted.length > 0 ? `, ${adopted.length} of them recovered from disk` : '';
+    this.#narrator?.announce(
+      `${subject} committed on ${counted(participants.size, 'peer')}${note}.`,
+    );
   }
 
   #crash(): void {
