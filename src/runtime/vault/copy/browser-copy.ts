@@ -16,7 +16,7 @@ import { imageOf } from '../log/log-image.ts';
 import { isUnusable, readCopy } from '../log/read-log.ts';
 import type { VaultSite } from '../vault-contract.ts';
 
-/** The pause before a read of the disk that has failed is repeated. */
+/** The pause before a failed read of the disk or an interrupted download is repeated. */
 const RETRY_MS = 1_000;
 
 type Layout = ReturnType<Upkeep['layoutOfLog']>;
@@ -76,10 +76,14 @@ export class BrowserCopy implements LogCopies {
     this.#site.onFirstCopy?.(this.#readFirst());
   }
 
-  /** It tries once. After a failure the page joins as any other does, and the checks report the cause. */
+  /** It resumes after a short outage. After other failures the page joins as any other does, and the checks report the cause. */
   async #readFirst(): Promise<FirstCopy | null> {
-    this.follow();
-    await new Promise<void>(resolve => this.#waiters.push(resolve));
+    const { environment, ended } = this.#site;
+    for (; !ended.aborted; await pause(environment, RETRY_MS)) {
+      this.follow();
+      await new Promise<void>(resolve => this.#waiters.push(resolve));
+      if (!this.#follower.isInterrupted || !this.canFollow) break;
+    }
     const { stored, layout } = this.#known?.[0] ?? {};
     // An interrupted first visit may have left the copy of another log.
     if (!stored || !layout || this.#follower.confirmedMs(stored) === null) return null;

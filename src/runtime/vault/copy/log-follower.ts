@@ -37,6 +37,8 @@ export type FollowerPorts = {
 export class LogFollower {
   /** Of the first download, if `join` waits for it. */
   progress: TransferProgress | null = null;
+  /** Whether the last download has lost its connection, and the copy has not caught up since. */
+  isInterrupted = false;
   readonly #site: VaultSite;
   readonly #ports: FollowerPorts;
   #log: Log | null = null;
@@ -103,6 +105,7 @@ export class LogFollower {
       }
       this.#confirmed = { id: copy.id, mark: copy.mark, atMs };
       this.#failureCount = 0;
+      this.isInterrupted = false;
       return true;
     };
     if (ask) [this.#hasOldServer, this.#connectedMs] = [!ask.hasBlobs, environment.now()];
@@ -152,6 +155,7 @@ export class LogFollower {
       return this.#log;
     } catch (error) {
       this.#onFailed();
+      this.isInterrupted = error instanceof TabringError && !isUnusable(error);
       if (isUnusable(error) || (error instanceof VaultRefusal && error.code === 'damaged')) {
         this.#ports.claim();
       } else if (!(error instanceof VaultRefusal || error instanceof TabringError)) throw error;

@@ -89,7 +89,7 @@ describe('a new device with localFirst (simulated)', () => {
   );
 
   it(
-    'reports a download that outlasts the default timeout, and waits for it, alone or not',
+    'reports a download that outlasts the default timeout, and resumes it, alone or not',
     inHome(async home => {
       const { sim } = home;
       const rowOf = (_: unknown, at: number) => ({ name: `${at}`, picture: noise(at, 10_000) });
@@ -97,7 +97,11 @@ describe('a new device with localFirst (simulated)', () => {
       sim.vault.kbps.down = 64;
       for (const others of [[ann], []]) {
         const [beganMs, shares] = [sim.nowMs, [] as number[]];
-        const ring = await home.open({ ...NEWCOMER, onProgress: share => shares.push(share) });
+        const opening = home.open({ ...NEWCOMER, onProgress: share => shares.push(share) });
+        await sim.sleep(50_000);
+        sim.stopSignaling();
+        sim.startSignaling();
+        const ring = await opening;
         expect(sim.nowMs - beganMs).to.be.above(90_000);
         expect(shares).to.have.length.above(5);
         expect(shares).to.eql([...new Set([...shares, 1])].sort((a, b) => a - b));
