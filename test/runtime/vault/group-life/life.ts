@@ -134,6 +134,7 @@ class Life {
     const [{ group }, ledger] = [this, this.#ledger];
     await this.#found();
     while (this.#number < this.#visitCount) await this.#meet();
+    while (this.#lacksEvent && this.#number < 2 * this.#visitCount) await this.#meet();
     await this.#calmDown();
     for (const text of group.uncaught) this.#fault(`uncaught in ${text}`);
     const { edits, done, rejectedCount: rejected } = ledger;
@@ -147,6 +148,12 @@ class Life {
       rejected,
     };
     return { violations: this.#violations, counts, traceHash: group.sim.traceHash };
+  }
+
+  /** By chance, a short life may have had no changed link or no offline start. An old folder may rule the change out. */
+  get #lacksEvent(): boolean {
+    const lacksStart = this.#has('offline') && this.#counts.offlineStarts === 0;
+    return !this.#oldFolder && (lacksStart || this.#plan.has('new link'));
   }
 
   #has(ingredient: Ingredient): boolean {
