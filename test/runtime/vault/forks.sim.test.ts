@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import * as Y from 'yjs';
 import { openDocuments, TabringProvider } from '../../../src/apps/yjs/index.ts';
 import type { Tabring } from '../../../src/index.ts';
+import { collection, outbox } from '../../../src/services/collections/index.ts';
 import { backUp } from '../../../src/snapshots/index.ts';
 import { bytesOf } from '../../snapshots/world.ts';
 import { long } from '../../support/scale.ts';
@@ -118,6 +119,43 @@ describe('a fork of a vault', () => {
         values: ['Bob', 'Ann'],
         listed: MERGED.listed,
       });
+    }),
+  );
+
+  it(
+    'runs no action again whose commit arrives with the second copy of a side',
+    inHome(async home => {
+      const { sim } = home;
+      const [ann, bob] = await begun(home);
+      const [lastNight, cy] = [sim.vault.log.copy(), new Person(home)];
+      const notesOf = (ring: Tabring, offline: boolean) =>
+        collection<{ id: string }>(ring, 'notes', { offline });
+      let dis = await home.open();
+      await notesOf(dis, true).insert({ id: 'first' });
+      await outbox(dis).flush();
+      await home.night(dis);
+      await cy.visit();
+      await ann.visit(async ring => {
+        dis = await home.open({}, dis);
+        const notes = notesOf(dis, true);
+        await sim.sleep(5_000);
+        // Di's page ends between the commit and its note in the outbox.
+        const committed = new Promise(resolve => dis.on('transaction', resolve));
+        await notes.insert({ id: 'second' });
+        await committed;
+        expect(outbox(dis).state.pending).to.have.length(1);
+        sim.crash(dis);
+        expect(await notesOf(ring, false).get('second')).to.eql({ id: 'second' });
+        await compacting(home)(ring);
+      });
+      home.putBack(lastNight);
+      await bob.visit(workOf('Bob'));
+      for (const one of [cy, ann]) await one.visit();
+      dis = await home.open({}, dis);
+      const notes = notesOf(dis, true);
+      await sim.sleep(20_000);
+      expect(outbox(dis).state).to.deep.include({ status: 'online', pending: [], rejected: [] });
+      expect(await notes.localRows()).to.have.length(2);
     }),
   );
 

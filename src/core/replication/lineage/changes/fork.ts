@@ -1,4 +1,5 @@
 import { partitionOf } from '../../content/partition-key.ts';
+import { toElement } from '../../content/sort-key.ts';
 import type { OnLineageConflict } from '../../replica-contract.ts';
 import type { Item } from '../../replica-message.ts';
 import type { FoundItem } from '../lineage-message.ts';
@@ -9,6 +10,7 @@ import {
   addLabels,
   headOfState,
   isFileState,
+  isOutboxReceipt,
   isServiceKey,
   kindOf,
   type Labels,
@@ -154,6 +156,11 @@ export class Fork {
     const head = headOfState(key);
     const heads = head && [this.#differences.get(head)?.before ?? null, valueIn(this.#other, head)];
     const theirs = valueIn(this.#kept, key);
+    // The rows of both sides stay, so both receipts must. Otherwise an action that is still in its outbox would run again.
+    const isContested = theirs && ![before, after].some(one => isSameState(one, theirs));
+    if (isContested && isOutboxReceipt(key, after)) {
+      return [{ key: key + toElement(`+${author}`), value: after }];
+    }
     const isTwin = this.#isInsertion(difference) && theirs !== null;
     const step = copyStep({ author, name: '' }, before, after);
     const steps = [isTwin ? newStep(step.id, FINAL, before, after) : step];

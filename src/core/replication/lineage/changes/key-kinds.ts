@@ -89,6 +89,12 @@ export function isFileState(key: string): boolean {
   return FILE_STATE.test(toldKey(key));
 }
 
+/** Whether the item is an outbox's receipt. Its reader combines all entries of the partition. */
+export function isOutboxReceipt(key: string, value: unknown): boolean {
+  const { counters, evicted, failures } = fieldsOf(partitionOf(key) && value);
+  return Array.isArray(counters) && Array.isArray(failures) && 'position' in Object(evicted);
+}
+
 /** Whether the key is a service's bookkeeping, as far as this page knows the name of its partition. */
 export function isServiceKey(key: string): boolean {
   const partition = partitionOf(key);
