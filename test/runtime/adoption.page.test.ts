@@ -102,6 +102,18 @@ describe('adoption', function () {
     });
   }
 
+  it('moves no cells to an adopted peer that is about to leave', async () => {
+    const ring = await join();
+    const { page } = await openPage();
+    const handedOver = untilPhase(ring, 'handedOver');
+    await adoptedAfter(ring, () => page.close()); // Moves for the balance have not begun yet.
+    const ownCells = (): number => ring.snapshot().replicas.activeCells;
+    const counts = [ownCells()];
+    ring.on('ringchange', () => counts.push(ownCells()));
+    await handedOver;
+    expect(Math.min(...counts)).to.equal(counts[0]);
+  });
+
   it('sends requests for the keys of an adopted peer to a page that runs handlers', async () => {
     const ring = await join();
     ring.handle(() => ring.snapshot().hosted.map(({ id }) => id));

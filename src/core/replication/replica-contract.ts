@@ -101,6 +101,8 @@ export type ReplicaConfig = {
   readonly postponeMsMax: number;
   /** The number of slots that one peer takes in such moves at a time. */
   readonly movingSlotsMax: number;
+  /** The time from the start until this peer takes cells in such moves. Default: 0. */
+  readonly firstMoveMs?: number;
   /** After this time a frozen owner that hears nothing ends the view change itself. */
   readonly frozenMs: number;
   /** After this time without a majority the peer reports that it waits. */

@@ -24,6 +24,12 @@ const ATTEMPTS_MAX = 6;
 /** Timeout for handing everything over. After it the peer returns to the ring, and tries again later. */
 const LEAVE_PATIENCE_MS = 60_000;
 
+/**
+ * A peer that cannot be the holder has usually left by this time. Until then it takes no cells for the balance: they
+ * would move twice, on the thread that also runs this page's calls.
+ */
+const FIRST_MOVE_MS = 15_000;
+
 /** `starting`: not on the ring yet, or restarting. `serving`: on the ring. */
 export type HostedStatus = 'starting' | 'serving' | 'leaving';
 
@@ -214,11 +220,11 @@ export class AdoptedPeer {
 
   /** Begins one run: opens the store, and joins through this page's own peer. */
   async #begin(): Promise<boolean> {
-    const { claim, own, page, clock, config, onEvent } = this.#options;
+    const { claim, own, page, clock, config, election, onEvent } = this.#options;
     const { signal } = this.#ended;
     this.#isOpening = true;
     // Any but the holder hands all its slots over, so it would decode them in one long step.
-    const isLazy = this.#options.election?.isHolder(this.id) ?? false;
+    const isLazy = election?.isHolder(this.id) ?? false;
     const opening = openStore(claim.store, { isLazy });
     const image = await opening.finally(() => (this.#isOpening = false));
     if (signal.aborted) {
@@ -229,7 +235,11 @@ export class AdoptedPeer {
     }
     const run: HostedPeer = new HostedPeer({
       ...this.#options,
-      config: { ...config, messaging: { ...config?.messaging, isAttended: false } },
+      config: {
+        ...config,
+        messaging: { ...config?.messaging, isAttended: false },
+        replicas: { ...config?.replicas, ...(!election && { firstMoveMs: FIRST_MOVE_MS }) },
+      },
       store: claim.store,
       image,
       onEvent: event => {

@@ -39,7 +39,7 @@ export class Mover {
   /** The number of slots that have entered the current batch, and when it began. */
   #admittedCount = 0;
   #batchMs = 0;
-  #restUntilMs = 0;
+  #restUntilMs: number | undefined;
 
   constructor(
     parts: ReplicaParts,
@@ -99,6 +99,7 @@ export class Mover {
 
   /** Drops the slots that have moved or failed from the batch, and fills it up. The batch ends with its last slot. */
   #renewBatch(wanted: ReadonlyMap<number, Wish>, due: ReadonlySet<number>, nowMs: number): void {
+    this.#restUntilMs ??= nowMs + (this.#parts.config.firstMoveMs ?? 0);
     for (const slot of this.#batch) {
       if (!this.#isMoving(slot, due.has(slot))) this.#batch.delete(slot);
     }
