@@ -87,3 +87,30 @@ describe('the three buttons of the first page', () => {
       assert.equal(await page.title(), title, 'the tab runs its own peer again');
     }));
 });
+
+describe('the three buttons of the bank', () => {
+  it('add peers, commit a transfer among them and repair a crash; the total stays', () =>
+    withBrowser({}, async browser => {
+      const tab = await browser.openTab('/demo/bank/?network=tour');
+      const { page } = tab;
+      page.setDefaultTimeout(TIMEOUT_MS);
+      await page.emulateMedia({ reducedMotion: 'reduce' });
+      await tab.evaluate(recordNarration);
+
+      await page.getByRole('button', { name: 'Add 3 peers' }).click();
+      await untilNarrated(tab, 'run in this tab, and share the replicas');
+      await page.locator('#tour-write').click();
+      await untilNarrated(tab, 'A transfer of 10 from Hana to Ada committed on 4 peers');
+      await page.locator('#tour-crash').click();
+      await untilNarrated(tab, 'Repaired: “account/Ada” has all 4 replicas, on 3 peers');
+
+      const balances = await tab.evaluate(() =>
+        document
+          .querySelector('tab-ring')!
+          .ring!.transaction(transaction => transaction.getAll(['account/Ada', 'account/Hana'])),
+      );
+      assert.deepEqual(balances, [110, 90]);
+      assert.equal(await page.locator('#total').textContent(), '800');
+      assert.ok(await page.locator('#alarm').isHidden(), 'no read has seen another total');
+    }));
+});
