@@ -28,6 +28,7 @@ function benchmarksOf(options: BenchOptions, rings: SimulatedRings): Record<stri
     store: async () => (await import('./store/measure.ts')).measure(),
     bulk: async () => (await import('./bulk/measure.ts')).measure(),
     'nine-tabs': async () => (await import('./nine-tabs/measure.ts')).measure(),
+    'six-tabs': async () => (await import('./six-tabs/measure.ts')).measure(),
     overlay: () => rings.overlay(),
     claims: () => rings.claims(),
     balance: () => rings.balance(),

@@ -56,6 +56,7 @@ Real tabs
   streams [PART …], playback [PART …], management [PART …]
                       the same; an unknown PART lists the parts
   nine-tabs           the demo's first page, opened in nine tabs at once over WebRTC
+  six-tabs            writes on that page while tabs open and close, beside one busy process
 
 Simulated rings
   overlay             hops, tables, messages, joins, churn, broadcasts, crashes and merges
