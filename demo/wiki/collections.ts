@@ -3,7 +3,7 @@ import type { Tabring } from 'tabring';
 import { collection } from 'tabring/collections';
 import { cleanTitle, idOf, isTitle, TITLE_RULE } from './titles.ts';
 
-/** A page and its revision are written together, and a transaction is limited to 1.5 MiB. */
+/** A page and its revision are written together, and a transaction is limited to 4 MiB. */
 const TEXT_BYTES_MAX = 200_000;
 
 const Title = v.pipe(v.string(), v.transform(cleanTitle), v.check(isTitle, TITLE_RULE));
