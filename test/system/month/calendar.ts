@@ -27,7 +27,7 @@ export class Calendar {
   /** Makes a page follow this calendar. */
   install(environment: Environment): void {
     const after = environment.after.bind(environment);
-    environment.wallMs = () => Math.floor(environment.now() + this.#skippedMs);
+    environment.wallMs = () => Math.floor(this.nowMs);
     environment.after = (delayMs, callback) => {
       if (delayMs < UPKEEP_MS_MIN) return after(delayMs, callback);
       const cancel = (): void => {
