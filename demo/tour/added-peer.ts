@@ -23,10 +23,15 @@ export async function addPeer(options: JoinOptions): Promise<AddedPeer> {
     // This listener precedes the library's, which would send a goodbye.
     inner.addEventListener('pagehide', event => isCrashing && event.stopImmediatePropagation());
     const ring = await inner.joinRing(options);
+    // A closing tab destroys each frame before it tells the next, and a busy one is killed after half a second. The
+    // last peers would then end without a goodbye, and block other browsers.
+    const sayGoodbye = (): boolean => inner.dispatchEvent(new Event('pagehide'));
+    addEventListener('pagehide', sayGoodbye, { capture: true });
     return {
       ring,
       crash(): void {
         isCrashing = true;
+        removeEventListener('pagehide', sayGoodbye, { capture: true });
         iframe.remove();
       },
     };

@@ -17,6 +17,15 @@ function recordNarration(): void {
   new MutationObserver(() => narrated.push(line.textContent)).observe(line, { childList: true });
 }
 
+/** Runs in the page. Stores how many iframes have heard `pagehide` when the page itself does. */
+function countEndedFrames(): void {
+  let count = 0;
+  for (const { contentWindow } of document.querySelectorAll('iframe')) {
+    contentWindow!.addEventListener('pagehide', () => count++);
+  }
+  addEventListener('pagehide', () => sessionStorage.setItem('ended frames', String(count)));
+}
+
 async function untilNarrated(tab: Tab, text: string): Promise<void> {
   await tab.waitFor(wanted => narrated.some(line => line.includes(wanted)), {
     arg: text,
@@ -72,8 +81,11 @@ describe('the three buttons of the first page', () => {
       assert.equal(await page.locator('iframe').count(), 2);
 
       // The reload ends all three peers. Among many keys, some had their majority on the added ones.
+      await tab.evaluate(countEndedFrames);
       await page.reload();
       await page.locator('#tour-write[aria-disabled=false]').waitFor();
+      const ended = await tab.evaluate(() => sessionStorage.getItem('ended frames'));
+      assert.equal(ended, '2', 'the added peers end before the browser destroys any frame');
       const read = await tab.evaluate(() =>
         document.querySelector('tab-ring')!.ring!.transaction(
           transaction => {
