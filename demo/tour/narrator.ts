@@ -7,6 +7,8 @@ const POLL_MS = 500;
 const READING_MS = 2_500;
 /** Larger groups of peers are counted, and not named. */
 const NAME_COUNT_MAX = 3;
+/** Each of a network's slots has one cell for each replica. */
+const SLOT_COUNT = 1_024;
 const LIST = new Intl.ListFormat('en-GB');
 
 /** Reports arrivals, departures and repairs, as surveys of the ring find them. A calm ring costs no messages. */
@@ -23,7 +25,7 @@ export class Narrator {
   #lastText = '';
   #reading: Promise<void> | undefined;
 
-  /** A repair is confirmed by the replicas of `key`. */
+  /** The report of a repair names the replicas of `key`. */
   constructor(ring: Tabring, key: string, say: (text: string) => void) {
     this.#ring = ring;
     this.#key = key;
@@ -72,10 +74,12 @@ export class Narrator {
 
     const running = members.filter(({ isAdopted }) => !isAdopted).map(({ ref }) => ref.peer);
     running.push(...skipped);
-    const adopted = members.filter(({ isAdopted, cells }) => isAdopted && cells !== 0);
     const arrived = running.filter(peer => before && !before.includes(peer));
     this.#running = running;
-    for (const peer of [...(before ?? []), ...adopted.map(({ ref }) => ref.peer)]) {
+    for (const peer of [
+      ...(before ?? []),
+      ...members.filter(isRecovering).map(({ ref }) => ref.peer),
+    ]) {
       this.#lost.add(peer);
     }
     for (const peer of running) this.#lost.delete(peer);
@@ -87,7 +91,7 @@ export class Narrator {
       );
     } else if (this.#lost.size > 0) {
       const loss = this.#describeLoss();
-      await this.#report(`${loss} ${await this.#checkRepair(running, adopted)}`);
+      await this.#report(`${loss} ${await this.#checkRepair(running, members)}`);
     }
   }
 
@@ -108,13 +112,16 @@ export class Narrator {
   }
 
   /** Returns the state of the repair as a sentence, and forgets the lost peers when it is complete. */
-  async #checkRepair(running: readonly PeerId[], adopted: readonly RingMember[]): Promise<string> {
+  async #checkRepair(running: readonly PeerId[], members: readonly RingMember[]): Promise<string> {
     const its = this.#lost.size === 1 ? 'its' : 'their';
-    if (adopted.length > 0) return `The ring is recovering ${its} replicas from disk…`;
+    if (members.some(isRecovering)) return `The ring is recovering ${its} replicas from disk…`;
     if (this.#ring.missing) return `Some data waits for ${its} return.`;
     const replicas = await this.#ring.replicas(this.#key);
     const owners = replicas.map(({ owner, state }) => (state === 'active' ? owner?.peer : null));
-    if (!owners.every(peer => peer && running.includes(peer))) {
+    // A lost peer may have had replicas of other keys only.
+    const cellCount = members.reduce((sum, { cells = Infinity }) => sum + cells, 0);
+    const lacksCells = cellCount < SLOT_COUNT * replicas.length;
+    if (lacksCells || !owners.every(peer => peer && running.includes(peer))) {
       return `The ring is replacing ${its} replicas…`;
     }
     this.#lost.clear();
@@ -128,6 +135,11 @@ export class Narrator {
     if (text !== this.#lastText) this.#say(text);
     this.#lastText = text;
   }
+}
+
+/** Whether this is the peer of a closed tab that still has replicas to hand over. */
+function isRecovering({ isAdopted, cells }: RingMember): boolean {
+  return isAdopted === true && cells !== 0;
 }
 
 export function namesOf(peers: readonly PeerId[]): string {
