@@ -63,12 +63,11 @@ class SixTabs {
     };
     const tabs = new SixTabs(open, await open(), await open());
     await tabs.#writer.evaluate(startWriting, WRITE_INTERVAL_MS);
-    await tabs.fill({ watchMs: 0 });
+    await tabs.openUpToSix({ watchMs: 0 });
     return tabs;
   }
 
-  /** Opens tabs one after the other, until there are six. */
-  async fill({ watchMs = WATCH_MS } = {}): Promise<void> {
+  async openUpToSix({ watchMs = WATCH_MS } = {}): Promise<void> {
     while (this.#others.length < TAB_COUNT - 1) this.#others.push(await this.#open());
     await this.#endPhase(watchMs);
   }
@@ -91,7 +90,7 @@ class SixTabs {
 async function comeAndGo(lab: Lab): Promise<number[]> {
   const tabs = await SixTabs.open(lab);
   await tabs.closeOldest(1);
-  await tabs.fill();
+  await tabs.openUpToSix();
   await tabs.closeOldest(1);
   await tabs.closeOldest(3);
   return tabs.slowest;
