@@ -64,3 +64,35 @@ describe('an insertion that arrives again after the former network has brought i
   it('stays deleted if that network has edited it, and has merged into a continuation', () =>
     insertTwice({ inRoot: write('Ann'), afterMerge: remove, isContinued: true }));
 });
+
+describe('an insertion that its continuation has taken back (simulated)', function () {
+  this.timeout(120_000);
+
+  it('is deleted in a network that has continued for good from an older copy of that continuation', () => {
+    const people = new People({ epochMs: EPOCH_MS });
+    return people.play(async () => {
+      const first = await people.come('ann');
+      for (const who of ['cem', 'bob', 'dia']) await people.come(who);
+      await cardsOf(first).insert({ id: 0 });
+      await people.crash('ann', 'cem', 'bob', 'dia');
+      const continuation = await people.come('bob');
+      await continuation.continueWithout();
+      await people.come('eve');
+      await write('Bob')(continuation);
+      await people.crash('eve');
+      await remove(continuation);
+      await people.crash('bob');
+      await people.continueAlone('eve', async () => {}, true);
+
+      await people.come('cem');
+      const root = await people.come('ann');
+      await people.returnTo(root, 'bob');
+      await cardsOf(root).ready();
+      const ring = await people.come('eve');
+      await people.until(() => root.lineage.id === ring.lineage.id, 120_000);
+      await cardsOf(ring).ready();
+      expect([await ring.get('key'), await idsIn(cardsOf(ring))]).to.deep.equal([undefined, [0]]);
+      expect(await ring.conflicts()).to.deep.equal([]);
+    });
+  });
+});

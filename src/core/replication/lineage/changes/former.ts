@@ -46,11 +46,19 @@ export function notices(sender: Trail, receiver: Trail, delivered: readonly Step
 /**
  * The change of a sender that is back at its mark, `value`, after a step that both sides have taken in since they parted.
  * It has no base, so it conflicts unless it is given the sender's past.
+ *
+ * That step itself may have led back to the mark, as when its author has inserted and deleted a row. A receiver with only
+ * its beginning then gets the rest, because the author may have ended in the sender.
  */
 export function stepBack(sender: Past, receiver: Trail, value: State): Step[] {
-  const [author, id, , digest] = commonResults(sender, receiver).at(-1) ?? [];
-  if (author === undefined || digest === digestOfState(value)) return [];
-  return [{ ...copyStep({ author, name: noticeOf(`${id}`) }, UNCERTAIN, value), mayBeKnown: true }];
+  const last = commonResults(sender, receiver).at(-1);
+  if (!last) return [];
+  const [author, id, stamp, digest] = last;
+  if (digest !== digestOfState(value)) {
+    return [{ ...copyStep({ author, name: noticeOf(id) }, UNCERTAIN, value), mayBeKnown: true }];
+  }
+  const hasPart = (receiver.receipts.get(id)?.stamp ?? stamp) < stamp;
+  return hasPart ? [newStep(id, stamp, value, value)] : [];
 }
 
 /** The sender's results of the steps that the receiver has taken in by itself. */
