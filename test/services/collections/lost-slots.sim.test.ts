@@ -101,6 +101,53 @@ describe('a collection whose network continues for good without some slots', () 
     return sim.drive(test);
   });
 
+  it('takes in lost rows that an earlier merge had brought, but no rescued row that was deleted since', () => {
+    const world = new World({ slotCount: 16, join: { ...JOIN, placement: 'spread' } });
+    const { sim } = world;
+    const ids = IDS.slice(0, 10);
+    const test = async (): Promise<void> => {
+      const tabs = await world.joinAll(8);
+      const guest = await world.join({ role: 'guest' });
+      await untilWhole(sim);
+      for (const name of NAMES) await open(tabs[0], name).rows.ready();
+      // The rows come from a continuation, so each has a trail, which is in another slot.
+      for (const tab of [guest, ...tabs]) sim.crash(tab);
+      await sim.sleep(30_000);
+      const author = await sim.reload(guest);
+      author.setRole('member');
+      await world.until(() => author.missing?.canContinue, 60_000);
+      await author.continueWithout();
+      for (const name of NAMES) await open(author, name).rows.insertAll(ids.map(rowOf));
+      const ring = await sim.reload(tabs[0]);
+      const others = await Promise.all(tabs.slice(1).map(tab => sim.reload(tab)));
+      await world.until(() => !author.lineage.isContinuation, 120_000);
+      await author.leave();
+      const lists = NAMES.map(name => open(ring, name));
+      for (const { rows } of lists) await rows.ready();
+      await untilWhole(sim);
+
+      const foreseen = await Promise.all(NAMES.map(name => foresee(world, ring, name)));
+      for (const other of others) sim.crash(other);
+      await world.until(() => ring.missing?.canContinue);
+      await ring.continueWithout({ forGood: true });
+      const isRescued = foreseen.map(({ inRuns, left }) => left.length > inRuns.length);
+      assert.ok(isRescued.includes(true), 'no row is rescued from an index');
+      assert.ok(
+        foreseen.some(({ left }) => left.length === 0),
+        'no row is lost',
+      );
+      for (const [at, { rows }] of lists.entries()) if (isRescued[at]) await rows.delete(0);
+
+      const returned = await Promise.all(others.map(other => sim.reload(other)));
+      await world.until(() => returned.every(one => one.lineage.id === ring.lineage.id), 120_000);
+      for (const [at, { name, rows }] of lists.entries()) {
+        await rows.ready();
+        assert.deepEqual(idsOf(await rows.where({}).all()), ids.slice(Number(isRescued[at])), name);
+      }
+    };
+    return sim.drive(test);
+  }).timeout(60_000);
+
   for (const seed of seedsTo(5)) {
     it(`serves the rows that are left, reports the gaps, and takes in rows that return (seed ${seed})`, () => {
       const world = new World({ seed, slotCount: 16, join: { ...JOIN, placement: 'spread' } });

@@ -103,6 +103,14 @@ describe('a write that a continuation has found undecided', () => {
     expect(outcomeOf([cut('parent'), deletion], [ofParent(second)])).to.deep.equal([null, 1]);
   });
 
+  it('gives way to the later value of an ordinary parent, unless its tab went on or it has changed', () => {
+    const later = copyStep({ author: 'parent', name: '7', isKin: true }, null, second);
+    const edit = newStep('child.0', FINAL, first, encode('third'));
+    expect(outcomeOf([cut('parent')], [later])).to.deep.equal(['second', 0]);
+    expect(outcomeOf([cut('parent', false)], [later])).to.deep.equal(['first', 1]);
+    expect(outcomeOf([cut('parent'), edit], [later])).to.deep.equal(['third', 1]);
+  });
+
   it('is listed by its own lineage if it may have been confirmed, and applied otherwise', () => {
     expect(outcomeOf([cut('root')])).to.deep.equal([null, 1]);
     expect(outcomeOf([cut('root', false)])).to.deep.equal(['first', 0]);

@@ -1,9 +1,10 @@
 import { digestOf } from '../../content/partition-key.ts';
 import { authorOf, isCutOff, mayBeConfirmed } from './cut-off.ts';
 import { hasNotice, isNotice } from './former.ts';
-import { formsOf, hasHad, noteResult } from './past.ts';
+import { formsOf, hasHad, isInherited, noteResult } from './past.ts';
 import {
   changesNumber,
+  digestOfState,
   FINAL,
   hasNewNumber,
   inherit,
@@ -96,7 +97,7 @@ export function dueChanges(given: readonly Step[], trail: Trail, self: string): 
       ...(isRepeat && { before: after }),
       after,
       mayBeKnown: one.mayBeKnown,
-      mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail))),
+      mayRepeat: mayRepeat || (isNew && (wasInserted || mayRepeatInsertion(one, trail, self))),
     };
     // Another step has the value of this copy's mark. Both sides may have taken in the same steps since then.
     const hasMarkAsBase = isCopy(one.id) && one.before !== given[at]?.before;
@@ -162,7 +163,7 @@ function isOvertaken({ id, before }: Step, { receipts }: Trail, self: string): b
  * Whether the receiver may have had this insertion. An ordinary lineage delivers its values without the ids of the steps
  * that it has taken in, and their authors can deliver those steps too. So can any other ordinary lineage that has them.
  */
-function mayRepeatInsertion(step: Step, { receipts, past }: Trail): boolean {
+function mayRepeatInsertion(step: Step, { receipts, past, steps }: Trail, self: string): boolean {
   const { id, before, after, receipts: sent } = step;
   if (before !== null || after === null) return false;
   if (!isCopy(id)) {
@@ -173,6 +174,8 @@ function mayRepeatInsertion(step: Step, { receipts, past }: Trail): boolean {
     other => !isCopyBy(lineage, other) && !isNotice(other),
   );
   if (!sent) return others.length > 0;
+  // A row is in another slot than its trail, so a continuation for good may have inherited only the trail.
+  if (!steps[0] && isInherited(past, step.past ?? NO_PAST, self)) return false;
   // The marks lack a value that a continuation has taken from a sibling, or has overwritten without a copy.
   const [, first = '', , , wasAbsent = true] = past.results[0] ?? [];
   if (!wasAbsent && (first === '' || others.includes(first))) return true;
@@ -189,7 +192,11 @@ export function rebased(due: Due, trail: Trail, self: string, theirs: State): Du
   if (typeof due.before === 'string' && forms.has(due.before)) return { ...due, before: theirs };
   // A continuation notes no results, so it cannot tell whether a later merge has replaced the value.
   const isCurrent = trail.steps.every(({ id }) => id.startsWith(`${self}.`));
-  return isCurrent && hasHad(first.past ?? NO_PAST, trail.past, forms)
+  // The sender has committed that write and has written on, or the write was never confirmed.
+  const hasCutOff = undecidedBefore(first.id, trail).some(
+    ([id, { own }]) => mayBeConfirmed(id) && forms.has(digestOfState(own)),
+  );
+  return isCurrent && (hasCutOff || hasHad(first.past ?? NO_PAST, trail.past, forms))
     ? { ...due, before: theirs, mayRepeat: false }
     : due;
 }

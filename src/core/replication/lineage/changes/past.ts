@@ -63,6 +63,12 @@ export function hasHad(
   });
 }
 
+/** Whether the receiver `self` has results, and all of them are from before it parted from the sender. */
+export function isInherited({ results }: Past, sender: Past, self: string): boolean {
+  const shared = new Set(sender.results.map(result => result.join()));
+  return results.length > 0 && results.every(one => one[0] !== self && shared.has(one.join()));
+}
+
 /** The digests of a value and of its earlier forms. */
 export function formsOf(value: State, { rewrites }: Past): Set<string | null> {
   const forms = new Set([digestOfState(value)]);

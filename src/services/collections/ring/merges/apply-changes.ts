@@ -2,13 +2,11 @@ import {
   closeOwnStep,
   decodeValue,
   dueChanges,
-  encodeTrail,
   inherit,
   isSameState,
   noteApplied,
   noteResult,
   rebased,
-  rowTrailOf,
   tagOfLineage,
   type Due,
   type Trail,
@@ -27,7 +25,14 @@ import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { inParts, shuffled } from '../writes/in-parts.ts';
 import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
-import { cascadeTargets, markKept, mergeParents, parentsVerdict, trailIn } from './cascades.ts';
+import {
+  cascadeTargets,
+  markKept,
+  mergeParents,
+  parentsVerdict,
+  putTrail,
+  trailIn,
+} from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
 import { noteUpgrade } from './rewrites.ts';
 import {
@@ -271,8 +276,7 @@ export class ChangeApplier {
       const about = { collection, id, fields: [...fields], ...(deletedWith[0] && { deletedWith }) };
       listConflict(tx, { kind: 'row', key: pending.key, ...about }, { kept, other, base });
     }
-    const [trails, trailKey] = rowTrailOf(collection, pending.key);
-    tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
+    putTrail(tx, collection, pending.key, trail);
     for (const sortKey of groups.flatMap(({ sortKeys }) => sortKeys)) {
       tx.partition(pending.partition).delete(sortKey);
     }

@@ -1,7 +1,9 @@
 import * as v from 'valibot';
 import {
   authorOf,
+  decodeValue,
   digestOfState,
+  encodeTrail,
   encodeValue,
   FINAL,
   isCopy,
@@ -126,4 +128,14 @@ export async function trailIn(
   const [trails, trailKey] = rowTrailOf(collection, key);
   const found = await tx.partition(trails).get(trailKey);
   return readTrail(found === undefined ? null : encodeValue(found), [collection, key]);
+}
+
+export function putTrail(
+  tx: StoreTransaction,
+  collection: string,
+  key: string,
+  trail: Trail,
+): void {
+  const [trails, trailKey] = rowTrailOf(collection, key);
+  tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
 }

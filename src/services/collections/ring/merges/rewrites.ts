@@ -1,10 +1,8 @@
 import {
   decodeValue,
-  encodeTrail,
   encodeValue,
   isRecovery,
   noteRewrite,
-  rowTrailOf,
   type State,
   type Trail,
 } from '../../../../kit/changes.ts';
@@ -15,7 +13,7 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { PartitionStore, StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { trailIn } from './cascades.ts';
+import { putTrail, trailIn } from './cascades.ts';
 
 /*
  * A lineage that has continued for good gets only the digest of a row's base from the former one. If it has upgraded the
@@ -38,8 +36,7 @@ export async function recordRewrite(
   if (!notesRewrites(store)) return;
   const trail = await trailIn(tx, name, key);
   noteRewrite(trail, encodeValue(before), encodeValue(after));
-  const [trails, trailKey] = rowTrailOf(name, key);
-  tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
+  putTrail(tx, name, key, trail);
 }
 
 /** Notes the change of another lineage if it has only upgraded the row. */

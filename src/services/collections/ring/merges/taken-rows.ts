@@ -1,14 +1,12 @@
 import {
-  decodeValue,
   digestOfState,
-  encodeTrail,
   encodeValue,
   FINAL,
   hasNotice,
   inherit,
   newStep,
+  noteResult,
   NOTICE,
-  rowTrailOf,
   tagOfLineage,
   UNKNOWN,
 } from '../../../../kit/changes.ts';
@@ -16,7 +14,7 @@ import { listConflict } from '../../../../kit/conflicts.ts';
 import { rowKey, type NewRow } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { cascadeTargets, trailIn } from './cascades.ts';
+import { cascadeTargets, putTrail, trailIn } from './cascades.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
 
 /*
@@ -42,10 +40,25 @@ export async function readTaken(
     // The last step is the base of the continuation's next change.
     trail.steps.unshift(notice);
     inherit(trail, [notice]);
-    const [trails, trailKey] = rowTrailOf(name, rowKey(id));
-    tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
+    putTrail(tx, name, rowKey(id), trail);
   };
   return { isRepeat, note };
+}
+
+/**
+ * Notes a row that was rescued from an index. The marks lack it, so the former network delivers it as an insertion, which
+ * would undo a deletion since the rescue.
+ */
+export async function noteRescued(
+  { store, name }: Pick<OperationContext, 'store' | 'name'>,
+  tx: StoreTransaction,
+  { id, row }: NewRow,
+): Promise<void> {
+  const trail = await unlessWithoutCopy(store, trailIn(tx, name, rowKey(id)), null);
+  if (!trail) return;
+  const value = encodeValue(row);
+  noteResult(trail, tagOfLineage(store.lineage?.id ?? ''), newStep('', FINAL, value, value));
+  putTrail(tx, name, rowKey(id), trail);
 }
 
 /** Lists a row that has come again after its deletion. A notice can arrive key by key without its row, so it is not dropped. */

@@ -3,6 +3,7 @@ import type { Value } from '../../../../index.ts';
 import { CollectionError } from '../../model/errors.ts';
 import { rowKey, type IndexEntry, type RowId } from '../../model/index-entry.ts';
 import { asSchema, SCHEMA, type Layout, type SchemaRecord } from '../layout.ts';
+import { noteRescued } from '../merges/taken-rows.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { directoryValue, isWithin } from '../runs/run-directory.ts';
 import { decodeKey, KEY_END, KEY_START } from '../../model/sort-key.ts';
@@ -182,8 +183,9 @@ export class Salvage {
         });
         if (rows.length === 0) continue;
         copies.add(copy);
-        await step(tx => {
+        await step(async tx => {
           for (const { key, row } of rows) tx.partition(copy).put(key, row);
+          await Promise.all(rows.map(row => noteRescued({ store, name: this.#name }, tx, row)));
         });
       }
     }
