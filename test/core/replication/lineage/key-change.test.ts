@@ -133,6 +133,17 @@ describe('an insertion that also arrives through a former network', () => {
     expect(outcomeOf([copied], [deletion], [direct])).to.deep.equal([null, 1]);
   });
 
+  it('is applied if only its trail was inherited, also from an old copy, unless it was deleted', () => {
+    const mayRepeat = (...steps: Step[]): boolean | undefined => {
+      const trail = readTrail(null, []);
+      for (const step of steps) noteResult(trail, 'former', step);
+      inherit(trail, steps);
+      const old = { ...copied, receipts: trail.receipts };
+      return dueChanges([old], trail, 'root')[0]?.mayRepeat;
+    };
+    expect([mayRepeat(direct), mayRepeat(direct, deletion)]).to.deep.equal([false, true]);
+  });
+
   it('does not hold back the insertion of another value', () => {
     const other = newStep('author.0', FINAL, null, encode('second'));
     expect(outcomeOf([copied], [deletion], [other])).to.deep.equal(['second', 0]);

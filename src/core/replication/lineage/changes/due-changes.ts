@@ -175,7 +175,7 @@ function mayRepeatInsertion(step: Step, { receipts, past, steps }: Trail, self: 
   );
   if (!sent) return others.length > 0;
   // A row is in another slot than its trail, so a continuation for good may have inherited only the trail.
-  if (!steps[0] && isInherited(past, step.past ?? NO_PAST, self)) return false;
+  if (!steps[0] && isInherited(past, step, self)) return false;
   // The marks lack a value that a continuation has taken from a sibling, or has overwritten without a copy.
   const [, first = '', , , wasAbsent = true] = past.results[0] ?? [];
   if (!wasAbsent && (first === '' || others.includes(first))) return true;

@@ -63,10 +63,15 @@ export function hasHad(
   });
 }
 
-/** Whether the receiver `self` has results, and all of them are from before it parted from the sender. */
-export function isInherited({ results }: Past, sender: Past, self: string): boolean {
-  const shared = new Set(sender.results.map(result => result.join()));
-  return results.length > 0 && results.every(one => one[0] !== self && shared.has(one.join()));
+/**
+ * Whether the receiver `self` has results, and all of them are from before it parted from the lineage of this copy. An old
+ * copy lacks the later results of that lineage, and must not undo a deletion among them.
+ */
+export function isInherited({ results }: Past, copy: Step, self: string): boolean {
+  const shared = new Set(copy.past?.results.map(result => result.join()));
+  const isOld = (one: Result): boolean =>
+    one[0] !== self && (shared.has(one.join()) || (isCopyBy(one[0], copy.id) && one[3] !== null));
+  return results.length > 0 && results.every(isOld);
 }
 
 /** The digests of a value and of its earlier forms. */
