@@ -6,6 +6,7 @@ import type { ReplicaOut } from '../../core/replication/replica-contract.ts';
 import type { ReplicaKeeper } from '../../core/replication/replica-keeper.ts';
 import { viewKey } from '../../core/replication/replica-parts.ts';
 import { loadOf } from '../../core/replication/views/load.ts';
+import type { Slot } from '../../core/replication/views/slot-table.ts';
 import type { Roster } from '../../core/ring/roster.ts';
 import type { Inspection } from '../lifecycle/member-hook.ts';
 import type { Supervisor } from '../lifecycle/supervisor.ts';
@@ -40,14 +41,15 @@ function inspect(
   const { slots, placement, config } = parts;
   const every = Array.from({ length: placement.slotCount }, (_, slot) => slot);
   const browserOf = (peer: PeerId): string => roster.cardOf(peer)?.traits.browser ?? peer;
-  rollCall.start(every, out, ({ holding }) => {
+  rollCall.start(every, out, ({ holding, answered }) => {
+    const present = new Set([parts.ring.self.peer, ...answered]);
     let diskCount = placement.degree;
     /** Slots that look blocked, by their view. */
     const doubtful = new Map<string, number[]>();
     for (const slot of every) {
       const [view, held] = [slots.view(slot), holding.get(slot)];
       const replicas = view && held?.epoch === view.epoch ? [...held.replicas] : [];
-      const owners = replicas.flatMap(replica => view?.owners[replica] ?? []);
+      const owners = holdersOf(slots.get(slot), replicas).filter(peer => present.has(peer));
       diskCount = Math.min(diskCount, new Set(owners.map(browserOf)).size);
       if (replicas.length >= placement.majority && !view?.isClosed) continue;
       pushTo(doubtful, view ? viewKey(view) : '', slot);
@@ -73,5 +75,14 @@ function inspect(
         load: loadOf(parts).own,
       });
     });
+  });
+}
+
+/** A cell's new owner may not have its data yet. The former owner then retains it, and a continuation reads it there. */
+function holdersOf(known: Slot | null, held: readonly number[]): PeerId[] {
+  return (known?.view.owners ?? []).flatMap((owner, replica) => {
+    if (held.includes(replica)) return owner;
+    const former = known?.before?.owners[replica];
+    return former === undefined || former === owner ? [] : former;
   });
 }
