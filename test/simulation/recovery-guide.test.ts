@@ -3,7 +3,6 @@ import type { JoinOptions, Tabring } from '../../src/index.ts';
 import { collection } from '../../src/services/collections/index.ts';
 import { Simulation } from '../../src/simulation/index.ts';
 import { BLOCKS } from '../project/documentation/pages.ts';
-import { long } from '../support/scale.ts';
 import { EPOCH_MS } from '../support/storm.ts';
 import { expectWarning } from '../support/warnings.ts';
 import { JOIN, until, untilWhole } from '../support/world.ts';
@@ -113,7 +112,7 @@ describe(`the examples of ${PAGES.join(' and ')}`, () => {
     return expectWarning(warning, () => sim.drive(story, { withinMs: 600_000 }));
   });
 
-  long(it)('keep many pairs of rows, although two tabs resolve them at once', () => {
+  it('keep many pairs of rows, although two tabs resolve them at once', () => {
     const sim = new Simulation({ seed: 3, slotCount: 4, hasManyFounders: true });
     const failures: unknown[] = [];
     const keepBoth = (ring: Tabring): Promise<unknown> => {

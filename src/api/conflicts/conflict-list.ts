@@ -15,11 +15,13 @@ import { headOfState, isServiceKey } from '../../core/replication/lineage/change
 import { CONFLICTS } from '../../core/replication/lineage/changes/names.ts';
 import { toPut, wholeRow, type Put } from '../../core/replication/lineage/changes/records.ts';
 import { MERGED_KEY } from '../../core/replication/lineage/reunions.ts';
-import { SerialQueue } from '../../runtime/serial-queue.ts';
+import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
 import { pause } from '../../runtime/wait.ts';
 import { decodeValue, encodeValue } from '../arguments.ts';
 import type { Calls } from '../calls/calls.ts';
+import { checkCall, giveUpAfter } from '../calls/give-up.ts';
 import type { Partition } from '../data/partition.ts';
+import { endTurn, takeTurn } from '../data/transaction-turns.ts';
 import type { CallOptions } from '../options.ts';
 import type { Conflict } from './conflict.ts';
 import { noteShown } from './listing.ts';
@@ -28,9 +30,6 @@ type Ring = { partition(name: string): Partition };
 
 /** The fields that a collection hides in its rows. */
 const HIDDEN = /^(~version|folded\(.*\))$/s;
-
-/** Two people may resolve conflicts of one key at the same time, or the key may be busy. */
-const ATTEMPT_COUNT_MAX = 8;
 
 const RETRY_MS = 3_000;
 
@@ -45,8 +44,7 @@ export class ConflictList {
   readonly #ring: Ring;
   /** Each makes one observer read the list again. */
   readonly #refreshers = new Set<() => Promise<void>>();
-  /** The resolutions that have met a rival. */
-  readonly #repeats = new SerialQueue();
+  #resolutionCount = 0;
 
   constructor(calls: Calls, ring: Ring) {
     this.#calls = calls;
@@ -123,33 +121,46 @@ export class ConflictList {
   /** Returns false if the conflict is not listed, or if the other value would replace one that the caller has not seen. */
   async resolve(shownId: string, use: 'kept' | 'other', options: CallOptions): Promise<boolean> {
     const { environment } = this.#calls;
-    const repeat = async (): Promise<boolean> => {
-      for (let attempt = 1; attempt < ATTEMPT_COUNT_MAX; attempt++) {
-        const startMs = environment.now();
-        const outcome = await this.#tryToResolve(shownId, use, options, attempt);
-        if (outcome !== 'conflict') return outcome;
-        const pauseMs = conflictPauseMs({ attempt, tookMs: environment.now() - startMs });
-        await pause(environment, environment.random() * pauseMs, options.signal);
+    const turn = `resolution ${++this.#resolutionCount}`;
+    const tryOnce = async (attempt: number) => {
+      const startMs = environment.now();
+      const outcome = await this.#tryToResolve(shownId, use, options, { attempt, turn });
+      return typeof outcome === 'boolean'
+        ? outcome
+        : { items: outcome, tookMs: environment.now() - startMs };
+    };
+    let outcome = await tryOnce(0);
+    if (typeof outcome === 'boolean') return outcome;
+    // Each row's resolution writes one common key, so resolutions take turns once they have collided.
+    const patience = giveUpAfter(checkCall(options), options.signal, environment);
+    const call = { ports: this.#calls, patience, turn };
+    try {
+      for (let attempt = 1; patience.leftMs > 0; attempt++) {
+        const changes = await takeTurn(call, outcome, options);
+        if (!changes || attempt > 1) {
+          const pauseMs = conflictPauseMs({ attempt, tookMs: outcome.tookMs });
+          await pause(environment, environment.random() * pauseMs, options.signal);
+        }
+        outcome = await tryOnce(attempt);
+        if (typeof outcome === 'boolean') return outcome;
       }
       throw new TabringError(
         'conflict',
         'the key of the conflict kept changing; nothing was written',
       );
-    };
-    // Each row's resolution writes one common key, so this tab's calls take turns once they have collided.
-    const first = this.#repeats.isBusy
-      ? 'conflict'
-      : await this.#tryToResolve(shownId, use, options, 0);
-    if (first !== 'conflict') return first;
-    return this.#repeats.take(repeat);
+    } finally {
+      endTurn(call);
+      patience.dispose();
+    }
   }
 
+  /** Returns the items of the commit if it has met a rival. */
   async #tryToResolve(
     shownId: string,
     use: 'kept' | 'other',
     options: CallOptions,
-    attempt: number,
-  ): Promise<boolean | 'conflict'> {
+    commit: { readonly attempt: number; readonly turn: string },
+  ): Promise<boolean | readonly CommitItem[]> {
     const id = shownId.slice(0, ID_LENGTH);
     const reads = new Map<string, Promise<Read>>();
     const read = (key: string): Promise<Read> =>
@@ -189,10 +200,10 @@ export class ConflictList {
         return { key, value, base: found.base, wasAbsent: found.value === null };
       }),
     );
-    const result = await this.#calls.call({ type: 'commit', items, attempt }, options, 'write');
+    const result = await this.#calls.call({ type: 'commit', items, ...commit }, options, 'write');
     if (result.type === 'committed') return true;
     if (result.type !== 'conflict') throw this.#calls.refusal(result);
-    return 'conflict';
+    return items;
   }
 
   /** The writes that put the other value in place. */

@@ -1,23 +1,17 @@
 import { conflictPauseMs } from '../../core/kernel/conflict-pause.ts';
-import { TabringError } from '../../core/kernel/errors.ts';
 import type { CommitItem } from '../../core/transaction/transaction-contract.ts';
-import type { Change } from '../../core/transaction/turns/turn-message.ts';
 import { pause } from '../../runtime/wait.ts';
-import { giveUpAfter } from '../calls/give-up.ts';
 import type { CallOptions } from '../options.ts';
 import { keyOfRead, readOf, unconfirmed, type KnownRead, type KnownReads } from './known-reads.ts';
 import { chainKeyOf, Chains, type Finish } from './transaction-chain.ts';
-import { isInTransaction } from './transaction-scope.ts';
 import type { Reading, Result, TransactionCall, TransactionRun } from './transaction-run.ts';
+import { endTurn, takeTurn, type Changes } from './transaction-turns.ts';
 
 /** From this many conflicts on, the cause may be no rival but an outdated copy or a pause of the owners. */
 const CAREFUL_COUNT = 3;
 
 /** With more reads, a round trip for each new one could outlast the timeout. */
 const MANY_READS = 64;
-
-/** A call with a timeout of its own stops waiting this early, so that a commit does not end with an unknown outcome. */
-const COMMIT_MS_MAX = 500;
 
 /** How a run begins. `finish` replaces the run's own commit. */
 export type Start = Reading & { readonly finish?: Finish };
@@ -29,9 +23,6 @@ export type Failure = {
   readonly workMs: number;
   readonly tookMs: number;
 };
-
-/** What has changed since the reads of the failed run. Null if there is no turn. */
-type Changes = ReadonlyMap<string, Change> | null;
 
 type Wait = {
   readonly failure: Failure;
@@ -97,10 +88,7 @@ export class Retries {
 
   /** Gives up the turn, or the place in the line. */
   end(): void {
-    const { ports, turn: name } = this.#call;
-    if (!this.#hasAsked) return;
-    // A turn that is not ended expires.
-    ports.call({ type: 'endTurn', name }, {}, 'repeatable').catch(() => {});
+    if (this.#hasAsked) endTurn(this.#call);
   }
 
   #begin(failure: Failure): Wait {
@@ -108,36 +96,11 @@ export class Retries {
     const items = run.itemsOf(result);
     const isOneRead = items.length === 1 && items[0]?.value === undefined;
     this.#hasAsked ||= !isOneRead || run.attempt.conflictCount > 0;
-    const changes = this.#hasAsked ? this.#takeTurn(items, tookMs) : Promise.resolve(null);
+    const changes = this.#hasAsked
+      ? takeTurn(this.#call, { items, tookMs }, this.#options)
+      : Promise.resolve(null);
     changes.catch(() => {}); // A chain may end the transaction first.
     return { failure, items, changes };
-  }
-
-  /** The default timeout does not run while the line moves. A timeout that the caller has set always runs. */
-  async #takeTurn(items: readonly CommitItem[], tookMs: number): Promise<Changes> {
-    const { ports, patience, turn: name } = this.#call;
-    const { timeoutMs, signal } = this.#options;
-    const [isPatient, isInner] = [timeoutMs === undefined, isInTransaction()];
-    const resume = isPatient ? patience.hold() : null;
-    try {
-      for (;;) {
-        const leftMs = patience.leftMs - Math.min(tookMs, COMMIT_MS_MAX, patience.leftMs / 2);
-        const waitMs = isPatient ? patience.timeoutMs : leftMs;
-        // This limit only guards against a peer that does not answer.
-        const limit = giveUpAfter(2 * patience.timeoutMs, signal, ports.environment);
-        const op = { type: 'takeTurn', name, items, tookMs, waitMs, isInner } as const;
-        const result = await ports
-          .callWithin(op, isPatient ? limit : patience, 'repeatable')
-          .finally(limit.dispose);
-        if (result.type !== 'notYet') return result.type === 'turn' ? result.changes : null;
-        if (isPatient && result.isMoving) continue;
-        const text =
-          'other transactions had the turn on its keys until the timeout; nothing was written';
-        throw new TabringError('conflict', text);
-      }
-    } finally {
-      resume?.();
-    }
   }
 
   /** The failed run's reads as they are now. Those that the grant does not tell are read together from a majority. */
