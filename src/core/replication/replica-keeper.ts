@@ -214,7 +214,8 @@ export class ReplicaKeeper {
       patienceMs: () => this.#changer.patienceMs(),
     });
     this.#retainer = new Retainer(this.parts);
-    this.lastCopies = placing ? new LastCopies(this.#slots, placing.roster) : null;
+    const awaitsStandby = (): boolean => this.standby?.isAwaited ?? false;
+    this.lastCopies = placing ? new LastCopies(this.#slots, placing.roster, awaitsStandby) : null;
     this.quorums = new Quorums(this.parts, finder);
     this.register = new RegisterClient(this.parts, this.quorums);
     this.partitions = new PartitionReader(this.parts, this.quorums, this.register, post);
@@ -599,7 +600,6 @@ export class ReplicaKeeper {
       const isNeeded = !known || known.cells.size > 0 || known.retained !== null;
       if (!isNeeded && !this.#mover.isCopying(slot)) strange.push(slot);
     }
-    // A standby copy can be made only with a majority. Until then, these items are all that local reads have.
-    if (!this.standby?.isAwaited(out.now)) this.#stored.empty(strange, out);
+    this.#stored.empty(strange, out);
   }
 }

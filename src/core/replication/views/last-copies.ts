@@ -11,18 +11,19 @@ export type KeptSlots = 'all' | 'atRisk';
 /**
  * A leaving or hidden peer gives its cells to whoever is present, so that they can go on. A visitor may never return, though, so
  * the peer keeps the items as a last copy. That copy belongs to no cell, and never answers or votes. A continuation
- * starts from it. A former owner also keeps one if it hears of the later owners while their majority is away: it could
- * make no standby copy, and the owner that told it may leave.
+ * starts from it. A former owner also keeps one until it has its standby copy, and while the later owners' majority is
+ * away: the owner that told it of them may leave at any moment.
  */
 export class LastCopies {
   readonly #slots: SlotTable;
   readonly #roster: Roster;
   #kept: KeptSlots | null = null;
 
-  constructor(slots: SlotTable, roster: Roster) {
+  constructor(slots: SlotTable, roster: Roster, awaitsStandby: () => boolean) {
     this.#slots = slots;
     this.#roster = roster;
     slots.keepsCopy = view => {
+      if (!this.#kept && !view.owners.includes(roster.own.ref.peer) && awaitsStandby()) return true;
       const kept = this.#kept ?? (roster.own.traits.isHidden && 'atRisk');
       return kept === 'all' || (kept === 'atRisk' && !this.#isSafe(view));
     };
@@ -51,6 +52,7 @@ export class LastCopies {
     const linked = new Set(this.#roster.linked.map(({ ref }) => ref.peer));
     linked.delete(this.#roster.own.ref.peer);
     for (const known of copies) {
+      if (this.#slots.keepsCopy(known.view)) continue;
       const hasHeir = known.view.owners.some(owner => linked.has(owner) && this.#isTrusted(owner));
       const isReplaced = hasHeir && !this.#slots.isOutOfReach(known.view);
       if (isReplaced || holdingReplicas(known).length > 0) this.#slots.release(known.slot);
