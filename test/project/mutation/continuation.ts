@@ -158,6 +158,20 @@ export const lostSlotsArea: Area = {
   name: 'lost-slots',
   tests: ['test/services/collections/lost-slots.sim.test.ts'],
   mutants: mutantsOf({
+    'src/core/replication/lineage/changes/due-changes.ts': {
+      'inherited-trail-hides-a-lost-row': {
+        source: `if (!steps[0] && isInherited(past, step, self)) return false;`,
+        replacement: ``,
+        why: 'A lost row is only listed when its former network returns.',
+      },
+    },
+    'src/services/collections/ring/merges/taken-rows.ts': {
+      'rescued-row-gets-no-trail': {
+        source: `if (!trail) return;\n  const value`,
+        replacement: `if (trail !== undefined) return;\n  const value`,
+        why: 'A row that was rescued from an index and then deleted returns.',
+      },
+    },
     'src/services/collections/ring/layout.ts': {
       'each-object-remembers-alone': {
         source: `seenOf(store, name, () => ({ hasExisted: false }));`,

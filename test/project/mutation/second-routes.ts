@@ -8,11 +8,17 @@ export const secondRoutesArea: Area = {
     'test/core/replication/lineage/inheriting.test.ts',
     'test/system/merges/first-sales.sim.test.ts',
     'test/system/merges/later-founders.sim.test.ts',
+    'test/system/merges/second-route.sim.test.ts',
     'test/system/merges/returning-root.sim.test.ts',
     'test/system/merges/without-base.sim.test.ts',
   ],
   mutants: mutantsOf({
     'src/core/replication/lineage/changes/due-changes.ts': {
+      'edit-of-cut-off-write-is-listed': {
+        source: `(hasCutOff || hasHad(`,
+        replacement: `(hasHad(`,
+        why: 'An edit of the last write of a closed tab is listed, and not applied.',
+      },
       'hook-gets-a-mark-as-base': {
         source: `isCopy(one.id) && one.before !== given[at]?.before`,
         replacement: `false`,
@@ -30,6 +36,11 @@ export const secondRoutesArea: Area = {
       },
     },
     'src/core/replication/lineage/changes/former.ts': {
+      'rest-of-a-step-is-not-delivered': {
+        source: `return hasPart ? [newStep(id, stamp, value, value)] : [];`,
+        replacement: `return [];`,
+        why: 'A row that a continuation has inserted and deleted returns.',
+      },
       'no-notice-for-the-rest-of-a-step': {
         source: `stamp <= (receiver.receipts.get(id)?.stamp ?? -1)`,
         replacement: `receiver.receipts.has(id)`,

@@ -20,6 +20,13 @@ const mutants = mutantsOf({
       why: 'A new owner votes with its copy, which lacks the latest writes.',
     },
   },
+  'src/core/replication/views/last-copies.ts': {
+    'replaced-owner-drops-its-items': {
+      source: `&& awaitsStandby()) return true;`,
+      replacement: `&& false) return true;`,
+      why: 'A member that is cut off just after its return has no copy.',
+    },
+  },
   'src/core/replication/standby/standby.ts': {
     'standby-copy-is-not-used-for-a-move': {
       source: `this.#parts.apply(items, 'relaxed', out);`,
@@ -62,7 +69,7 @@ const mutants = mutantsOf({
 
 export const standbyArea: Area = {
   name: 'standby',
-  tests: ['parts', 'standby.sim', 'new-owner.sim'].map(
+  tests: ['parts', 'standby.sim', 'new-owner.sim', 'former-owner.sim'].map(
     name => `test/core/replication/standby/${name}.test.ts`,
   ),
   mutants,

@@ -25,16 +25,10 @@ import { withoutTakenValues, type FreedRow } from '../indexes/taken-values.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { inParts, shuffled } from '../writes/in-parts.ts';
 import { makeRoomFor, prepareRows, writeRow } from '../writes/row-writer.ts';
-import {
-  cascadeTargets,
-  markKept,
-  mergeParents,
-  parentsVerdict,
-  putTrail,
-  trailIn,
-} from './cascades.ts';
+import { cascadeTargets, markKept, mergeParents, parentsVerdict } from './cascades.ts';
 import { mergeRow, toState, type Loss, type MergedRow } from './merge-row.ts';
 import { noteUpgrade } from './rewrites.ts';
+import { putTrail, trailIn } from './row-trails.ts';
 import {
   formerSteps,
   readPending,

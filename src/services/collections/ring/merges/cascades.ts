@@ -1,17 +1,13 @@
 import * as v from 'valibot';
 import {
   authorOf,
-  decodeValue,
   digestOfState,
-  encodeTrail,
   encodeValue,
   FINAL,
   isCopy,
   isSameState,
   NOTICE,
-  readTrail,
   rowRecord,
-  rowTrailOf,
   type Due,
   type Trail,
 } from '../../../../kit/changes.ts';
@@ -24,6 +20,7 @@ import { findIndex } from '../layout.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { otherCollection } from '../constraints/other-collections.ts';
 import { keyOf } from '../constraints/violations.ts';
+import { trailIn } from './row-trails.ts';
 
 /*
  * A cascade reaches a merge as separate deletions, which different collections apply at different times. A row whose
@@ -118,24 +115,4 @@ export async function cascadeTargets(context: OperationContext): Promise<string[
     if (stored && 'onDelete' in stored) names.add(collection);
   }
   return [...names];
-}
-
-export async function trailIn(
-  tx: StoreTransaction,
-  collection: string,
-  key: string,
-): Promise<Trail> {
-  const [trails, trailKey] = rowTrailOf(collection, key);
-  const found = await tx.partition(trails).get(trailKey);
-  return readTrail(found === undefined ? null : encodeValue(found), [collection, key]);
-}
-
-export function putTrail(
-  tx: StoreTransaction,
-  collection: string,
-  key: string,
-  trail: Trail,
-): void {
-  const [trails, trailKey] = rowTrailOf(collection, key);
-  tx.partition(trails).put(trailKey, decodeValue(encodeTrail(trail)));
 }

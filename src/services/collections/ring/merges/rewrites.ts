@@ -13,7 +13,7 @@ import { isSameValue } from '../../model/values/same-value.ts';
 import type { StoredRow } from '../../model/values/stored-row.ts';
 import type { PartitionStore, StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { putTrail, trailIn } from './cascades.ts';
+import { putTrail, trailIn } from './row-trails.ts';
 
 /*
  * A lineage that has continued for good gets only the digest of a row's base from the former one. If it has upgraded the

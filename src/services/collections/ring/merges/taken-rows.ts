@@ -14,7 +14,8 @@ import { listConflict } from '../../../../kit/conflicts.ts';
 import { rowKey, type NewRow } from '../../model/index-entry.ts';
 import type { StoreTransaction } from '../../support/store.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { cascadeTargets, putTrail, trailIn } from './cascades.ts';
+import { cascadeTargets } from './cascades.ts';
+import { putTrail, trailIn } from './row-trails.ts';
 import { unlessWithoutCopy } from './without-copy.ts';
 
 /*
