@@ -72,7 +72,7 @@ export class BlobStore {
     await unlessMissing(this.#call({ type: 'remove', name }));
   }
 
-  /** Grows a new blob as far as the browser allows, up to `size`, and resolves to that size. Remove the blob afterwards. */
+  /** Grows a new blob to `size`, or else to the largest power of two that fits. Resolves to its size. Remove it afterwards. */
   probe(name: string, size: number): Promise<number> {
     return this.#call({ type: 'probe', name, size });
   }

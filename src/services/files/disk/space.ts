@@ -7,8 +7,8 @@ import type { Lifetime } from './lifetime.ts';
 import { Quota } from './quota.ts';
 import type { WebLocks } from './web-locks.ts';
 
-/** A probe needs one blob for the multiples of 128 MiB, and one for each smaller power of two down to 4 MiB. */
-const PROBE_COUNT_MAX = 6;
+/** A probe needs one blob for each power of two from 4 MiB on. These measure up to 4 TiB. */
+const PROBE_COUNT_MAX = 20;
 
 /** What the classes of a browser's disk share. */
 export interface DiskParts {
@@ -94,10 +94,7 @@ export class Space {
     return didRemove;
   }
 
-  /**
-   * How many more bytes the browser would store, up to `size`. Chromium rounds the size of a growing file up by as much
-   * as 128 MiB, so one blob would miss that much room. Further blobs measure what it leaves.
-   */
+  /** How many more bytes the browser would store, up to `size`. Each blob measures what the earlier ones leave. */
   async #probe(size: number): Promise<number> {
     const { blobs } = this.#parts;
     const probes: NewBlob[] = [];

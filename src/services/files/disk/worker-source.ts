@@ -26,11 +26,10 @@ function probe(handle, size) {
 		handle.truncate(0);
 		return size;
 	}
-	let fitting = 0;
-	for (let step = 2 ** Math.floor(Math.log2(size)); step >= PROBE_STEP; step /= 2) {
-		if (fitting + step < size && canGrow(handle, fitting + step)) fitting += step;
+	for (let part = 2 ** Math.floor(Math.log2(size)); part >= PROBE_STEP; part /= 2) {
+		if (canGrow(handle, part)) return part;
 	}
-	return fitting;
+	return 0;
 }
 function operate(handle, request) {
 	switch (request.type) {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { deleteDB } from 'idb';
 import { openDisk, PIECE_BYTES, type Disk } from '../../../../src/services/files/disk/index.ts';
+import { capacityOf } from '../../../../src/services/files/disk/quota.ts';
 import { Tabring } from '../../../../src/index.ts';
 import { Stubs } from '../../../support/stubs.ts';
 import { codeOf, describeDisk, expectPiece, fileOf, pieceOf } from './conformance.ts';
@@ -64,6 +65,22 @@ describe("a browser's disk", () => {
     await disk.create(fileOf('f', 2 * PIECE_BYTES));
     await disk.write('f', 0, pieceOf(1));
     await expectPiece(disk, 'f', 0, pieceOf(1));
+    disk.close();
+  });
+
+  it('measures the quota of a private window, in which a file must not grow on beyond 1 GiB', async () => {
+    const roomBytes = 1.75 * 2 ** 30;
+    const disk = await openWith(`
+      let freeBytes = ${roomBytes};
+      FileSystemSyncAccessHandle.prototype.truncate = function (size) {
+        const moreBytes = size - (this.size ?? 0);
+        if (moreBytes > freeBytes) throw new DOMException('full', 'QuotaExceededError');
+        if (moreBytes > 0 && this.size >= 2 ** 30) throw new DOMException('crash', 'UnknownError');
+        freeBytes -= moreBytes;
+        this.size = size;
+      };`);
+    expect(await codeOf(disk.draft(2e9))).to.equal('no-space');
+    expect((await disk.usage()).availableBytes).to.be.closeTo(capacityOf(roomBytes), 10e6);
     disk.close();
   });
 
