@@ -22,6 +22,7 @@ import {
   incarnationOf,
   diskFullError,
   isOfClosedDatabase,
+  isOfUnopenedFiles,
   isStoreFull,
   stateOfDatabase,
   nameOf,
@@ -140,7 +141,11 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     const onLost: DatabaseOptions['onLost'] = why => void this.#onLost(database, why);
     const onMade = (): void => void (this.#isNew = true);
     const { peer } = this;
-    database = await openPeerDatabase({ ...options, name: this.#name, onLost, peer, onMade });
+    try {
+      database = await openPeerDatabase({ ...options, name: this.#name, onLost, peer, onMade });
+    } catch (error) {
+      throw this.#isDiskFull && isOfUnopenedFiles(error) ? diskFullError(error) : error;
+    }
     return database;
   }
 

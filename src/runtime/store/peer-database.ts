@@ -198,6 +198,11 @@ export function isOfClosedDatabase(error: unknown): boolean {
   return isClosing || nameOf(error) === 'InvalidStateError';
 }
 
+/** Whether Chromium could not open its files. Version 159 says no more than this on a full disk. */
+export function isOfUnopenedFiles(error: unknown): boolean {
+  return String(error).includes('Internal error opening backing store');
+}
+
 export function diskFullError(cause?: unknown): TabringError {
   return new TabringError('store-full', 'the store cannot be written: the disk is full', { cause });
 }
