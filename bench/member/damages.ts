@@ -10,9 +10,13 @@ const START_MS = 90_000;
 /** Every thirtieth value is large enough for a file of its own. */
 const VALUE = `i => Uint8Array.from({ length: i % 30 === 15 ? 70_000 : 1_500 }, (_, at) => Math.imul(at + i, at * 7919 + 1) >>> 11)`;
 
+/** Overwrites one key until LevelDB's buffer of 4 MiB is full, so that it writes a table and begins a new log. */
+const BALLAST = `for (let i = 0; i < 120; i++) await ring.put('ballast', crypto.getRandomValues(new Uint8Array(15_000)));`;
+
 /** The command has noted all writes but the last. Without the pause, a cut-off log could not be told from an older one. */
 const fillerOf = (from: number, to: number): string => `export default async ring => {
   for (let i = ${from}; i < ${to}; i++) {
+    if (i === ${KEY_COUNT / 2}) ${BALLAST}
     if (i === ${KEY_COUNT - 1}) await new Promise(resolve => setTimeout(resolve, 6_000));
     await ring.put('key ' + i, (${VALUE})(i));
   }
@@ -44,7 +48,7 @@ export class DamagedFolders {
   readonly peer = new BenchPeer();
   readonly #data = join(this.peer.folder, 'data');
 
-  /** Each start turns the log into a table, so the folders have both. */
+  /** The folders have a log and a table, whether or not this Chromium goes on with its log at a start. */
   async fill(): Promise<void> {
     const third = KEY_COUNT / 3;
     await this.#write(0, third, 'earlier');
