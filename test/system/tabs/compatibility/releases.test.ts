@@ -63,15 +63,14 @@ describe('a tab that is opened while one of release d4d89f7 is open', () => {
       for (const key of KEYS) assert.equal(await get(tab, key), `of ${key}`);
     }));
 
-  long(it)('gives up in time, with a code of its own', () =>
+  it('gives up in time, with a code of its own', () =>
     withRelease('protocol-1', { profile: true }, async browser => {
       await openJoined(browser, OLD);
       const tab = await browser.openTab(ringPath({ wait: '' }));
       const look = await join(tab, 5_000);
       await tab.waitFor(hasEnded, { timeoutMs: 20_000 });
       assert.equal((await look()).end, 'other-release');
-    }),
-  );
+    }));
 });
 
 describe('what was written for release d4d89f7', () => {
