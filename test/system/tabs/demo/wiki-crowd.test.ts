@@ -22,6 +22,12 @@ async function open(browser: TabBrowser): Promise<Tab> {
 
 const rate = (count: number, ms: number): string => `${((1_000 * count) / ms).toFixed(0)}/s`;
 
+/** The number of the edit that a text has from the writer of this line, or NaN. */
+function editNumberIn(text: string, line: string): number {
+  const [name] = line.split(' ');
+  return Number(new RegExp(`^${name} has been here, the (\\d+)`, 'm').exec(text)?.[1]);
+}
+
 describe('the wiki with eight writers', () => {
   long(it)('keeps each confirmed edit and the whole history while tabs are killed', () =>
     withBrowser({ profile: true }, async browser => {
@@ -65,13 +71,15 @@ describe('the wiki with eight writers', () => {
 
       const [reader] = tabs as [Tab];
       const texts = new Map<string, string>();
-      for (const { lines } of all) {
-        for (const [title, line] of Object.entries(lines)) {
+      for (const writer of all) {
+        for (const [title, line] of Object.entries(writer.lines)) {
           const text =
             texts.get(title) ??
             (await reader.evaluate(name => window.writer!.text(name), title)) ??
             '';
-          assert.ok(text.includes(line), `${title} has lost “${line}”`);
+          // A victim writes on between its report and its death, and may replace its own line.
+          const isReplaced = killed.includes(writer) && editNumberIn(text, line) > writer.count;
+          assert.ok(text.includes(line) || isReplaced, `${title} has lost “${line}”:\n${text}`);
           texts.set(title, text);
         }
       }
