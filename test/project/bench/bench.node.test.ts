@@ -61,8 +61,11 @@ describe('npm run bench', () => {
   long(it)(
     'measures merges that take hardly longer in a larger ring by gossip, and else do',
     () => {
+      // Gossip is random: the growth of a single seed lies between 1 and 3.
       const delaysOf = (nodes: number, fanOut: number): number =>
-        measureMerge({ nodes, seed: 1, fanOut, onProgress: () => undefined }).delays;
+        [1, 2, 3, 4, 5, 6, 7, 8]
+          .map(seed => measureMerge({ nodes, seed, fanOut, onProgress: () => undefined }).delays)
+          .reduce((sum, delays) => sum + delays);
       const growth = (fanOut: number): number => delaysOf(128, fanOut) / delaysOf(32, fanOut);
       const [gossip, linear] = [growth(2), growth(0)];
       assert.ok(linear > 3, `four times the peers, ${linear} times the time`);
