@@ -1,6 +1,6 @@
-import { Session } from 'node:inspector/promises';
 import { encodeMessage } from '../../../src/core/peer/protocol.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
+import type { CallCounter } from './call-counter.ts';
 
 /** What one operation costs the whole network. Unlike a time, a count does not depend on the machine. */
 export type Counts = Record<'messages' | 'bytes' | 'writes' | 'calls', number>;
@@ -14,12 +14,13 @@ const AFTERMATH_MS = 1_000;
 /** Counts messages between peers, their bytes, writes of the peers' stores, and calls of functions in `src/services`. */
 export class Meter {
   readonly #sim: Simulation;
-  readonly #session = new Session();
+  readonly #calls: CallCounter;
   #counts: Counts = noCounts();
 
   /** The simulation must have all its peers. */
-  constructor(sim: Simulation) {
+  constructor(sim: Simulation, calls: CallCounter) {
     this.#sim = sim;
+    this.#calls = calls;
     sim.onSend.push((_, message) => {
       const { type } = 'payload' in message ? (message.payload as { type: string }) : message;
       if (UPKEEP.test(type)) return;
@@ -37,19 +38,14 @@ export class Meter {
 
   /** The least counts in several runs of an operation. That leaves out the periodic work that falls into some of them. */
   async measure(operation: (run: number) => Promise<unknown>, runCount = 11): Promise<Counts> {
-    const session = this.#session;
-    session.connect();
-    await session.post('Profiler.enable');
-    await session.post('Profiler.startPreciseCoverage', { callCount: true });
     const runs: Counts[] = [];
     for (let run = 0; run < runCount; run++) {
-      await this.#takeCalls();
+      await this.#calls.take();
       this.#counts = noCounts();
       await operation(run);
       await this.#sim.sleep(AFTERMATH_MS);
-      runs.push({ ...this.#counts, calls: await this.#takeCalls() });
+      runs.push({ ...this.#counts, calls: await this.#calls.take() });
     }
-    session.disconnect();
     const least = (name: keyof Counts): number => Math.min(...runs.map(counts => counts[name]));
     return {
       messages: least('messages'),
@@ -57,14 +53,6 @@ export class Meter {
       writes: least('writes'),
       calls: least('calls'),
     };
-  }
-
-  async #takeCalls(): Promise<number> {
-    const { result } = await this.#session.post('Profiler.takePreciseCoverage');
-    return result
-      .filter(({ url }) => url.includes('/src/services/'))
-      .flatMap(({ functions }) => functions)
-      .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
   }
 }
 
