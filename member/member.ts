@@ -119,7 +119,8 @@ export class Member {
   /** Ends the browser. With `leaveMs` above 0, first hands the replicas to other members, if any are present. */
   async stop(): Promise<void> {
     // Between two browsers, another command may have taken the folder.
-    const [{ tabs }, isOwner] = [this, this.#browser !== null];
+    const { tabs } = this;
+    const isOwner = this.#browser !== null;
     this.#stopping.abort();
     await this.#handOver(tabs);
     await Promise.all(tabs.map(tab => tab.close()));
@@ -202,7 +203,8 @@ export class Member {
 
   /** Keeps one tab open until the signal fires. */
   async #keepOpen(number: number, browser: Browser, signal: AbortSignal): Promise<void> {
-    const [backOff, retries] = [new BackOff(), new BackOff(MODULE_RETRY_MS_MAX)];
+    const backOff = new BackOff();
+    const retries = new BackOff(MODULE_RETRY_MS_MAX);
     while (!signal.aborted) {
       const over = new AbortController();
       signal.addEventListener('abort', () => over.abort(), { signal: over.signal });

@@ -68,7 +68,8 @@ export function sendMetrics(response: ServerResponse, given: Figures, vaults: Va
   const memoryBytes = process.memoryUsage.rss();
   const figures = { ...given, ...(vaults && { limitsReached }), memoryBytes };
   const lines = Object.entries(METRICS).flatMap(([key, [suffix, help]]) => {
-    const [name, figure] = [`tabring_signaling_${suffix}`, figures[key as keyof Figures]];
+    const name = `tabring_signaling_${suffix}`;
+    const figure = figures[key as keyof Figures];
     if (figure === undefined) return [];
     const samples =
       typeof figure === 'number'

@@ -4,8 +4,10 @@ import { Simulation } from 'tabring/simulation';
 
 const DURATION_MS = 420_000;
 const STEP_MS = 2_000;
-const [WIDTH, HEIGHT] = [420, 150];
-const [COLDEST, WARMEST] = [10, 25];
+const WIDTH = 420;
+const HEIGHT = 150;
+const COLDEST = 10;
+const WARMEST = 25;
 
 interface Run {
   readonly hotel: Hotel;
@@ -21,7 +23,8 @@ function simulate(remedy: HotelRemedy, hasRules: boolean): Promise<Run> {
     const unsafeWithoutRules = hasRules ? [] : (['ownership', 'watchdog'] as const);
     const manager = manage(ring, { builtIns: false, unsafeWithoutRules });
     const hotel = new Hotel(manager, remedy);
-    const [moments, decisions]: [Run['moments'][number][], JournalEntry[]] = [[], []];
+    const moments: Run['moments'][number][] = [];
+    const decisions: JournalEntry[] = [];
     manager.on('decision', entry => entry.loop === 'guest' && decisions.push(entry));
     for (let atMs = 0; atMs <= DURATION_MS; atMs += STEP_MS) {
       moments.push({ fire: hotel.fire, cooling: hotel.cooling, atGuest: hotel.atGuest });
@@ -66,7 +69,8 @@ export class HotelView extends LitElement {
   }
 
   async #simulate(): Promise<void> {
-    const [remedy, hasRules] = [this.#remedy, this.#hasRules];
+    const remedy = this.#remedy;
+    const hasRules = this.#hasRules;
     const run = await simulate(remedy, hasRules);
     if (remedy === this.#remedy && hasRules === this.#hasRules) this.#run = run;
     this.requestUpdate();

@@ -53,7 +53,8 @@ export class Room {
 
   async #act(action: Action): Promise<string> {
     const { ring } = this.manager;
-    const [first = ring.id, last = ring.id] = [this.others[0], this.others.at(-1)];
+    const first = this.others[0] ?? ring.id;
+    const last = this.others.at(-1) ?? ring.id;
     switch (action) {
       case 'overload':
         await cause(ring, action, ring.id);

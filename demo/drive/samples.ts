@@ -1,6 +1,8 @@
 import type { FolderItem } from 'tabring/drive';
 
-export const [WIDTH, HEIGHT, SECONDS] = [480, 270, 8];
+export const WIDTH = 480;
+export const HEIGHT = 270;
+export const SECONDS = 8;
 
 const TEXTS: Readonly<Record<string, string>> = {
   'Read me.txt': `Things to try

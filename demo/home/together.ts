@@ -94,7 +94,8 @@ function answerWaves(ring: Tabring): void {
 
 /** Calls `look` repeatedly while `section` is on the screen or near it. Each call costs every tab a message. */
 async function poll(ring: Tabring, section: Element, look: () => Promise<void>): Promise<void> {
-  let [isNear, wake] = [false, (): void => {}];
+  let isNear = false;
+  let wake = (): void => {};
   const watcher = new IntersectionObserver(
     entries => {
       isNear = entries.at(-1)?.isIntersecting ?? false;

@@ -56,7 +56,8 @@ export class MetersPage {
   }
 
   #observe(): void {
-    const [ring, signal] = [this.#ring, this.#signal];
+    const ring = this.#ring;
+    const signal = this.#signal;
     const totals = new Map<string, number>();
     ring.partition<number>('totals').observe(
       {},

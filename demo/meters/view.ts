@@ -41,7 +41,8 @@ export function renderTotals(totals: ReadonlyMap<string, number>): TemplateResul
   const of = (kind: string, meters: readonly string[]): number =>
     meters.reduce((sum, meter) => sum + (totals.get(`${kind}/${meter}`) ?? 0), 0);
   const row = (name: string, meters: readonly string[]): TemplateResult => {
-    const [metered, billed] = [of('metered', meters), of('billed', meters)];
+    const metered = of('metered', meters);
+    const billed = of('billed', meters);
     return html`
       <tr>
         <th scope="row">${name}</th>

@@ -43,7 +43,8 @@ function forbiddenCalls({ client, db, club, user }: Props): Record<string, () =>
 
 /** An offline collection resolves a write when it is on disk. The gateway's verdict arrives in the outbox. */
 async function committed(client: Client, write: (id: string) => Promise<unknown>): Promise<void> {
-  const [id, box] = [newId(), outbox(client)];
+  const id = newId();
+  const box = outbox(client);
   await write(id);
   await box.flush();
   const rejected = box.state.rejected.find(({ args }) => (args as { id: string }).id === id);

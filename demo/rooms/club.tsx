@@ -62,7 +62,8 @@ function useField<T>(client: Client, type: Parameters<Client['on']>[0], read: ()
 export function Club({ client, link, isHost }: ClubProps) {
   const user = useField(client, 'userchange', () => client.user);
   const [club, choose] = useClub(client, user);
-  const [{ id }, level] = [user, user.groups[club ?? '']];
+  const { id } = user;
+  const level = user.groups[club ?? ''];
   const error = useField(client, 'statuschange', () => client.error);
   const isOutdated = useField(client, 'outdated', () => client.isOutdated);
   // Also after a removal, when the outbox still has to learn which changes were saved.
@@ -102,7 +103,8 @@ export function Club({ client, link, isHost }: ClubProps) {
 }
 
 function Member({ client, link, ...section }: ClubProps & SectionProps) {
-  const [{ club }, { id, level }] = [section, section.user];
+  const { club } = section;
+  const { id, level } = section.user;
   const [hasDevices, showDevices] = useState(false);
   const present = usePresence(
     useMemo(() => new Presence(client, `club/${club}`, null), [client, club]),

@@ -8,7 +8,8 @@ export const VERSION = 2;
 /** The author of the samples, which a peer writes. */
 export const CLUB = 'peer';
 export const ROOMS = ['Hall', 'Library', 'Workshop'] as const;
-export const [OPENING_HOUR, CLOSING_HOUR] = [8, 22];
+export const OPENING_HOUR = 8;
+export const CLOSING_HOUR = 22;
 
 const ID = v.pipe(v.string(), v.maxLength(64));
 const TEXT = v.pipe(v.string(), v.nonEmpty(), v.maxLength(500));

@@ -46,7 +46,8 @@ export async function saveImports(
 /** Saves as many of these pages as fit in one transaction, and returns their number. */
 async function saveSome(wiki: Wiki, author: string, rows: readonly ImportRow[]): Promise<number> {
   const batch: Save[] = [];
-  let [keys, characters] = [0, 0];
+  let keys = 0;
+  let characters = 0;
   for (const { title, text } of rows) {
     if (batch.some(other => idOf(other.title) === idOf(title))) break; // “garden” after “Garden”.
     const page = await wiki.pages.get(idOf(title));

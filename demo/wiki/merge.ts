@@ -14,7 +14,9 @@ const PIECE = /[^\n.!?]+[.!?]*[^\S\n]*|[.!?]+[^\S\n]*|\n/g;
 export function mergeTexts(base: string, theirs: string, mine: string): Merged {
   const pieces = piecesOf(base);
   const sides = [theirs, mine].map(text => [...hunksOf(pieces, piecesOf(text))]);
-  let [text, at, isClean] = ['', 0, true];
+  let text = '';
+  let at = 0;
+  let isClean = true;
   for (;;) {
     const region = nextRegion(sides);
     if (region === null) return { text: text + pieces.slice(at).join(''), isClean };
@@ -56,7 +58,8 @@ function applyHunks(
   { from, to }: Region,
   hunks: readonly Hunk[],
 ): string {
-  let [text, at] = ['', from];
+  let text = '';
+  let at = from;
   for (const hunk of hunks) {
     text += pieces.slice(at, hunk.from).join('') + hunk.pieces.join('');
     at = hunk.to;

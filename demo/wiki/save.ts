@@ -77,7 +77,8 @@ async function untilConfirmed(wiki: Wiki, draft: Save): Promise<Attempt> {
 /** Writes the page, its new revision, the change and the links in the transaction `tx`. */
 export async function writePage(wiki: Wiki, tx: StoreTransaction, draft: Save): Promise<Attempt> {
   const { base, text, author, note, save } = draft;
-  const [pages, changes] = [wiki.pages.in(tx), wiki.changes.in(tx)];
+  const pages = wiki.pages.in(tx);
+  const changes = wiki.changes.in(tx);
   const id = idOf(draft.title);
   const before = await pages.get(id);
   const revision = base + 1;
@@ -120,7 +121,8 @@ async function writeLinks(
         return [id, { id, from: title, to: link.title }];
       }),
     );
-  const [old, wanted] = [rowsOf(before), rowsOf(after)];
+  const old = rowsOf(before);
+  const wanted = rowsOf(after);
   const links = wiki.links.in(tx);
   await Promise.all([
     ...[...old.keys()].filter(id => !wanted.has(id)).map(id => links.delete(id)),

@@ -13,7 +13,8 @@ export function changeBetween(before: string, after: string): TextChange {
   if (isSecondHalf(before, at) || isSecondHalf(after, at)) at--;
   let same = 0;
   while (same < lengthMax - at && before.at(-1 - same) === after.at(-1 - same)) same++;
-  const [endBefore, endAfter] = [before.length - same, after.length - same];
+  const endBefore = before.length - same;
+  const endAfter = after.length - same;
   if (isSecondHalf(before, endBefore) || isSecondHalf(after, endAfter)) same--;
   return {
     at,

@@ -9,7 +9,8 @@ async function type(page, text) {
 }
 
 test('two people write minutes, and offline text outlives their deletion', async ({ net }) => {
-  const [ann, bob] = [await net.person({ name: 'Ann' }), await net.person({ name: 'Bob' })];
+  const ann = await net.person({ name: 'Ann' });
+  const bob = await net.person({ name: 'Bob' });
   const anns = await ann.open('/?page=other');
   await net.settled(); // Ann has founded the network.
   const [bobs] = await Promise.all([bob.open('/?name=Bob'), anns.goto('/?name=Ann')]);

@@ -4,7 +4,10 @@ import { ref } from 'vue';
 import { NETWORK } from './db.js';
 import { servePlanner } from './rules.js';
 
-const [secret, link, isOpening, problem] = [ref(''), ref(''), ref(false), ref('')];
+const secret = ref('');
+const link = ref('');
+const isOpening = ref(false);
+const problem = ref('');
 let gateway;
 
 async function open() {

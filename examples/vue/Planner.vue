@@ -9,7 +9,9 @@ const { client, user, error } = useClient(address && { ...NETWORK, address });
 const db = computed(() => client.value && openDb(client.value));
 const { value: teams } = useLive(client, tx => db.value.teams.in(tx).where({}).all());
 
-const [chosenId, name, problem] = [ref(), ref(''), ref('')];
+const chosenId = ref();
+const name = ref('');
+const problem = ref('');
 const team = computed(
   () => teams.value?.find(({ id }) => id === chosenId.value) ?? teams.value?.[0],
 );
@@ -23,7 +25,8 @@ async function createTeam() {
     await db.value.teams.insert({ id, name: label });
     chosenId.value = id;
   } catch (thrown) {
-    [name.value, problem.value] = [label, thrown.message];
+    name.value = label;
+    problem.value = thrown.message;
   }
 }
 </script>

@@ -4,7 +4,9 @@ import * as v from 'valibot';
 
 export const NETWORK = { network: 'planner', signaling: '/signaling' };
 
-const [id, team, who] = [v.string(), v.string(), v.string()];
+const id = v.string();
+const team = v.string();
+const who = v.string();
 const text = v.pipe(v.string(), v.trim(), v.nonEmpty(), v.maxLength(80));
 
 export const NewShift = v.object({

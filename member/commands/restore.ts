@@ -219,12 +219,16 @@ function fill(
   }: { readonly data: string; readonly origin: string; readonly browser: ToolBrowser },
 ): Promise<string> {
   return withProgress(async show => {
-    let [chunks, bytes, pass]: [AsyncIterator<Uint8Array> | null, number, number] = [null, 0, 0];
+    let chunks: AsyncIterator<Uint8Array> | null = null;
+    let bytes: number = 0;
+    let pass: number = 0;
     let failure: unknown = null;
     const read = async (isStart: boolean): Promise<Buffer> => {
       if (isStart || !chunks) {
         await chunks?.return?.();
-        [chunks, bytes, pass] = [file.bytes()[Symbol.asyncIterator](), 0, pass + 1];
+        chunks = file.bytes()[Symbol.asyncIterator]();
+        bytes = 0;
+        pass = pass + 1;
       }
       const next = await chunks.next();
       const chunk = Buffer.from(next.done ? [] : next.value);

@@ -71,7 +71,8 @@ export function* recordsOf(batch: Uint8Array): Generator<ClientRecord> {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length);
   for (let start = 0; start < batch.length;) {
     const type = view.getUint8(start) as RecordType;
-    const [link, value] = [view.getUint32(start + 1), view.getUint32(start + 5)];
+    const link = view.getUint32(start + 1);
+    const value = view.getUint32(start + 5);
     const end = start + HEADER_BYTES + (type === RECORDS.chunk ? value : 0);
     yield { type, link, value, chunk: batch.subarray(start + HEADER_BYTES, end) };
     start = end;

@@ -143,7 +143,8 @@ async function backUpIfDue(
   const { folder, everyMs, keepCount, encrypter } = schedule;
   const { network } = ports;
   const report = (line: string): void => ports.report(`backup: ${line}`);
-  const [prefix, startMs] = [fileNameOf(network), Date.now()];
+  const prefix = fileNameOf(network);
+  const startMs = Date.now();
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const names = await readdir(folder);
   // A file from the future was named by a wrong clock, and must not delay the backups.

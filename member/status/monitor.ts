@@ -34,7 +34,8 @@ export class Monitor {
   }
 
   update(health: Health | null, problems: readonly Problem[] = []): void {
-    const [before, found] = [this.#status, statusOf(this.#network, health, problems)];
+    const before = this.#status;
+    const found = statusOf(this.#network, health, problems);
     // The time of the last backup matters most while it cannot be read.
     const lastBackup = found.lastBackup === 'unknown' ? before.lastBackup : found.lastBackup;
     this.#status = { ...found, lastBackup };

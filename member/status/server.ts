@@ -18,7 +18,8 @@ export async function serveStatus(
   current: () => Status,
 ): Promise<StatusServer> {
   const server = createServer(({ method, url = '' }, response) => {
-    const [[path], status] = [url.split('?'), current()];
+    const [path] = url.split('?');
+    const status = current();
     if (path !== '/health' && path !== '/metrics') {
       answer(response, 404, 'text/plain', 'The routes are /health and /metrics.\n');
     } else if (method !== 'GET' && method !== 'HEAD') {

@@ -16,7 +16,8 @@ export function isIntact(file: Uint8Array, part: Checked): boolean {
 export function flippedBit(file: Uint8Array, part: Checked): number | null {
   const { from, to, checksumAt } = part;
   if (to > file.length || checksumAt + 4 > file.length) return null;
-  const [crc, stored] = [crcOf(file, part), wordAt(file, checksumAt)];
+  const crc = crcOf(file, part);
+  const stored = wordAt(file, checksumAt);
   const inChecksum = Math.log2((maskedOf(crc) ^ stored) >>> 0);
   if (Number.isInteger(inChecksum)) return 8 * checksumAt + inChecksum;
   // A CRC is linear: the difference depends only on how many bits follow the flipped one.

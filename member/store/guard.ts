@@ -93,7 +93,8 @@ Install version ${needed} or later, or name one in CHROME_PATH. Otherwise ${OTHE
   async #positions(): Promise<StoreNotes['reached']> {
     const positions: StoreNotes['reached'] = {};
     for (const name of levelDbsOf(this.#data, this.#seen)) {
-      const [folder, before] = [join(this.#data, DATABASES, name), this.#seen[name]];
+      const folder = join(this.#data, DATABASES, name);
+      const before = this.#seen[name];
       const log = logsAmong(namesIn(folder)).at(-1) ?? 0;
       const from = log === before?.log ? before.bytes : 0;
       const position = log > 0 ? await flushedEnd(folder, { log, bytes: from }) : null;

@@ -52,7 +52,8 @@ export class Links {
     this.#outdated.push(...gone.map(name => join(folder, name)));
     const folders: string[] = [];
     for (const name of names) {
-      const [file, link] = [join(this.#source, folder, name), join(this.#target, folder, name)];
+      const file = join(this.#source, folder, name);
+      const link = join(this.#target, folder, name);
       const [own, linked] = [file, link].map(path => statSync(path, { throwIfNoEntry: false }));
       if (own?.isDirectory()) folders.push(join(folder, name));
       else if (own && own.ino !== linked?.ino) {

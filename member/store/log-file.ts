@@ -7,7 +7,10 @@ import { bitByTrial, flippedBit, isIntact, type Checked } from './checksum.ts';
 
 export const BLOCK_BYTES = 32_768;
 const HEADER_BYTES = 7;
-const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4];
+const FULL = 1;
+const FIRST = 2;
+const MIDDLE = 3;
+const LAST = 4;
 
 /** The small writes after a torn one need not have been flushed either. A longer loss is not taken for a torn write. */
 const UNFLUSHED_BYTES = 8_192;
@@ -33,7 +36,8 @@ type Fragment = Checked & { readonly type: number };
 /** `from`: the end of a write, or 0. `file` may lack earlier blocks. */
 export function readLog(file: Uint8Array, from = 0): Log {
   const writes: Uint8Array[][] = [];
-  let [parts, validBytes]: [Uint8Array[], number] = [[], from];
+  let parts: Uint8Array[] = [];
+  let validBytes: number = from;
   for (let at = headerFrom(from); at < file.length;) {
     const fragment = fragmentAt(file, at);
     const types = parts.length > 0 ? [MIDDLE, LAST] : [FULL, FIRST];
@@ -44,7 +48,8 @@ export function readLog(file: Uint8Array, from = 0): Log {
     at = headerFrom(fragment.to);
     if (fragment.type === FIRST || fragment.type === MIDDLE) continue;
     writes.push(parts);
-    [parts, validBytes] = [[], fragment.to];
+    parts = [];
+    validBytes = fragment.to;
   }
   return { writes, validBytes, end: { type: parts.length > 0 ? 'torn' : 'whole' } };
 }

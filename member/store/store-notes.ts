@@ -28,7 +28,8 @@ export function readNotes(data: string): StoreNotes {
 }
 
 export async function writeNotes(data: string, notes: StoreNotes): Promise<void> {
-  const [json, path] = [JSON.stringify(notes), join(data, NOTES)];
+  const json = JSON.stringify(notes);
+  const path = join(data, NOTES);
   await writeFile(`${path}.new`, `${json}\n${crc32cOfText(json)}\n`);
   await rename(`${path}.new`, path);
 }

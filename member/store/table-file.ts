@@ -8,7 +8,8 @@ import { Cursor, Malformed, unlessMalformed } from './cursor.ts';
 
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
-const [PLAIN, SNAPPY] = [0, 1];
+const PLAIN = 0;
+const SNAPPY = 1;
 
 export type TableFault = { readonly at: number; readonly bit: number | null };
 
@@ -45,7 +46,9 @@ function listedIn(index: Uint8Array): Checked[] {
   const entries = new Cursor(index.subarray(0, -4 * (restartCount + 1)));
   const blocks: Checked[] = [];
   while (!entries.isAtEnd) {
-    const [, keyBytes, valueBytes] = [entries.varint(), entries.varint(), entries.varint()];
+    entries.varint(); // Skips the length of the prefix that this key shares with the one before.
+    const keyBytes = entries.varint();
+    const valueBytes = entries.varint();
     entries.take(keyBytes);
     blocks.push(blockAt(new Cursor(entries.take(valueBytes))));
   }
@@ -53,7 +56,8 @@ function listedIn(index: Uint8Array): Checked[] {
 }
 
 function contentOf(file: Uint8Array, { from, to }: Checked): Uint8Array {
-  const [stored, compression] = [file.subarray(from, to - 1), file[to - 1]];
+  const stored = file.subarray(from, to - 1);
+  const compression = file[to - 1];
   if (compression === PLAIN) return stored;
   if (compression !== SNAPPY) throw new Malformed();
   return fromSnappy(stored);
@@ -67,7 +71,8 @@ function fromSnappy(stored: Uint8Array): Uint8Array {
   const output = new Uint8Array(length);
   for (let at = 0; at < length;) {
     const tag = input.fixed(1);
-    const [kind, high] = [tag & 3, tag >> 2];
+    const kind = tag & 3;
+    const high = tag >> 2;
     if (kind === 0) {
       const literal = input.take(1 + (high < 60 ? high : input.fixed(high - 59)));
       if (at + literal.length > length) throw new Malformed();

@@ -210,7 +210,8 @@ export class Tunnels {
   }
 
   async #call(page: Page, frame: PageFrame & { type: 'call' }): Promise<void> {
-    const [{ id, network, vaultToken, to, key }, ticket] = [frame, randomUUID()];
+    const { id, network, vaultToken, to, key } = frame;
+    const ticket = randomUUID();
     const caller = { page, id, network, vaultToken, queuedBytes: 0, other: ticket };
     page.ends.set(id, caller);
     const refusal = await this.#options.refusalOf(caller);

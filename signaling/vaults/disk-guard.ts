@@ -35,7 +35,8 @@ export class DiskGuard {
     if (this.#failedAtMs === null) return false;
     if (performance.now() - this.#failedAtMs < FAILURE_MS) return true;
     // A load balancer sends no tab to an unhealthy server, so no other write may ever come.
-    const [{ lock }, trial] = [this.#disk, join(this.#path, 'health')];
+    const { lock } = this.#disk;
+    const trial = join(this.#path, 'health');
     await this.write(async () => {
       await unlessMissing(lock.create(trial, Buffer.alloc(BLOB_BYTES_MAX)));
       await unlessMissing(lock.remove(trial));
@@ -47,7 +48,8 @@ export class DiskGuard {
   async write<Result>(task: () => Promise<Result>): Promise<Result> {
     try {
       const result = await task();
-      [this.#failedAtMs, this.#hasReported] = [null, false];
+      this.#failedAtMs = null;
+      this.#hasReported = false;
       return result;
     } catch (error) {
       const isFault = !(error instanceof VaultRefusal) && codeOf(error) !== 'ENOENT';

@@ -185,7 +185,8 @@ export class FolderLock {
 /** Names the processes that share the locks of `lockInKernel`. On Linux, those are the ones of a network namespace. */
 function kernelId(): string {
   if (process.platform !== 'linux') return hostname();
-  const [boot, namespace] = ['/proc/sys/kernel/random/boot_id', '/proc/self/ns/net'];
+  const boot = '/proc/sys/kernel/random/boot_id';
+  const namespace = '/proc/self/ns/net';
   if (!existsSync(boot) || !existsSync(namespace)) return randomBytes(8).toString('hex');
   return readFileSync(boot, 'utf8') + readlinkSync(namespace);
 }

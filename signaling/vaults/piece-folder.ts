@@ -27,7 +27,8 @@ export class PieceFolder implements StoredFiles {
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
-    const [{ ledger, lock }, path] = [this.#disk, this.#pathOf(name)];
+    const { ledger, lock } = this.#disk;
+    const path = this.#pathOf(name);
     return this.#change(async () => {
       if (ledger.entryOf(this.#vault)?.state !== 'used') throw noLog();
       // A killed server may have left a piece whose name is not durable yet.
@@ -63,7 +64,8 @@ export class PieceFolder implements StoredFiles {
   }
 
   delete(names: readonly string[]): Promise<void> {
-    const [{ lock }, paths] = [this.#disk, names.map(name => this.#pathOf(name))];
+    const { lock } = this.#disk;
+    const paths = names.map(name => this.#pathOf(name));
     return this.#change(async () => {
       this.#changedMs = null;
       for (const path of paths) {

@@ -25,7 +25,8 @@ function nearestOf(name: string, names: readonly string[]): string | null {
 
 /** The number of letters to add, remove or replace, ignoring case (Levenshtein distance). */
 function distance(from: string, to: string): number {
-  const [a, b] = [from.slice(0, 40).toLowerCase(), to.toLowerCase()];
+  const a = from.slice(0, 40).toLowerCase();
+  const b = to.toLowerCase();
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 0; i < a.length; i++) {
     const next = [i + 1];

@@ -17,7 +17,8 @@ export async function* chunksOf(
   const cancel = (): void => void reader.cancel(signal?.reason).catch(() => {});
   const stop = onAbort(signal, cancel);
   try {
-    let [chunk, length] = [new Uint8Array(size), 0];
+    let chunk = new Uint8Array(size);
+    let length = 0;
     for (let next = await reader.read(); !next.done; next = await reader.read()) {
       check?.(next.value);
       for (let at = 0; at < next.value.length;) {
@@ -27,7 +28,8 @@ export async function* chunksOf(
         length += part.length;
         if (length < size) continue;
         yield chunk;
-        [chunk, length] = [new Uint8Array(size), 0];
+        chunk = new Uint8Array(size);
+        length = 0;
       }
     }
     if (length > 0) yield chunk.slice(0, length);

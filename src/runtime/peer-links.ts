@@ -44,7 +44,8 @@ const BULK_CHANNEL = 'bulk';
 const PIPES = 'pipes';
 
 /** Two messages of one byte, with which no encoded message begins. They test a link for which a tunnel stands in. */
-const [PROBE, PROBE_ANSWER] = [0xf0, 0xf1];
+const PROBE = 0xf0;
+const PROBE_ANSWER = 0xf1;
 
 /** Minimum interval between the steps that fragments cause. */
 const HEARD_MS = 100;

@@ -68,7 +68,8 @@ export function backUp(ring: Tabring, options: BackUpOptions = {}): SnapshotStre
   if (bytesMax !== Infinity) checks.number('bytesMax', bytesMax, [0, Number.MAX_SAFE_INTEGER]);
   const controller = new AbortController();
   const { signal } = controller;
-  const [writer, tally] = [new BlockWriter(), new Tally()];
+  const writer = new BlockWriter();
+  const tally = new Tally();
   const roomBytes = (): number => bytesMax - writer.bytes;
   const steps = stepsOf(parts, { ...options, ring, files, signal, roomBytes });
   const summary = new Deferred<SnapshotSummary>();
@@ -168,7 +169,8 @@ async function* stepsOf(
   }
   const heads = await pinned.heads(request.ring);
   const totalBytes = heads.reduce((sum, { size }) => sum + size, 0);
-  let [doneBytes, endBytes] = [0, 0];
+  let doneBytes = 0;
+  let endBytes = 0;
   for await (const block of blocksOfFiles(heads, request)) {
     if (block.kind === 'file') endBytes += block.body.size;
     if (block.kind === 'data') doneBytes += block.body.length;

@@ -80,13 +80,15 @@ export function networkIdOf(network: string): string {
 
 /** Splits items into blocks of about `BLOCK_BYTES`. */
 export function* inBlocks(items: readonly StoredItem[]): Iterable<StoredItem[]> {
-  let [block, bytes]: [StoredItem[], number] = [[], 0];
+  let block: StoredItem[] = [];
+  let bytes: number = 0;
   for (const item of items) {
     block.push(item);
     bytes += item[0].length + item[1].length;
     if (bytes < BLOCK_BYTES) continue;
     yield block;
-    [block, bytes] = [[], 0];
+    block = [];
+    bytes = 0;
   }
   if (block.length > 0) yield block;
 }

@@ -92,7 +92,8 @@ export class History {
    */
   #endContinuation(snapshot: SnapshotSummary): ReturnType<typeof recoveryItems> {
     const { continues = [], lackingShare, takenAtMs: atMs } = snapshot;
-    const [lineage, former] = [verifiedLineage(snapshot.lineage), continues.map(verifiedLineage)];
+    const lineage = verifiedLineage(snapshot.lineage);
+    const former = continues.map(verifiedLineage);
     const version = { counter: 1, writer: lineage.id, incarnation: 0 };
     const named = lackingShare ? this.#named.map(([key, value]) => ({ key, value, version })) : [];
     const { listCount, listed } = survivorItems(lineage, named);

@@ -118,7 +118,8 @@ export class BrowserNetwork implements TestNetwork {
   }
 
   async #obstacles(): Promise<string[]> {
-    const [texts, reports]: [string[], Named[]] = [[], []];
+    const texts: string[] = [];
+    const reports: Named[] = [];
     const online = (await this.#everyone()).filter(one => one.isOnline && !one.isStopped);
     const answers = await Promise.all(online.map(person => person.reports()));
     for (const [index, { name }] of online.entries()) {

@@ -44,7 +44,8 @@ const EVENTS = ['statuschange', 'userchange', 'outdated'] as const;
  * first use. With `gateway`, it is a client of that gateway in this page. Pass null while the options are not known.
  */
 export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undefined>): ClientRefs {
-  const [opened, failure] = [shallowRef<Client | null>(null), shallowRef<ViewError | null>(null)];
+  const opened = shallowRef<Client | null>(null);
+  const failure = shallowRef<ViewError | null>(null);
   // A getter may return equal options in a new object.
   const wanted = computed<ClientOptions | null>(former => {
     const given = toValue(options);
@@ -54,7 +55,8 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
     const { gateway, ...others } = (wanted.value ?? { gateway: null }) as ConnectOptions & {
       gateway?: Gateway | null;
     };
-    [opened.value, failure.value] = [null, null];
+    opened.value = null;
+    failure.value = null;
     if (gateway === null) return;
     const controller = new AbortController();
     const { signal } = controller;

@@ -55,8 +55,15 @@ export function useLive<Value>(
     { deep: true },
   );
   watchEffect(onCleanup => {
-    const [store] = [toValue(ring), restart.value];
-    if (!store) return void ([state.value, former] = [Live.LOADING, null]);
+    const store = toValue(ring);
+    // Reading `restart` makes this effect run again when a dependency changes.
+    void restart.value;
+    if (!store) {
+      state.value = Live.LOADING;
+      former = null;
+      return;
+    }
+
     let stopTracking = (): void => {};
     // The function runs later and often, so each run has an effect of its own, which only notes what the run reads.
     const tracked: LiveFunction<Value> = tx => {
@@ -71,7 +78,8 @@ export function useLive<Value>(
       return result as Promise<Value>;
     };
     const source = live(store, tracked, { ...options, former });
-    [state.value, former] = [source.state, keepValue ? source : null];
+    state.value = source.state;
+    former = keepValue ? source : null;
     const stop = source.listen(() => (state.value = source.state));
     onCleanup(() => {
       stop();

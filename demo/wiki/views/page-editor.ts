@@ -172,7 +172,8 @@ export class WikiEditor extends WikiElement {
     keepDraft(this.page, this.draft);
     if (!field || field.value === text) return;
     const change = changeBetween(field.value, text);
-    const [start, end] = [field.selectionStart, field.selectionEnd];
+    const start = field.selectionStart;
+    const end = field.selectionEnd;
     await this.updateComplete;
     field.setSelectionRange(moveCursor(start, change), moveCursor(end, change));
   }

@@ -52,7 +52,8 @@ export async function replaceBackup<Result>(
     );
   };
   await check(); // Taking the lock would take it from a server that is paused.
-  const [lock, draft] = [await FolderLock.take(folder), join(folder, INCOMING)];
+  const lock = await FolderLock.take(folder);
+  const draft = join(folder, INCOMING);
   try {
     await check();
     await markBackup(folder);

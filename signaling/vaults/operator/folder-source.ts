@@ -55,7 +55,8 @@ export class FolderSource implements VaultSource {
       (await unlessMissing(stat(path)));
     if (!stats) return null;
     const logs = files.filter(file => generationOf(file) > 0);
-    const [bytes, fileBytes] = [await sizeOf(path, logs), await sizeOf(path, [PIECES])];
+    const bytes = await sizeOf(path, logs);
+    const fileBytes = await sizeOf(path, [PIECES]);
     return { id, state: stateOf(access, tail), bytes, fileBytes, lastUsed: stats.mtime };
   }
 
@@ -143,7 +144,8 @@ async function readOnce(path: string, fetched: Map<string, Uint8Array>): Promise
 function imageOf({ listing, segments, blobs }: Reading): VaultImage | null {
   if (!isVault(listing)) return null;
   checkListing(listing);
-  const [{ network, access, format }, start] = [listing, segments[0]?.[0]];
+  const { network, access, format } = listing;
+  const start = segments[0]?.[0];
   if (network === null) throw damaged('it has no label with its network');
   if (!start && hasData(listing)) throw damaged('it has blobs or files, but no log');
   if (!start) return { network, access, origin: null, records: [], blobs };

@@ -37,7 +37,8 @@ export class PgSource implements VaultSource {
     const [row] = await this.#database.query<Row>(VAULT, id);
     if (!row) return null;
     const state = stateOf(accessOf(row), row.generation ? { isEnd: row.is_ended } : null);
-    const [bytes, fileBytes] = [Number(row.bytes), Number(row.file_bytes)];
+    const bytes = Number(row.bytes);
+    const fileBytes = Number(row.file_bytes);
     return { id, state, bytes, fileBytes, lastUsed: row.written_at };
   }
 
@@ -47,7 +48,8 @@ export class PgSource implements VaultSource {
       if (!row) return null;
       checkFormat(row.format);
       const own = 'where vault = $2 and generation = $3';
-      const [records, blobs] = [[] as Uint8Array[], new Map<string, Uint8Array>()];
+      const records = [] as Uint8Array[];
+      const blobs = new Map<string, Uint8Array>();
       const values = [row.key, row.generation];
       let first = 0;
       for await (const [number, bytes] of rowsOf(

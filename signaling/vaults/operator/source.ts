@@ -53,7 +53,8 @@ export async function forEachVault(
   failed: string,
   work: (id: string, image: VaultImage) => Promise<number>,
 ): Promise<Tally> {
-  const [ids, failures] = [await listSome(source), [] as string[]];
+  const ids = await listSome(source);
+  const failures = [] as string[];
   const tally = { vaults: 0, bytes: 0 };
   for (const id of ids) {
     try {

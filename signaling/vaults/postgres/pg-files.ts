@@ -17,7 +17,8 @@ export class PgFiles implements StoredFiles {
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
-    const [{ id, totals }, usage] = [this.#vault, blobUsage(bytes.length)];
+    const { id, totals } = this.#vault;
+    const usage = blobUsage(bytes.length);
     return this.#change(async (query, row) => {
       if (!row.generation || row.is_ended) throw noLog();
       if ((await query(`select from ${PIECES} and name = $2`, id, name)).length > 0) {

@@ -134,7 +134,8 @@ export class PgLog implements VaultLog {
       });
       this.#current = null;
       if (!found?.id) return;
-      const [first, last] = [Number(found.first), Number(found.last)];
+      const first = Number(found.first);
+      const last = Number(found.last);
       if (Number(found.count) !== last - first + 1) throw damaged('records are missing');
       this.#current = { id: found.id, first, last };
     });
@@ -230,7 +231,8 @@ export class PgLog implements VaultLog {
         }
         await commitStaged(query, row, staged);
       });
-      [this.#current, this.#staged] = [staged, null];
+      this.#current = staged;
+      this.#staged = null;
     });
   }
 

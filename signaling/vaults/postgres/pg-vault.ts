@@ -105,7 +105,8 @@ export class PgVault {
   /** Throws `full` at the hard stop. */
   async checkRoom(added: Growth): Promise<void> {
     const { query } = this.database;
-    const [cost, stored] = [Number(this.row?.cost ?? 0), this.row?.base ?? null];
+    const cost = Number(this.row?.cost ?? 0);
+    const stored = this.row?.base ?? null;
     const base = await this.totals.baseOf(query, { cost, base: stored }, added);
     if (base !== stored && this.row) {
       // Another process may have stored a lower one.

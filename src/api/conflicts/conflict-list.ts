@@ -79,7 +79,10 @@ export class ConflictList {
    */
   observe(observer: (conflicts: Conflict[]) => void, signal: AbortSignal): void {
     const { environment } = this.#calls;
-    let [isReading, isStale, isWatching, told] = [false, false, false, ''];
+    let isReading = false;
+    let isStale = false;
+    let isWatching = false;
+    let told = '';
     const tell = (conflicts: Conflict[]): void => {
       const ids = JSON.stringify(conflicts.map(({ id }) => id));
       if (ids !== told && !signal.aborted) observer(conflicts);

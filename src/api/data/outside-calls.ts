@@ -42,7 +42,8 @@ export function describeWrite(call: string, instead?: string): string {
  * programs for releases before 0.5.0 make it.
  */
 export function reportOnce(owner: object, place: string, text: string): void {
-  const [places, key] = [reported.get(owner) ?? new Set<string>(), text + place];
+  const places = reported.get(owner) ?? new Set<string>();
+  const key = text + place;
   if (places.has(key) || places.size >= PLACE_COUNT_MAX) return;
   reported.set(owner, places.add(key));
   // oxlint-disable-next-line no-console -- The call succeeds, so it cannot carry the message.

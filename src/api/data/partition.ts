@@ -81,7 +81,8 @@ export class RingPartition<T = Value> implements Partition<T> {
   }
 
   async get(sortKey: string, options: GetOptions = {}): Promise<T | undefined> {
-    const [key, isLocal] = [this.#keyOf(sortKey), isLocalRead(options)];
+    const key = this.#keyOf(sortKey);
+    const isLocal = isLocalRead(options);
     const result = await this.#ports.read({ type: 'get', key, isLocal }, options);
     assert(result.type === 'value', 'a read is answered with a value');
     return result.value === null ? undefined : (decodeValue(result.value) as T);

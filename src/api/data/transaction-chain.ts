@@ -70,7 +70,8 @@ export class Chains {
   /** For the transaction whose turn it is. */
   lead(key: string, call: TransactionCall): Finish {
     return async (run, result) => {
-      const [items, { known }] = [run.plainItems(result), run];
+      const items = run.plainItems(result);
+      const { known } = run;
       const isFit =
         items?.some(one => one.key === key && one.base !== null && !one.isPresence) &&
         fitsChain(items, key);

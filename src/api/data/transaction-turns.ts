@@ -25,7 +25,8 @@ export async function takeTurn(
   { items, tookMs }: { readonly items: readonly CommitItem[]; readonly tookMs: number },
   { timeoutMs, signal }: CallOptions,
 ): Promise<Changes> {
-  const [isPatient, isInner] = [timeoutMs === undefined, isInTransaction()];
+  const isPatient = timeoutMs === undefined;
+  const isInner = isInTransaction();
   const resume = isPatient ? patience.hold() : null;
   try {
     for (;;) {

@@ -10,7 +10,8 @@ export async function endVault(
   how: 'remove' | 'delete',
   options: CallOptions,
 ): Promise<void> {
-  const [timeoutMs, progress] = [checkCall(options, 60_000), supervisor.copyProgress(options)];
+  const timeoutMs = checkCall(options, 60_000);
+  const progress = supervisor.copyProgress(options);
   const { givenUp, dispose } = giveUpAfter(timeoutMs, options.signal, environment, progress);
   try {
     supervisor.checkNotLeft();

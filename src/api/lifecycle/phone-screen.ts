@@ -45,7 +45,8 @@ export class PhoneScreen {
 
   #hide(): () => boolean {
     const { environment, writes } = this.#ports;
-    let [tickedMs, wokenMs] = [environment.wallMs(), -Infinity];
+    let tickedMs = environment.wallMs();
+    let wokenMs = -Infinity;
     let cancel = (): void => {};
     // A page that wakes up may run its timers before it gets the event, or after.
     const tick = (): void => {

@@ -85,7 +85,8 @@ function convert(thrown: unknown, depth: number, room: { bytes: number }): Error
     room.bytes -= bytes.length;
     Object.assign(fields, decode(bytes)?.value);
   }
-  const [code, cause] = [read('code'), read('cause')];
+  const code = read('code');
+  const cause = read('cause');
   const stack = cut('stack', depth === 0 ? STACK_CHARS_MAX : STACK_CHARS_MAX / 2);
   const hasCause = depth < CAUSES_MAX && attempt(() => cause instanceof Error);
   return {

@@ -121,7 +121,8 @@ export class Handlers {
     const merge = this.#entries.get(name)?.merge;
     try {
       if (!merge) throw new Error('the handler has no merge function');
-      const [first, second] = [decode(a.slice()), decode(b.slice())];
+      const first = decode(a.slice());
+      const second = decode(b.slice());
       if (!first || !second) throw new Error('an answer is not a valid value');
       return encodePayload(merge(first.value, second.value));
     } catch (cause) {

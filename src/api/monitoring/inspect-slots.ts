@@ -47,7 +47,8 @@ function inspect(
     /** Slots that look blocked, by their view. */
     const doubtful = new Map<string, number[]>();
     for (const slot of every) {
-      const [view, held] = [slots.view(slot), holding.get(slot)];
+      const view = slots.view(slot);
+      const held = holding.get(slot);
       const replicas = view && held?.epoch === view.epoch ? [...held.replicas] : [];
       const owners = holdersOf(slots.get(slot), replicas).filter(peer => present.has(peer));
       diskCount = Math.min(diskCount, new Set(owners.map(browserOf)).size);

@@ -15,7 +15,8 @@ export class MembersChangeEvent extends Event {
   readonly left: readonly PeerId[];
   constructor(members: readonly PeerId[], previous: readonly PeerId[]) {
     super('memberschange');
-    const [now, before] = [new Set(members), new Set(previous)];
+    const now = new Set(members);
+    const before = new Set(previous);
     this.members = members;
     this.joined = members.filter(peer => !before.has(peer));
     this.left = previous.filter(peer => !now.has(peer));

@@ -31,7 +31,8 @@ export function reportPeer(
 }
 
 function reportPlace(peer: Peer | null | undefined): PlaceReport | null {
-  const [state, keeper] = [peer?.ring.state, peer?.keeper];
+  const state = peer?.ring.state;
+  const keeper = peer?.keeper;
   if (!keeper || state?.standing !== 'member' || state.isPredSuspected) return null;
   return {
     id: state.self.peer,

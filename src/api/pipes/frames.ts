@@ -101,7 +101,8 @@ export function decodeFrame(bytes: Uint8Array): Frame | 'unknown' | null {
   if (code === undefined) return null;
   const body = bytes.subarray(HEADER_BYTES);
   if ((code & ~(LAST_FLAG | ACK_FLAG)) === DATA_CODE) {
-    const [isLast, wantsAck] = [(code & LAST_FLAG) !== 0, (code & ACK_FLAG) !== 0];
+    const isLast = (code & LAST_FLAG) !== 0;
+    const wantsAck = (code & ACK_FLAG) !== 0;
     return { type: 'data', payload: body, isLast, wantsAck };
   }
   if (code === OPEN_CODE) {
@@ -110,7 +111,8 @@ export function decodeFrame(bytes: Uint8Array): Frame | 'unknown' | null {
     return { type: 'open', name, priority: body[0] === 1 ? 'live' : 'bulk' };
   }
   if (code !== ACK_CODE && code !== CREDIT_CODE) return BARE_FRAMES.get(code) ?? 'unknown';
-  const [first, second] = [decodeNumber(body, 0), decodeNumber(body, 1)];
+  const first = decodeNumber(body, 0);
+  const second = decodeNumber(body, 1);
   if (first === null) return null;
   if (code === CREDIT_CODE) return { type: 'credit', bytes: first };
   return second === null ? null : { type: 'ack', atMs: first, unreadMs: second };

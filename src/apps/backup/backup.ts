@@ -45,7 +45,9 @@ export class Backup {
     reportOutsideWrite('backup.save');
     const { label = '' } = checks.wait(options);
     checkSave(folder, label);
-    const [files, keys, records] = [this.#files, this.#keys, this.#records];
+    const files = this.#files;
+    const keys = this.#keys;
+    const records = this.#records;
     return trackWrite(
       this.#files,
       withDeadline(files.ring.environment, options, BackupError, async call => {

@@ -86,7 +86,8 @@ export class Packer {
       const index = decodeIndex(bytes);
       const packs = index.packs.map(id => this.#knownPack(id));
       for (const [hash, position, offset, length] of index.items.flatMap(item => item[2] ?? [])) {
-        const [pack, key] = [packs[position], base64url.encode(hash)];
+        const pack = packs[position];
+        const key = base64url.encode(hash);
         const places = this.#places.get(key) ?? [];
         if (!pack || places.some(place => place.pack === pack)) continue;
         this.#places.set(key, [...places, { pack, offset, length }]);
@@ -163,7 +164,8 @@ export class Packer {
 
   async #recordPart(pack: FileId, chunks: Chunk[]): Promise<void> {
     const { files, keys, records, label, call } = this.#save;
-    const [id, size] = [records.newId(), this.#sizes.get(pack) ?? 0];
+    const id = records.newId();
+    const size = this.#sizes.get(pack) ?? 0;
     const bytes = await keys.encrypt(encodeIndex([pack], [['', null, chunks]]));
     // The list only saves work, so it needs no copy in another browser.
     const list = await files.add(bytes, { ...call, copies: 1, pin: pinOf(id) });

@@ -37,7 +37,8 @@ export function webCache(files: Files, options: WebCacheOptions): CachedFetch {
   }
   checks.optional('function', { onError });
   const controller = new AbortController();
-  const [closed, reporter] = [controller.signal, reporterOf(ring.environment, onError)];
+  const closed = controller.signal;
+  const reporter = reporterOf(ring.environment, onError);
   const cache = new SharedCache(files, { patienceMs, fetch: fetchOrigin, reporter, closed });
   const cachedFetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
     const request = new Request(input, init);

@@ -81,7 +81,8 @@ export class Drive extends Resource {
 
   /** The entries of a folder, in the order of their names' code points. */
   async list(path = '', options: StoreCallOptions = {}): Promise<Entry[]> {
-    const [names, call] = [parsePath(path), this.#begin(options)];
+    const names = parsePath(path);
+    const call = this.#begin(options);
     const { id } = await this.#tree.require(names, 'folder', call);
     return (await this.#tree.children(id, call)).map(row => toEntry(row, names));
   }
@@ -199,7 +200,8 @@ export class Drive extends Resource {
   async move(from: string, to: string, options: StoreCallOptions = {}): Promise<Entry> {
     reportOutsideWrite('drive.move');
     return trackWrite(this.files, async () => {
-      const [source, target] = [parseEntryPath(from), parseEntryPath(to)];
+      const source = parseEntryPath(from);
+      const target = parseEntryPath(to);
       const moved = await this.#edit(options, async tx => {
         const row = await tx.entry(source.folder, source.name);
         const ancestors = await tx.folders(target.folder);
@@ -296,7 +298,8 @@ export class Drive extends Resource {
 
   #run(): Running {
     if (this.#running) return this.#running;
-    const [{ ring }, closing] = [this.files, new AbortController()];
+    const { ring } = this.files;
+    const closing = new AbortController();
     const reporter = reporterOf(ring.environment, this.#onError);
     this.#running = { closing, upkeep: new Upkeep(this.#tree, closing.signal, reporter) };
     const cancel = onLeave(ring, () => this.close());

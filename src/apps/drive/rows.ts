@@ -5,7 +5,9 @@ import { problemOf } from './names.ts';
 import type { Entry, TrashEntry } from './types.ts';
 
 /** The parents that have no row: of the top folder's entries, of removed ones, and of those being deleted. */
-export const [ROOT, TRASH, PURGE] = ['root', 'trash', 'purge'];
+export const ROOT = 'root';
+export const TRASH = 'trash';
+export const PURGE = 'purge';
 
 /** An index entry has room for 768 bytes, and a character may take three. */
 const PLACE_LENGTH_MAX = 200;

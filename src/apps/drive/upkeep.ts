@@ -90,7 +90,8 @@ export class Upkeep {
     }
 
     const rows = (await this.#tree.rows.where({}).all(this.#call)).filter(isRow);
-    const [before, strays] = [this.#scan, new Set(straysOf(rows))];
+    const before = this.#scan;
+    const strays = new Set(straysOf(rows));
     this.#scan = { rowCount: rows.length, strays };
     for (const id of strays) if (before?.strays.has(id)) await adopt(this.#tree, id, this.#call);
     if (strays.size > 0 || rows.length > (before?.rowCount ?? -1)) return true;
@@ -117,7 +118,8 @@ export class Upkeep {
 
   /** Runs `work` until it returns false, after delays that grow to `laterMs`. They vary, so that tabs do not all do the same work at once. */
   async #repeat(firstMs: number, laterMs: number, work: () => Promise<boolean>): Promise<void> {
-    const [{ environment }, { signal }] = [this.#ring, this.#call];
+    const { environment } = this.#ring;
+    const { signal } = this.#call;
     for (let delayMs = firstMs; ; delayMs = Math.min(15 * delayMs, laterMs)) {
       await sleep(environment, delayMs * (1 + environment.random()), signal);
       try {

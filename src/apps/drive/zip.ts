@@ -9,7 +9,8 @@ import type { Folder, FolderItem } from './types.ts';
 import { checkFolder, checkItem } from './write-all.ts';
 
 /** The dates that a zip can hold. */
-const [EARLIEST_MS, LATEST_MS] = [Date.UTC(1980, 0, 2), Date.UTC(2107, 0, 1)];
+const EARLIEST_MS = Date.UTC(1980, 0, 2);
+const LATEST_MS = Date.UTC(2107, 0, 1);
 const NAME_BYTES_MAX = 255;
 const DEVICE = /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[\d¹²³]) *(\.|$)/i;
 

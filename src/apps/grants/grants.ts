@@ -220,7 +220,8 @@ export class Grants extends Resource {
   }
 
   async #readyTime(options: StoreCallOptions): Promise<SharedTime> {
-    const [{ environment }, time] = [this.#ring, sharedTime(this.#ring)];
+    const { environment } = this.#ring;
+    const time = sharedTime(this.#ring);
     await withTimeout(environment, checks.wait(options), TabringError, () => time.ready());
     return time;
   }

@@ -3,7 +3,8 @@ import type { Tabring } from '../../index.ts';
 import { simulatedStorage } from '../../kit/simulated-storage.ts';
 import { GrantError } from './errors.ts';
 
-const [STORE, KEY] = ['keys', 'own'];
+const STORE = 'keys';
+const KEY = 'own';
 
 /** The errors by which Safari's private tabs refuse to store a `CryptoKey`. */
 const REFUSALS: ReadonlySet<string> = new Set(['DataCloneError', 'UnknownError']);

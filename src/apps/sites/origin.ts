@@ -24,7 +24,8 @@ export function checkHost(host: string, applicationHostname: string): URL {
     const example = 'an origin such as https://sites.example.net or http://localhost:8080';
     throw invalid(`host must be ${example}, got ${JSON.stringify(host)}`);
   }
-  const [sites, application] = [`.${url.hostname}`, `.${applicationHostname}`];
+  const sites = `.${url.hostname}`;
+  const application = `.${applicationHostname}`;
   const isRelated = sites.endsWith(application) || application.endsWith(sites);
   if (isRelated && url.hostname !== 'localhost') {
     throw invalid(`host must be on another domain than the application, got ${url.origin}`);

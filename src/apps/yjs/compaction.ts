@@ -12,13 +12,15 @@ import { attempt, withoutErased } from './updates.ts';
 const PAUSE_MS = 6_000;
 
 /** What one compaction replaces. A transaction can write 4 MiB, and use 16,000 keys. */
-const [BYTES_MAX, UPDATE_COUNT_MAX] = [3 * 1_024 * 1_024, 1_000];
+const BYTES_MAX = 3 * 1_024 * 1_024;
+const UPDATE_COUNT_MAX = 1_000;
 
 /** A whole document is rewritten when it has this much waste, and that is a third of it or the vault is full. */
 const WASTE_BYTES_MIN = 2_048;
 
 /** Until then, its small updates are merged whenever there are this many. */
-const [SMALL_BYTES, SMALL_COUNT] = [64 * 1_024, 100];
+const SMALL_BYTES = 64 * 1_024;
+const SMALL_COUNT = 100;
 
 /** The parts of an update that a compaction has begun to write are removed when it has written none for this time. */
 const STAGED_MS = 5 * 60_000;
@@ -106,10 +108,8 @@ export class Compactor {
 
   /** A document that one transaction cannot rewrite loses its erased content update by update. */
   async #shrink(name: string, updates: readonly StoredUpdate[], isFull: boolean): Promise<void> {
-    const [waste, gainMin] = [
-      sum(updates, one => one.waste),
-      isFull ? WASTE_BYTES_MIN : SMALL_BYTES,
-    ];
+    const waste = sum(updates, one => one.waste);
+    const gainMin = isFull ? WASTE_BYTES_MIN : SMALL_BYTES;
     const isNews = Math.abs(waste - (this.#checked.get(name) ?? 0)) >= gainMin;
     if (!isNews || sum(updates, one => one.size) <= BYTES_MAX) return;
     const erased = Y.mergeDeleteSets(
@@ -198,7 +198,8 @@ function portionsOf(rows: readonly DocumentRow[]): DocumentRow[][] {
 
 /** The updates to merge now: all of them, the small ones, or none. */
 function choose(updates: readonly StoredUpdate[], isFull: boolean): readonly StoredUpdate[] {
-  const [size, waste] = [sum(updates, one => one.size), sum(updates, one => one.waste)];
+  const size = sum(updates, one => one.size);
+  const waste = sum(updates, one => one.waste);
   const fits = size <= BYTES_MAX && updates.length <= UPDATE_COUNT_MAX;
   if (fits && waste >= Math.max(WASTE_BYTES_MIN, isFull ? 0 : size / 3)) return updates;
   const small = updates.filter(one => one.size < SMALL_BYTES).slice(0, UPDATE_COUNT_MAX);

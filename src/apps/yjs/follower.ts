@@ -48,7 +48,10 @@ export class Follower {
   #stopReading = (): void => {};
 
   constructor(space: Space, name: string, ports: FollowerPorts) {
-    [this.#space, this.#name, this.#ports, this.#initial] = [space, name, ports, ports.initial];
+    this.#space = space;
+    this.#name = name;
+    this.#ports = ports;
+    this.#initial = ports.initial;
     this.#read();
   }
 
@@ -129,7 +132,8 @@ export class Follower {
 
   /** A merge or a continuation can lack content too, and then the next batch brings it back. After a restore it must not. */
   async #checkRestore(): Promise<void> {
-    const [{ store, environment }, { signal }] = [this.#space, this.#stopped];
+    const { store, environment } = this.#space;
+    const { signal } = this.#stopped;
     const former = this.#lineage as string;
     while (!signal.aborted) {
       try {
@@ -149,7 +153,8 @@ export class Follower {
   }
 
   #apply(updates: readonly StoredUpdate[], gone: readonly StoredUpdate[]): void {
-    const [{ environment, merged }, { doc, origin, saver }] = [this.#space, this.#ports];
+    const { environment, merged } = this.#space;
+    const { doc, origin, saver } = this.#ports;
     const former = this.#applied;
     const applied = new Map<string, StoredUpdate | null>();
     const applyAll = (): void => {

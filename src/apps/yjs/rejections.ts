@@ -79,7 +79,8 @@ export class TextReviser implements Reviser<DocumentRow> {
 
   #replicaOf(name: string, rows: readonly DocumentRow[]): Y.Doc {
     const { updates } = new StoredDocument(rows);
-    const [keys, known] = [new Set(updates.map(({ key }) => key)), this.#replicas.get(name)];
+    const keys = new Set(updates.map(({ key }) => key));
+    const known = this.#replicas.get(name);
     const kept = known && [...known.keys].every(key => keys.has(key)) ? known : undefined;
     const added = updates.filter(({ key }) => !kept?.keys.has(key));
     const doc = docOf(

@@ -64,7 +64,9 @@ export class DocumentReview {
   readonly #updates: ReadonlyMap<string, StoredUpdate>;
 
   constructor(space: Space, subject: Subject, inserts: Inserts<DocumentRow>, revision: Revision) {
-    [this.#space, this.#subject, this.#revision] = [space, subject, revision];
+    this.#space = space;
+    this.#subject = subject;
+    this.#revision = revision;
     const isOwn = (action: SavedAction): boolean => rowOf(action).document === subject.name;
     const isText = (action: SavedAction): boolean => isOwn(action) && !rowOf(action).isDeleted;
     // The author's own deletion ends the text that was typed before it.
@@ -73,7 +75,8 @@ export class DocumentReview {
     );
     const counts = (one: SavedAction): boolean =>
       isText(one) && one.position > (deletion?.position ?? 0);
-    const [committed, pending] = [inserts.committed.filter(counts), inserts.pending.filter(counts)];
+    const committed = inserts.committed.filter(counts);
+    const pending = inserts.pending.filter(counts);
     const rejected = inserts.rejected.filter(({ action }) => isText(action));
     const lost = inserts.lost.filter(row => row.document === subject.name);
     this.#inserts = { ...inserts, committed, pending, rejected, lost };
@@ -130,7 +133,8 @@ export class DocumentReview {
 
   /** The pending batches that could never be applied. A continuation gets its missing rows when the network reunites. */
   #groundless(): readonly SavedAction[] {
-    const [{ pending, rows, isMoved }, { doc, stored, state }] = [this.#inserts, this.#subject];
+    const { pending, rows, isMoved } = this.#inserts;
+    const { doc, stored, state } = this.#subject;
     const mayLack = (isMoved || state) && !this.#space.store.lineage?.isContinuation;
     if (!rows || (doc && !mayLack)) return [];
     const updates = doc ? updatesOf([...stored, ...pending.map(rowOf)]) : [];
@@ -154,14 +158,16 @@ export class DocumentReview {
 
   /** A full vault has refused the content of a batch. What the batch erases must still make room. */
   #sendErasure({ action, failure }: Rejection): void {
-    const [row, update] = [rowOf(action), this.#updates.get(idOf(action)) as StoredUpdate];
+    const row = rowOf(action);
+    const update = this.#updates.get(idOf(action)) as StoredUpdate;
     if (failure.code !== 'store-full' || makesRoom(row) || !this.#has(erasesFrom, action)) return;
     const erasedBytes = erasedBy(update);
     insertUpdate(this.#space, this.#revision, row, deletionsOf(update.bytes()), { erasedBytes });
   }
 
   #wholeRow(): DocumentRow {
-    const [{ name, stored, state }, { gained, lost, rejected }] = [this.#subject, this.#inserts];
+    const { name, stored, state } = this.#subject;
+    const { gained, lost, rejected } = this.#inserts;
     const keepsDeleted = [...stored, ...this.#own].some(row => row.keepsDeleted);
     const bytesOf = (rows: readonly DocumentRow[]): Uint8Array[] =>
       [...new Set(rows.map(updateIdOf))].flatMap(id => this.#updates.get(id)?.bytes() ?? []);
@@ -177,7 +183,8 @@ export class DocumentReview {
   }
 
   #failure(rejected: readonly Rejection[], isGroundless: boolean): Failure {
-    const [{ name, doc }, { isMoved, lost }] = [this.#subject, this.#inserts];
+    const { name, doc } = this.#subject;
+    const { isMoved, lost } = this.#inserts;
     if (!doc) {
       const text = `the document ${name} is deleted, so the text that was typed in it is not saved`;
       return failureOf(new CollectionError('not-found', text));

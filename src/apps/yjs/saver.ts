@@ -9,7 +9,8 @@ import { merge } from './updates.ts';
 const BATCH_MS = 200;
 
 /** Batches get longer as the outbox fills, so that a slow line catches up. */
-const [BATCH_MS_PER_ACTION, BATCH_MS_MAX] = [2, 5_000];
+const BATCH_MS_PER_ACTION = 2;
+const BATCH_MS_MAX = 5_000;
 
 /** A hidden page may be discarded without another event. */
 const LAST_EVENTS = ['beforeunload', 'pagehide', 'visibilitychange'];
@@ -33,7 +34,10 @@ export class Saver {
 
   /** `stored` returns the updates that are known to be stored. */
   constructor(space: Space, name: string, doc: Y.Doc, stored: () => readonly Uint8Array[]) {
-    [this.#space, this.#name, this.#doc, this.#stored] = [space, name, doc, stored];
+    this.#space = space;
+    this.#name = name;
+    this.#doc = doc;
+    this.#stored = stored;
     if (doc.store.clients.size > 0) this.#saveLater();
   }
 
@@ -97,7 +101,9 @@ export class Saver {
   async #save(): Promise<void> {
     const updates = this.#isInDoubt ? lackedBy(this.#stored(), this.#doc) : this.#edits;
     const erasedBytes = this.#erasedBytes;
-    [this.#edits, this.#erasedBytes, this.#isInDoubt] = [[], 0, false];
+    this.#edits = [];
+    this.#erasedBytes = 0;
+    this.#isInDoubt = false;
     for (const remove of this.#failed.splice(0)) remove();
     if (updates.length === 0) return;
     const batch: Batch = {
@@ -120,7 +126,8 @@ export class Saver {
 
 /** What the document has, and these updates do not. */
 function lackedBy(stored: readonly Uint8Array[], doc: Y.Doc): Uint8Array[] {
-  const [copy, lacked] = [new Y.Doc({ gc: doc.gc }), [] as Uint8Array[]];
+  const copy = new Y.Doc({ gc: doc.gc });
+  const lacked = [] as Uint8Array[];
   copy.transact(() => stored.forEach(update => Y.applyUpdate(copy, update)));
   copy.on('update', update => lacked.push(update));
   Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(copy)));

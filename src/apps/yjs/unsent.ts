@@ -25,7 +25,8 @@ const SENT_COUNT_MAX = 32;
 export function mergeUnsent(space: Space): () => void {
   const { store, rows, environment } = space;
   const box = outbox(store);
-  let [lastId, isBusy] = ['', false];
+  let lastId = '';
+  let isBusy = false;
   const look = (): void => {
     const { status, isBlocked, pending } = box.state;
     const isMoving = status === 'online' && !isBlocked && pending.length <= SENT_COUNT_MAX;

@@ -120,8 +120,10 @@ function isErased(ds: Deletions, client: number, from: number, to: number): bool
 function cut(item: Y.Item, erased: Deletions): Y.Item[] {
   if (item.content instanceof Y.ContentType) return [item];
   const { id, rightOrigin, parent, parentSub } = item;
-  const [pieces, end] = [[] as Y.Item[], id.clock + item.length];
-  let [clock, rest] = [id.clock, item.content];
+  const pieces = [] as Y.Item[];
+  const end = id.clock + item.length;
+  let clock = id.clock;
+  let rest = item.content;
   const take = (to: number, isGap: boolean): void => {
     if (to <= clock) return;
     const content = isGap ? new Y.ContentDeleted(to - clock) : rest;

@@ -21,7 +21,8 @@ export function isId(value: unknown): value is Id {
 }
 
 // A start hashes every stored key, and new buffers would cost five times as much as the hash itself.
-const [EMPTY_HASH, scratchHash] = [sha256.create(), sha256.create()];
+const EMPTY_HASH = sha256.create();
+const scratchHash = sha256.create();
 const encoder = new TextEncoder();
 const scratch = new Uint8Array(1_024);
 const digest = new Uint8Array(new ArrayBuffer(sha256.outputLen));

@@ -21,7 +21,8 @@ function decodeKey(bytes: Uint8Array, from: number, count: number): string {
 function withMarks(plain: unknown, raw: unknown): unknown {
   if (typeof plain === 'string') return utf8.decode(raw as Uint8Array);
   if (typeof plain !== 'object' || plain === null || plain instanceof Uint8Array) return plain;
-  const [members, rawMembers] = [plain as Record<string, unknown>, raw as Record<string, unknown>];
+  const members = plain as Record<string, unknown>;
+  const rawMembers = raw as Record<string, unknown>;
   for (const name of Object.keys(members)) {
     members[name] = withMarks(members[name], rawMembers[name]);
   }

@@ -6,7 +6,8 @@ const PRE_RELEASE = /^(v?\d{1,3}\.\d+\.\d+)-(?=[a-z])/i;
  * `1.9.0` < `1.10.0-rc.1` < `1.10.0`, and `2026-09-30` < `2026-10-01`.
  */
 export function compareVersions(a: string, b: string): number {
-  const [first, second] = [sortKeyOf(a), sortKeyOf(b)];
+  const first = sortKeyOf(a);
+  const second = sortKeyOf(b);
   return Number(first > second) - Number(first < second);
 }
 

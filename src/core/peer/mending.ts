@@ -99,7 +99,8 @@ export function discards({ items, terms }: Side, other: RingTerms): boolean {
 
 /** Positive if `a` was founded apart from `b`, and later; 0 if they have one root. */
 export function compareRoots(a: Side, b: Side): number {
-  const [own, other] = [ancestryOf(a.terms).root, ancestryOf(b.terms).root];
+  const own = ancestryOf(a.terms).root;
+  const other = ancestryOf(b.terms).root;
   return isSameNetwork(own, other) ? 0 : own.foundedAtMs - other.foundedAtMs || 1;
 }
 

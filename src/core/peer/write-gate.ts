@@ -212,7 +212,8 @@ export class WriteGate {
 
   #begin(wanted: Durability): void {
     const { store } = this.#options;
-    const [ticket, isStrict] = [this.#count, wanted === 'strict' || store.overlaps === true];
+    const ticket = this.#count;
+    const isStrict = wanted === 'strict' || store.overlaps === true;
     if (isStrict ? this.#durableCount === ticket : this.#pending.length === 0) return;
     this.#cancelIssue?.();
     this.#cancelIssue = this.#next = null;

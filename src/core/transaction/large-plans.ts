@@ -12,7 +12,8 @@ const ITEM_MS = 1 / 8;
 
 /** Whether the items exceed what releases up to 0.4.0 accept in a plan. */
 export function needsLargePlan(items: readonly CommitItem[]): boolean {
-  let [rangeCount, bytes] = [0, 0];
+  let rangeCount = 0;
+  let bytes = 0;
   for (const { ranges, value, batch } of items) {
     rangeCount += ranges?.length ?? 0;
     bytes += value?.length ?? 0;

@@ -125,7 +125,8 @@ export class Orphans {
   #resolve(part: Part, out: TransactionOut): void {
     const { id, plan } = part;
     const name = textOf(id);
-    const [known, sum] = [this.#resolving.get(name), epochSum(this.#parts, plan)];
+    const known = this.#resolving.get(name);
+    const sum = epochSum(this.#parts, plan);
     const resolving = known?.epochSum === sum ? known : { dueMs: 0, count: 0, epochSum: sum };
     if (resolving.dueMs > out.now || this.#openCount >= RESOLVING_COUNT_MAX) return;
     resolving.count += 1;

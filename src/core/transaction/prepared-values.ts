@@ -17,7 +17,8 @@ const indexed = new WeakMap<Prepared['values'], PreparedValues>();
 export function valuesOf({ plan, values }: Prepared): PreparedValues {
   const known = indexed.get(values);
   if (known) return known;
-  const [byItem, byPartition] = [new Map<number, Value>(), new Map<string, Value[]>()];
+  const byItem = new Map<number, Value>();
+  const byPartition = new Map<string, Value[]>();
   for (const written of values) {
     if (!byItem.has(written.item)) byItem.set(written.item, written);
     const partition = partitionOf(plan.items[written.item]?.key ?? '');

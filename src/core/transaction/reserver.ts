@@ -55,8 +55,12 @@ export function reserve(
   const forMs = Math.min(Math.ceil(deadlineMs - out.now) + TAKEOVER_MS, RESERVED_MS_MAX);
   const type = 'transaction.reserve';
   const message = { type, reservation, forMs, groups: groups.toMessage() } as const;
-  const [open, answered, ready] = [new Set(cells.keys()), new Set<PeerId>(), new Set<PeerId>()];
-  let [hasOlder, hasMoved, isOver] = [false, false, false];
+  const open = new Set(cells.keys());
+  const answered = new Set<PeerId>();
+  const ready = new Set<PeerId>();
+  let hasOlder = false;
+  let hasMoved = false;
+  let isOver = false;
 
   /** The fewest cells that these peers have of any slot. */
   const leastOf = (peers: ReadonlySet<PeerId>): number =>
@@ -78,7 +82,8 @@ export function reserve(
       }
       return parts.after(hasMoved ? 0 : AGAIN_MS, () => ports.again());
     }
-    const [answerCount, neededCount] = [leastOf(answered), placement.majority];
+    const answerCount = leastOf(answered);
+    const neededCount = placement.majority;
     if (answerCount < neededCount) ports.onResult({ type: 'noMajority', answerCount, neededCount });
     else ports.onResult({ type: 'conflict', id: null, isMixed: false });
   };

@@ -105,7 +105,8 @@ export function readTransactions(
     keys.flatMap(key =>
       key?.startsWith(prefix) ? (parseText(key.slice(prefix.length)) ?? []) : [],
     );
-  const [damagedParts, lostCases] = [idsOf(PART_PREFIX), idsOf(CASE_PREFIX)];
+  const damagedParts = idsOf(PART_PREFIX);
+  const lostCases = idsOf(CASE_PREFIX);
   // A lost floor does no harm: the peer asks others about transactions that it would have known to be settled.
   const settledCount = lostKeys.filter(key => key?.startsWith(SETTLED_PREFIX)).length;
   const isAnyUnknown = lostKeys.length > damagedParts.length + lostCases.length + settledCount;

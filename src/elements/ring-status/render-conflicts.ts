@@ -128,7 +128,8 @@ function renderBase(conflict: Conflict, words: Words): TemplateResult | typeof n
 }
 
 function renderValue(conflict: Conflict, use: Choice, words: Words): TemplateResult {
-  const [value, rival] = [conflict[use], conflict[use === 'kept' ? 'other' : 'kept']];
+  const value = conflict[use];
+  const rival = conflict[use === 'kept' ? 'other' : 'kept'];
   if (value === undefined) return html`<p><em>${words.text('conflicts.deleted')}</em></p>`;
   if (conflict.kind !== 'row') return html`<p>${renderDifference(value, words, rival)}</p>`;
   const names = differingFields(conflict);
@@ -146,7 +147,8 @@ function differingFields({ fields, kept, other }: Conflict): readonly string[] {
 }
 
 function differences(row: Value | undefined, rival: Value | undefined): string[] {
-  const [one, other] = [fieldsOf(row), fieldsOf(rival)];
+  const one = fieldsOf(row);
+  const other = fieldsOf(rival);
   return [...new Set([...one.keys(), ...other.keys()])].filter(
     field => JSON.stringify(one.get(field)) !== JSON.stringify(other.get(field)),
   );
@@ -157,7 +159,8 @@ function renderFields(
   [row, rival]: readonly [Value, Value | undefined],
   words: Words,
 ): TemplateResult[] {
-  const [own, other] = [fieldsOf(row), fieldsOf(rival)];
+  const own = fieldsOf(row);
+  const other = fieldsOf(rival);
   return names.map(name => {
     const found = own.get(name);
     const value =

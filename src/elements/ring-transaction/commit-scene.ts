@@ -105,7 +105,8 @@ export function composeCommit({ trace, places }: SeenCommit, moment: SceneMoment
     actors,
     others,
     flights: (shown?.flights ?? []).flatMap(flight => {
-      const [from, to] = [byId.get(flight.from), byId.get(flight.to)];
+      const from = byId.get(flight.from);
+      const to = byId.get(flight.to);
       if (!shown || !from || !to) return [];
       const far = arrival(flight, shown, moment.progress);
       return far > 0 ? [flightShape({ ...flight, from, to }, shown.name, far)] : [];

@@ -100,7 +100,8 @@ function renderKept({
   mark,
 }: PeerShape): SVGTemplateResult | typeof nothing {
   if (keeps === null || mark === null) return nothing;
-  const [x, y] = [mark.centre.x - centre.x - mark.radius, mark.centre.y - centre.y - mark.radius];
+  const x = mark.centre.x - centre.x - mark.radius;
+  const y = mark.centre.y - centre.y - mark.radius;
   const side = show(2 * mark.radius);
   return svg`<rect class="kept ${keeps}" part=${keeps === 'replicas' ? 'owner' : 'standby'}
     x=${show(x)} y=${show(y)} width=${side} height=${side} rx="1.5"></rect>`;

@@ -113,7 +113,8 @@ export class HeadRow<Head extends Claim> {
     options: TransactionOptions = {},
   ): Promise<Stamped<Head, Result>> {
     const drafts = new Map<string, Result>();
-    let [isUnsure, isFencing] = [false, false];
+    let isUnsure = false;
+    let isFencing = false;
     for (let tries = 0; ; tries++) {
       const version = tries === 0 ? known.version : undefined;
       const draftCount = drafts.size;

@@ -102,7 +102,8 @@ class RingTime implements SharedTime {
   }
 
   now(): number {
-    const [wallMs, nowMs] = [this.#environment.wallMs(), this.#environment.now()];
+    const wallMs = this.#environment.wallMs();
+    const nowMs = this.#environment.now();
     const jumpMs = wallMs - nowMs - this.#anchorMs;
     this.#anchorMs += jumpMs;
     if (Math.abs(jumpMs) > JUMP_MS) {
@@ -110,7 +111,8 @@ class RingTime implements SharedTime {
       this.#poll.onJump(Math.round(jumpMs));
       this.#bePatient();
     }
-    const [peer, last] = [this.#peer, this.#reviewed];
+    const peer = this.#peer;
+    const last = this.#reviewed;
     const isKnown = last?.peer === peer && last.revision === (peer?.roster.revision ?? 0);
     if (!isKnown || nowMs - last.atMs >= REVIEW_MS) this.#review();
     return wallMs + this.#offsetMs;
@@ -197,7 +199,8 @@ class RingTime implements SharedTime {
 
   /** Asks for the votes that are missing, and takes their median if the rest cannot change it or cannot be had. */
   #review(): void {
-    const [peer, poll] = [this.#peer, this.#poll];
+    const peer = this.#peer;
+    const poll = this.#poll;
     this.#reviewed = { peer, revision: peer?.roster.revision ?? 0, atMs: this.#environment.now() };
     poll.refresh(peer);
     const { votes } = poll;
@@ -211,7 +214,8 @@ class RingTime implements SharedTime {
     const isConclusive = hasMajority || (knowsVoters && !poll.isWaiting && !mayBeSettled);
     this.#isConfirmed = isConclusive && agreeing >= 2;
     if (!isConclusive) return void (this.#doubt ??= new Deferred());
-    const [doubt, stepMs] = [this.#doubt, offsetMs - this.#offsetMs];
+    const doubt = this.#doubt;
+    const stepMs = offsetMs - this.#offsetMs;
     this.#doubt = null;
     this.#offsetMs = offsetMs;
     doubt?.reach();

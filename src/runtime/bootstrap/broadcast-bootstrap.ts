@@ -272,7 +272,8 @@ export class BroadcastBootstrap implements TabsBootstrap {
 
   /** Connects to a page; gives up as soon as it is no longer a member, because it will not answer then. */
   async #connect(page: string, signal: AbortSignal): Promise<Link> {
-    const [over, settled] = [new AbortController(), new AbortController()];
+    const over = new AbortController();
+    const settled = new AbortController();
     void this.#locks?.whenOver('member', page, settled.signal).then(
       () => over.abort(),
       () => undefined, // It has answered, or there are no locks: then the timeout decides.

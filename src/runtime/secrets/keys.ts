@@ -28,7 +28,8 @@ export function idOf(root: Uint8Array): string {
 }
 
 export function vaultKeysOf(root: Uint8Array, earlier: readonly Uint8Array[]): Required<VaultKeys> {
-  const [token, key] = [derive(root, 'vault token'), derive(root, 'vault key')];
+  const token = derive(root, 'vault token');
+  const key = derive(root, 'vault key');
   return { token, key, roots: [...earlier, root] };
 }
 

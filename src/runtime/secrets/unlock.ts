@@ -43,7 +43,8 @@ export async function unlock(
   const { environment, connect } = lock;
   if (!connect) throw secretUnknown('its first use in a browser needs the option signaling');
   const roots = await readRoots(closed, { environment, connect }, givenUp);
-  const [first, last] = [roots[0], roots.at(-1)];
+  const first = roots[0];
+  const last = roots.at(-1);
   if (!first || !last || nameOf(first) !== closed.network || idOf(last) !== closed.keyId) {
     throw secretUnknown("the vault does not show that it follows the network's first secret");
   }
@@ -59,7 +60,8 @@ export async function remember(closed: ClosedNetwork, lock: Lock): Promise<void>
   const sealed = await cipherOf(closed, lock).sealBlob(encode(roots));
   // Checked only now, because another tab may have gone on to a later key meanwhile.
   if (standingOf(closed, memory) === 'superseded') throw secretChanged();
-  const [ids, current] = [roots.map(idOf), memory.remembered?.ids.at(-1)];
+  const ids = roots.map(idOf);
+  const current = memory.remembered?.ids.at(-1);
   if (current && !ids.includes(current)) {
     throw secretUnknown(
       'the vault does not show that it follows the one that this browser has used',

@@ -47,7 +47,8 @@ export function decodeBlock(number: number, stored: unknown): BlockRow[] | null 
   if (!Array.isArray(list)) return null;
   const rows: BlockRow[] = [];
   for (let i = 0; i < list.length; i += 2) {
-    const [key, length] = [list[i] as unknown, list[i + 1] as unknown];
+    const key = list[i] as unknown;
+    const length = list[i + 1] as unknown;
     if (typeof key !== 'string' || typeof length !== 'number') return null;
     rows.push([key, stored.subarray(at, (at += length))]);
   }
@@ -125,14 +126,17 @@ export class Blocks {
       else this.#numbers.delete(key);
     }
     rows.sort(([a], [b]) => (a < b ? -1 : 1));
-    let [from, bytes] = [0, 0];
+    let from = 0;
+    let bytes = 0;
     for (const [i, row] of rows.entries()) {
       bytes += bytesOf(row);
       if (bytes < this.#blockBytes && i < rows.length - 1) continue;
-      const [key, block] = [this.#next, rows.slice(from, i + 1)];
+      const key = this.#next;
+      const block = rows.slice(from, i + 1);
       this.add(key, block);
       requests.push({ type: 'put', table: BLOCKS, key, value: encodeBlock(key, block) });
-      [from, bytes] = [i + 1, 0];
+      from = i + 1;
+      bytes = 0;
     }
     return requests;
   }

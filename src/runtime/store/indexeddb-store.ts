@@ -367,7 +367,9 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
 
   /** Compacts the journal, in portions between other writes. */
   async #fold(): Promise<void> {
-    const [journal, writes, database] = [this.#journal, this.#writes, this.#database];
+    const journal = this.#journal;
+    const writes = this.#writes;
+    const database = this.#database;
     if (!journal?.isFilled || !writes || !database || this.#folding === journal) return;
     this.#folding = journal;
     journal.fold();
@@ -423,7 +425,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
     try {
       const isFlush = isStrict && this.#isFlushDue;
       // The reserve adds no record to the journal, so only the incarnation can fence it.
-      const [ownedAtMs, beganAtMs] = [group.reserve ? 0 : this.#ownedAtMs, Date.now()];
+      const ownedAtMs = group.reserve ? 0 : this.#ownedAtMs;
+      const beganAtMs = Date.now();
       await withinDeadline('writing', writeGroup({ ...group, isFlush, ownedAtMs }));
       this.#ownedAtMs = beganAtMs;
       this.#reclaimer.onWritten();

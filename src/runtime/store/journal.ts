@@ -229,7 +229,8 @@ export class Journal {
       bytes += row[1].length + (row[2] instanceof Uint8Array ? row[2].length : 0);
       if (bytes < RECORD_BYTES_MAX) continue;
       requests.push(this.#add(rows));
-      [rows, bytes] = [[], 0];
+      rows = [];
+      bytes = 0;
     }
     // A record without rows is written for its number.
     if (rows.length > 0 || requests.length > 0 || this.#portion) requests.push(this.#add(rows));

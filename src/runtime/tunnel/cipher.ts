@@ -36,7 +36,8 @@ export class KeyExchange {
     }
     const salt = hexToBytes(side === 'caller' ? own + other : other + own);
     const keys = hkdf(sha256, shared, salt, LABEL, 2 * KEY_BYTES);
-    const [ofCaller, ofCalled] = [keys.subarray(0, KEY_BYTES), keys.subarray(KEY_BYTES)];
+    const ofCaller = keys.subarray(0, KEY_BYTES);
+    const ofCalled = keys.subarray(KEY_BYTES);
     const sealing = counted(side === 'caller' ? ofCaller : ofCalled);
     const opening = counted(side === 'caller' ? ofCalled : ofCaller);
     return {

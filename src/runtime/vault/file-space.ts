@@ -46,10 +46,8 @@ export class FileSpace implements VaultFiles {
     const answers: Promise<Done>[] = [];
     const begin = async (): Promise<void> => {
       for (let at = 0; at < bytes.length;) {
-        const [some, part] = [
-          bytes.subarray(at, at + this.#partBytes(PUT_BYTES_MIN)),
-          { at, total: bytes.length },
-        ];
+        const some = bytes.subarray(at, at + this.#partBytes(PUT_BYTES_MIN));
+        const part = { at, total: bytes.length };
         const request = { name, bytes: some, ...(some.length < bytes.length && { part }) };
         answers.push((await this.#begin(some.length, { type: 'putPiece', ...request })).answer);
         at += some.length;

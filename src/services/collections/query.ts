@@ -67,7 +67,8 @@ export class Query<Row> extends Handle {
    */
   async page(options: PageOptions = {}): Promise<Page<Row>> {
     reportIfInside(this.#ports.context, options);
-    const [size, { after }] = [readSize(options.size), options];
+    const size = readSize(options.size);
+    const { after } = options;
     if (after === null) return { rows: [], end: null };
     const { rows, end, isLocal } = await this.#find({ size, after }, options);
     return { rows: rows as readonly Row[], end, ...(isLocal && { isLocal }) };

@@ -39,7 +39,8 @@ export class TransactionQuery<Row> {
 
   /** Reads one page of rows. Its cursors are the same as those of the query outside a transaction. */
   async page(options: Pick<PageOptions, 'size' | 'after'> = {}): Promise<Page<Row>> {
-    const [size, { after }] = [readSize(options.size), options];
+    const size = readSize(options.size);
+    const { after } = options;
     if (after === null) return { rows: [], end: null };
     const { rows, end } = await this.#find({ size, after }, size + 1);
     return { rows: rows as readonly Row[], end };

@@ -97,7 +97,9 @@ export class SharedFiles {
     reporterOf(this.#ring.environment, this.#callbacks.onError).reportError(error);
 
   async #open(formerClosed: Promise<void> | undefined): Promise<FilesParts> {
-    const [ring, onError, { signal, settings }] = [this.#ring, this.#reportError, this];
+    const ring = this.#ring;
+    const onError = this.#reportError;
+    const { signal, settings } = this;
     await formerClosed;
     const disk = (this.#disk = settings.disk ?? (await openDisk(ring, { ...settings, onError })));
     onAbort(disk.signal, () => void this.close());

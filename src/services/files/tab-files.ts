@@ -100,7 +100,8 @@ export class TabFiles extends Resource implements api.Files {
   }
 
   async blob(id: api.FileId, options: api.BlobOptions = {}): Promise<Blob> {
-    const [range, { type = '' }] = [rangeOf(options), options];
+    const range = rangeOf(options);
+    const { type = '' } = options;
     checks.optional('string', { type });
     return this.#using(id, options, fetch => blobOf(fetch, range, type));
   }

@@ -33,7 +33,8 @@ export class UnsentFiles implements Unsent {
 
   set(count: number, isSending: boolean): void {
     const isOpen = !this.#signal.aborted;
-    [this.count, this.#isSending] = [isOpen ? count : 0, isOpen && isSending];
+    this.count = isOpen ? count : 0;
+    this.#isSending = isOpen && isSending;
     this.#listeners.emit();
     writesOf(this.#ring)?.onFiles?.();
   }

@@ -250,7 +250,8 @@ export class TabManager extends Resource implements Manager {
     this.#runtime.onFailure(error);
     const loop = this.#loops.find(name);
     if (!loop) return;
-    const [id, atMs] = [randomName(environment), this.#runtime.time.now()];
+    const id = randomName(environment);
+    const atMs = this.#runtime.time.now();
     const text = clip(`the action failed: ${messageOf(error)}`);
     const value = loop.samples.at(-1)?.value ?? 0;
     const entry = { id, loop: name, kind: 'failure', atMs, value, text, tab } as const;

@@ -85,7 +85,9 @@ export class ObjectController<T extends AnyObject>
     const object = space && target ? space.get(target) : null;
     if (object !== this.#object) {
       this.#unwatch();
-      [this.#object, this.#view, this.#fault] = [object, undefined, undefined];
+      this.#object = object;
+      this.#view = undefined;
+      this.#fault = undefined;
     }
     // Lit also updates a disconnected element. A watch that began then would never end.
     if (!space || !object || !this.#isConnected) return;

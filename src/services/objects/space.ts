@@ -169,7 +169,8 @@ class RingSpace extends Resource implements Api.Space {
   async create(target: Target, options: Api.CreateOptions = {}): Promise<void> {
     reportOutsideWrite('space.create');
     await this.#track(options, async () => {
-      const [tab, ref] = [this.#open, refOf(target)];
+      const tab = this.#open;
+      const ref = refOf(target);
       const { isStanding } = tab.classes.get(ref.type);
       const wait = sharedDeadline(tab.environment, checkWait(options));
       await this.#callers.host(

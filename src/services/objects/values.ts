@@ -40,11 +40,13 @@ export function isSame(a: unknown, b: unknown, isOrdered = false): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || !a || !b) return a === b;
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
   if (Array.isArray(a) || a instanceof Uint8Array) {
-    const [first, second] = [a as unknown[], b as unknown[]];
+    const first = a as unknown[];
+    const second = b as unknown[];
     const isEqual = (item: unknown, i: number): boolean => isSame(item, second[i], isOrdered);
     return first.length === second.length && first.every(isEqual);
   }
-  const [names, others] = [Object.keys(a), Object.keys(b)];
+  const names = Object.keys(a);
+  const others = Object.keys(b);
   if (names.length !== others.length) return false;
   return names.every(
     (name, i) =>

@@ -74,7 +74,8 @@ export class Mirror {
    */
   static async read(ring: Tabring, partition: string, options: CallOptions): Promise<Mirror> {
     const { signal, timeoutMs = READ_TIMEOUT_MS } = options;
-    const [first, left] = [new Deferred<readonly ObservedRowChange[]>(), leaveSignal(ring)];
+    const first = new Deferred<readonly ObservedRowChange[]>();
+    const left = leaveSignal(ring);
     const stops = [
       ring.partition(partition).observe({}, changes => first.reach(changes)),
       onAbort(left, () => first.fail(left.reason)),

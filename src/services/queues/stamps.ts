@@ -17,7 +17,8 @@ export interface Stamped {
 
 /** The time for a new message. */
 export function stamp(ring: Tabring): { atMs: number; guessedMs: number | undefined } {
-  const [time, { environment }] = [sharedTime(ring), ring];
+  const time = sharedTime(ring);
+  const { environment } = ring;
   if (time.isConfirmed) return { atMs: Math.round(time.now()), guessedMs: undefined };
   return { atMs: Math.round(environment.wallMs()), guessedMs: environment.now() };
 }

@@ -109,10 +109,14 @@ export function encodePacket(packet: Packet): Uint8Array<ArrayBuffer> {
 export function decodePacket(bytes: Uint8Array): Packet | null {
   const input = new Cursor(bytes);
   if (input.uint(1) !== PACKET_TAG) return null;
-  const [epoch, sequence, sentMs] = [input.uint(4), input.uint(4), input.time()];
+  const epoch = input.uint(4);
+  const sequence = input.uint(4);
+  const sentMs = input.time();
   const audio: EncodedAudio[] = [];
   for (let count = input.uint(1); count > 0; count--) {
-    const [number, captureMs, channels] = [input.uint(4), input.time(), input.uint(1)];
+    const number = input.uint(4);
+    const captureMs = input.time();
+    const channels = input.uint(1);
     if (channels !== 1 && channels !== 2) return null;
     audio.push({ kind: 'audio', epoch, number, captureMs, channels, data: input.bytes(2) });
   }
@@ -123,7 +127,9 @@ export function decodePacket(bytes: Uint8Array): Packet | null {
 }
 
 function decodeVideo(input: Cursor, epoch: number): EncodedVideo | null {
-  const [number, captureMs, layer] = [input.uint(4), input.time(), input.uint(1)];
+  const number = input.uint(4);
+  const captureMs = input.time();
+  const layer = input.uint(1);
   const config = layer === KEY ? decodeConfig(input) : null;
   const dependsOn = layer === KEY ? null : input.uint(4);
   const data = input.bytes(4);
@@ -135,7 +141,8 @@ function decodeVideo(input: Cursor, epoch: number): EncodedVideo | null {
 }
 
 function decodeConfig(input: Cursor): VideoConfig | null {
-  const [width, height] = [input.uint(2), input.uint(2)];
+  const width = input.uint(2);
+  const height = input.uint(2);
   const codec = String.fromCharCode(...input.bytes(1));
   return width > 0 && height > 0 && CODEC_PATTERN.test(codec) ? { codec, width, height } : null;
 }

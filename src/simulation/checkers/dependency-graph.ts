@@ -88,7 +88,8 @@ export class DependencyGraph {
     const isOf = kindsOf(kinds);
     const { order, low, isOpen, cursor } = this.#marks();
     const knots: number[][] = [];
-    const [open, path]: [number[], number[]] = [[], []];
+    const open: number[] = [];
+    const path: number[] = [];
     let count = 0;
     const enter = (node: number) => {
       order[node] = low[node] = ++count;
@@ -204,7 +205,9 @@ export class DependencyGraph {
   #marks(): Marks {
     const size = this.#out.length;
     if (this.#kept?.order.length === size) return this.#kept;
-    const [order, low, cursor] = [new Int32Array(size), new Int32Array(size), new Int32Array(size)];
+    const order = new Int32Array(size);
+    const low = new Int32Array(size);
+    const cursor = new Int32Array(size);
     this.#kept = { order, low, cursor, isOpen: new Uint8Array(size) };
     return this.#kept;
   }

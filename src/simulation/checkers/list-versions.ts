@@ -155,7 +155,8 @@ export class ListVersions {
   }
 
   #checkOrder(): void {
-    const [order, key] = [this.#order, this.#key];
+    const order = this.#order;
+    const key = this.#key;
     order.forEach((element, i) => {
       if (!this.#positions.has(element)) this.#positions.set(element, i);
       else if (this.#isOrdered) {
@@ -238,7 +239,8 @@ export class ListVersions {
       const positions = appended.map(element => this.#positions.get(element) ?? Infinity);
       const turned = positions.findIndex((position, i) => position < (positions[i - 1] ?? -1));
       if (turned > 0) {
-        const [before, after] = [appended[turned - 1], appended[turned]];
+        const before = appended[turned - 1];
+        const after = appended[turned];
         const isLost = positions[turned - 1] === Infinity;
         const reader = this.#firstReader(positions[turned] ?? 0);
         const text = `${this.#name(transaction)} appended ${before} and then ${after} to "${this.#key}", but ${this.#name(reader)} read ${after} ${isLost ? 'without' : 'before'} ${before}`;

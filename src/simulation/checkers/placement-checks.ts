@@ -55,10 +55,8 @@ export class PlacementCheck {
       traits.isHost === true && traits.browser === this.#host;
     const others = owners.filter(owner => !isHost(owner));
     const isAlone = [...this.#cards.values()].every(isHost);
-    const [count, due] = [
-      owners.length - others.length,
-      Math.ceil(owners.length / (isAlone ? 1 : 2)),
-    ];
+    const count = owners.length - others.length;
+    const due = Math.ceil(owners.length / (isAlone ? 1 : 2));
     if (count !== due) return `the host owns ${count} cells, expected ${due}`;
     if (owners.length % 2 === 0 && others.some(({ ref }) => ref.peer === seniorOf(view))) {
       return 'the host is not the senior';
@@ -100,7 +98,8 @@ export class PlacementCheck {
   }
 
   #rules(owners: readonly Card[]): string | null {
-    const [memberCount, visitorCount] = [this.#members.length, this.#onProbation.length];
+    const memberCount = this.#members.length;
+    const visitorCount = this.#onProbation.length;
     const visitors = owners.filter(({ traits }) => traits.role === 'probation');
     if (memberCount === 0) return unevenness(browsersIn(owners), visitorCount);
     const half = Math.floor(owners.length / 2);

@@ -79,7 +79,8 @@ function longestGapMs(operations: readonly Recorded[], fromMs: number, untilMs: 
   let mostMs = 0;
   let next = 0;
   for (let i = 1; i < bounds.length; i++) {
-    const [beganMs = 0, endedMs = 0] = [bounds[i - 1], bounds[i]];
+    const beganMs = bounds[i - 1] ?? 0;
+    const endedMs = bounds[i] ?? 0;
     while ((failures[next] ?? Infinity) < beganMs) next += 1;
     if ((failures[next] ?? Infinity) < endedMs) mostMs = Math.max(mostMs, endedMs - beganMs);
   }

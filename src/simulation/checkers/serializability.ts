@@ -184,7 +184,8 @@ function describeCycle(cycle: readonly Dependency[], history: ListHistory): stri
 }
 
 function describeReason({ from, to, kind, key, element }: Dependency, history: ListHistory) {
-  const [before, after] = [history.transaction(from), history.transaction(to)];
+  const before = history.transaction(from);
+  const after = history.transaction(to);
   const list = JSON.stringify(key);
   switch (kind) {
     case 'ww':
@@ -194,7 +195,8 @@ function describeReason({ from, to, kind, key, element }: Dependency, history: L
     case 'rw':
       return `${before.id} read ${list} without ${element}, which ${after.id} appended`;
     case 'realtime': {
-      const [endedMs, beganMs] = [returnOf(before), after.invokedMs];
+      const endedMs = returnOf(before);
+      const beganMs = after.invokedMs;
       return `it had returned (${round(endedMs)} ms) when ${after.id} began (${round(beganMs)} ms)`;
     }
   }

@@ -83,7 +83,8 @@ export class EventQueue<T> {
   }
 
   #grow(): void {
-    const [times, orders] = [this.#times, this.#orders];
+    const times = this.#times;
+    const orders = this.#orders;
     this.#times = new Float64Array(2 * times.length);
     this.#orders = new Float64Array(2 * orders.length);
     this.#times.set(times);

@@ -69,7 +69,8 @@ export class Holders {
 
   /** The holder in the browser and lineage of the run; null if there is none, or the run takes no part. */
   holderOf(run: PeerRun): PeerId | null {
-    const [browser, lineage] = [this.#browserOf(run), lineageOfRun(run)];
+    const browser = this.#browserOf(run);
+    const lineage = lineageOfRun(run);
     if (!browser || lineage === null) return null;
     return verdictOf(lineage, this.#seats(browser), browser.named).holder;
   }

@@ -262,7 +262,8 @@ export class LinkLayer {
 
   #refresh(link: Link): void {
     const wasCut = link.toA.isCut || link.toB.isCut;
-    const [a, b] = [addressOf(link.a), addressOf(link.b)];
+    const a = addressOf(link.a);
+    const b = addressOf(link.b);
     const isDead = link.isLost || (!link.isTunnel && this.#world.needsTunnel(link.a, link.b));
     link.toA.isCut = isDead || this.#network.isCut(b, a);
     link.toB.isCut = isDead || this.#network.isCut(a, b);

@@ -156,7 +156,8 @@ export class Network {
   /** Whether a new link between these two could open now. */
   canOpen(a: Node, b: Node): boolean {
     if (a.runner === b || b.runner === a) return true;
-    const [from, to] = [addressOf(a), addressOf(b)];
+    const from = addressOf(a);
+    const to = addressOf(b);
     return !this.isCut(from, to) && !this.isCut(to, from) && this.canLink(a, b);
   }
 

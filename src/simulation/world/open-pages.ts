@@ -95,7 +95,8 @@ export class OpenPages {
 
   /** The page continues with another peer, and runs its former one beside it. */
   move(from: SimulatedPeer, to: SimulatedPeer): void {
-    const [page, options] = [this.#byHost.get(from), this.#options.get(from)];
+    const page = this.#byHost.get(from);
+    const options = this.#options.get(from);
     if (!page || !options) return;
     this.#byHost.delete(from);
     this.#byHost.set(to, page);

@@ -54,7 +54,8 @@ export class PeerClocks {
   /** The virtual time until a timer fires that the peer sets now. */
   waitMs(peer: PeerId, delayMs: number): number {
     const soonMs = delayMs > 0 ? Math.max(delayMs / this.rateOf(peer), TIMER_MS_MIN) : 0;
-    const [nowMs, grainMs] = [this.#now(), this.#grains.get(peer)];
+    const nowMs = this.#now();
+    const grainMs = this.#grains.get(peer);
     return grainMs ? Math.ceil((nowMs + soonMs) / grainMs) * grainMs - nowMs : soonMs;
   }
 }

@@ -31,7 +31,8 @@ export class SimulatedTunnels {
   /** Whether WebRTC between the two is blocked. */
   areNeeded(a: PeerRun, b: PeerRun): boolean {
     if (this.#blocked.size === 0) return false;
-    const [one, other] = [browserOf(a), browserOf(b)];
+    const one = browserOf(a);
+    const other = browserOf(b);
     return one !== other && (this.#blocked.has(one) || this.#blocked.has(other));
   }
 

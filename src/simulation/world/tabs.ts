@@ -73,7 +73,8 @@ export class Tabs {
   /** `beside`: the peer that the same tab ran before. For `joinsRest` see `Network.place`. */
   add(options: PeerOptions, beside?: SimulatedPeer, { joinsRest = false } = {}): SimulatedPeer {
     const { network, isOneBrowser, now } = this.#world;
-    const [id, number] = [this.nextId, this.#nextNumber++];
+    const id = this.nextId;
+    const number = this.#nextNumber++;
     const { clockOffsetMs, isPhone, ...others } = options;
     const rest = { ...(isPhone && { isLasting: false, isReliable: false }), ...others };
     const { store = new SimulatedStore(), position: _, role = 'member', ...given } = rest;

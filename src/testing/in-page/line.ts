@@ -73,7 +73,8 @@ export function applyLine(next: Line): void {
 
   function wrap(channel: RTCDataChannel, queue: Set<() => void>): RTCDataChannel {
     const isDirect = (): boolean => line.delayMs === 0 && queue.size === 0;
-    const [send, close] = [channel.send.bind(channel), channel.close.bind(channel)];
+    const send = channel.send.bind(channel);
+    const close = channel.close.bind(channel);
     channel.send = (data: unknown): void => {
       if (isDirect() || channel.readyState !== 'open') return send(data as string);
       const copy = ArrayBuffer.isView(data)

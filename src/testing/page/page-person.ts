@@ -117,7 +117,8 @@ export class PagePerson implements Person {
   }
 
   async lock(options: LockOptions = {}): Promise<void> {
-    const [{ simulation }, checked] = [this.#world, checkLock(this, options)];
+    const { simulation } = this.#world;
+    const checked = checkLock(this, options);
     for (const ring of this.#openRings) simulation.lock(ring, checked);
     if (checked.runsForMs === Infinity) return;
     this.isStopped = true;

@@ -35,8 +35,8 @@ export const attachmentGuardsArea: Area = {
     },
     [`${GATEWAY}/quota.ts`]: {
       'uploads-reserve-nothing': {
-        source: `[usage ?? NO_USAGE, bytesOf(others)]`,
-        replacement: `[usage ?? NO_USAGE, 0]`,
+        source: `reservedBytes = bytesOf(others)`,
+        replacement: `reservedBytes = 0`,
         why: 'A client fills the disks with uploads that no row gets.',
       },
       'newcomer-has-own-quota': {

@@ -16,8 +16,8 @@ export const tunnelsArea: Area = {
         why: 'The server can drop, repeat and reorder frames unnoticed.',
       },
       'tunnel-has-one-key': {
-        source: `keys.subarray(KEY_BYTES)]`,
-        replacement: `keys.subarray(0, KEY_BYTES)]`,
+        source: `ofCalled = keys.subarray(KEY_BYTES)`,
+        replacement: `ofCalled = keys.subarray(0, KEY_BYTES)`,
         why: 'Both directions use each nonce, and a page accepts its own frames.',
       },
     },

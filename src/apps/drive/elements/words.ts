@@ -21,7 +21,8 @@ const FILE_PROBLEMS: Readonly<Partial<Record<FilesErrorCode, string>>> = {
 /** A number of bytes for people, such as `1.5 MB`. Its space does not break. */
 export function formatSize(bytes: number): string {
   if (bytes < 1_000) return count(bytes, 'byte').replace(' ', '\u00a0');
-  let [value, unit] = [bytes / 1_000, 0];
+  let value = bytes / 1_000;
+  let unit = 0;
   for (; value >= 999.5 && unit < UNITS.length - 1; unit++) value /= 1_000;
   return `${value.toLocaleString(undefined, { maximumFractionDigits: value < 10 ? 1 : 0 })}\u00a0${UNITS[unit]}`;
 }

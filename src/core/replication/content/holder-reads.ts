@@ -156,7 +156,8 @@ export class HolderReads {
 
   #getOwn(key: string, timeoutMs: number, onResult: OnResult, out: ReplicaOut): void {
     this.#withStandby({ key, timeoutMs, onResult }, out, (leftMs, end) => {
-      const [vault, deadlineMs] = [this.#vaultFor(key), out.now + leftMs];
+      const vault = this.#vaultFor(key);
+      const deadlineMs = out.now + leftMs;
       const askAny = (): void =>
         this.#register.getLocal(key, Math.max(0, deadlineMs - out.now), end, out);
       if (!vault) return askAny();
@@ -173,7 +174,8 @@ export class HolderReads {
     out: ReplicaOut,
   ): void {
     this.#withStandby({ key: query.partition, timeoutMs, onResult }, out, (leftMs, end) => {
-      const [vault, deadlineMs] = [this.#vaultFor(query.partition), out.now + leftMs];
+      const vault = this.#vaultFor(query.partition);
+      const deadlineMs = out.now + leftMs;
       const askAny = (): void =>
         this.#partitions.readRange(query, Math.max(0, deadlineMs - out.now), end, out);
       if (!vault) return askAny();
@@ -198,7 +200,8 @@ export class HolderReads {
     out: ReplicaOut,
     read: (leftMs: number, end: (result: Result) => void) => void,
   ): void {
-    const [slot, deadlineMs] = [this.#parts.placement.slotOf(key), out.now + timeoutMs];
+    const slot = this.#parts.placement.slotOf(key);
+    const deadlineMs = out.now + timeoutMs;
     let isDone = false;
     const end = (result: Result): void => {
       if (isDone) return;

@@ -28,7 +28,8 @@ export function haveOneRoot(one: RingTerms, other: RingTerms): boolean {
 
 /** Whether `winner` descends from a later restore of the same root than `loser`. */
 export function supersedes(winner: RingTerms, loser: RingTerms): boolean {
-  const [own, other] = [ancestryOf(winner), ancestryOf(loser)];
+  const own = ancestryOf(winner);
+  const other = ancestryOf(loser);
   if (!isSameNetwork(own.root, other.root) || own.restoredAtMs === other.restoredAtMs) return false;
   // A restore that knew of the other one is the later, whatever their clocks say.
   if (hasRetired(other, winner)) return false;

@@ -94,7 +94,8 @@ export class Gatherer {
       this.#jobCount += 1;
       this.#round(job, this.#allSlots, 1, out, () => {
         this.#jobCount -= 1;
-        const [{ copies, pending }, holders] = [job, this.#holders(job, missing)];
+        const { copies, pending } = job;
+        const holders = this.#holders(job, missing);
         const managers = this.#reachableManagers(pending);
         const running = [this.#parts.ring.self, ...this.#parts.ring.successors];
         const gathered = {

@@ -52,7 +52,8 @@ export class Histories {
     const { ring, roster, links } = this.#parts;
     const terms = ring.terms ?? ring.former;
     if (this.#own || !terms || roster.own.traits.role !== 'always-on') return;
-    const [{ peer }, lineage] = [ring.self, lineageOf(terms)];
+    const { peer } = ring.self;
+    const lineage = lineageOf(terms);
     const stored = this.#known.get(peer);
     const before = stored && isSameLineage(stored.lineage, lineage) ? stored : null;
     const runMs = Math.max(Math.floor(this.#parts.wallMs()), (before?.runMs ?? 0) + 1);
@@ -94,7 +95,8 @@ export class Histories {
     const isOurs = ({ lineage }: History): boolean =>
       !terms || isSameLineage(lineage, lineageOf(terms));
     for (const one of this.#known.values()) if (!isOurs(one)) this.#known.delete(one.peer);
-    let [rollback, isChanged]: [Rollback | null, boolean] = [null, false];
+    let rollback: Rollback | null = null;
+    let isChanged: boolean = false;
     for (const told of message.histories) {
       const known = this.#known.get(told.peer);
       if (told.peer === ring.self.peer || !isOurs(told)) continue;

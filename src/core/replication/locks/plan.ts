@@ -244,7 +244,8 @@ export function comparePriorities(
   b: { readonly id: TransactionId; readonly plan: Plan },
 ): number {
   if (a.plan.attempt !== b.plan.attempt) return a.plan.attempt - b.plan.attempt;
-  const [aText, bText] = [textOf(a.id), textOf(b.id)];
+  const aText = textOf(a.id);
+  const bText = textOf(b.id);
   const order = hash(aText, 0x811c9dc5) - hash(bText, 0x811c9dc5);
   if (order !== 0) return order;
   return aText === bText ? 0 : aText < bText ? -1 : 1;

@@ -119,7 +119,8 @@ export class ObservedCommits {
 
   /** The commit of the change, created if it is new. */
   #commitOf({ version }: KeyChange): Commit {
-    const [of, name] = [version.commit, commitNameOf(version)];
+    const of = version.commit;
+    const name = commitNameOf(version);
     const known = name === null ? undefined : this.#commits.get(name);
     if (known) return known;
     const commit: Commit = {

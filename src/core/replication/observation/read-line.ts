@@ -66,7 +66,8 @@ export class ReadLine {
 
   #start({ query, onResult }: LineRead, out: ReplicaOut): void {
     const startMs = out.now;
-    let [hasPlace, cancel] = [true, (): void => {}];
+    let hasPlace = true;
+    let cancel = (): void => {};
     const leave = (): void => {
       cancel();
       if (!hasPlace) return;

@@ -71,7 +71,8 @@ export class Capture {
     onPage: (page: Omit<SnapshotReadOk, 'type'>) => void,
   ): void {
     const held: (HeldItem & { readonly slot: number })[] = [];
-    let [bytes, hasMore] = [0, false];
+    let bytes = 0;
+    let hasMore = false;
     for (const item of this.#each(slots, after)) {
       hasMore = bytes >= bytesMax;
       if (hasMore) break;

@@ -211,7 +211,8 @@ export class Fences {
       const { digest = '', collected = 0 } = slots.get(slot) ?? {};
       return [digest, collected];
     });
-    const [capture, isMerging] = [job?.number ?? 0, nowMs - this.#mergeMs < MERGING_MS];
+    const capture = job?.number ?? 0;
+    const isMerging = nowMs - this.#mergeMs < MERGING_MS;
     const payload = { type: 'snapshot.cells', capture, groups, contents, isMerging } as const;
     this.#parts().router.answer({ ...to, payload });
   }

@@ -69,7 +69,8 @@ export class CopyStore {
     const names = new Set<string>();
     const keys = this.isEmpty ? Array.from(table.items.all(), one => one.item.key) : table.changed;
     for (const key of keys) {
-      const [bucket, own] = [bucketOf(key), `${STANDBY_PREFIX}item ${key}`];
+      const bucket = bucketOf(key);
+      const own = `${STANDBY_PREFIX}item ${key}`;
       for (const name of [bucket, own]) {
         if (this.#contents.get(name)?.has(key)) names.add(name);
         removeFrom(this.#contents, name, key);

@@ -73,7 +73,8 @@ export class Coverage {
     let completeMs = Infinity;
     for (let slot = 0; slot < placement.slotCount; slot++) {
       const view = slots.view(slot);
-      const [active, followed]: [number[], number[]] = [[], []];
+      const active: number[] = [];
+      const followed: number[] = [];
       this.#eachCell(slot, (cell, { askedMs }) => {
         if (!cell.isFrozen && isSameEpoch(cell.view, view)) active.push(askedMs);
         if (cell.fromMs <= fromMs) followed.push(askedMs);

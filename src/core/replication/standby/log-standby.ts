@@ -105,7 +105,8 @@ export class LogStandby {
 
   /** Decides whether the peer relies on the cache. `hasOwn`: its store has the data as well. */
   review({ isBlocked, hasOwn }: { isBlocked: boolean; hasOwn: boolean }, out: ReplicaOut): void {
-    const [{ roster, lineage }, { slots, placement }] = [this.#tools, this.#parts];
+    const { roster, lineage } = this.#tools;
+    const { slots, placement } = this.#parts;
     const { role, isInMemory } = roster.own.traits;
     this.hasMetVault ||= roster.linked.some(({ ref }) => isVaultPeer(ref.peer));
     const mayKeep = (role === 'member' || role === 'probation') && !isInMemory;
@@ -116,7 +117,8 @@ export class LogStandby {
     const isOver = this.#wantedMs + GRACE_MS <= out.now;
     this.isUsed = isWanted || (this.isRelied && !isOver);
     if (isWanted) this.#copies?.follow();
-    const [{ copy }, isFollowed] = [this, this.#isFollowed];
+    const { copy } = this;
+    const isFollowed = this.#isFollowed;
     if (isFollowed || (isBlocked && copy)) this.#followedMs = out.now;
     // A peer stores only the views in which it had a part. Without the others it could not tell that it misses a vault.
     if (isBlocked && copy && slots.size < placement.slotCount) {

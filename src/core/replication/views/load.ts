@@ -3,7 +3,8 @@ import type { ReplicaParts } from '../replica-parts.ts';
 
 /** How near this peer is to its storage limits, and how much of the network's data that stands for. */
 export function loadOf({ items, slots, placement, config }: ReplicaParts): Load {
-  let [slotCount, cellCount] = [0, 0];
+  let slotCount = 0;
+  let cellCount = 0;
   for (const alike of slots.alike()) {
     if (alike.cellCount > 0) slotCount += alike.slots.length;
     cellCount += alike.cellCount * alike.slots.length;

@@ -12,7 +12,8 @@ export class SharedPauses {
   /** The end of a pause that starts now: after 0.5 to 1.5 times `pauseMs`. */
   endMs(pauseMs: number, out: ReplicaOut): number {
     this.#endsMs = this.#endsMs.filter(ms => ms > out.now);
-    const [fromMs, toMs] = [out.now + 0.5 * pauseMs, out.now + 1.5 * pauseMs];
+    const fromMs = out.now + 0.5 * pauseMs;
+    const toMs = out.now + 1.5 * pauseMs;
     const known = this.#endsMs.find(ms => ms >= fromMs && ms <= toMs);
     if (known !== undefined) return known;
     const endMs = fromMs + pauseMs * out.random();

@@ -264,7 +264,8 @@ export class TurnClient {
     for (const group of asked.groups) {
       const states = group.map(peer => this.#stateOf(peer, asked));
       const countOf = (wanted: string): number => states.filter(one => one === wanted).length;
-      const [granted, waiting] = [countOf('granted'), countOf('waiting')];
+      const granted = countOf('granted');
+      const waiting = countOf('waiting');
       // Fewer cells cannot keep a rival from its majority. And without a majority, the reads report the real cause.
       if (granted + waiting < recoveryQuorum || group.length - countOf('away') < majority) {
         return this.end(request.name, 'expired');

@@ -122,7 +122,8 @@ export class TurnLine<T extends Entry> {
 }
 
 function conflicts(name: string, a: Omit<Entry, keyof Place>, b: Entry): boolean {
-  const [one, other] = [a.footprint.get(name), b.footprint.get(name)];
+  const one = a.footprint.get(name);
+  const other = b.footprint.get(name);
   if (!one || !other || (a.isOpen && b.isOpen)) return false;
   return writesInto(name, one, other) || writesInto(name, other, one);
 }

@@ -139,7 +139,8 @@ export class BrowserCopy implements LogCopies {
         const whole = (known: readonly Known[]): StoredCopy | undefined =>
           known.find(({ stored }) => !this.#damaged.has(stored.lastTag))?.stored;
         await this.#follower.advance(async () => whole(await this.#read()));
-        const [newest, own] = [this.#known?.[0]?.layout, this.#site.own()?.peer.lineages.own];
+        const newest = this.#known?.[0]?.layout;
+        const own = this.#site.own()?.peer.lineages.own;
         if (newest && own && isSame(newest.lineage, own)) await this.#follower.releaseSpent();
       } catch (error) {
         if (!(error instanceof TabringError)) throw error;

@@ -228,7 +228,8 @@ export class LogMemory implements VaultMemory {
     if (names) {
       const stored = await this.#keepOnlyBlobs(names, others, write);
       for (const name of names) {
-        const [key, bytes] = [KEYS.blob(name), steps.blobs.get(name)];
+        const key = KEYS.blob(name);
+        const bytes = steps.blobs.get(name);
         if (!bytes && !stored.has(key)) return true;
         if (bytes && !(stored.has(key) && this.#written.has(name))) {
           write.puts.set(key, alone(bytes));

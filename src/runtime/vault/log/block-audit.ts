@@ -47,7 +47,8 @@ export class BlockAudit {
   }
 
   get isDue(): boolean {
-    const [{ environment, memory }, { content, isStaged }] = [this.#site, this.#writer];
+    const { environment, memory } = this.#site;
+    const { content, isStaged } = this.#writer;
     if (this.#left.length > 0) return true;
     const hasBlocks = content.blocks.totals.storedBytes > 0;
     return hasBlocks && memory.isOnDisk && !isStaged && environment.now() >= this.#dueMs;

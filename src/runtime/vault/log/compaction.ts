@@ -114,7 +114,8 @@ export class Compaction {
   }
 
   get #isDue(): boolean {
-    const [{ head, content }, { environment }] = [this.#writer, this.#site];
+    const { head, content } = this.#writer;
+    const { environment } = this.#site;
     const isImporting =
       environment.now() < this.#importEndMs && this.#tailShare() < TAIL_SHARES.due;
     const slackBytes = isImporting ? SLACK_BYTES : this.#slackBytes;
@@ -177,7 +178,8 @@ export class Compaction {
   }
 
   async #foldSome(slots: readonly number[]): Promise<void> {
-    const [writer, { environment }] = [this.#writer, this.#site];
+    const writer = this.#writer;
+    const { environment } = this.#site;
     const { blocks } = writer.content;
     const endMs = environment.now() + STEP_MS;
     const done: Folded[] = [];
@@ -208,7 +210,8 @@ export class Compaction {
       (last, { number }) => Math.max(last, number),
       writer.head.compactsFrom,
     );
-    const [blocks, sealed]: [BlockRef[], SealedBlock[]] = [[], []];
+    const blocks: BlockRef[] = [];
+    const sealed: SealedBlock[] = [];
     for (const next of fold(writer.content.blocks.in(slot), tail)) {
       const one = Array.isArray(next) ? await sealBlock(writer.cipher, next) : next;
       blocks.push(one.ref);
@@ -235,7 +238,8 @@ export class Compaction {
   }
 
   async #copySome(): Promise<void> {
-    const [writer, pace] = [this.#writer, this.#pace];
+    const writer = this.#writer;
+    const pace = this.#pace;
     const bytes = Math.min(pace.windowBytes, COPY_BYTES_MAX);
     const describe = () => ({
       entries: writer.content.entriesBefore(writer.head.compactsFrom, bytes),

@@ -29,7 +29,8 @@ export async function followLog(
 ): Promise<Log | null> {
   const { mark } = site.memory;
   const steps = stepsOf(onProgress);
-  let [log, fault]: [Log | null, BlobFault | null] = [known, null];
+  let log: Log | null = known;
+  let fault: BlobFault | null = null;
   do {
     if (!log || !(await extend(site, ask, log, log === known ? onWrite : undefined))) {
       const content = await readAnew(site, ask, steps.records);

@@ -240,7 +240,8 @@ export class LogContent {
   }
 
   #applyBlocks(entry: Entry): void {
-    const [slot, named] = [Number(entry.key), parseSlotBlocks(valueOf(entry))];
+    const slot = Number(entry.key);
+    const named = parseSlotBlocks(valueOf(entry));
     if (!named) throw laterFormat();
     this.blocks.set(slot, named.blocks);
     this.unkept.hasOtherNames = true;

@@ -49,10 +49,8 @@ export function sourcesRecord(histories: readonly History[]): Change {
 
 /** By the peer of a generation, the first record whose run is listed. Generations that list all their runs are left out. */
 function unlistedOf({ content, head }: Log): Map<string, number> {
-  const [unlisted, runs] = [
-    new Map(parseSources(content.get('meta', UNLISTED_KEY))),
-    content.runs(),
-  ];
+  const unlisted = new Map(parseSources(content.get('meta', UNLISTED_KEY)));
+  const runs = content.runs();
   return head.incarnation > runs.length ? unlisted.set(head.peer, runs[0]?.first ?? 0) : unlisted;
 }
 
@@ -81,7 +79,9 @@ export function succeeds(log: Log, { generation, run, number }: Mark): boolean {
 
 /** The number of the last record of `log` whose state `other` contains too; null if there is none. */
 export function lastCommonRecord(log: Log, other: Log): number | null {
-  const [known, runs, sources] = [historyOf(other), runsOf(log), sourcesOf(log)];
+  const known = historyOf(other);
+  const runs = runsOf(log);
+  const sources = sourcesOf(log);
   const [run, last = 0] = runs.findLast(([id]) => known.has(id)) ?? [];
   if (run !== undefined) return Math.min(last, known.get(run) ?? 0);
   // The first run of a mended generation has only written down its sources.
@@ -92,7 +92,9 @@ export function lastCommonRecord(log: Log, other: Log): number | null {
 
 /** Whether `base` has all that the two have in common. An older state would bring back what one of them has deleted. */
 export function isLatestCommon(base: Log, logs: readonly [Log, Log]): boolean {
-  const [known, ours, theirs] = [historyOf(base), historyOf(logs[0]), historyOf(logs[1])];
+  const known = historyOf(base);
+  const ours = historyOf(logs[0]);
+  const theirs = historyOf(logs[1]);
   return [...ours].every(
     ([run, last]) => Math.min(last, theirs.get(run) ?? 0) <= (known.get(run) ?? 0),
   );

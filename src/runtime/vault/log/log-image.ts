@@ -28,7 +28,8 @@ export function bookkeepingOf({ content }: Log): StoreRecord[] {
 
 /** All items, with the deletions that are not forgotten yet. It unpacks one slot at a time. */
 export function* itemsOf({ content }: Log): Iterable<Item> {
-  const [entries, groups] = [content.entriesOf('items'), groupsOf(content)];
+  const entries = content.entriesOf('items');
+  const groups = groupsOf(content);
   for (const entry of entries) yield valueOf(entry) as Item;
   for (const group of groups) yield* group.decode();
 }

@@ -138,7 +138,8 @@ export class LogWriter {
     const isSame = JSON.stringify(head) === JSON.stringify(this.#sent.head);
     const entries = isSame ? own : [...own, entryOf('log', 'head', head)];
     const contents = contentsOf(entries);
-    const [records, answers]: [Uint8Array[], Promise<unknown>[]] = [[], []];
+    const records: Uint8Array[] = [];
+    const answers: Promise<unknown>[] = [];
     for (const [i, content] of contents.entries()) {
       const number = this.#sent.last + 1;
       const record = await this.cipher.seal(content, { number, previous: this.#sent.lastTag });

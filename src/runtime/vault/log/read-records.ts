@@ -38,7 +38,8 @@ export async function readRecords(
   { first, last }: Range,
   sources: RecordSources,
 ): Promise<LogContent> {
-  const [cipher, content] = [new RecordCipher(site), new LogContent()];
+  const cipher = new RecordCipher(site);
+  const content = new LogContent();
   content.last = first - 1;
   try {
     while (sources.usesCache && content.last + 1 < last) {
@@ -62,7 +63,9 @@ export async function fetchRecords(
   last: number,
   { fetch, onProgress, onWrite }: Omit<RecordSources, 'usesCache'>,
 ): Promise<void> {
-  const [cipher, { environment }, before] = [new RecordCipher(site), site, content.last];
+  const cipher = new RecordCipher(site);
+  const { environment } = site;
+  const before = content.last;
   for (let bytesMax = FETCH_BYTES; content.last < last;) {
     const askedMs = environment.now();
     const records = await fetch(content.last + 1, bytesMax);
@@ -82,7 +85,8 @@ export async function addRecords(
 ): Promise<void> {
   const opened = await cipher.open(records, content.last + 1);
   for (const [i, record] of records.entries()) {
-    const [piece, isFirst] = [opened[i], content.last < content.first];
+    const piece = opened[i];
+    const isFirst = content.last < content.first;
     if (!piece || !(isFirst || isSameBytes(previousTagOf(record), content.lastTag))) {
       throw unusable(`record ${content.last + 1} is damaged or out of order`);
     }

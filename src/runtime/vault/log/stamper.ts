@@ -25,7 +25,8 @@ export class Stamper {
     const items = changes.flatMap(({ table, value }) =>
       table === 'items' && value ? [value as Item] : [],
     );
-    const [voted, moved] = [this.#votedIn(changes), this.#movedAmong(items)];
+    const voted = this.#votedIn(changes);
+    const moved = this.#movedAmong(items);
     return changes.map(change => {
       const item = change.value as Item | undefined;
       if (change.table !== 'items' || !item?.value) return change;
@@ -80,7 +81,8 @@ export class Stamper {
     return ({ key, value }) => {
       const source = key.startsWith(PARTITION_PREFIX) ? sources.get(elementOf(key)) : undefined;
       if (source === undefined) return isMerge ? { born: NO_STAMP } : {};
-      const [from, to] = [kindOf(source, labels), kindOf(key, labels)];
+      const from = kindOf(source, labels);
+      const to = kindOf(key, labels);
       if (to.type !== 'row' || JSON.stringify(from) !== JSON.stringify(to)) {
         return { born: NO_STAMP };
       }

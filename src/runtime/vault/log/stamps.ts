@@ -82,7 +82,9 @@ export function dating(
   other: Log,
   stamps: (item: Item) => Stamps,
 ): DatedBranch['agesOf'] | null {
-  const [own, known, named] = [[...historyOf(log)], historyOf(other), runNamer(log)];
+  const own = [...historyOf(log)];
+  const known = historyOf(other);
+  const named = runNamer(log);
   const firstShared = own.findIndex(([run]) => known.has(run));
   if (firstShared < 0) return null;
   // The other log may have forgotten the runs before the first that both list, but none after it.

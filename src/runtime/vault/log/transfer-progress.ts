@@ -33,7 +33,8 @@ export class TransferProgress {
     const nowMs = this.#clock.now();
     const isDue = share === null || nowMs >= this.#reportedMs + REPORT_MS;
     if (!isDue || share === this.share) return;
-    [this.share, this.#reportedMs] = [share, nowMs];
+    this.share = share;
+    this.#reportedMs = nowMs;
     this.#onChanged();
   };
 }

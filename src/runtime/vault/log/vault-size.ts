@@ -46,9 +46,11 @@ function loggedBytes({ bytes, valueCount }: Pick<BlockTotals, 'bytes' | 'valueCo
 function ratioOf(items: ItemTable): number {
   const slots = [...items.slots()];
   const step = Math.ceil(slots.length / SAMPLE.slotCount);
-  let [logged, stored] = [1, 1];
+  let logged = 1;
+  let stored = 1;
   for (const slot of slots.filter((_, i) => i % step === 0)) {
-    const [taken, before]: [Item[], number] = [[], logged];
+    const taken: Item[] = [];
+    const before: number = logged;
     for (const item of items.in(slot)) {
       if (logged - before >= SAMPLE.bytes) break;
       logged += itemBytes(item) + ITEM_BYTES;

@@ -89,7 +89,8 @@ export async function judgeLog(
   const { mark } = site.memory;
   // The cache can hide that the server has lost a block, so it does not decide whether a log is fine after all.
   const options = { checksMark: false, onProgress, ...(order && { usesCache: false }) } as const;
-  let [log, error]: [Log | null, TabringError | null] = [null, null];
+  let log: Log | null = null;
+  let error: TabringError | null = null;
   const revived = order?.type === 'rekey' && order.revived;
   // A superseded log must not get into the cache.
   const reader = revived
@@ -262,7 +263,8 @@ class Judge {
 
   /** The last common state of the two, from whichever still has it. */
   async #baseOf(server: Source, copy: Source): Promise<Branch | null> {
-    const [ours, theirs] = [copy.log, server.log];
+    const ours = copy.log;
+    const theirs = server.log;
     const { compareRoots, NO_DATA } = this.#core;
     const apart = compareRoots(server.side, copy.side) === 0 ? null : NO_DATA;
     if (!ours || !theirs) return apart;

@@ -100,7 +100,8 @@ export class SignalingServer {
     const page = { id: newPageId(), token: newShardSecret(this.#network) };
     const query = `key=peerjs&id=${page.id}&token=${page.token}`;
     const socket = new WebSocket(`${this.#url.replace(/^http/, 'ws')}/peerjs?${query}`);
-    const [opened, closed] = [new Deferred<void>(), new Deferred<void>()];
+    const opened = new Deferred<void>();
+    const closed = new Deferred<void>();
     const lost = (why: string): TabringError =>
       new TabringError('signaling-unreachable', `The signaling server at ${this.#url} ${why}.`);
     const write = (message: object): void => {

@@ -10,7 +10,9 @@ import { parseServerMessage, type Signal } from './signal.ts';
 import { WebRtcChannel, type WebRtcChannelOptions } from './webrtc-channel.ts';
 
 /** The first byte of a frame. `MOVED` is an end's last frame in the tunnel: its further data goes over WebRTC. */
-const [DATA, SIGNAL, MOVED] = [0, 1, 2];
+const DATA = 0;
+const SIGNAL = 1;
+const MOVED = 2;
 
 /** The pause before each attempt at WebRTC. The first follows the handshake; later ones double up to the maximum. */
 const FIRST_DIRECT_MS = 1_000;
@@ -97,7 +99,8 @@ export class TunnelChannel extends BaseChannel {
   }
 
   #onFrame(frame: Uint8Array): void {
-    const [type, body] = [frame[0], frame.subarray(1)];
+    const type = frame[0];
+    const body = frame.subarray(1);
     if (type === DATA) return this.received(body);
     if (type === SIGNAL) return this.#onSignal(new TextDecoder().decode(body));
     if (type !== MOVED || !this.#direct || this.#hasOtherMoved) return this.ended();

@@ -324,7 +324,8 @@ export class Client extends Resource {
 
   #onChange(): void {
     const { user, status } = this.#connection;
-    const [told, hasUserChanged] = [this.#told, !isSameValue(user, this.#user)];
+    const told = this.#told;
+    const hasUserChanged = !isSameValue(user, this.#user);
     this.#told = { status, message: this.error?.message, isOutdated: this.isOutdated };
     // It deletes the copies that the user has lost, also if this page opens no collection.
     const isDurable = this.storagePrefix !== null || this.#identity.records !== undefined;

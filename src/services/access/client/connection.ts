@@ -178,10 +178,14 @@ export class Connection {
     isOnce: boolean,
   ): Promise<Answer> {
     this.signal.throwIfAborted();
-    const [id, answer] = [++this.#count, new Deferred<Answer>()];
-    let [remove, throttled]: [() => unknown, Error?] = [() => {}];
-    const [isFixed, limitMs] = [!isOnce && timeoutMs !== undefined, timeoutMs ?? TIMEOUT_MS];
-    let [cancel, isOver]: [(() => void) | undefined, boolean] = [undefined, false];
+    const id = ++this.#count;
+    const answer = new Deferred<Answer>();
+    let remove: () => unknown = () => {};
+    let throttled: Error | undefined;
+    const isFixed = !isOnce && timeoutMs !== undefined;
+    const limitMs = timeoutMs ?? TIMEOUT_MS;
+    let cancel: (() => void) | undefined = undefined;
+    let isOver: boolean = false;
     const pause = (): void => {
       cancel?.();
       cancel = undefined;

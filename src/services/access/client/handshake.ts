@@ -71,10 +71,8 @@ export class GatewayLink {
     onWelcome: (welcome: Welcome) => (frame: GatewayFrame) => void,
   ): Promise<void> {
     const { environment, privateKey, deviceKey, version } = this.#credentials;
-    const [address, clientNonce] = [
-      this.#credentials.address(),
-      environment.randomBytes(new Uint8Array(32)),
-    ];
+    const address = this.#credentials.address();
+    const clientNonce = environment.randomBytes(new Uint8Array(32));
     this.channel.send(
       encodeFrame({
         type: 'hello',

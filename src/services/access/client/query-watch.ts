@@ -57,11 +57,13 @@ export class QueryWatch implements Watch {
 
   stop(): void {
     this.#subscription?.stop();
-    [this.#subscription, this.#state] = [undefined, null];
+    this.#subscription = undefined;
+    this.#state = null;
   }
 
   #subscribe(): ReturnType<Connection['subscribe']> {
-    const [connection, { topic, onStale }] = [this.#connection, this.#ports];
+    const connection = this.#connection;
+    const { topic, onStale } = this.#ports;
     if (connection.status === 'closed') this.#fail(connection.signal.reason);
     if (connection.status === 'offline') this.#fail(connection.unreachable());
     const resumed = (): Topic => ({
@@ -81,12 +83,14 @@ export class QueryWatch implements Watch {
     this.#rows.apply(items, value);
     const { keys, end } = (value as Update).head as QueryHead;
     this.#keys = keys.flatMap(key => (typeof key === 'string' ? key : this.#keys.slice(...key)));
-    [this.#state, this.#throttleCount] = [{ end }, 0];
+    this.#state = { end };
+    this.#throttleCount = 0;
     this.#ports.onStale();
   }
 
   #fail(cause: unknown): void {
-    const [state, error] = [this.#state, this.#ports.explain(cause)];
+    const state = this.#state;
+    const error = this.#ports.explain(cause);
     if (endsRows(codeOf(error))) this.#rows.clear();
     if (state && 'error' in state && codeOf(state.error) === codeOf(error)) return;
     this.#state = { error };

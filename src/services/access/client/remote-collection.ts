@@ -163,7 +163,8 @@ export class RemoteCollection implements Backend {
   }
 
   async #commit(intent: Promise<Intent>, signal: AbortSignal): Promise<Value | undefined> {
-    const [context, { results }] = [this.#context, this.#sender];
+    const context = this.#context;
+    const { results } = this.#sender;
     const ticket = await trackWrite(
       context.store,
       withEngine(context.store, engine => engine.queue(intent)),

@@ -108,7 +108,8 @@ export class RemoteCopy extends RowCopy implements RowSource {
   }
 
   #subscribe(): ReturnType<Connection['subscribe']> {
-    const [connection, { kept, onLatest }] = [this.#connection, this.#ports];
+    const connection = this.#connection;
+    const { kept, onLatest } = this.#ports;
     for (const [key, row] of kept?.() ?? []) {
       this.#latest.set(key, row);
       this.#touched.add(key);
@@ -136,7 +137,8 @@ export class RemoteCopy extends RowCopy implements RowSource {
           for (const each of [this.#latest, this.#touched, this.#ready]) each.clear();
           this.apply(Array.from(this.rows.keys(), key => [key, undefined]));
         }
-        [this.#isAnswered, this.#error] = [true, explained(error, this.#name)];
+        this.#isAnswered = true;
+        this.#error = explained(error, this.#name);
         this.#ports.onStale();
       },
       onLost: () => (this.#isAnswered = this.#isUpdated = false),
@@ -145,7 +147,9 @@ export class RemoteCopy extends RowCopy implements RowSource {
 
   #onMoment(): void {
     if (!this.#isUpdated) return;
-    [this.#isUpdated, this.#isAnswered, this.#error] = [false, true, null];
+    this.#isUpdated = false;
+    this.#isAnswered = true;
+    this.#error = null;
     for (const key of this.#touched) this.#ready.set(key, this.#latest.get(key));
     this.#touched.clear();
     this.#ports.onStale();

@@ -112,7 +112,8 @@ export class RemoteWatch implements Watch {
       },
       onLost: () => this.#unsubscribe(),
     }));
-    [this.#error, this.#sent] = [null, new Set()];
+    this.#error = null;
+    this.#sent = new Set();
     try {
       await connection.callOnce({ type: 'edit', subscription: id, ...own }, { timeoutMs: TAKE_MS });
     } catch (error) {
@@ -125,7 +126,8 @@ export class RemoteWatch implements Watch {
   #onUpdate({ items, value }: Answer): void {
     this.#latest = new Map((value as Update).head as [string, LatestVersion | null][]);
     for (const key of this.#entries.apply(items, value)) {
-      const [id, entry] = [Number.parseInt(key), this.#entries.get(key)];
+      const id = Number.parseInt(key);
+      const entry = this.#entries.get(key);
       const entries = this.#received.get(id)?.entries ?? new Map<string, Value>();
       if (entry === undefined) entries.delete(key);
       else entries.set(key, entry);

@@ -87,7 +87,8 @@ export class Admissions {
     id: string,
     { device, signal, user, reading: { root } }: Applicant,
   ): Promise<boolean> {
-    const [ring, names] = [this.#ring, namesOf(root)];
+    const ring = this.#ring;
+    const names = namesOf(root);
     const mayGain = user.level === 'visitor' && !user.isRemoved;
     if (mayGain && (await ring.partition(names.invitations).get(id, { signal }))) {
       return true;
@@ -105,7 +106,8 @@ export class Admissions {
 
   /** The same for an invitation to a group. */
   async #mayJoin(id: string, group: string, applicant: Applicant): Promise<boolean> {
-    const [ring, { device, signal, reading }] = [this.#ring, applicant];
+    const ring = this.#ring;
+    const { device, signal, reading } = applicant;
     const { root } = reading;
     if (!this.#rules.hasGroups) throw noGroups();
     if (await ring.partition(namesOf(root).groupInvitations(group)).get(id, { signal })) {
@@ -210,7 +212,8 @@ export class Admissions {
   }
 
   async #join(attempt: Attempt, request: Request, group: string): Promise<AccessError | null> {
-    const [{ tx, root }, { id, device }] = [attempt, request];
+    const { tx, root } = attempt;
+    const { id, device } = request;
     const [known, before] = await Promise.all([
       tx.get(namesOf(root).device(device)),
       personOf(tx, root, device),

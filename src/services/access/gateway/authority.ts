@@ -235,10 +235,8 @@ export class Authority {
 
   async #isReviewed({ lineage, recoveries }: Root): Promise<boolean> {
     const ring = this.#ring;
-    const [key, atMs] = [
-      JSON.stringify([ring.lineage.id, lineage, recoveries]),
-      ring.environment.now(),
-    ];
+    const key = JSON.stringify([ring.lineage.id, lineage, recoveries]);
+    const atMs = ring.environment.now();
     if (key === this.#reviewed.key && atMs - this.#reviewed.atMs < CACHE_MS) return true;
     const [isMerged, records] = await Promise.all([
       ring.lineage.hasMerged(lineage),

@@ -28,8 +28,10 @@ export class ClientRows {
 
   /** The keys that the client lacks; null if that is not known. */
   draft(entries: Entries): readonly string[] | null {
-    const [replaced, former] = [this.#replaced, this.#former];
-    [this.#replaced, this.#drafted] = [new Map(), replaced ?? 'first'];
+    const replaced = this.#replaced;
+    const former = this.#former;
+    this.#replaced = new Map();
+    this.#drafted = replaced ?? 'first';
     if (replaced || !former) return replaced && [...replaced.keys()];
     return [
       ...[...former.keys()].filter(key => !entries.has(key)),
@@ -38,7 +40,8 @@ export class ClientRows {
   }
 
   onSent(): void {
-    [this.#drafted, this.#former] = [new Map(), null];
+    this.#drafted = new Map();
+    this.#former = null;
   }
 
   /** The subscription leaves the source with these entries. No key that was not sent stays known. */

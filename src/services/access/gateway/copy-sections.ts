@@ -26,7 +26,8 @@ const TOO_LARGE_RETRY_MS = 300_000;
 const RUN_COUNT_MAX = 900;
 
 /** A reading compares each run with a majority. With many runs, a pause for each keeps the ring free for writes. */
-const [FEW_RUNS_COUNT, RUN_PAUSE_MS] = [32, 2];
+const FEW_RUNS_COUNT = 32;
+const RUN_PAUSE_MS = 2;
 
 /** Throws `too-large` beyond the limits of a copy. */
 export function checkCopySize(rowCount: number, byteCount: number, limits: Limits): void {
@@ -79,7 +80,8 @@ export class Sections {
 
   /** These sections, and the loaded ones that a link sees together with one of them. */
   seenWith(sections: readonly Section[]): Set<Section> {
-    const [given, found] = [new Set(sections), new Set(sections)];
+    const given = new Set(sections);
+    const found = new Set(sections);
     for (const copies of this.#views.values()) {
       const seen = [...copies].flat();
       if (!seen.some(section => given.has(section))) continue;
@@ -182,7 +184,8 @@ export class Section {
   async refresh(): Promise<void> {
     if (!this.#isStale || this.#isStopped) return;
     const mustCatchUp = this.#mustCatchUp;
-    [this.#isStale, this.#mustCatchUp] = [false, false];
+    this.#isStale = false;
+    this.#mustCatchUp = false;
     this.#size = { rowCount: 0, byteCount: 0 };
     try {
       const { cache } = (this.#open ??= this.#follow());
@@ -224,7 +227,8 @@ export class Section {
   async #load(): Promise<void> {
     if (this.#sections.followed.has(this)) return;
     this.#cancelRetry();
-    [this.#isStale, this.#mustCatchUp] = [true, true];
+    this.#isStale = true;
+    this.#mustCatchUp = true;
     try {
       await this.refresh();
     } catch (error) {

@@ -50,7 +50,8 @@ export class CopySource extends Source {
     for (const key of touched) this.#touched.set(key, section);
     if (codeOf(section.error) === 'too-large') {
       this.entries.clear();
-      [this.#byteCount, this.#isFilled] = [0, false];
+      this.#byteCount = 0;
+      this.#isFilled = false;
     }
     if (!this.#isFilled) this.#touched.clear();
     // A lasting error must not be hidden by one that passes.
@@ -71,7 +72,8 @@ export class CopySource extends Source {
     const changes = new Map<string, Value | undefined>();
     let count = this.entries.size;
     for (const [key, section] of touched) {
-      const [row, before] = [this.#rowOf(key, section), this.entries.get(key)];
+      const row = this.#rowOf(key, section);
+      const before = this.entries.get(key);
       changes.set(key, row);
       count += Number(row !== undefined) - Number(before !== undefined);
       this.#byteCount += (row ? sizeOf(row) : 0) - (before ? sizeOf(before) : 0);
@@ -90,7 +92,8 @@ export class CopySource extends Source {
 
   #rowOf(key: string, likely: Section): StoredRow | undefined {
     const rowIn = (section: Section): StoredRow | undefined => {
-      const [row, scope] = [section.row(key), this.#scopes.get(section)];
+      const row = section.row(key);
+      const scope = this.#scopes.get(section);
       return row && scope && isInScope(row, scope) ? row : undefined;
     };
     let row = rowIn(likely);

@@ -34,7 +34,8 @@ export function keyEdit(before: Keys, after: Keys): readonly KeyPart[] {
   const places = new Map(before.map((key, at) => [key, at]));
   const edit: (string | [number, number])[] = [];
   for (const key of after) {
-    const [at, last] = [places.get(key), edit.at(-1)];
+    const at = places.get(key);
+    const last = edit.at(-1);
     if (at === undefined) edit.push(key);
     else if (Array.isArray(last) && last[1] === at) last[1] += 1;
     else edit.push([at, at + 1]);

@@ -94,7 +94,9 @@ export function publicFailure(
     );
   }
   const { name } = failureOf(error);
-  const [limit, hint, usual] = [limitOf(error), hintOf(error), TEXTS.get(code)];
+  const limit = limitOf(error);
+  const hint = hintOf(error);
+  const usual = TEXTS.get(code);
   // The advice has only the names of fields. Those of an action's query are not the client's business.
   const advised = isOfWrite
     ? NO_INDEX_FOR_ACTION

@@ -48,7 +48,8 @@ export class GroupDeletions {
       stop();
       lifetime.abort();
       this.#cancelPause?.();
-      [this.#serving, this.#cancelPause] = [null, undefined];
+      this.#serving = null;
+      this.#cancelPause = undefined;
     };
   }
 
@@ -65,7 +66,8 @@ export class GroupDeletions {
 
   async #sweep(): Promise<void> {
     if (!this.#serving) return;
-    const [{ ring, reporter }, { root, signal }] = [this.#parts, this.#serving];
+    const { ring, reporter } = this.#parts;
+    const { root, signal } = this.#serving;
     const name = namesOf(root).deletions;
     const errors: unknown[] = [];
     const note = (error: unknown): void => void errors.push(error);

@@ -53,7 +53,8 @@ export async function isValid(
 }
 
 export function newMembership(environment: Environment, level: GroupLevel): Membership {
-  const [id, grant] = [randomHex(environment, 8), randomHex(environment, 8)];
+  const id = randomHex(environment, 8);
+  const grant = randomHex(environment, 8);
   return { id, grant, level, invitation: null };
 }
 

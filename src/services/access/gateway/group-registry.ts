@@ -94,7 +94,8 @@ export class GroupRegistry {
     wait: Wait,
   ): Promise<Answer> {
     if (!this.#rules.hasGroups) throw noGroups();
-    const [ring, time] = [this.#ring, sharedTime(this.#ring)];
+    const ring = this.#ring;
+    const time = sharedTime(this.#ring);
     // With the device in the hash, no caller chooses an id, or replaces the invitation of another.
     const seed = await invitationId(ring, `group ${device} ${nonce}`);
     const secret = call.type === 'invite' && GROUP_SECRET_START + call.group + seed.slice(0, 32);

@@ -63,7 +63,9 @@ export class LinkOutput {
     id: number,
     { items, value, isFile }: Answer & { readonly isFile?: boolean },
   ): Promise<void> {
-    let [part, byteCount, isAnnounced]: [Value[], number, boolean] = [[], 0, false];
+    let part: Value[] = [];
+    let byteCount: number = 0;
+    let isAnnounced: boolean = false;
     const send = (frame: GatewayFrame): Promise<void> => {
       const bytes = encodeFrame(frame);
       if (!this.#pieces || bytes.length <= SMALL_BYTES || this.#signal.aborted) {
@@ -79,7 +81,8 @@ export class LinkOutput {
       if (byteCount < PART_BYTES) continue;
       await send({ type: 'items', id, items: part });
       if (this.#signal.aborted) return;
-      [part, byteCount] = [[], 0];
+      part = [];
+      byteCount = 0;
     }
     await send({ type: 'answer', id, items: part, value });
   }
@@ -102,7 +105,8 @@ export class LinkOutput {
   async #sendWhole(frame: Uint8Array): Promise<void> {
     const { channel, services } = this.#ports;
     const { ring, limits } = services;
-    let [formerBytes, endMs] = [Infinity, Infinity];
+    let formerBytes = Infinity;
+    let endMs = Infinity;
     while (channel.unsentBytes > limits.frameBytes && !this.#signal.aborted) {
       if (channel.unsentBytes < formerBytes) endMs = ring.environment.now() + limits.silenceMs;
       else if (ring.environment.now() > endMs) this.#endUnread();

@@ -16,7 +16,9 @@ export class QuerySource extends WatchSource {
 
   constructor(ring: Tabring, query: ScopedQuery, size: number) {
     super(ring);
-    [this.#ring, this.#query, this.#read] = [ring, query, query.readOf({ size })];
+    this.#ring = ring;
+    this.#query = query;
+    this.#read = query.readOf({ size });
   }
 
   override stop(): void {

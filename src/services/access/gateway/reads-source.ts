@@ -79,7 +79,9 @@ export class ReadsSource extends WatchSource {
 
   constructor(services: Services, topic: ReadsTopic, user: User) {
     super(services.ring);
-    [this.#services, this.#topic, this.#user] = [services, topic, user];
+    this.#services = services;
+    this.#topic = topic;
+    this.#user = user;
   }
 
   override stop(): void {
@@ -138,10 +140,12 @@ export class ReadsSource extends WatchSource {
 
   /** Throws if the person or the gateway has no room for this weight. */
   #weigh(weight: number): void {
-    const [{ limits }, { id }] = [this.#services, this.#user];
+    const { limits } = this.#services;
+    const { id } = this.#user;
     const all = weights.get(this.#services) ?? new Map<string, number>();
     weights.set(this.#services, all);
-    const [own, pool] = [Math.round(weight), isPerson(this.#user) ? 'people' : 'visitors'] as const;
+    const own = Math.round(weight);
+    const pool = isPerson(this.#user) ? 'people' : 'visitors';
     if (own > 2 * limits.subscriptions) {
       const text = `a live function has at most ${2 * limits.subscriptions} queries; ten reads by key count as one`;
       throw new AccessError('too-large', text);
@@ -168,7 +172,8 @@ export class ReadsSource extends WatchSource {
       const isKept = planned.get(wire)?.shown === shown && shown?.outcome === outcome;
       for (const key of isKept ? [] : (shown?.keys ?? [])) changes.set(key, undefined);
     }
-    let [rowCount, byteCount] = [0, 0];
+    let rowCount = 0;
+    let byteCount = 0;
     for (const [{ id }, one] of planned) {
       if (!one.shown || one.shown.outcome !== one.outcome) {
         const entries = this.#entriesOf(id, one);

@@ -71,7 +71,8 @@ export async function writeMembership(
   membership: Membership | null,
   ended: string | null = null,
 ): Promise<void> {
-  const [own, all] = [namesOf(root).memberships(person), namesOf(root).members(group)];
+  const own = namesOf(root).memberships(person);
+  const all = namesOf(root).members(group);
   await Promise.all([
     noteChange(tx, person),
     ended !== null && mark(tx, own, ended, MARK_COUNT_MAX.person),

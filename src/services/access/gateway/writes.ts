@@ -139,7 +139,8 @@ export class BatchWriter {
   /** The client repeats an action that was not decided, so its error is reported once. One timeout says nothing yet. */
   #reportStall(error: unknown): void {
     if (!this.#called || this.#caller.signal.aborted) return;
-    const [id, before] = [idOf(this.#called), stalled.get(this.#caller)];
+    const id = idOf(this.#called);
+    const before = stalled.get(this.#caller);
     const count = before?.id === id ? before.count + 1 : 1;
     stalled.set(this.#caller, { id, count });
     if (count === (needsNewPage(error) ? 1 : 2)) this.#services.reporter.reportError(error);

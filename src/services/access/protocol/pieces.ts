@@ -7,7 +7,8 @@ export const SMALL_BYTES: number = 16 * 1_024;
 const PIECE_BYTES = SMALL_BYTES;
 /** About as long as a small frame waits behind pieces. */
 const QUEUE_MS = 500;
-const [WINDOW_COUNT_MIN, WINDOW_COUNT_MAX] = [2, 128];
+const WINDOW_COUNT_MIN = 2;
+const WINDOW_COUNT_MAX = 128;
 
 /**
  * Carries the large frames of one link in pieces, so that small frames can pass them. The buffers of a network hide how
@@ -60,7 +61,8 @@ export class Pieces {
     this.#receivedCount += bytes.length;
     this.#send({ type: 'got' });
     if (restCount > 0) return 'more';
-    [this.#received, this.#receivedCount] = [null, 0];
+    this.#received = null;
+    this.#receivedCount = 0;
     return whole;
   }
 

@@ -58,7 +58,8 @@ export class LiveController<Value> implements ReactiveController {
   }
 
   hostUpdate(): void {
-    const [inputs, known] = [this.#inputs(), this.#known];
+    const inputs = this.#inputs();
+    const known = this.#known;
     if (inputs.length !== known.length || inputs.some((one, at) => !Object.is(one, known[at]))) {
       this.#unlisten();
       this.#known = inputs;

@@ -48,7 +48,8 @@ export async function storedChange(
   // An upgrade that is written with an edit is not part of it. If it fails, the edit has replaced the row as it was.
   const before = found && after ? await context.validator.current(found).catch(() => found) : found;
   const { name: of, key } = context;
-  const [old, own] = [without(visible(before ?? {}), [key]), without(visible(after ?? {}), [key])];
+  const old = without(visible(before ?? {}), [key]);
+  const own = without(visible(after ?? {}), [key]);
   const fields = changedFields(old, own);
   if (!before === !after && fields.length === 0) return null;
   const version = versionOf(after ?? before ?? {});
@@ -135,7 +136,8 @@ export async function currentRows(
   const rest = { ...omitted, ...pick(present, kept), ...same, [key]: id };
   const current = async (fields: StoredRow | undefined): Promise<StoredRow | undefined> =>
     fields && validator.current({ ...rest, ...fields, ...(version > 0 && { [VERSION]: version }) });
-  const [after, before] = [await current(change.after), await current(change.before)];
+  const after = await current(change.after);
+  const before = await current(change.before);
   if (!before || !after) return { before, after };
   // A default or an upgrade may draw a random value or read the clock. Such a field is no part of the change.
   const unsteady = changedFields(after, (await current(change.after)) ?? {});
@@ -147,7 +149,8 @@ export function shownChange(change: StoredChange, rows: Rows | null): HistoryCha
   const { of: collection, id, key = 'id', same, omitted = {}, isCascade = false } = change;
   const shown = (row: StoredRow | undefined): StoredRow =>
     row && !change.isBrief ? visible(rows ? row : { [key]: id, ...same, ...row }) : {};
-  const [before, after] = [shown((rows ?? change).before), shown((rows ?? change).after)];
+  const before = shown((rows ?? change).before);
+  const after = shown((rows ?? change).after);
   const type = !change.before ? 'insert' : change.after ? 'update' : 'delete';
   const fields = changedFields(before, after);
   return {

@@ -73,7 +73,8 @@ export class HistoryClock {
 
   /** The id of an entry that is committed now. `isSure`: two clocks vouch for its time. */
   nextId(): { readonly id: string; readonly timeMs: number; readonly isSure: boolean } {
-    const [nowMs, last] = [Math.floor(this.#orderMs), this.#last];
+    const nowMs = Math.floor(this.#orderMs);
+    const last = this.#last;
     // A small step back must not reorder this tab's entries. A large one corrects a wrong clock.
     if (nowMs > last.timeMs || nowMs < last.timeMs - SKEW_MS) {
       this.#last = { timeMs: nowMs, count: 0 };
@@ -97,14 +98,16 @@ export class HistoryClock {
 
   /** The monotonic clock may stand still during sleep, so a jump ends a reading. */
   get #current(): Reading | null {
-    const [{ environment }, reading] = [this.#ring, this.#reading];
+    const { environment } = this.#ring;
+    const reading = this.#reading;
     const anchorMs = environment.wallMs() - environment.now();
     return reading && Math.abs(anchorMs - reading.anchorMs) < JUMP_MS ? reading : null;
   }
 
   #ask(server: VaultFiles): Reading {
     const { environment } = this.#ring;
-    const [askedMs, bounds] = [environment.now(), this.#current?.bounds];
+    const askedMs = environment.now();
+    const bounds = this.#current?.bounds;
     const answer = server.list(NO_PREFIX).then(
       ({ wallMs }) => void (reading.bounds = [wallMs - environment.now(), wallMs + 1 - askedMs]),
       (error: unknown) => {

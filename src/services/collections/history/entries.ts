@@ -26,7 +26,9 @@ import type { HistoryChange, HistoryEntry } from './types.ts';
  */
 
 export const SHARDS: readonly string[] = /* @__PURE__ */ Array.from('0123456789abcdef', shardOf);
-export const [DOUBT, ENTRY, POINTER] = ['d', 'e', 'r'];
+export const DOUBT = 'd';
+export const ENTRY = 'e';
+export const POINTER = 'r';
 const LARGE = 'f';
 
 /** A list of larger entries would block a slow line, and with it the tab's writes. */
@@ -165,7 +167,8 @@ export async function* scan(
         ...range,
         ...(cursor.next && { after: cursor.next }),
       });
-      [cursor.rows, cursor.next] = [[...page.entries], page.next];
+      cursor.rows = [...page.entries];
+      cursor.next = page.next;
     }
   };
   for (;;) {
@@ -202,7 +205,8 @@ export async function readEntry(
       changeCount ? shownChange(change, null) : readChange(store, change),
     ),
   );
-  const [rowCount, canRevert] = [count ?? changeCount ?? changes.length, count === undefined];
+  const rowCount = count ?? changeCount ?? changes.length;
+  const canRevert = count === undefined;
   return { id, author, atMs, action, reverts, changes, rowCount, canRevert };
 }
 

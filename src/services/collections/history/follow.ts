@@ -53,14 +53,18 @@ async function followRange(
   show: (page: HistoryPage) => void,
 ): Promise<void> {
   const prefix = prefixOf(row);
-  let [floor, count] = ['', 0];
+  let floor = '';
+  let count = 0;
   for await (const [id] of scan(store, { prefix, reverse: true, count: size + 1 }, { signal })) {
     if (++count <= size) continue;
     floor = id;
     break;
   }
-  const [listed, reported, changed] = [new Map<string, Value>(), new Set(), new Set<string>()];
-  let [isStale, wake] = [false, (): void => {}];
+  const listed = new Map<string, Value>();
+  const reported = new Set();
+  const changed = new Set<string>();
+  let isStale = false;
+  let wake = (): void => {};
   onAbort(signal, () => wake());
   for (const name of SHARDS) {
     const range = { from: prefix + floor, to: prefix + LAST };

@@ -37,7 +37,9 @@ import type {
 } from './types.ts';
 
 const DAY_MS = 86_400_000;
-const [KEEP_DAYS, SIZE, SIZE_MAX] = [90, 50, 100_000];
+const KEEP_DAYS = 90;
+const SIZE = 50;
+const SIZE_MAX = 100_000;
 
 const OUTBOX_MS = 30_000;
 
@@ -94,7 +96,8 @@ export class History extends Resource {
    */
   async page(options: HistoryPageOptions = {}): Promise<HistoryPage> {
     const call = this.#checkCall(options);
-    const [{ row, size }, { after }] = [checkSelection(options), options];
+    const { row, size } = checkSelection(options);
+    const { after } = options;
     if (after === null) return { entries: [], end: null };
     if (after !== undefined) checkId('after', 'the end of a page', after);
     if (after === undefined) await this.#afterOutbox(call);
@@ -117,7 +120,8 @@ export class History extends Resource {
    */
   observe(observer: (page: HistoryPage) => void, options: HistoryObserveOptions = {}): () => void {
     checks.type('observer', observer, 'function');
-    const [store, selection] = [this.#ring, checkSelection(checks.object('options', options))];
+    const store = this.#ring;
+    const selection = checkSelection(checks.object('options', options));
     const environment = options.onError ? environmentOf(store, options) : this.#environment;
     const stopped = new AbortController();
     void withSignals([stopped.signal, this.#closed.signal, leftSignal(store)], signal =>
@@ -162,7 +166,8 @@ export class History extends Resource {
    */
   async erase(row: HistoryRow, options: WaitOptions = {}): Promise<number> {
     reportOutsideWrite('history.erase');
-    const [call, own] = [this.#checkCall(options), checkRow(row)];
+    const call = this.#checkCall(options);
+    const own = checkRow(row);
     const prefix = entries.prefixOf(own);
     const range = { from: prefix, to: prefix + entries.LAST, limit: ERASED_COUNT, ...call };
     let count = 0;

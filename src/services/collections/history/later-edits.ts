@@ -61,7 +61,8 @@ async function laterEntries(
     lists.map(async list => {
       for await (const [rest] of scan(store, { ...list, reverse: false }, options)) {
         const key = list.prefix + rest;
-        const [row, laterId] = [key.slice(0, -ID_LENGTH), key.slice(-ID_LENGTH)];
+        const row = key.slice(0, -ID_LENGTH);
+        const laterId = key.slice(-ID_LENGTH);
         if (laterId > id && rows.has(row)) ids.add(laterId);
       }
     }),

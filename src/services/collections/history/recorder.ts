@@ -78,8 +78,11 @@ export class Recorder implements Historian, CommitHook {
   readonly #users: User[] = [];
 
   constructor(ring: Tabring, keepMs: number) {
-    const [clock, { signal }] = [new HistoryClock(ring), this.#stopped];
-    [this.#ring, this.#clock, this.keepMs] = [ring, clock, keepMs];
+    const clock = new HistoryClock(ring);
+    const { signal } = this.#stopped;
+    this.#ring = ring;
+    this.#clock = clock;
+    this.keepMs = keepMs;
     const stopListening = onAbort(leftSignal(ring), () => this.#stopped.abort());
     onAbort(signal, stopListening);
     this.#upkeep = new Upkeep({
@@ -149,7 +152,9 @@ export class Recorder implements Historian, CommitHook {
 
   async commit(run: ReadyRun): Promise<boolean> {
     const drafts = await Promise.race([this.#draftsOf(run.tx), run.givenUp]);
-    for (let [detail, round]: [Detail, number] = ['whole', 0]; ;) {
+    let detail: Detail = 'whole';
+    let round = 0;
+    for (;;) {
       const writes = this.#writesOf(detail === 'none' ? [] : drafts, detail, run);
       try {
         const isCommitted = await run.commit(writes.items);

@@ -21,7 +21,8 @@ import {
 } from './entries.ts';
 
 const SWEEP_MS = 3_600_000;
-const [FIRST_PAUSE_MS, PAUSE_MS_MAX] = [250, 60_000];
+const FIRST_PAUSE_MS = 250;
+const PAUSE_MS_MAX = 60_000;
 
 /** A page of a shard is swept in one transaction. It has at most the shard's 10,000 keys, and the pins of their files. */
 const SWEPT_COUNT = 100;
@@ -150,7 +151,8 @@ export class Upkeep {
    * hook evicts entries until it fits.
    */
   async #probe(): Promise<void> {
-    const [service, [name, key]] = [asService(this.#ports.ring), PROBE];
+    const service = asService(this.#ports.ring);
+    const [name, key] = PROBE;
     try {
       await service.transaction(async tx => tx.partition(name).put(key, true));
     } catch (error) {
@@ -162,7 +164,8 @@ export class Upkeep {
 
   async #sweepIfDue(): Promise<void> {
     const { ring, clock, keepMs } = this.#ports;
-    const [{ isConfirmed, shared }, atMs] = [clock, ring.environment.now()];
+    const { isConfirmed, shared } = clock;
+    const atMs = ring.environment.now();
     const isDue = atMs - this.#swept.atMs >= SWEEP_MS || (isConfirmed && !this.#swept.isConfirmed);
     if (!isDue || keepMs === Infinity) return;
     const nowMs = isConfirmed ? shared.now() : null;

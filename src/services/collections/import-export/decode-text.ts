@@ -58,7 +58,8 @@ export async function openText(
   );
   return async function* (onRead) {
     const decoder = new TextDecoder(label, { fatal: true });
-    let [line, last] = [1, ''];
+    let line = 1;
+    let last = '';
     for (let at = 0; at < size;) {
       await pacer.pause();
       onRead?.(at / size);
@@ -73,7 +74,8 @@ export async function openText(
       } catch (cause) {
         throw undecodable(chunk, label, line, cause);
       }
-      [line, last] = [line + countLineEnds(text), text.slice(-1)];
+      line += countLineEnds(text);
+      last = text.slice(-1);
       yield text;
     }
   };
@@ -118,7 +120,8 @@ function detect(sample: Uint8Array, given: string | undefined): string {
   if (label) return label;
   const zeros = (parity: number): number =>
     sample.filter((byte, at) => byte === 0 && at % 2 === parity).length;
-  const [even, odd] = [zeros(0), zeros(1)];
+  const even = zeros(0);
+  const odd = zeros(1);
   // In UTF-16, every second byte of digits, separators and Latin letters is zero.
   if (Math.abs(odd - even) * 8 > sample.length) return odd > even ? 'utf-16le' : 'utf-16be';
   if (even + odd <= Math.max(1, sample.length / 50)) return 'utf-8'; // A stray NUL in a text.

@@ -30,7 +30,8 @@ export async function exportRows<Row, Input>(
   if (![',', ';', '\t'].includes(separator)) {
     throw invalid('separator must be a comma, a semicolon or a tab');
   }
-  const [context, call] = [contexts.get(collection), callOptions(options)];
+  const context = contexts.get(collection);
+  const call = callOptions(options);
   if (!context) throw invalid('the first argument of exportFile must be a collection');
   const whole = await wholeRows([context], call);
   const rows = whole?.[0]

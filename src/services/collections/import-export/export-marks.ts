@@ -25,7 +25,8 @@ export async function findMarks(rows: readonly StoredRow[], job: Job): Promise<r
   const storedFields = new Set<string>();
   for (;;) {
     const countBefore = storedFields.size;
-    const [reader, recordOf] = [new RowReader(job.schema, job.key, {}), job.rehearsal()];
+    const reader = new RowReader(job.schema, job.key, {});
+    const recordOf = job.rehearsal();
     await reader.isRequired(job.key); // As in the import: this teaches it the names of the fields.
     const all: Marks[] = [];
     for (const row of rows) {

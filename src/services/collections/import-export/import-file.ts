@@ -40,7 +40,8 @@ export async function importRows<Row, Input>(
   if (!context) throw invalid('the first argument of importFile must be a collection');
   checkOptions(options, context.validator.version);
   const { environment } = context.layout;
-  const [pacer, call] = [new Pacer(environment, options.signal), bulkOptions(options)];
+  const pacer = new Pacer(environment, options.signal);
+  const call = bulkOptions(options);
   const text = await openText(content, options.encoding, pacer);
   await inTime(environment, context.open(), options);
   await unlessAborted(context.awaitMerges(call), options.signal);

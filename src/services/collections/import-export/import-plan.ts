@@ -139,12 +139,14 @@ export class ImportPlan {
 
   *#cut({ rows, isAtomic }: Part): Generator<Part> {
     const countMax = PART_KEYS_MAX / (1 + this.#indexes.length);
-    let [part, bytes]: [PlannedRow[], number] = [[], 0];
+    let part: PlannedRow[] = [];
+    let bytes: number = 0;
     for (const planned of rows) {
       const isDue = planned.holders || part.length >= countMax || bytes >= PART_BYTES_MAX;
       if (isDue && !isAtomic && part.length > 0) {
         yield { rows: part, isAtomic };
-        [part, bytes] = [[], 0];
+        part = [];
+        bytes = 0;
       }
       part.push(planned);
       bytes += planned.byteCount;

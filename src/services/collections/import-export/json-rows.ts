@@ -18,8 +18,14 @@ export interface JsonObject {
  * `JSON.parse` reads it.
  */
 export async function* streamJson(chunks: AsyncIterable<string>): AsyncGenerator<JsonObject> {
-  let [line, firstLine, depth, pending, previous] = [1, 1, 0, '', ''];
-  let [isInArray, isInString, isEscaped] = [false, false, false];
+  let line = 1;
+  let firstLine = 1;
+  let depth = 0;
+  let pending = '';
+  let previous = '';
+  let isInArray = false;
+  let isInString = false;
+  let isEscaped = false;
   for await (const chunk of chunks) {
     let start = 0;
     for (let at = 0; at < chunk.length; at++) {
@@ -33,7 +39,10 @@ export async function* streamJson(chunks: AsyncIterable<string>): AsyncGenerator
         isInString = isEscaped || character !== '"';
         isEscaped = !isEscaped && character === '\\';
       } else if (character === '{') {
-        if (depth++ === 0) [start, firstLine] = [at, line];
+        if (depth++ === 0) {
+          start = at;
+          firstLine = line;
+        }
       } else if (depth > 0) {
         isInString = character === '"';
         if (character !== '}' || --depth > 0) continue;
@@ -75,7 +84,8 @@ export function jsonRecord(
   const marks = stored === false ? NO_MARKS : readMarks(fields[MARKS], line);
   const properties = Object.entries(fields).filter(([column]) => column !== MARKS);
   const cells = properties.map(([column, value]): Cell => {
-    const [type, mark] = [storedTypeOf(value), marks.get(column)];
+    const type = storedTypeOf(value);
+    const mark = marks.get(column);
     const isChanged = mark !== undefined && mark !== type;
     const isTyped = isChanged && mark !== 'null' && mark !== 'missing' && value !== null;
     const doubt = isTyped

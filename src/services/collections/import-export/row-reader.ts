@@ -247,7 +247,10 @@ function advance(slots: Slots, issues: readonly StandardIssue[]): boolean {
     slot.refusals.push(...issues.filter(issue => fieldOf(issue) === field).slice(0, 1));
     // A cell that is in doubt as its declared type must not get in as text.
     const next = slot.reading.doubt && slot.shape.types ? undefined : nextOf(slot.rest);
-    if (next) [slot.reading, didAdvance] = [next, true];
+    if (next) {
+      slot.reading = next;
+      didAdvance = true;
+    }
   }
   return didAdvance;
 }

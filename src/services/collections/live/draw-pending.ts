@@ -23,7 +23,8 @@ export function drawPending(all: readonly Committed[]): {
   deleting: Set<Entry>;
 } {
   const pages = new Map(all.map(one => [one.entry, drawn(one)]));
-  const [deleting, gone] = [new Set<Entry>(), new Set<string>()];
+  const deleting = new Set<Entry>();
+  const gone = new Set<string>();
   const remove = (entry: Entry, row: StoredRow): void => {
     deleting.add(entry);
     gone.add(rowName(entry.context.name, entry.order.idOf(row)));

@@ -17,7 +17,8 @@ import { LastKnown } from './last-known.ts';
 import { TableWatch, type OrderedRead } from './table-watch.ts';
 
 /** The pause after a failure that may pass by itself, and after any other. */
-const [RETRY_MS, LATE_RETRY_MS] = [1_000, 30_000];
+const RETRY_MS = 1_000;
+const LATE_RETRY_MS = 30_000;
 
 export interface ReadTerms {
   readonly localFirst: boolean;
@@ -119,7 +120,8 @@ export class LiveReads {
   }
 
   stop(): void {
-    [this.#isStopped, this.#deleting] = [true, new Set()];
+    this.#isStopped = true;
+    this.#deleting = new Set();
     this.retain(() => false);
     this.#cancelRetry();
     this.#watch?.stop();
@@ -143,7 +145,8 @@ export class LiveReads {
         await this.#take();
         this.#failure = null;
       } catch (error) {
-        [this.#failure, this.#mustBeFresh] = [error, true];
+        this.#failure = error;
+        this.#mustBeFresh = true;
         if (this.#isStopped) break;
         const pauseMs = isRetryable(error) ? RETRY_MS : LATE_RETRY_MS;
         const isOver = isFinal(error) || (codeOf(error) === 'aborted' && remoteOf(this.#store));
@@ -168,7 +171,8 @@ export class LiveReads {
         engine => new TableWatch(engine, { isOptimistic, onStale, onPending }),
       );
     }
-    const [entries, isFresh] = [[...this.#entries.values()], this.#mustBeFresh];
+    const entries = [...this.#entries.values()];
+    const isFresh = this.#mustBeFresh;
     this.#isStale = this.#mustBeFresh = false;
     this.#isEdited &&= !isFresh;
     const begin = () =>
@@ -220,7 +224,8 @@ export class LiveReads {
     const drawn = drawPending(pages);
     this.#deleting = drawn.deleting;
     for (const entry of this.#entries.values()) {
-      const [page, former] = [drawn.pages.get(entry), this.snapshot.get(entry)];
+      const page = drawn.pages.get(entry);
+      const former = this.snapshot.get(entry);
       const found = page ? { page } : outcomes.get(entry);
       const isMarked = (this.#terms.localFirst || entry.isObserved) && (isOffline || this.#standIn);
       const outcome = checked(entry, isMarked ? asLocal(found) : found);

@@ -37,7 +37,8 @@ export function observeQuery(
   observer: QueryObserver,
   { optimistic = false, watchHasMore = false, localFirst = false, ...options }: ViewOptions,
 ): () => void {
-  const [{ environment, store }, { signal }] = [context, options];
+  const { environment, store } = context;
+  const { signal } = options;
   const size = readSize(options.size);
   rowOrderOf(context, query); // Throws if no index serves the query.
   if (signal?.aborted) return () => {};
@@ -51,12 +52,16 @@ export function observeQuery(
   });
   const read = reads.add({ context, query, window: { size }, isObserved: true });
   if (options.firstPage) reads.suggest(read, options.firstPage);
-  let [known, knownError, told]: [Outcome?, unknown?, unknown?] = [];
+  let known: Outcome | undefined;
+  let knownError: unknown;
+  let told: unknown;
   const stopListening = reads.listeners.add(() => {
     const outcome = reads.snapshot.get(read);
     const error = outcome && 'error' in outcome ? outcome.error : (reads.failure ?? undefined);
-    const [isNews, isNewError] = [outcome !== known || !error, error && error !== knownError];
-    [known, knownError] = [outcome, error];
+    const isNews = outcome !== known || !error;
+    const isNewError = error && error !== knownError;
+    known = outcome;
+    knownError = error;
     if (outcome && 'page' in outcome && isNews) {
       const { rows, end, pending = NONE, isLocal = false } = outcome.page;
       if (end !== null && options.size === undefined) {

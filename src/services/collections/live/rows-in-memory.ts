@@ -30,7 +30,8 @@ function nameOf({ validator }: RowContext, order: RowOrder, size: number): strin
 
 /** Offers the rows of an observer to new views, until the returned function is called. */
 export function shareRows({ context, order, window }: OrderedRead, shown: Shown): () => void {
-  const [all, name] = [viewsOf(context), nameOf(context, order, window.size)];
+  const all = viewsOf(context);
+  const name = nameOf(context, order, window.size);
   const equal = all.get(name) ?? new Set();
   all.set(name, equal.add(shown));
   return () => {
@@ -45,7 +46,8 @@ export function peekRows(
 ): RowPage | undefined {
   if (remoteOf(context.store)?.forgotten.aborted) return undefined;
   try {
-    const [order, window] = [rowOrderOf(context, query), { size: readSize(size) }];
+    const order = rowOrderOf(context, query);
+    const window = { size: readSize(size) };
     const [shown] = viewsOf(context).get(nameOf(context, order, window.size)) ?? [];
     let page = shown?.();
     const copied = page ? null : loadedEngine(context.store)?.peek(context, order, window);

@@ -18,7 +18,8 @@ export function shareParts<T>(former: unknown, next: T, keys: readonly string[])
     if (Object.getPrototypeOf(before) !== Object.getPrototypeOf(after)) return after;
     if (after instanceof Date) return Number(before) === Number(after) ? before : after;
     if (after instanceof Uint8Array) return isSameValue(before, after) ? before : after;
-    const [old, members] = [membersOf(before), membersOf(after)];
+    const old = membersOf(before);
+    const members = membersOf(after);
     hasCycle ||= open.has(after);
     if (!old || !members) return after;
     open.add(after);

@@ -143,7 +143,8 @@ export class TableWatch {
   }
 
   #statusNow(): string {
-    const [{ tables }, roundError] = [this.#engine, this.#copies.synchronizer.error];
+    const { tables } = this.#engine;
+    const roundError = this.#copies.synchronizer.error;
     const apart = this.#apart();
     const statusOf = (table?: Table) =>
       table && [
@@ -173,12 +174,14 @@ export class TableWatch {
   }
 
   #onChange({ table, pages, held }: Followed, changed: ReadonlySet<string>): void {
-    const [keys, count] = [[...changed], pages.size];
+    const keys = [...changed];
+    const count = pages.size;
     const { isOptimistic } = this.#ports;
     const isEdited = (key: string) => table.isPending(key) || held.get(key)?.isSettled === false;
     const edited = isOptimistic ? keys.filter(isEdited) : [];
     for (const key of edited) {
-      const [id, row] = [decodeKey(key)[0] as RowId, table.row(key, true)];
+      const id = decodeKey(key)[0] as RowId;
+      const row = table.row(key, true);
       held.set(key, { id, apply: () => row, isSettled: !table.isPending(key) });
     }
     for (const [read, { page, keys: shown }] of keys.length > 0 ? pages : []) {

@@ -209,7 +209,8 @@ export class PendingView {
       }
     }
     return [...this.#late.values()].some(id => {
-      const [next, shown] = [drawn.get(id), this.shown.get(id)];
+      const next = drawn.get(id);
+      const shown = this.shown.get(id);
       return next && shown && !isSameValue(visible(next), visible(shown));
     });
   }

@@ -37,7 +37,8 @@ export function scopedCache(
   const { layout, validator, name } = context;
   /** An older page may put a row in the wrong place of the index. The backlog then lists it. */
   const backlog = new Map<string, () => void>();
-  let [isBacklogStale, isStopped] = [true, false];
+  let isBacklogStale = true;
+  let isStopped = false;
   const onBacklog: OnRun = ({ name: run }) => {
     if (isStopped || backlog.has(run)) return;
     const onChange = (): void => {

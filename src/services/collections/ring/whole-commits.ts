@@ -90,7 +90,8 @@ function hasChanged({ taken }: CachedRun): boolean {
 async function readBusyRuns(store: PartitionStore, runs: readonly CachedRun[]): Promise<boolean> {
   const isBusy = ({ isStale, reported }: CachedRun): boolean => isStale || reported.length > 0;
   for (;;) {
-    const [busy, quiet] = [runs.filter(isBusy), runs.filter(run => !isBusy(run))];
+    const busy = runs.filter(isBusy);
+    const quiet = runs.filter(run => !isBusy(run));
     const takes = await asService(store)
       .transaction(tx => Promise.all(busy.map(run => run.readIn(tx))))
       .catch((error: unknown) => {

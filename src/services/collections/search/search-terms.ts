@@ -79,7 +79,8 @@ function piecesOf(original: string): Piece[] {
   let end = 0;
   for (const { 0: text, 1: number, 2: character, index } of folded.matchAll(PIECE)) {
     const kind = number ? 'number' : character ? 'character' : 'word';
-    const [previous, gap] = [pieces.at(-1), folded.slice(end, index)];
+    const previous = pieces.at(-1);
+    const gap = folded.slice(end, index);
     const isPair = previous !== undefined && areJoined(previous.kind, gap, kind);
     pieces.push({ text, kind, pair: isPair ? previous.text + gap + text : null });
     end = index + text.length;

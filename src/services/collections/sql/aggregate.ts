@@ -18,7 +18,8 @@ export function aggregate(name: AggregateName, values: readonly Datum[]): Datum 
 /** Exact for integers. Otherwise compensated (Kahan-Babuška-Neumaier), as in SQLite. */
 function sum(numbers: readonly (bigint | number)[]): bigint | number {
   if (numbers.every(number => typeof number === 'bigint')) return numbers.reduce((a, b) => a + b);
-  let [total, lost] = [0, 0];
+  let total = 0;
+  let lost = 0;
   for (const number of numbers.map(Number)) {
     const next = total + number;
     lost += Math.abs(total) > Math.abs(number) ? total - next + number : number - next + total;

@@ -42,7 +42,8 @@ function join(plan: Plan, step: Step, { tuples, rows, index }: Sides): Tuple[] {
   if (candidates.reduce((count, { length }) => count + length, 0) > PAIRS_MAX) {
     throw tooLarge('10,000,000 pairs of rows to compare');
   }
-  const [isMatch, isKept] = [allOf(plan, rest), allOf(plan, step.after)];
+  const isMatch = allOf(plan, rest);
+  const isKept = allOf(plan, step.after);
   const joined: Tuple[] = [];
   const keep = (tuple: Tuple): void => {
     if (isKept(tuple) && joined.push(tuple.slice()) > ROWS_MAX) throw tooLarge('1,000,000 rows');
@@ -69,7 +70,9 @@ interface KeyTerm {
 
 /** Finds the equalities between the table with this bit and the earlier ones. */
 function splitEqualities(terms: readonly Term[], bit: number) {
-  const [earlier, own, rest]: [KeyTerm[], KeyTerm[], Term[]] = [[], [], []];
+  const earlier: KeyTerm[] = [];
+  const own: KeyTerm[] = [];
+  const rest: Term[] = [];
   for (const term of terms) {
     const isNullEqual = term.kind === 'is';
     const sides = term.kind === '=' || isNullEqual ? term.operands : [];

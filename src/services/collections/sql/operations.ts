@@ -76,7 +76,8 @@ function arithmetic(
   ofReals: (a: number, b: number) => number | null,
 ): OperationRule {
   const apply = (left: Datum, right: Datum): Datum => {
-    const [a, b] = [toNumeric(left), toNumeric(right)];
+    const a = toNumeric(left);
+    const b = toNumeric(right);
     if (typeof a === 'bigint' && typeof b === 'bigint') {
       const integer = ofIntegers(a, b);
       if (integer === null || isInt64(integer)) return integer;
@@ -89,7 +90,8 @@ function arithmetic(
 
 /** SQLite truncates both operands of `%` to integers. */
 function remainder(left: Datum, right: Datum): Datum {
-  const [a, b] = [toNumeric(left), toNumeric(right)];
+  const a = toNumeric(left);
+  const b = toNumeric(right);
   if (truncate(b) === 0n) return null;
   const rest = truncate(a) % truncate(b);
   return typeof a === 'bigint' && typeof b === 'bigint' ? rest : Number(rest);

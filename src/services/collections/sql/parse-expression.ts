@@ -7,9 +7,15 @@ import type { Scalar } from './values.ts';
 const DEPTH_MAX = 100;
 
 /** SQLite's precedence, weakest first. */
-const [OR, AND, NOT, EQUALITY, ORDERING, SUM, PRODUCT, CONCATENATION, SIGN] = [
-  1, 2, 3, 4, 5, 6, 7, 8, 9,
-];
+const OR = 1;
+const AND = 2;
+const NOT = 3;
+const EQUALITY = 4;
+const ORDERING = 5;
+const SUM = 6;
+const PRODUCT = 7;
+const CONCATENATION = 8;
+const SIGN = 9;
 const PRECEDENCE = new Map<string, number>(
   Object.entries({
     or: OR,
@@ -174,7 +180,8 @@ class ExpressionParser {
 
   #call(): Expression {
     const tokens = this.#tokens;
-    const [{ at }, name] = [tokens.next, tokens.textAt(0)];
+    const { at } = tokens.next;
+    const name = tokens.textAt(0);
     const aggregate = AGGREGATES.find(each => each === name);
     if (aggregate !== undefined) return this.#aggregate(aggregate, at);
     const functions = new Map([...FUNCTIONS, ...(tokens.dialect?.functions ?? [])]);

@@ -82,7 +82,8 @@ function readReference(
 ): Declared {
   const terms: Record<string, unknown> = isRecord(given) && 'to' in given ? given : { to: given };
   const { to, onDelete = 'restrict', ...others } = terms;
-  const [subject, [unknown]] = [`references.${field}`, Object.keys(others)];
+  const subject = `references.${field}`;
+  const [unknown] = Object.keys(others);
   const parent = to === 'self' ? null : contexts.get(to as object);
   if (parent !== null && parent?.store !== store) {
     throw checks.refusal(subject, "a collection of the same ring, or 'self'", to);

@@ -39,7 +39,8 @@ export async function readAttachment(
       const text = `the row ${JSON.stringify(id)} of ${name} does not exist, or has no file in ${field}`;
       throw new CollectionError('not-found', text);
     };
-    for (let [file, count] = [fileOf(await row(signal)), 1]; ; count++) {
+    let file = fileOf(await row(signal));
+    for (let count = 1; ; count++) {
       if (from > file.size) throw checks.refusal('from', `at most the size of ${file.size}`, from);
       try {
         return await read(file, { from, to: Math.min(to, file.size), type, signal });

@@ -30,7 +30,8 @@ export function within(
   progress = NO_PROGRESS,
 ): Promise<boolean> {
   const late = new Deferred<boolean>();
-  const [clock, limitMs] = [deadlineClock(environment), Math.min(timeoutMs, TIMER_MS_MAX)];
+  const clock = deadlineClock(environment);
+  const limitMs = Math.min(timeoutMs, TIMER_MS_MAX);
   const cancel = afterStandstill(clock, limitMs, progress, () => late.reach(false));
   const first = Promise.race([promise.then(() => true), late.reached]);
   return unlessAborted(first, signal).finally(cancel);

@@ -58,7 +58,8 @@ export class IncomingFile {
 
   /** Returns false, and stores nothing, unless the bytes are that piece of the file. */
   async write(index: number, bytes: Bytes): Promise<boolean> {
-    const [manifest, { disk, ring }] = [this.#manifest, this.#parts];
+    const manifest = this.#manifest;
+    const { disk, ring } = this.#parts;
     const isPiece =
       index < manifest.pieceCount &&
       bytes.length === pieceBytesOf(manifest.size, index) &&
@@ -69,7 +70,9 @@ export class IncomingFile {
 
   /** Enters the complete file, with a pin of this name for a day. */
   async keep(pin: string, signal: AbortSignal): Promise<void> {
-    const [id, { size }, { disk, keeping }] = [this.#id, this.#manifest, this.#parts];
+    const id = this.#id;
+    const { size } = this.#manifest;
+    const { disk, keeping } = this.#parts;
     const bytes = size > INLINE_BYTES ? null : ((await disk.read(id, 0)) ?? new Uint8Array());
     const file = { id, size, copies: this.#copies, elsewhere: false, pin, bytes };
     await keeping.register(file, () => disk.retain(id, 'kept'), { signal });

@@ -62,7 +62,8 @@ async function dropUnpinned(
 ): Promise<Dropped[]> {
   const { port } = context;
   const drop = async (rows: FileRows, id: FileId): Promise<Dropped[]> => {
-    const [file, nowMs] = [await rows.all(), stampOf(port.time)];
+    const file = await rows.all();
+    const nowMs = stampOf(port.time);
     const { record } = file;
     if (record === null || isPinned(file)) return [];
     if (record.droppedAt === null) {

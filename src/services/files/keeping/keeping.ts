@@ -91,7 +91,9 @@ export class Keeping {
   /** Rejects with the reason of the signal as soon as that fires. */
   async kept(id: FileId, options: KeptOptions = {}): Promise<void> {
     const { signal = this.#closing.signal, onProgress } = options;
-    const [roster, recruiter, sole] = [this.#roster, this.#recruiter, this.#sole];
+    const roster = this.#roster;
+    const recruiter = this.#recruiter;
+    const sole = this.#sole;
     const wait = { roster, recruiter, sole, onProgress, signal };
     await unlessAborted(untilKept(this.#context, id, wait), signal, reason => reason);
     this.#sole.delete(id);

@@ -79,7 +79,8 @@ export class Recruiter {
     const refusals = new Map<string, boolean>();
     const plan = async (record: FileRecord): Promise<Repair | Standstill> => {
       signal.throwIfAborted();
-      const [disks, nowMs] = [await this.#roster.states(), port.time.now()];
+      const disks = await this.#roster.states();
+      const nowMs = port.time.now();
       const next = planRepair(id, record, { disks, nowMs, timing, isUrgent, sources, refusals });
       // A disk is present only a moment after it was opened, and this browser's may have the room that the others lack.
       const isOwnAwaited = space > 0 && !disks.get(own.id)?.isPresent;

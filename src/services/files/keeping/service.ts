@@ -100,7 +100,8 @@ export class Service {
   async #announce(): Promise<void> {
     const { port, disk, signal } = this.#context;
     const free = await this.#keeper.freeBytes();
-    const [atMs, monotonicMs] = [port.time.now(), port.environment.now()];
+    const atMs = port.time.now();
+    const monotonicMs = port.environment.now();
     // A longer gap means that the machine has slept.
     const wasPresent = atMs - (this.#announced?.atMs ?? -Infinity) < 2 * HEARTBEAT_MS_MAX;
     await port.transaction(async tx => {

@@ -10,7 +10,8 @@ import { readBytes } from './rows.ts';
 import { findSources } from './sources.ts';
 
 /** If no holder has answered after the first time, other disks are asked for the second. A probe takes as long as both. */
-const [HOLDERS_MS, OTHERS_MS] = [500, 1_500];
+const HOLDERS_MS = 500;
+const OTHERS_MS = 1_500;
 
 /** A disk that has a whole copy, after a probe. */
 type Copy = Holder & { readonly isPresent: boolean };

@@ -72,7 +72,8 @@ export class Steward {
     const vault = await this.#context.vault?.load()?.catch(tolerate(environment));
     await vault?.readClock().catch(() => {}); // Without the server's clock, deletions wait.
     const collectedAt = this.#collectedAt.get('0');
-    const [startMs, startedAt] = [environment.now(), port.time.now()];
+    const startMs = environment.now();
+    const startedAt = port.time.now();
     const scans = await Promise.allSettled(shards.map(shard => this.#scanShard(shard)));
     for (const scan of scans) if (scan.status === 'rejected') throw scan.reason;
     // The lineage that this one has left, or one whose rows have not arrived, may have further keys.

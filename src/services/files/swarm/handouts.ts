@@ -34,11 +34,15 @@ export class Handouts {
   /** A piece that has not been given out, or else the one that was given longest ago. */
   leastRecent(pieceCount: number, random: number): number {
     const start = Math.floor(random * pieceCount);
-    let [best, bestMs] = [start, Infinity];
+    let best = start;
+    let bestMs = Infinity;
     for (let step = 0; step < pieceCount && bestMs > -Infinity; step++) {
       const piece = (start + step) % pieceCount;
       const atMs = this.#valid(piece)?.atMs ?? -Infinity;
-      if (atMs < bestMs) [best, bestMs] = [piece, atMs];
+      if (atMs < bestMs) {
+        best = piece;
+        bestMs = atMs;
+      }
     }
     return best;
   }

@@ -115,7 +115,8 @@ export class LocalCopy {
   async read(index: number): Promise<Bytes | null> {
     const unwritten = this.#unwritten.get(index);
     if (unwritten) return unwritten;
-    const [{ cache }, key] = [this.#context, this.#keyOf(index)];
+    const { cache } = this.#context;
+    const key = this.#keyOf(index);
     const reading = cache.get(key) ?? this.#readDisk(this.#disk, index);
     cache.set(key, reading);
     let piece: Bytes | null = null;

@@ -219,13 +219,17 @@ export class Picker<S extends Supplier> {
     const readers = supplier.pieces.isFull
       ? suppliers.filter(({ pieces, isServing }) => isServing && !pieces.isFull)
       : [];
-    let [best, bestRank]: [number | null, number] = [null, Infinity];
+    let best: number | null = null;
+    let bestRank: number = Infinity;
     for (const { from, to } of windows.filter(({ isOrdered }) => isOrdered)) {
       for (let index = from; index < to; index++) {
         if (!this.#isFree(index, supplier, held)) continue;
         const isShared = readers.some(({ pieces }) => pieces.has(index));
         const rank = index - from + (isShared ? held.length : 0);
-        if (rank < bestRank) [best, bestRank] = [index, rank];
+        if (rank < bestRank) {
+          best = index;
+          bestRank = rank;
+        }
         if (!isShared) break;
       }
     }
@@ -235,7 +239,8 @@ export class Picker<S extends Supplier> {
   /** Of equally rare pieces, the first after the supplier's cursor wins. */
   #rarest(supplier: S, { windows, held, suppliers }: Situation<S>): number | null {
     const others = suppliers.filter(other => other !== supplier && !other.pieces.isFull);
-    let [best, bestCount]: [number | null, number] = [null, Infinity];
+    let best: number | null = null;
+    let bestCount: number = Infinity;
     for (const { from, to } of windows.filter(({ isOrdered }) => !isOrdered)) {
       const { cursor } = supplier;
       const start = from <= cursor && cursor < to ? cursor - from : 0;
@@ -243,7 +248,10 @@ export class Picker<S extends Supplier> {
         const index = from + ((start + step) % (to - from));
         if (!this.#isFree(index, supplier, held)) continue;
         const count = others.reduce((sum, { pieces }) => sum + Number(pieces.has(index)), 0);
-        if (count < bestCount) [best, bestCount] = [index, count];
+        if (count < bestCount) {
+          best = index;
+          bestCount = count;
+        }
       }
     }
     if (best !== null) supplier.cursor = best;

@@ -111,7 +111,8 @@ export class HolderSearch {
 
   /** Whether the vault is asked for the piece. */
   #fallsBack(piece: number | null, to: number): boolean {
-    const [step, ports] = [this.#fallback, this.#ports];
+    const step = this.#fallback;
+    const ports = this.#ports;
     if (step !== null) return step === 'running' || (step.result?.supply(piece, to) ?? false);
     const opening = this.#origin.fallback?.(ports.copy, () => ports.onLoss());
     if (!opening) return false;

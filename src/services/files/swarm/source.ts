@@ -156,7 +156,8 @@ export class Source implements Incoming, Supplier {
   }
 
   async #prove(nonce: string): Promise<void> {
-    const [id, { access, ring }] = [this.#id, this.#context];
+    const id = this.#id;
+    const { access, ring } = this.#context;
     let proof: string | null = null;
     try {
       const given =
@@ -206,7 +207,8 @@ export class Source implements Incoming, Supplier {
 
   /** A block that is no longer requested has crossed its cancellation. It is used if it is still missing. */
   #onBlock(block: number, bytes: Uint8Array): void {
-    const [nowMs, sentMs] = [this.#nowMs, this.#requests.get(block)];
+    const nowMs = this.#nowMs;
+    const sentMs = this.#requests.get(block);
     if (sentMs !== undefined) {
       this.#requests.delete(block);
       this.latencyMs += (nowMs - sentMs - this.latencyMs) / (this.latencyMs === 0 ? 1 : 4);

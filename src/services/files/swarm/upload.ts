@@ -192,7 +192,8 @@ export class Upload implements Outgoing, Taker {
   }
 
   #offer(peers: string[]): void {
-    const [{ id, pieces }, manifest] = [this.#ports.copy, this.#shortManifest];
+    const { id, pieces } = this.#ports.copy;
+    const manifest = this.#shortManifest;
     this.#neighbour.dequeue(this, () => true); // An offer makes the reader repeat its requests.
     this.#neighbour.send({ type: 'offer', id, bitmap: pieces.bytes, peers, manifest });
   }
@@ -212,7 +213,8 @@ export class Upload implements Outgoing, Taker {
 
   #onRequest(block: number): void {
     const { copy, context, handouts } = this.#ports;
-    const [neighbour, piece] = [this.#neighbour, pieceOf(block)];
+    const neighbour = this.#neighbour;
+    const piece = pieceOf(block);
     neighbour.didRequest = true;
     if (neighbour.isChoked) return;
     // Requests that cross a `choke` or an `offer` are repeated, so twice the limit can be honest.
@@ -231,7 +233,8 @@ export class Upload implements Outgoing, Taker {
   /** A busy seed gives unsent pieces first. A reader that asks again after its pause gets the piece anyway. */
   #defers(block: number): boolean {
     const { copy, handouts, neighbours } = this.#ports;
-    const [piece, nowMs] = [pieceOf(block), this.#nowMs];
+    const piece = pieceOf(block);
+    const nowMs = this.#nowMs;
     if (!copy.pieces.isFull || this.#neighbour.pipe.isLocal) return false;
     const taker = handouts.assign(piece, this, nowMs);
     if (taker === this || !neighbours.isBusyBeside(this.#neighbour)) return false;

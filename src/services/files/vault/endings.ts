@@ -28,7 +28,8 @@ export async function collectBlobs(context: Context, space: VaultFiles): Promise
     for (const { key } of vaultRows) blobs.delete(prefixOf(key));
   }
   for (const prefix of new Set([...blobs.keys(), ...sinceMs.keys()])) {
-    const [names, since] = [blobs.get(prefix), sinceMs.get(prefix)];
+    const names = blobs.get(prefix);
+    const since = sinceMs.get(prefix);
     const isNew = names !== undefined && typeof since !== 'number';
     if (!port.time.isConfirmed) return;
     if (names && !isNew && (since as number) > port.time.cutoff(MERGE_MS)) continue;

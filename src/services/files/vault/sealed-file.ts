@@ -5,7 +5,8 @@ import { prefixOf, type VaultRow } from '../keeping/rows.ts';
 import { manifestBytesOf, type Bytes } from '../manifest.ts';
 import type { FileId } from '../types.ts';
 
-const [NONCE_BYTES, TAG_BYTES] = [12, 16];
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
 
 /** Blobs are padded to this unit, so that the exact size does not give a known file away. The server charges one more. */
 const UNIT_BYTES = 4_096;
@@ -55,7 +56,8 @@ export class SealedFile {
   async get(space: VaultFiles, index: number): Promise<Bytes | null> {
     const blob = (await space.get(this.#nameOf(index))) as Bytes | null;
     if (!blob) return null;
-    const [nonce, sealed] = [blob.subarray(0, NONCE_BYTES), blob.subarray(NONCE_BYTES)];
+    const nonce = blob.subarray(0, NONCE_BYTES);
+    const sealed = blob.subarray(NONCE_BYTES);
     const opening = this.#apply('decrypt', index, nonce, sealed).catch(() => null);
     return (await this.#environment.external(opening))?.subarray(0, this.#lengthOf(index)) ?? null;
   }

@@ -40,7 +40,8 @@ export class VaultLink implements VaultPort {
   }
 
   load(): Promise<Vault> | null {
-    const [parts, { environment, vaultFiles }] = [this.#parts, this.#ring];
+    const parts = this.#parts;
+    const { environment, vaultFiles } = this.#ring;
     if (!parts || !vaultFiles) return null;
     return (this.#loading ??= environment.external(import('./vault-copies.ts')).then(
       ({ VaultCopies }) => (this.loaded = new VaultCopies(...parts, this.#access)),
@@ -82,7 +83,8 @@ export class VaultLink implements VaultPort {
     (await this.load())?.handOver(signal);
 
   #look(): void {
-    const [space, former] = [this.#ring.vaultFiles, this.#open];
+    const space = this.#ring.vaultFiles;
+    const former = this.#open;
     if (space) space.beforeRemoval = this.#handOver;
     this.#open = space?.isOpen ? space : null;
     if (this.#open && this.#open !== former) this.#listeners.emit();

@@ -42,7 +42,8 @@ export class VaultSource implements Fallback {
   }
 
   supply(piece: number | null, to: number): boolean {
-    const [copy, first] = [this.#copy, piece ?? MANIFEST];
+    const copy = this.#copy;
+    const first = piece ?? MANIFEST;
     if (this.#failed.has(first)) return false;
     const end = piece === null ? 0 : Math.min(to, piece + 2 * AHEAD_COUNT);
     for (let index = first; index < end; index++) {

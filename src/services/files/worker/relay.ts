@@ -27,7 +27,8 @@ export async function relay(
   options: RelayOptions,
 ): Promise<Response | null> {
   const { url, method, destination, integrity, headers } = event.request;
-  const [range, accept] = [headers.get('range'), headers.get('accept')];
+  const range = headers.get('range');
+  const accept = headers.get('accept');
   const request = { url, method, destination, integrity, range, accept };
   const { topic, tabs = () => requesterFirst(event.clientId), acceptMs = ACCEPT_MS } = options;
   const offer: Offer = { type: 'tabring.request', topic, request };

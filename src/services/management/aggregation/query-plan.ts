@@ -121,7 +121,9 @@ export class QueryPlan {
 
   #compare(a: Group, b: Group): number {
     for (const [at, term] of this.#orders.entries()) {
-      const [x, y, rule] = [term(a), term(b), this.#select.orderBy[at]];
+      const x = term(a);
+      const y = term(b);
+      const rule = this.#select.orderBy[at];
       const isReversed = x === null || y === null ? !rule?.areNullsFirst : rule?.isDescending;
       const order = compare(x, y);
       if (order !== 0) return isReversed ? -order : order;

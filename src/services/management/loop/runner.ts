@@ -291,7 +291,8 @@ export class Runner {
 
   #entry(kind: JournalEntry['kind'], text: string, tab: PeerId | null): JournalEntry {
     const { environment } = this.#runtime;
-    const [id, atMs] = [randomName(environment), this.#runtime.time.now()];
+    const id = randomName(environment);
+    const atMs = this.#runtime.time.now();
     return { id, loop: this.#loop.name, kind, atMs, value: this.#value, text: clip(text), tab };
   }
 

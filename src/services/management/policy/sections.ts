@@ -72,7 +72,8 @@ export class Sections {
   }
 
   #parse(name: string, policy: Fields): Parsed {
-    const [base, own] = [fieldOf(this.#defaults, name) ?? {}, fieldOf(policy, name) ?? {}];
+    const base = fieldOf(this.#defaults, name) ?? {};
+    const own = fieldOf(policy, name) ?? {};
     if (!isFields(base) || !isFields(own)) {
       throw new ManagementError('invalid-policy', `${name} must be an object`, { path: name });
     }

@@ -47,9 +47,10 @@ export class Call {
     );
     this.args = slots;
     this.bytes = bytes;
-    this.promise = new Promise(
-      (resolve, reject) => ([this.#resolve, this.#reject] = [resolve, reject]),
-    );
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
     sources.set(this.promise, this);
   }
 

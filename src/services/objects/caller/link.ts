@@ -172,7 +172,8 @@ export class Link {
   }
 
   #form(location: Location): Batch | null {
-    const [calls, encoded]: [Call[], BatchCall[]] = [[], []];
+    const calls: Call[] = [];
+    const encoded: BatchCall[] = [];
     let bytes = 0;
     this.#queue = this.#queue.filter(call => !call.isEnded);
     for (const call of this.#queue) {

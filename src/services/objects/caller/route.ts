@@ -220,7 +220,8 @@ export class Route {
 
   /** Ends the request when the object has another host, or has had no turn for the whole patience. */
   async #supervise(sentTo: Location, controller: AbortController): Promise<void> {
-    const [{ environment }, { signal }] = [this.#tab, controller];
+    const { environment } = this.#tab;
+    const { signal } = controller;
     for (let turn: number | null = null; !signal.aborted;) {
       try {
         const location = await this.read();

@@ -48,7 +48,8 @@ export class Keeper {
     this.#network = network;
     this.#type = type;
     this.#lineage = ring.lineage.id;
-    const [partition, sortKey] = [PLACES.due(type), KEYS.keeper(this.#lineage)];
+    const partition = PLACES.due(type);
+    const sortKey = KEYS.keeper(this.#lineage);
     const parse = (value: unknown): KeeperClaim =>
       parseRow('keeper', value) ?? { ...UNCLAIMED, run: '' };
     this.#row = new HeadRow(ring, { partition, sortKey, parse });

@@ -139,7 +139,8 @@ export class Waker {
   }
 
   #untilDueMs(due: Due): number {
-    const [nowMs, timeMs] = [this.#tab.environment.now(), this.#tab.time.now()];
+    const nowMs = this.#tab.environment.now();
+    const timeMs = this.#tab.time.now();
     for (const [id, isOpen] of due.segments) {
       if (isOpen && this.#isUsable(lineageOf(senderOf(id)))) return 0;
     }
@@ -168,7 +169,8 @@ export class Waker {
 
   async #wake(due: Due): Promise<void> {
     const { environment } = this.#tab;
-    const [lists, timers] = [this.#choose(due), [...due.timers.values()]];
+    const lists = this.#choose(due);
+    const timers = [...due.timers.values()];
     const startTimeMs = this.#tab.time.now();
     due.isWaking = true;
     this.#wakeCount += 1;

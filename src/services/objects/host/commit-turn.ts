@@ -75,7 +75,9 @@ export class TurnCommit {
     turn: TurnAttempt,
     hosted: Hosted,
   ): Promise<{ hosted: Hosted; visit: Visit; jobs: readonly Job[] }> {
-    const [tab, { workspace }, { ref, memory }] = [this.#tab, turn, hosted];
+    const tab = this.#tab;
+    const { workspace } = turn;
+    const { ref, memory } = hosted;
     const visit = new Visit(turn, ref, new CallerRows(workspace, ref, memory));
     const head = await workspace.open(ref, true);
     const jobs = hosted.jobs.filter(job => !job.isDone);

@@ -81,7 +81,8 @@ export class SweepJob extends Job {
     visit.admit(this, 'sweep');
     turn.isClosed = true;
     const rows = workspace.tx.partition(PLACES.object(ref));
-    const [now, later] = [this.#old.slice(0, ROWS_PER_TURN), this.#old.slice(ROWS_PER_TURN)];
+    const now = this.#old.slice(0, ROWS_PER_TURN);
+    const later = this.#old.slice(ROWS_PER_TURN);
     const found = await Promise.all(now.map(({ key }) => rows.get(key)));
     let { floor } = visit.head;
     now.forEach(({ kind, key, revision }, i) => {

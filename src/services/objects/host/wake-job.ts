@@ -144,7 +144,8 @@ export class WakeJob extends Job {
     const posts =
       parseRow('posts', await workspace.tx.partition(PLACES.object(ref)).get(KEYS.inbox(id))) ?? [];
     const { version } = workspace.tab.classes.get(ref.type);
-    let [count, stop]: [number, Stop | null] = [0, null];
+    let count: number = 0;
+    let stop: Stop | null = null;
     for (const post of posts) {
       const key = `${id} ${posts.length - count}`;
       const reply = post.version > version ? 'newer' : await this.#deliver(visit, key, post);

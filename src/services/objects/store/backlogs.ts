@@ -13,7 +13,8 @@ const INTERVAL_MS = 1_000;
 /** The number and size of the posts that wait for an object. */
 export async function readBacklog(ring: Tabring, ref: Ref, options: CallOptions): Promise<Notice> {
   const range = { prefix: KEYS.notice(ref.name, ''), ...options };
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const [, value] of await readAll(ring, PLACES.due(ref.type), range)) {
     const notice = parseRow('notice', value);
     count += notice?.count ?? 0;
@@ -48,7 +49,8 @@ export class Backlogs {
 
   /** Counts a post. Rejects with `busy` if too many wait. */
   async admit(target: Ref, bytes: number): Promise<void> {
-    const [key, nowMs] = [keyOf(target), this.#ring.environment.now()];
+    const key = keyOf(target);
+    const nowMs = this.#ring.environment.now();
     const fresh = { count: 0, bytes: 0, isFull: false, atMs: -Infinity, reading: null };
     const entry = this.#entries.useOrAdd(key, () => fresh);
     if (nowMs - entry.atMs >= INTERVAL_MS || (isOver(entry) && !entry.isFull)) {

@@ -61,7 +61,8 @@ export class Assembly {
   }
 
   async add(composite: Ref, name: string, part: Ref): Promise<void> {
-    const [whole, piece] = [await this.create(composite), await this.create(part)];
+    const whole = await this.create(composite);
+    const piece = await this.create(part);
     const taken = Object.hasOwn(whole.parts, name) ? whole.parts[name] : undefined;
     if (taken && keyOf(taken) === keyOf(part)) return;
     if (taken) throw invalid(`${keyOf(composite)} already has a part named ${describe(name)}`);

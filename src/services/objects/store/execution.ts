@@ -143,7 +143,8 @@ export class Execution {
 
   /** Adds the effects of a method that has returned to the workspace. */
   async #apply(frame: Frame, info: ClassInfo, state: Packed | null): Promise<void> {
-    const [workspace, ref] = [this.#workspace, byName(frame.ref)];
+    const workspace = this.#workspace;
+    const ref = byName(frame.ref);
     for (const { target, bytes } of frame.posts) {
       await this.#read(() => workspace.tab.backlogs.admit(target, bytes));
     }
@@ -180,7 +181,8 @@ export class Execution {
 
   async #invokeNested(invocation: Invocation, callers: Callers): Promise<unknown> {
     this.#checkRunning();
-    const [rollBack, writeCount] = [this.#workspace.savepoint(), this.#writeCount];
+    const rollBack = this.#workspace.savepoint();
+    const writeCount = this.#writeCount;
     try {
       return (await this.#invoke(invocation, callers)).value;
     } catch (error) {

@@ -103,7 +103,8 @@ async function combine(
   try {
     const { merge } = info.Class;
     if (merge) {
-      const [mine, other] = [info.stateFrom(ours), info.stateFrom(theirs)];
+      const mine = info.stateFrom(ours);
+      const other = info.stateFrom(theirs);
       const state = info.packState(merge(mine as never, other as never));
       const version = Math.max(head.version, info.version);
       const oldestVersion = Math.max(head.oldestVersion, info.oldestVersion);

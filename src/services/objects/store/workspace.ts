@@ -124,7 +124,8 @@ export class Workspace {
 
   /** An estimate of the keys and bytes that the transaction will have after `flush`. */
   get cost(): { readonly keys: number; readonly bytes: number } {
-    let [keys, bytes] = [2 * this.#opening.size, 0];
+    let keys = 2 * this.#opening.size;
+    let bytes = 0;
     for (const [key, { head, state, events, posts }] of this.#drafts) {
       const targets = new Set(posts.map(({ target }) => keyOf(target)));
       keys += 2 * (targets.size + Math.floor(posts.length / SEGMENT_POSTS_MAX));

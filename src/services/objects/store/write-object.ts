@@ -133,7 +133,8 @@ export function writeSegment(
   id: string,
   posts: readonly Post[],
 ): void {
-  const [rows, due] = [tx.partition(PLACES.object(target)), tx.partition(PLACES.due(target.type))];
+  const rows = tx.partition(PLACES.object(target));
+  const due = tx.partition(PLACES.due(target.type));
   if (posts.length === 0) {
     rows.delete(KEYS.inbox(id));
     return due.delete(KEYS.notice(target.name, id));

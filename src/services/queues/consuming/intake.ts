@@ -75,7 +75,8 @@ export class Intake {
   #takeBatch(): Offer[] {
     const nowMs = this.#ports.ring.environment.now();
     const batch = new Map<string, Offer>();
-    let [keyCount, bytes] = [0, 0];
+    let keyCount = 0;
+    let bytes = 0;
     for (const offer of this.#offers.splice(0)) {
       const { segment } = offer;
       if (offer.deadlineMs < nowMs) {

@@ -145,7 +145,8 @@ export class LaneConsumer {
 
   #place(): LanePlace {
     const { ring } = this.#settings;
-    const [partition, lineage] = [this.#partition, ring.lineage.id];
+    const partition = this.#partition;
+    const lineage = ring.lineage.id;
     return { index: this.#index, partition, lineage, row: headRowOf(ring, partition, lineage) };
   }
 
@@ -198,7 +199,8 @@ export class LaneConsumer {
     const isOver = (): boolean =>
       verdict !== null || this.#hasNews || this.#stopping.signal.aborted;
     const stopWatching = watchHolder(ring, holder, () => decide(true));
-    let [missCount, cancelCheck] = [0, (): void => undefined];
+    let missCount = 0;
+    let cancelCheck = (): void => undefined;
     const onReply = ({ type }: Reply): void => {
       if (isOver()) return;
       this.#state = type === 'yielding' ? 'invited' : 'standby';

@@ -54,7 +54,8 @@ export function advance(
       timesMs.push(atMs);
       sent = withSent(sent, { previousMs: doneMs, atMs });
     }
-    [doneMs, nextMs] = [atMs, occurrences.after(atMs)];
+    nextMs = occurrences.after(atMs);
+    doneMs = atMs;
   }
   return { job: { ...job, doneMs, nextMs, sent }, timesMs };
 }

@@ -187,7 +187,9 @@ export class Outbox {
   }
 
   #takeSegment(): Send[] {
-    let [count, bytes, idCount] = [0, 0, 0];
+    let count = 0;
+    let bytes = 0;
+    let idCount = 0;
     for (const send of this.#waiting) {
       bytes += send.bytes;
       if (send.message.id !== undefined) idCount += 1;

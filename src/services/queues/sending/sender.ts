@@ -88,11 +88,15 @@ export class Sender {
   /** The first lane in turn with the lowest penalty; null if none can take the message. */
   #bestLane(send: Pick<Send, 'isDroppable'>): number | null {
     const { lanes } = this.definition.shape;
-    let [best, lowest]: [number | null, number] = [null, Infinity];
+    let best: number | null = null;
+    let lowest: number = Infinity;
     for (let i = 0; i < lanes && lowest > 0; i++) {
       const lane = (this.#turn + i) % lanes;
       const penalty = this.#lane(lane).outbox.penaltyFor(send);
-      if (penalty < lowest) [best, lowest] = [lane, penalty];
+      if (penalty < lowest) {
+        best = lane;
+        lowest = penalty;
+      }
     }
     return best;
   }

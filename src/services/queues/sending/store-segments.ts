@@ -74,7 +74,8 @@ export async function storeSegments(
     readUsedIds(rows, offered, time, batch),
     batch.segments.some(({ isOrdered }) => isOrdered) ? readSequence(ring.lineage.id) : null,
   ]);
-  const [first, added] = [sequence?.row, [] as Added[]];
+  const first = sequence?.row;
+  const added = [] as Added[];
   const receipts = batch.segments.map(({ isOrdered, ...segment }, i): Receipt => {
     const before = sessions[i];
     // A copy of the row in another lineage does not tell what was committed in the sender's.

@@ -45,7 +45,8 @@ export async function readUsedIds(
     : listed;
   await time.ready();
   const oldMs = times.some(atMs => atMs !== undefined) ? time.cutoff(ID_LIFETIME_MS) : 0;
-  const [recent, doubtful]: [string[], string[]] = [[], []];
+  const recent: string[] = [];
+  const doubtful: string[] = [];
   ids.forEach((id, i) => {
     const atMs = times[i];
     // A message that was sent in time may be stored much later, as after an outage or a sleep.

@@ -18,7 +18,8 @@ export class Heap<T> {
 
   shift(): T | undefined {
     const items = this.#items;
-    const [first, last] = [items[0], items.pop()];
+    const first = items[0];
+    const last = items.pop();
     if (last === undefined || items.length === 0) return first;
     items[0] = last;
     for (let at = 0, child = 1; child < items.length; at = child, child = 2 * at + 1) {

@@ -44,7 +44,8 @@ async function captureByReader(
       last?.close();
       last = read.value;
       if (signal.aborted) return;
-      const [nowMs, trackMs] = [environment.now(), last.timestamp / 1_000];
+      const nowMs = environment.now();
+      const trackMs = last.timestamp / 1_000;
       idle.reset();
       onPicture(last, Math.max(trackMs + offset.add(nowMs, nowMs - trackMs), nowMs - AGE_MS_MAX));
     }
@@ -105,7 +106,8 @@ class IdleTimer {
   }
 
   start(callback: () => void): void {
-    const [nowMs, intervalMs] = [this.#environment.now(), this.#intervalMs()];
+    const nowMs = this.#environment.now();
+    const intervalMs = this.#intervalMs();
     const isDue = nowMs + 1 >= this.#sinceMs + intervalMs;
     // Counting from the due time keeps the rate when timers are late.
     if (isDue) this.#sinceMs = Math.max(this.#sinceMs + intervalMs, nowMs - intervalMs / 2);

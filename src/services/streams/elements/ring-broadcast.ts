@@ -112,7 +112,8 @@ export class RingBroadcast extends StreamElement {
 
   protected override updated(): void {
     // A binding would set the stream again with each update, which restarts the preview.
-    const [video, media] = [this.renderRoot.querySelector('video'), this.#live?.media ?? null];
+    const video = this.renderRoot.querySelector('video');
+    const media = this.#live?.media ?? null;
     if (video && video.srcObject !== media) video.srcObject = media;
   }
 

@@ -54,7 +54,8 @@ export function replaceClaim(
   name: string,
   change: { readonly next: Claim; allows(current: Claim | null): boolean; signal?: AbortSignal },
 ): Promise<boolean> {
-  const [key, { next, signal }] = [keyOf(name), change];
+  const key = keyOf(name);
+  const { next, signal } = change;
   return asService(ring).transaction(
     async tx => {
       if (!change.allows(parseClaim(await tx.get(key)))) return false;

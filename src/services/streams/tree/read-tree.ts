@@ -29,7 +29,8 @@ export async function readTree(
 ): Promise<TreeNode | null> {
   const { nodesMax = 100 } = checks.wait(options);
   checks.number('nodesMax', nodesMax, [1, 2_000]);
-  const [{ environment }, key] = [checks.ring(ring), keyOf(name)];
+  const { environment } = checks.ring(ring);
+  const key = keyOf(name);
   return withTimeout(environment, options, TabringError, signal =>
     read(ring, key, nodesMax, signal),
   );
@@ -81,6 +82,7 @@ async function describe(
 
 function nodeOf({ address, profile, isLocal, viewers }: Row): Drawn {
   const { delayMs, places, spare } = profile;
-  const [peer, level] = [peerOf(address), LEVELS[profile.level] ?? 'full'];
+  const peer = peerOf(address);
+  const level = LEVELS[profile.level] ?? 'full';
   return { id: address, peer, level, delayMs, places, spare, isLocal, viewers, children: [] };
 }

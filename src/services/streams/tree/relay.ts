@@ -138,7 +138,8 @@ export class Relay implements LobbyHost {
       if (child.isSilent(nowMs) || child.level > 0) continue;
       if (child.report) offers.push(...child.report.offers);
       else if (!child.isLocal) {
-        const [depth, free] = [this.position.depth + 1, child.places];
+        const depth = this.position.depth + 1;
+        const free = child.places;
         offers.push({ address: child.address, depth, free, weakest: PLACES_MAX });
       }
     }

@@ -76,7 +76,8 @@ export class SourceNode {
     const layer = config ? 0 : givenLayer;
     const dependsOn = config ? null : this.#references.referenceFor(layer);
     if (!config && dependsOn === null) return;
-    const [epoch, number] = [this.epoch, this.#next.video++];
+    const epoch = this.epoch;
+    const number = this.#next.video++;
     const kind = 'video';
     const video: EncodedVideo = { kind, epoch, number, captureMs, layer, dependsOn, config, data };
     this.#references.add(video);
@@ -146,7 +147,9 @@ export class SourceNode {
   }
 
   #send(video: EncodedVideo | null): void {
-    const [epoch, sequence, sentMs] = [this.epoch, this.#next.packet++, this.#network.now()];
+    const epoch = this.epoch;
+    const sequence = this.#next.packet++;
+    const sentMs = this.#network.now();
     const packet: Packet = { type: 'packet', epoch, sequence, sentMs, video, audio: this.#audio };
     this.#audio = [];
     this.#sentAtMs = sentMs;

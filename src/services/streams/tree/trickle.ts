@@ -73,7 +73,10 @@ export class PieceReader {
 
   /** Returns false if the piece is out of order, or completes something other than a picture. */
   add({ offset, total, data }: Piece): boolean {
-    if (offset === 0) [this.#bytes, this.#length] = [new Uint8Array(total), 0];
+    if (offset === 0) {
+      this.#bytes = new Uint8Array(total);
+      this.#length = 0;
+    }
     if (offset !== this.#length || total !== this.#bytes.length) return false;
     this.#bytes.set(data, offset);
     this.#length += data.length;

@@ -43,7 +43,8 @@ export class ViewerNode {
 
   get stats(): ViewerStats {
     const member = this.#member;
-    const [parent, spare] = [member?.upstream.parent ?? null, member?.upstream.spare ?? null];
+    const parent = member?.upstream.parent ?? null;
+    const spare = member?.upstream.spare ?? null;
     return {
       delayMs: member?.hasPlayed ? Math.round(member.position.delayMs) : null,
       level: LEVELS[member?.position.level ?? 0] ?? 'full',
@@ -75,7 +76,8 @@ export class ViewerNode {
       if (this.state !== 'playing') this.#updateState();
       if (this.#member === member) this.#options.onFrame(frame);
     };
-    const [placeLoop, onEnd] = [this.#placeLoop, (): void => this.close(true)];
+    const placeLoop = this.#placeLoop;
+    const onEnd = (): void => this.close(true);
     const member = new Member(this.#network, { epoch, source, kbps, placeLoop, onFrame, onEnd });
     this.#member = member;
     member.upstream.start();

@@ -26,7 +26,8 @@ let last: { readonly message: Message; readonly parts: readonly Uint8Array[] } |
 /** Encodes a message as one or more messages of a pipe. */
 export function encodeMessage(message: Message): readonly Uint8Array[] {
   if (last?.message === message) return last.parts;
-  const [bytes, partBytes] = [encode(message), partBytesOf(message)];
+  const bytes = encode(message);
+  const partBytes = partBytesOf(message);
   last = { message, parts: bytes.length <= partBytes ? [bytes] : split(bytes, partBytes) };
   return last.parts;
 }
@@ -60,7 +61,8 @@ function encodePiece(piece: Piece): Uint8Array {
 function decodePiece(bytes: Uint8Array): Piece | null {
   if (bytes.length <= PIECE_HEADER_BYTES) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
-  const [offset, total] = [view.getUint32(1), view.getUint32(5)];
+  const offset = view.getUint32(1);
+  const total = view.getUint32(5);
   const data = bytes.subarray(PIECE_HEADER_BYTES);
   if (total > MESSAGE_BYTES_MAX || offset + data.length > total) return null;
   return { type: 'piece', offset, total, data };

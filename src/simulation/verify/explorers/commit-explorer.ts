@@ -26,7 +26,8 @@ export type CommitExplorerReport = {
 };
 
 const KEYS = ['one', 'two'];
-const [OLD, NEW] = ['old', 'new'];
+const OLD = 'old';
+const NEW = 'new';
 
 const JOIN_MS = 300;
 const SETTLE_MS = 6_000;

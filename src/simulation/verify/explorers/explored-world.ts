@@ -140,7 +140,8 @@ export class ExploredWorld implements World {
     for (const [i, { id, peer }] of live.entries()) {
       const { state } = peer.ring;
       if (state.standing !== 'member') return `${id} is ${state.standing}`;
-      const [next, before] = [live[(i + 1) % live.length], live.at(i - 1)];
+      const next = live[(i + 1) % live.length];
+      const before = live.at(i - 1);
       if (state.succ.peer !== next?.id) return `${id} follows ${state.succ.peer}, not ${next?.id}`;
       if (state.pred.peer !== before?.id) return `${id} has ${state.pred.peer} before it`;
       const branch = [...state.predList.keys()].find(other => other !== before.id);
@@ -213,7 +214,11 @@ export class ExploredWorld implements World {
     if (actor.isOver) return null;
     let name: string | null = null;
     let dueMs = Infinity;
-    for (const [other, atMs] of actor.timers) if (atMs < dueMs) [name, dueMs] = [other, atMs];
+    for (const [other, atMs] of actor.timers) {
+      if (atMs >= dueMs) continue;
+      name = other;
+      dueMs = atMs;
+    }
     if (name === null) return null;
     const due = name;
     return {
@@ -357,7 +362,8 @@ export class ExploredWorld implements World {
   }
 
   #open(a: PeerId, b: PeerId, session: SessionId | null): void {
-    const [one, two] = [this.#actors.get(a), this.#actors.get(b)];
+    const one = this.#actors.get(a);
+    const two = this.#actors.get(b);
     if (!one || !two || one.isOver || two.isOver) return;
     one.links.add(b);
     two.links.add(a);

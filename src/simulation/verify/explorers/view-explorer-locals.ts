@@ -161,6 +161,7 @@ export class LocalStates {
 
 /** Compares messages, whose order does not matter. */
 function isSameSet(a: readonly number[], b: readonly number[]): boolean {
-  const [inA, inB] = [new Set(a), new Set(b)];
+  const inA = new Set(a);
+  const inB = new Set(b);
   return inA.size === inB.size && [...inA].every(id => inB.has(id));
 }

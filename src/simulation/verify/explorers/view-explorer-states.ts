@@ -18,7 +18,8 @@ export class StateSet {
 
   /** Adds a state. Returns its number if it is new; null if it was visited before. */
   add(state: readonly number[], parent: number, move: number): number | null {
-    const [high, low] = [fingerprint(state, 0x9747b28c), fingerprint(state, 0x3c6ef372)];
+    const high = fingerprint(state, 0x9747b28c);
+    const low = fingerprint(state, 0x3c6ef372);
     const mask = this.#table.length - 1;
     let at = low & mask;
     for (let entry = this.#table[at]; entry; entry = this.#table[at]) {

@@ -287,7 +287,8 @@ export class ViewWorld {
 
   /** The progress in a state, which shows that a search reaches interesting states. */
   reached(state: readonly number[]): { epoch: number; isDone: boolean; crashCount: number } {
-    let [epoch, isDone] = [0, false];
+    let epoch = 0;
+    let isDone = false;
     for (let node = 0; node < this.#cast.length; node++) {
       const { active, view, isDone: isOwn } = this.#local(state, node).state;
       if (active.length > 0 && view && view.epoch > epoch) epoch = view.epoch;
@@ -367,7 +368,8 @@ export class ViewWorld {
   }
 
   #textOf({ from, to, kind, payload }: ExploredMessage): string {
-    const [sender, receiver] = [this.#cast[from]?.peer, this.#cast[to]?.peer];
+    const sender = this.#cast[from]?.peer;
+    const receiver = this.#cast[to]?.peer;
     const isTold = payload.type === 'view.chosen' || payload.type === 'view.active';
     const late = kind === 'oneWay' && !isTold ? ' (given up)' : '';
     return `${sender} → ${receiver}: ${payload.type}${detailOf(payload)}${late}`;

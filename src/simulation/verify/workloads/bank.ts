@@ -101,7 +101,8 @@ export function checkBank(
 
 function addTransfer(accounts: ReadonlyMap<string, AccountBounds>, transfer: Transfer): void {
   const { id, from, to, amount, invokedMs, returnedMs } = transfer;
-  const [source, target] = [accounts.get(from), accounts.get(to)];
+  const source = accounts.get(from);
+  const target = accounts.get(to);
   if (!source || !target || !Number.isSafeInteger(amount) || !isOrdered(transfer)) {
     const what = `${amount} from "${from}" to "${to}", ${invokedMs} to ${returnedMs} ms`;
     throw new TabringError('invalid-argument', `no transfer of this bank: "${id}", ${what}`);
@@ -189,7 +190,8 @@ class SumsByTime {
 
   constructor(changes: readonly Change[]) {
     this.#changes = [...changes].sort((a, b) => a.ms - b.ms);
-    let [taken, given] = [0, 0];
+    let taken = 0;
+    let given = 0;
     for (const { amount } of this.#changes) {
       if (amount < 0) taken += amount;
       else given += amount;

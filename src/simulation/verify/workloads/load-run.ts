@@ -118,11 +118,15 @@ class LoadRun {
 
   run(): LoadReport {
     const sim = this.#sim;
-    let [beforeMs, afterMs, loadMs, messages] = [NaN, NaN, NaN, 0];
+    let beforeMs = NaN;
+    let afterMs = NaN;
+    let loadMs = NaN;
+    let messages = 0;
     try {
       this.#grow();
       beforeMs = this.#probe('before');
-      const [beganMs, sentCount] = [sim.nowMs, sim.messageCount];
+      const beganMs = sim.nowMs;
+      const sentCount = sim.messageCount;
       this.#isLoaded = true;
       this.#begin();
       if (!sim.runUntil(() => this.#openCount === 0, LOAD_MS_MAX)) {

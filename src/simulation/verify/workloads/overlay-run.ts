@@ -224,7 +224,8 @@ class OverlayRun {
 
   #makeWork(replicas: ReplicaWatch | null): Workload | null {
     const { workload, nodes, keyCount = KEY_COUNT } = this.#options;
-    const [sim, watch] = [this.#sim, this.#watch];
+    const sim = this.#sim;
+    const watch = this.#watch;
     if (workload === 'lookup') return new LookupWorkload(sim, watch, nodes);
     if (workload === 'broadcast') return new BroadcastWorkload(sim, watch, nodes);
     if (workload === 'none' || !replicas) return null;
@@ -332,7 +333,8 @@ class OverlayRun {
 
   /** Also plays the part of the visit that precedes the storm. */
   #planVisit(): void {
-    const [sim, visit] = [this.#sim, this.#options.spreadVisit];
+    const sim = this.#sim;
+    const visit = this.#options.spreadVisit;
     if (!visit) return;
     const leadMs = Math.max(0, -visit.fromMs);
     sim.after(leadMs + visit.fromMs, () => {

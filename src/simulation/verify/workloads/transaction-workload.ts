@@ -212,7 +212,8 @@ export class TransactionWorkload implements Workload {
   }
 
   #begin(host: SimulatedPeer, onEnd = (): void => {}): void {
-    const [turn, beganMs] = [`turn ${this.#runCount}`, this.#sim.nowMs];
+    const turn = `turn ${this.#runCount}`;
+    const beganMs = this.#sim.nowMs;
     this.#attempt(
       { host, incarnation: host.incarnation, next: this.#work(), turn, beganMs, onEnd },
       0,
@@ -222,7 +223,8 @@ export class TransactionWorkload implements Workload {
   #attempt(call: Call, attempt: number): void {
     const sim = this.#sim;
     const { host, incarnation, turn, beganMs } = call;
-    const [id, invokedMs] = [`t${++this.#runCount}`, sim.nowMs];
+    const id = `t${++this.#runCount}`;
+    const invokedMs = sim.nowMs;
     const open: OpenRun = { run: call.next(), host, incarnation, id, invokedMs };
     this.#open.add(open);
     const leftMs = (): number => beganMs + TRANSACTION_MS - sim.nowMs;

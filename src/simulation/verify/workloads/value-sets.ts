@@ -84,7 +84,8 @@ type Numbered = { readonly read: Read; readonly index: number };
  */
 export function checkSets(history: readonly SetOperation[]): SetReport {
   const keys = new Map<string, { readonly changes: Change[]; readonly reads: Read[] }>();
-  let [readCount, changeCount] = [0, 0];
+  let readCount = 0;
+  let changeCount = 0;
   for (const operation of history) {
     const { id, key, outcome, invokedMs, returnedMs } = operation;
     if (!Number.isFinite(invokedMs) || (returnedMs ?? Infinity) < invokedMs) {

@@ -94,7 +94,8 @@ export class Delivery {
       placement: new Placement(gate.shape ?? placement),
       out,
     };
-    const [left, settled] = [[...slots], new Set<number>()];
+    const left = [...slots];
+    const settled = new Set<number>();
     const next = (): void => {
       const group: number[] = [];
       for (let count = 0; left.length > 0 && count < GROUP_ITEMS;) {

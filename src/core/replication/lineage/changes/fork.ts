@@ -66,7 +66,9 @@ export class Fork {
   #hasRecords = false;
 
   constructor({ kept, other, base }: Record<'kept' | 'other', Branch> & { base: Branch | null }) {
-    [this.#kept, this.#other, this.#base] = [kept, other, base];
+    this.#kept = kept;
+    this.#other = other;
+    this.#base = base;
     const all = [other, kept, ...(base ? [base] : [])];
     for (const { items } of all) addLabels(this.#labels, items.values());
     for (const key of new Set(all.flatMap(({ items }) => [...items.keys()]))) {
@@ -108,7 +110,8 @@ export class Fork {
         puts.push(...this.#deliverKey(key, difference, { ...route, author }));
         continue;
       }
-      const [{ collection, row }, { before, after, isBlind }] = [kind, difference];
+      const { collection, row } = kind;
+      const { before, after, isBlind } = difference;
       const part = { row, from: sender, hops: [delivery], isApplied: false, author };
       const name = JSON.stringify(kind);
       const isTwin =
@@ -128,7 +131,8 @@ export class Fork {
 
   /** Without a base, a value that only one side has stays, and the other side's lack of it is listed. */
   #compare(key: string): Difference | null {
-    const [after, theirs] = [valueIn(this.#other, key), valueIn(this.#kept, key)];
+    const after = valueIn(this.#other, key);
+    const theirs = valueIn(this.#kept, key);
     if (after === null && !this.#other.isWhole) return null;
     const base = this.#base;
     if (!base || base.undecided.has(key)) {

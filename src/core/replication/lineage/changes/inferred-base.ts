@@ -19,8 +19,10 @@ type Dated = ReturnType<DatedBranch['agesOf']> & { readonly item: Item };
  */
 export function inferBase(kept: DatedBranch, other: DatedBranch): Branch {
   const labels: Labels = addLabels(new Map(), [...kept.items.values(), ...other.items.values()]);
-  const [ours, theirs] = [subjectsOf(other, labels), subjectsOf(kept, labels)];
-  const [items, undecided] = [new Map<string, Item>(), new Set<string>()];
+  const ours = subjectsOf(other, labels);
+  const theirs = subjectsOf(kept, labels);
+  const items = new Map<string, Item>();
+  const undecided = new Set<string>();
   for (const name of new Set([...ours.keys(), ...theirs.keys()])) {
     const all = [...(ours.get(name) ?? []), ...(theirs.get(name) ?? [])];
     const [old, ...others] = all.filter(({ written }) => written === 'before');

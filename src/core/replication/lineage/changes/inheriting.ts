@@ -61,7 +61,8 @@ export function firstRecords(heritage: Heritage): Put[] {
       return new SlotData(slot, bySlot.get(slot) ?? [], floor, labels.get(slot));
     });
   };
-  const [slots, confirmed] = [slotsOf(heritage.items), slotsOf(heritage.confirmed)];
+  const slots = slotsOf(heritage.items);
+  const confirmed = slotsOf(heritage.confirmed);
   const puts = slots.flatMap((now, slot) => {
     const before = confirmed[slot] ?? now;
     const marks = parent === root ? marksOf(before, parent) : [];
@@ -137,7 +138,8 @@ type Slot = {
 function stepRecords(heritage: Heritage, slot: Slot): Put[] {
   const { parent, root, isForGood, placement, floors } = heritage;
   const { now, before } = slot;
-  const [self, author] = [tagOfLineage(heritage.self), tagOfLineage(parent)];
+  const self = tagOfLineage(heritage.self);
+  const author = tagOfLineage(parent);
   const puts: Put[] = [];
   const addRow = (
     { collection, row }: { readonly collection: string; readonly row: string },
@@ -201,7 +203,8 @@ function stepRecords(heritage: Heritage, slot: Slot): Put[] {
 
 /** Each is named by its version, so that two continuations which find the same write deliver it once. */
 function unconfirmedSteps({ parent, running }: Heritage, { now, before }: Slot): [string, Step][] {
-  const [confirmed, { entries }] = [before.current().entries, now.current()];
+  const confirmed = before.current().entries;
+  const { entries } = now.current();
   return now.items.flatMap(({ key, version, value }): [string, Step][] => {
     const { counter, state } = confirmed.get(key) ?? { counter: 0, state: null };
     if (!entries.has(key) || counter === version.counter) return [];

@@ -84,7 +84,8 @@ export function mergeKey(
     // The receiver takes the sender's word for what it has inherited.
     value = due[0] ? due[0].before : (fill?.value ?? null);
     trail.steps.push(newStep('', FINAL, value, value));
-    [trail.author, trail.count] = [tag, 0];
+    trail.author = tag;
+    trail.count = 0;
   } else if (!due[0]) return null;
   else if (isContinuation) closeOwnStep(trail, tag, value);
   const isInUse = heads?.every(one => !isSameState(one, head?.value ?? null)) ?? false;
@@ -145,7 +146,8 @@ function combine(
   onConflict: OnLineageConflict | null,
 ): Outcome {
   const { before, after: mine, mayBeKnown } = due;
-  const [isBlind, isEqual] = [before === UNKNOWN, isSameState(mine, theirs)];
+  const isBlind = before === UNKNOWN;
+  const isEqual = isSameState(mine, theirs);
   // Both sides may have added the same amount to a number.
   const isSum =
     isEqual && !isBlind && !mayBeKnown && hasNewNumber(valueOfState(before), valueOfState(mine));

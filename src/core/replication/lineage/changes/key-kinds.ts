@@ -11,7 +11,8 @@ import { INBOX_PREFIX, ROW_TRAILS_PREFIX } from './names.ts';
  */
 
 const BOUNDS = '~';
-const [FIRST_KEY, KEY_END] = ['0', '5'];
+const FIRST_KEY = '0';
+const KEY_END = '5';
 const RUN = /^collection\/(.+)\/(?:(rows)(?:\/\w+)?|index\/\w+)\/[\da-f]{20}$/s;
 const FILE_STATE = /^.tabring\/partition\/tabring\/files\/[\da-f]\/[rbv]\//s;
 const OBJECT_HEAD = toElement('object/head/');

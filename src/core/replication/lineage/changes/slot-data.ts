@@ -98,7 +98,8 @@ export class SlotData {
     const found = new Map<string, Inherited>();
     const keys = new Set([root, own, theirs].flatMap(copy => [...(copy?.entries.keys() ?? [])]));
     for (const key of keys) {
-      const [mine, other] = [markIn(own, key), theirs && markIn(theirs, key)];
+      const mine = markIn(own, key);
+      const other = theirs && markIn(theirs, key);
       const mark = other && other.counter < mine.counter ? other : mine;
       const { state: after, counter } = markIn(root, key);
       let before = mark.state;
@@ -115,10 +116,8 @@ export class SlotData {
 
   /** Marks have only digests, but the base may have that value. */
   valueIn(root: Copy, key: string): State {
-    const [{ state }, start] = [
-      markIn(root, key),
-      this.copies.base?.entries.get(key)?.state ?? null,
-    ];
+    const { state } = markIn(root, key);
+    const start = this.copies.base?.entries.get(key)?.state ?? null;
     return isSameState(start, state) ? start : state;
   }
 

@@ -102,7 +102,8 @@ export type Trail = {
   past: Past;
 };
 
-const [index, flag] = [v.number(), v.boolean()];
+const index = v.number();
+const flag = v.boolean();
 
 /** Steps and receipts name their values by their places in `states`, so that each is stored once. */
 const storedTrail = v.object({
@@ -275,5 +276,6 @@ export function closeOwnStep(trail: Trail, self: string, current: State): void {
   const own = newStep(`${self}.${count}`, FINAL, last ? last.after : START, current);
   trail.steps.push(own);
   inherit(trail, [own]);
-  [trail.author, trail.count] = [self, count + 1];
+  trail.author = self;
+  trail.count = count + 1;
 }

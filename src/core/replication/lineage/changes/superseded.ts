@@ -16,12 +16,14 @@ type Subject = { readonly key: string; readonly collection?: string; readonly va
  * Nothing is applied or given to a hook, because a removed person may have written `other`.
  */
 export function listDifferences(sides: Sides, sender: string): Put[] {
-  const [kept, other] = [subjectsOf(sides.kept), subjectsOf(sides.other)];
+  const kept = subjectsOf(sides.kept);
+  const other = subjectsOf(sides.other);
   const base = sides.base && subjectsOf(sides.base);
   const puts: Put[] = [];
   for (const [name, { key, collection }] of new Map([...kept, ...other])) {
     const valueIn = (side: typeof base): Uint8Array | null => side?.get(name)?.value ?? null;
-    const [before, after] = [valueIn(base), valueIn(other)];
+    const before = valueIn(base);
+    const after = valueIn(other);
     if (isSameState(after, valueIn(kept)) || (base && isSameState(after, before))) continue;
     if (after === null && !sides.other.isWhole) continue;
     if (collection === undefined) puts.push(...listingOf(key, after, sender, before));

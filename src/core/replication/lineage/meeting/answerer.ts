@@ -74,7 +74,8 @@ export class Answerer {
    * the end of the other before it says so, because outboxes and services wait for that record.
    */
   endsByRestore(peer: PeerId, own: Lineage, out: Out): boolean {
-    const [ours, foreign] = [this.#parts.ring.terms, this.#foreign.get(peer)];
+    const ours = this.#parts.ring.terms;
+    const foreign = this.#foreign.get(peer);
     if (!ours || !foreign?.terms) return false;
     const { lineage: of, terms: theirs } = foreign;
     const hasWon = supersedes(ours, theirs);

@@ -12,7 +12,8 @@ import { WINDOW_BYTES, type CallOf } from '../../protocol/frames.ts';
 import type { Connection } from '../connection.ts';
 
 /** Of all uploads together, and of all downloads. */
-const [PIECES_AT_ONCE, WINDOWS_AT_ONCE] = [8, 4];
+const PIECES_AT_ONCE = 8;
+const WINDOWS_AT_ONCE = 4;
 /** The gateway flushes a piece, and now and then runs a transaction. */
 const PIECE_MS = 60_000;
 
@@ -69,7 +70,8 @@ export class Transfers {
     const { from, to, type } = range;
     const header = await this.#saved.header(file.id);
     const parts: Blob[] = [];
-    const [first, last] = [Math.floor(from / WINDOW_BYTES), Math.ceil(to / WINDOW_BYTES)];
+    const first = Math.floor(from / WINDOW_BYTES);
+    const last = Math.ceil(to / WINDOW_BYTES);
     // A file on this device must not wait behind downloads, which may wait for a gateway.
     const places = header ? new Semaphore(WINDOWS_AT_ONCE) : this.#windows;
     await inOrder(first, last, places, range.signal, async (index, signal) => {

@@ -85,7 +85,8 @@ export class PeopleList {
   }
 
   #lists(options: { signal: AbortSignal }): Promise<[readonly Person[], readonly Invitation[]]> {
-    const [{ people, groups }, group] = [this.client, this.group];
+    const { people, groups } = this.client;
+    const group = this.group;
     if (!group) return Promise.all([people.list(options), people.invitations(options)]);
     return Promise.all([
       groups.members(group, options).then(all => all.map(each => ({ ...each, devices: [] }))),

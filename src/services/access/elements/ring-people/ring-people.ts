@@ -313,7 +313,8 @@ export class RingPeople extends BaseElement {
   }
 
   #nameOf(person: Person): string {
-    const [name, label] = [person.name.trim(), person.label.trim()];
+    const name = person.name.trim();
+    const label = person.label.trim();
     // People choose their names, so the label is never hidden.
     const known =
       name && label && name !== label

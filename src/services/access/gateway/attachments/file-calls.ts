@@ -65,7 +65,8 @@ export class FileCalls {
     from,
     to,
   }: CallOf<'download'>): Promise<Uint8Array[]> {
-    const [{ ring, rules }, caller] = [this.#services, this.#caller];
+    const { ring, rules } = this.#services;
+    const caller = this.#caller;
     const { signal } = caller;
     const served = rules.collection(collection);
     const { context } = served;

@@ -89,7 +89,8 @@ export class Quota {
         const text = `a person has at most ${RESERVATION_COUNT_MAX} uploads that no row has got yet`;
         throw new AccessError('over-quota', text);
       }
-      const [{ bytes }, reservedBytes] = [usage ?? NO_USAGE, bytesOf(others)];
+      const { bytes } = usage ?? NO_USAGE;
+      const reservedBytes = bytesOf(others);
       const fits = bytes + reservedBytes + size <= this.#bytesMax;
       if (!fits) this.check(size, Math.max(0, bytes - (await replacedBytes())), reservedBytes);
       known = { size, device, untilMs: 0, sentCount: 0 };

@@ -142,7 +142,8 @@ export class Uploads {
   }
 
   #change<T>(work: (quota: Quota, tx: Transaction, person: string) => Promise<T>): Promise<T> {
-    const [services, caller] = [this.#services, this.#caller];
+    const services = this.#services;
+    const caller = this.#caller;
     const { device, reading, signal } = caller;
     const run = async (tx: Transaction): Promise<T> => {
       const user = await services.authority.userIn(tx, reading, device, caller.user.id);

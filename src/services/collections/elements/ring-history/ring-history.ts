@@ -81,7 +81,8 @@ export class RingHistory extends BaseElement {
   }
 
   protected override render(): TemplateResult | typeof nothing {
-    const [words, page] = [this.#words, this.#page];
+    const words = this.#words;
+    const page = this.#page;
     if (this.#failure) return this.#renderNotice(describeFailure(this.#failure.error, words));
     if (!this.#followed) return nothing;
     if (!page?.entries[0]) {
@@ -109,7 +110,8 @@ export class RingHistory extends BaseElement {
   }
 
   #renderEntry(entry: HistoryEntry, isReverted: boolean): TemplateResult {
-    const [words, { id, author, atMs, reverts, canRevert }] = [this.#words, entry];
+    const words = this.#words;
+    const { id, author, atMs, reverts, canRevert } = entry;
     const attempt = this.#attempts.get(id);
     const state = isReverted ? 'reverted' : canRevert ? null : 'irreversible';
     const button = html`<button
@@ -178,19 +180,26 @@ export class RingHistory extends BaseElement {
   }
 
   #follow(history: History | undefined): void {
-    const [former, key] = [this.#followed, keyOf(this.row)];
+    const former = this.#followed;
+    const key = keyOf(this.row);
     const isSameList = former?.history === history && former?.key === key;
     if (isSameList && former.size === this.#size) return;
     former?.stop();
-    [this.#followed, this.#failure] = [undefined, undefined];
-    if (!isSameList) [this.#page, this.#size, this.#isWaiting] = [undefined, FIRST_SIZE, false];
+    this.#followed = undefined;
+    this.#failure = undefined;
+    if (!isSameList) {
+      this.#page = undefined;
+      this.#size = FIRST_SIZE;
+      this.#isWaiting = false;
+    }
     if (!history) return;
     const onError = (error: unknown): void => {
       this.#failure = { error };
       this.requestUpdate();
     };
     const onPage = (page: HistoryPage): void => {
-      [this.#page, this.#failure] = [page, undefined];
+      this.#page = page;
+      this.#failure = undefined;
       this.requestUpdate();
     };
     const size = this.#size;

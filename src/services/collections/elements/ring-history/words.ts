@@ -8,7 +8,8 @@ import type { HistoryChange, HistoryEntry } from '../../history/index.ts';
 type Words = Translator<keyof typeof historyTexts>;
 
 const NAME_FIELDS = ['title', 'name', 'label', 'text'];
-const [CHARS_MAX, FIELD_COUNT_MAX] = [80, 4];
+const CHARS_MAX = 80;
+const FIELD_COUNT_MAX = 4;
 
 /** The messages of these codes name ids, which mean nothing to the user. */
 const EXPLAINED_CODES = [

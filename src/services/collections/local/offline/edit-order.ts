@@ -17,7 +17,8 @@ import type { Action } from './disk/records.ts';
  */
 export type Order = NonNullable<Action['order']>;
 
-const [EDIT, UNKNOWN] = [mark('edit'), mark('unknown')];
+const EDIT = mark('edit');
+const UNKNOWN = mark('unknown');
 const ANY_ORDER: Order = { marks: [EDIT, UNKNOWN], needs: [EDIT], rows: [] };
 
 /** The write of one row. `values` has the fields that it sets. */
@@ -44,7 +45,8 @@ export class EarlierEdits {
 
 export function orderOf(action: Action, run: DraftRun): Order {
   if (action.kind === 'row' ? run.accesses.length === 0 : run.failure) return ANY_ORDER;
-  const [marks, needs] = [new Set([EDIT]), new Set([UNKNOWN])];
+  const marks = new Set([EDIT]);
+  const needs = new Set([UNKNOWN]);
   const pair = (own: string, ...others: readonly string[]): void => {
     marks.add(own);
     for (const other of others) needs.add(other);
@@ -58,7 +60,8 @@ export function orderOf(action: Action, run: DraftRun): Order {
   }
   const writes = writesOf(action, run);
   for (const write of writes) {
-    const [{ id, type, values }, { name, key }] = [write, write.context];
+    const { id, type, values } = write;
+    const { name, key } = write.context;
     pair(mark('wrote', name, id), mark('wrote', name, id), mark('got', name, id));
     pair(mark('wrote', name), mark('queried', name));
     if (type === 'delete') pair(mark('deleted', name), mark('under', name));
@@ -97,7 +100,8 @@ function writesOf({ kind, name, args }: Action, { accesses, written }: DraftRun)
 
 /** Two new rows compete only for equal unique values. Other writes may free values that only the gateway knows. */
 function limitsOf({ context, type, values }: Write): [string, ...string[]][] {
-  const [limits, added] = [mark('limits', context.name), mark('unique', context.name)];
+  const limits = mark('limits', context.name);
+  const added = mark('unique', context.name);
   return context.indexes.flatMap(
     ({ fields, isUnique, constraints = [] }): [string, ...string[]][] => {
       const ends = constraints.flatMap(one => (one.type === 'noOverlap' ? one.to : []));

@@ -119,7 +119,8 @@ export class OfflineCollection implements Rows {
   ): Promise<RowPage | null> {
     const { optimistic = null, isInside = false, signal } = options;
     const { environment, intake, mirror, synchronizer } = this.#ports;
-    const [table, order] = [this.#table, rowOrderOf(this.#context, query, window.after)];
+    const table = this.#table;
+    const order = rowOrderOf(this.#context, query, window.after);
     // An action that is being committed must not see the effects of its own run on local rows.
     const hasPending = optimistic ?? !isInside;
     const isOptimistic = optimistic === true;
@@ -171,7 +172,8 @@ export class OfflineCollection implements Rows {
   /** Waits for what the copy must have before it answers. */
   async #untilReadable({ onlyKey }: RowOrder, options: OfflineReadOptions): Promise<void> {
     const { optimistic, isInside, signal, timeoutMs } = options;
-    const [{ environment, synchronizer }, table] = [this.#ports, this.#table];
+    const { environment, synchronizer } = this.#ports;
+    const table = this.#table;
     if (table.hasCopy) {
       // Its observer may not have reported a write of this tab yet.
       const isDue = optimistic && !isInside && environment.now() < table.directWriteMs + TIMEOUT_MS;

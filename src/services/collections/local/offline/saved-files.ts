@@ -45,7 +45,8 @@ export class SavedFiles {
 
   /** If it rejects, nothing stays stored. */
   async add(blob: Blob, signal: AbortSignal): Promise<Attachment> {
-    const [environment, { size }] = [this.#environment, blob];
+    const environment = this.#environment;
+    const { size } = blob;
     const key = randomHex(environment, 8);
     const draft: Header = { name: key, key, size, atMs: environment.wallMs(), isUploaded: false };
     await this.#write(async tx => tx.put(`file/${key}`, draft));
@@ -89,7 +90,8 @@ export class SavedFiles {
       index < format.pieceCountOf(to);
       index++
     ) {
-      const [piece, start] = [await this.piece(header, index), index * format.PIECE_BYTES];
+      const piece = await this.piece(header, index);
+      const start = index * format.PIECE_BYTES;
       if (!piece) return undefined;
       parts.push(piece.subarray(Math.max(0, from - start), to - start));
     }

@@ -77,7 +77,8 @@ export function withConstraint(
   declared: Constraint,
   mayReplace = false,
 ): readonly Constraint[] {
-  const [all, stored] = [index?.constraints ?? [], findConstraint(index, declared)];
+  const all = index?.constraints ?? [];
+  const stored = findConstraint(index, declared);
   if (!stored) return [...all, declared];
   const replace = (next: Constraint): Constraint[] => all.map(one => (one === stored ? next : one));
   if (declared.type === 'noOverlap') {

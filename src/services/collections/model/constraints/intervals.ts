@@ -38,7 +38,8 @@ export function fieldsOfRule({ equal, from, to }: IntervalRule): string[] {
 export function intervalOf(rule: IntervalRule, given: StoredRow): Interval | null {
   const row = withFolded([{ fields: rule.equal }], given);
   const equal = rule.equal.map(field => partOf(row, field));
-  const [from, to] = [partOf(row, rule.from), partOf(row, rule.to)];
+  const from = partOf(row, rule.from);
+  const to = partOf(row, rule.to);
   if (equal.includes(null) || from === null || (to === null && !rule.openEnd)) return null;
   const isEndless = to === null || to === FOR_EVER;
   const interval = {

@@ -24,7 +24,8 @@ export type SpanEntry = Span & { readonly id: RowId; readonly isReported?: true 
 
 type Range = { readonly from: string; readonly to: string };
 
-const [LISTED, SORTED] = ['0', '2']; // The sort keys of null and true.
+const LISTED = '0';
+const SORTED = '2'; // The sort keys of null and true.
 
 export function isSpanIndex(index: IndexRecord): index is SpanIndex {
   return index.span !== undefined;

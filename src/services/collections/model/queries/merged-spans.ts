@@ -67,7 +67,8 @@ function edgeOf(
   const parts = fields.slice(0, fixed.size).map(field => fixed.get(field) ?? null);
   let isBehind = reverse;
   for (const [at, field] of order.entries()) {
-    const [own, value = null] = [fixed.get(field), last[at]];
+    const own = fixed.get(field);
+    const value = last[at] ?? null;
     if (own === undefined && (fields.includes(field) || parts.includes(null))) parts.push(value);
     if (own === undefined || own === value) continue;
     isBehind = compareKeys(encodeKey([own]), encodeKey([value])) < 0;

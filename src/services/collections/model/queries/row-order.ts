@@ -168,7 +168,8 @@ function isInRange(value: unknown, range: Range): boolean {
   if (!isScalar(value)) return false;
   if ('has' in range) return value === range.has;
   if (range.in) return range.in.includes(value);
-  const [key, [from, to]] = [encodeKey([value]), intervalOf(range)];
+  const key = encodeKey([value]);
+  const [from, to] = intervalOf(range);
   return compareKeys(key, from) >= 0 && compareKeys(key, to) < 0;
 }
 

@@ -57,7 +57,8 @@ async function insideOf(schema: StandardSchema): Promise<Inside> {
   // A default that its own validator rejects fails the next insert; reading old rows must still work.
   const evaluate = (): Promise<Fields> =>
     outputOf(parts.pick(parts.defaulted), {}).catch(() => ({}));
-  const [first, second] = [await evaluate(), await evaluate()];
+  const first = await evaluate();
+  const second = await evaluate();
   // A generated default, such as a random id, would differ on every read.
   const constant = Object.entries(first).filter(
     ([name, value]) => value !== undefined && isSameValue(value, second[name]),

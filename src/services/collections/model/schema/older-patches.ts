@@ -19,11 +19,9 @@ export async function upgradePatch(
   patch: Fields,
 ): Promise<Fields> {
   const changed = Object.entries({ ...seen, ...patch }).filter(([, value]) => value !== undefined);
-  const [before, again, after] = [
-    visible(await validator.current(seen)),
-    visible(await validator.current(seen)),
-    visible(await validator.current(Object.fromEntries(changed) as StoredRow)),
-  ];
+  const before = visible(await validator.current(seen));
+  const again = visible(await validator.current(seen));
+  const after = visible(await validator.current(Object.fromEntries(changed) as StoredRow));
   // A generated value, such as a time or a random id, differs in each run, and is no part of the edit.
   const generated = changedFields(before, again);
   const fields = new Set(changedFields(before, after).filter(one => !generated.includes(one)));

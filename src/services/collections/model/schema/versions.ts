@@ -80,7 +80,8 @@ export function checkWritable(
   const { version } = page.validator;
   const latest =
     (schema.latest?.version ?? 0) > Math.max(version, versionOf(after)) && schema.latest;
-  const [own, defaulted] = [fieldsOf(page), unknownDefaults(page, schema)];
+  const own = fieldsOf(page);
+  const defaulted = unknownDefaults(page, schema);
   const written = changedFields(visible(before ?? {}), visible(after));
   const isLost = (field: string): boolean => !!latest && !latest.fields.includes(field);
   const hasLost = Object.keys(visible(after)).some(isLost);

@@ -34,7 +34,8 @@ export function creationsOf(row: StoredRow): string[] {
 
 /** Whether two rows come from one insertion; undefined if either may be any row. */
 export function isOneRow(a: StoredRow, b: StoredRow): boolean | undefined {
-  const [own, other] = [creationsOf(a), creationsOf(b)];
+  const own = creationsOf(a);
+  const other = creationsOf(b);
   if (own.some(id => id !== '' && other.includes(id))) return true;
   return [...own, ...other].includes('') ? undefined : false;
 }

@@ -4,7 +4,8 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false;
   if (a instanceof Uint8Array || b instanceof Uint8Array) return areSameBytes(a, b);
   if (Array.isArray(a) !== Array.isArray(b)) return false;
-  const [left, right] = [Object.entries(a), b as Record<string, unknown>];
+  const left = Object.entries(a);
+  const right = b as Record<string, unknown>;
   if (left.length !== Object.keys(right).length) return false;
   return left.every(([name, value]) => name in right && isSameValue(value, right[name]));
 }

@@ -57,7 +57,8 @@ export async function planAttachments(
   rows: Record<'before' | 'after', StoredRow | undefined>,
   { fields, isChecked }: { readonly fields: readonly string[]; readonly isChecked: boolean },
 ): Promise<() => void> {
-  const [had, has] = [attachmentsOf(rows.before, fields), attachmentsOf(rows.after, fields)];
+  const had = attachmentsOf(rows.before, fields);
+  const has = attachmentsOf(rows.after, fields);
   const lost = had.filter(({ id }) => !has.some(file => file.id === id));
   const gained = has.filter(file => !had.some(other => isSameFile(file, other)));
   if (lost.length + gained.length === 0) return NOTHING;
@@ -81,7 +82,8 @@ export async function planHold(
   file: Attachment,
   checks: { readonly attacher: Attacher | undefined } | null,
 ): Promise<() => void> {
-  const [holdings, key] = [tx.partition(holdingsOf(file.id)), holdingKey(file.id, holder)];
+  const holdings = tx.partition(holdingsOf(file.id));
+  const key = holdingKey(file.id, holder);
   // First, so that no other error tells whether the file exists.
   const charge = await checks?.attacher?.admit(file);
   const [known, pin, counter] = await Promise.all([
@@ -111,7 +113,8 @@ export async function planRelease(
   holder: Holder,
   fileId: string,
 ): Promise<() => void> {
-  const [holdings, key] = [tx.partition(holdingsOf(fileId)), holdingKey(fileId, holder)];
+  const holdings = tx.partition(holdingsOf(fileId));
+  const key = holdingKey(fileId, holder);
   const { payer = null, size = 0 } = ((await holdings.get(key)) ?? {}) as Partial<Holding>;
   const counter = payer === null ? null : await counterOf(tx, payer);
   return () => {

@@ -146,7 +146,9 @@ class ImportCheck<Row extends NewRow> {
     }
     const parts: ImportPart<Row>[] = [];
     for (const rows of inDependencyOrder(this.#rows, needsOf)) {
-      const [[refused], last, isAtomic] = [rows, parts.at(-1), rows.length > 1];
+      const [refused] = rows;
+      const last = parts.at(-1);
+      const isAtomic = rows.length > 1;
       if (refused && rows.length > ATOMIC_ROWS_MAX) {
         const text = `this row and ${rows.length - 1} others depend on each other, but one transaction writes at most 1,000`;
         return { refused, error: invalid(text) };
@@ -187,7 +189,8 @@ class ImportCheck<Row extends NewRow> {
     await inGroups(ranges, async range => {
       for await (const entries of layout.entries(index).pages(range, call)) {
         for (const [key, entry] of entries) {
-          const [{ id }, span] = [entry as SpanEntry, spanIn(index.span, entry)];
+          const { id } = entry as SpanEntry;
+          const span = spanIn(index.span, entry);
           const rivals = span && met({ ...span, group: groupOfKey(index.span, key) });
           if (rivals?.some(({ at }) => this.#at(at).id !== id) ?? true) suspects.add(id);
         }

@@ -150,7 +150,8 @@ async function listedRival(
   entries: readonly MapEntry[],
 ): Promise<RowId | undefined> {
   for (const [, value] of entries) {
-    const [{ id: other }, span] = [value as SpanEntry, spanIn(index.span, value)];
+    const { id: other } = value as SpanEntry;
+    const span = spanIn(index.span, value);
     if (other === id || (span && !spansOverlap(interval, span))) continue;
     const stored = await rowIn(context.layout, tx, other);
     const row = stored && (await context.validator.current(stored));
@@ -167,7 +168,8 @@ export async function sortEntry(
   row: StoredRow,
 ): Promise<void> {
   const map = layout.entries(index);
-  const [listed, sorted] = [indexKey(index, row, id), sortedKey(interval, id)];
+  const listed = indexKey(index, row, id);
+  const sorted = sortedKey(interval, id);
   const [from, to] = await Promise.all([map.runOf(tx, listed), map.runOf(tx, sorted)]);
   from.run.delete(listed);
   to.run.put(sorted, spanEntryOf(id, interval));

@@ -28,7 +28,8 @@ export async function checkParent(
 ): Promise<void> {
   const parent = parentOf(context.name, rule, child);
   if (parent === null) return;
-  const [key, other] = [rowKey(parent), otherCollection(context, rule.collection)];
+  const key = rowKey(parent);
+  const other = otherCollection(context, rule.collection);
   const { layout } = other;
   const locate = (by: SchemaRecord) => layout.rowsOf(by).locatePresence(tx, key);
   const schema = await readAhead(layout, tx, locate);

@@ -51,7 +51,8 @@ export async function sortListed(layout: Layout, index: SpanIndex): Promise<void
 }
 
 function plannedWrite(index: SpanIndex, [key, value]: MapEntry) {
-  const [{ id }, span] = [value as SpanEntry, spanIn(index.span, value)];
+  const { id } = value as SpanEntry;
+  const span = spanIn(index.span, value);
   if (!span) return [];
   const interval = { ...span, group: groupOfKey(index.span, key) };
   return [{ key: sortedKey(interval, id), byteCount: sizeOf(spanEntryOf(id, interval)) }];
@@ -116,7 +117,8 @@ export async function repairSpans(layout: Layout, index: SpanIndex): Promise<voi
   const sorted: (Interval & { readonly id: RowId })[] = [];
   for await (const rows of layout.rows.pages(WHOLE, BACKGROUND)) {
     for (const [at, value] of rows) {
-      const [id, row] = [decodeKey(at)[0] as RowId, value as StoredRow];
+      const id = decodeKey(at)[0] as RowId;
+      const row = value as StoredRow;
       const interval = storedIntervalOf(index.span, row);
       if (interval === null || interval === 'invalid') continue;
       const fitting = [sortedKey(interval, id), indexKey(index, row, id)].filter(key => {
@@ -143,7 +145,8 @@ async function listAgain(
   index: SpanIndex,
   { id, key }: { readonly id: RowId; readonly key?: string },
 ): Promise<void> {
-  const [map, row] = [layout.entries(index), await rowIn(layout, tx, id)];
+  const map = layout.entries(index);
+  const row = await rowIn(layout, tx, id);
   for (const gone of [key, row && entryKey(index, { id, row }, true)]) {
     if (gone !== undefined) (await map.runOf(tx, gone)).run.delete(gone);
   }

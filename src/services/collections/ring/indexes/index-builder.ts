@@ -83,7 +83,8 @@ export async function buildIndexes(
 /** The index that cannot be built, if that is the cause of an error. */
 function failureOf(error: unknown) {
   if (!(error instanceof CollectionError)) return null;
-  const [index, { code, message }] = [refusedBy.get(error), error];
+  const index = refusedBy.get(error);
+  const { code, message } = error;
   if (!index || index.isReady || (code !== 'duplicate' && code !== 'invalid-row')) return null;
   return { index, reason: { code, message } };
 }
@@ -154,7 +155,8 @@ function affordable(
   isDue: (row: StorePage['entries'][number]) => boolean,
   { indexCount, entriesMax }: { readonly indexCount: number; readonly entriesMax: number },
 ): StorePage['entries'] {
-  let [entries, bytes] = [0, 0];
+  let entries = 0;
+  let bytes = 0;
   const end = rows.findIndex((row, at) => {
     const isRewritten = isDue(row);
     entries += isRewritten ? 1 + 2 * indexCount : indexCount;
@@ -206,7 +208,8 @@ async function putEntries(
   rows: StorePage['entries'],
 ): Promise<void> {
   const planned = rows.flatMap(([rowKey, value]) => {
-    const [[id], row] = [decodeKey(rowKey) as [RowId], value as StoredRow];
+    const [id] = decodeKey(rowKey) as [RowId];
+    const row = value as StoredRow;
     return indexes.map(index => blaming(index, () => plannedEntry(index, id, row)));
   });
   const entries = (await Promise.all(planned)).flat();

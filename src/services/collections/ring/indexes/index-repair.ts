@@ -62,11 +62,13 @@ export async function repairCollection(
 }
 
 async function repairIndex(repair: Repair): Promise<void> {
-  const [{ layout }, index] = [repair.context, repair.index];
+  const { layout } = repair.context;
+  const index = repair.index;
   const wanted: { key: string; id: RowId; row: StoredRow }[] = [];
   for await (const rows of layout.rows.pages(WHOLE, BACKGROUND)) {
     for (const [key, value] of rows) {
-      const [id, row] = [decodeKey(key)[0] as RowId, value as StoredRow];
+      const id = decodeKey(key)[0] as RowId;
+      const row = value as StoredRow;
       wanted.push({ key: indexKey(index, row, id), id, row });
     }
   }
@@ -94,7 +96,8 @@ async function repairIndex(repair: Repair): Promise<void> {
 }
 
 function fits(value: Value | undefined, id: RowId, row: StoredRow): boolean {
-  const [entry, wanted] = [value as IndexEntry | undefined, entryOf(id, row)];
+  const entry = value as IndexEntry | undefined;
+  const wanted = entryOf(id, row);
   if (entry?.id !== id) return false;
   return 'row' in wanted ? 'row' in entry && isSameValue(entry.row, row) : 'stamp' in entry;
 }

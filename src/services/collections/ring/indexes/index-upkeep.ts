@@ -113,7 +113,8 @@ export class IndexUpkeep {
     const wanted = ({ dropped = [] }: SchemaRecord): IndexDeclaration[] =>
       declared.filter(each => isForced || !dropped.some(({ id }) => id === this.#ids.get(each)));
     const { layout, key, files } = this.#context;
-    const [latest, mayReplace] = [await latestOf(this.#context), !this.#hasDeclared];
+    const latest = await latestOf(this.#context);
+    const mayReplace = !this.#hasDeclared;
     const schema = await layout.declare({ key, indexes: wanted, files, latest, mayReplace }, read);
     this.#hasDeclared = true;
     for (const each of declared) {

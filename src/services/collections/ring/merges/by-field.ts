@@ -21,7 +21,9 @@ export function byField(
   { mine, theirs, base = {} }: RowsInConflict,
 ): { readonly row: StoredRow } & Record<'fields' | 'sums' | 'shared', string[]> {
   const row = new Map<string, Value>(Object.entries(theirs));
-  const [fields, sums, shared]: [string[], string[], string[]] = [[], [], []];
+  const fields: string[] = [];
+  const sums: string[] = [];
+  const shared: string[] = [];
   for (const name of Object.keys(visible({ ...base, ...mine }))) {
     const [own, other, former] = [mine, theirs, base].map(one => fieldOf(one, name));
     if (name === key || isSameValue(own, former)) continue;

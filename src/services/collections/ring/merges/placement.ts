@@ -8,7 +8,8 @@ const known = new WeakMap<PartitionStore, { readonly isCompact: boolean; readonl
 /** Whether all keys have the same owners. None of them then runs release 0.4.0 or earlier. */
 export function isCompact(store: PartitionStore): boolean {
   if (!isRing(store)) return false;
-  const [last, atMs] = [known.get(store), store.environment.now()];
+  const last = known.get(store);
+  const atMs = store.environment.now();
   if (last && atMs < last.atMs + KNOWN_MS) return last.isCompact;
   const current = { isCompact: store.snapshot().placement === 'compact', atMs };
   known.set(store, current);

@@ -47,7 +47,8 @@ export async function noteUpgrade(
 ): Promise<void> {
   if (!notesRewrites(store)) return;
   if (!(before instanceof Uint8Array && after instanceof Uint8Array)) return;
-  const [older, newer] = [decodeValue(before) as StoredRow, decodeValue(after) as StoredRow];
+  const older = decodeValue(before) as StoredRow;
+  const newer = decodeValue(after) as StoredRow;
   if (versionOf(older) >= versionOf(newer)) return;
   try {
     const upgraded = await validator.current(older);

@@ -148,10 +148,8 @@ export class RowConflicts {
   async record(tx: StoreTransaction, { id, row, fields, kept }: Loss): Promise<boolean> {
     if (fields.length === 0) return true;
     const { layout, name: collection, key: keyField } = this.#context;
-    const [name, key] = [
-      partitionOf(layout, hashOf(id)),
-      encodeKey([hashOf(id), hashOf(row), ...fields]),
-    ];
+    const name = partitionOf(layout, hashOf(id));
+    const key = encodeKey([hashOf(id), hashOf(row), ...fields]);
     if ((await tx.partition(name).get(key)) !== undefined) return true;
     tx.partition(name).put(key, row);
     const lost = fields.filter(field => field !== keyField);
@@ -176,11 +174,10 @@ export class RowConflicts {
   /** Deletes the records of a row, except those that are newer than this page's list. Returns whether it deleted any. */
   resolve(id: RowId, options: StoreCallOptions): Promise<boolean> {
     const { layout, store, name: collection, key: keyField } = this.#context;
-    const [from, prefix] = [
-      encodeKey([hashOf(id)]),
-      LISTED + conflictsPrefix(collection, rowKey(id)),
-    ];
-    const [shown, shownByRing] = [this.#shown.keys, shownConflicts(store)];
+    const from = encodeKey([hashOf(id)]);
+    const prefix = LISTED + conflictsPrefix(collection, rowKey(id));
+    const shown = this.#shown.keys;
+    const shownByRing = shownConflicts(store);
     const isShown = (key = ''): boolean =>
       (!shown && !shownByRing) || [shown, shownByRing].some(keys => keys?.has(key));
     return asService(store).transaction(async tx => {
@@ -188,7 +185,8 @@ export class RowConflicts {
       const ofRing = CONFLICTS.map(async name => {
         const entries = await entriesOf(tx.partition(name), { from: prefix, to: `${prefix}g` });
         return entries.map(([listed, record]) => {
-          const [key, twin] = [listed.slice(LISTED.length), (record as ConflictRecord).twin?.[1]];
+          const key = listed.slice(LISTED.length);
+          const twin = (record as ConflictRecord).twin?.[1];
           return { name, key, twin, isDue: isShown(key) || isShown(twin) };
         });
       });
@@ -276,7 +274,8 @@ export class RowConflicts {
    */
   async #readListed(name: string, options: StoreCallOptions): Promise<Found[]> {
     const { name: collection, store, validator } = this.#context;
-    const [partition, prefix] = [store.partition(name), LISTED + conflictsPrefix(collection)];
+    const partition = store.partition(name);
+    const prefix = LISTED + conflictsPrefix(collection);
     const entries = await entriesOf(partition, { ...options, from: prefix, to: `${prefix}g` });
     const found = entries.map(async ([key, record]): Promise<Found[]> => {
       if (!v.is(conflictRecord, record) || record.twin || record.id === undefined) return [];

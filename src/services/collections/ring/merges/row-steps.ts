@@ -122,7 +122,8 @@ function deliveryVerdicts(store: PartitionStore): (hops: readonly string[]) => P
   const known = new Map<string, Promise<Verdict>>();
   const ask = async (delivery: string): Promise<Verdict> => {
     // In this order, because the note is written before the lineage counts as merged.
-    const [notes, sender] = [store.partition(DELIVERIES), senderOf(delivery)];
+    const notes = store.partition(DELIVERIES);
+    const sender = senderOf(delivery);
     const isOver = await store.lineage?.hasMerged(sender);
     const ended = (note: Value): Verdict => (note === LOSSY_DELIVERY ? 'lossy' : 'complete');
     const note = await notes.get(delivery);
@@ -164,9 +165,11 @@ export function stepsOf(groups: readonly RecordGroup[]): Step[] {
     }));
   });
   const written = all.flatMap(records => {
-    const [[trail], own] = [ofKind(records, 'trail'), ofKind(records, 'own')];
+    const [trail] = ofKind(records, 'trail');
+    const own = ofKind(records, 'own');
     const [first, ...others] = netChanges(own);
-    const [author = '', stamp] = [(own[0] ?? trail)?.author, sumOf(own)];
+    const author = (own[0] ?? trail)?.author ?? '';
+    const stamp = sumOf(own);
     const cutOff = ofKind(records, 'unconfirmed');
     const change = first && { start: first[0], current: first[1], stamp, hasMoved: own.length > 1 };
     return [
@@ -208,7 +211,8 @@ export function formerSteps(groups: readonly RecordGroup[], receiver: Trail): St
     // A copy in an earlier delivery has moved the marks, so the later one says nothing of the row.
     const copies = groups.filter(other => mayShareMarks(group, other)).flatMap(copiesIn);
     if (isLossy || !copies.every(([before, after]) => isSameState(before, after))) return noticed;
-    const [{ past }, value] = [trail, copiesIn(group)[0]?.[1]];
+    const { past } = trail;
+    const value = copiesIn(group)[0]?.[1];
     if (value instanceof Uint8Array) {
       return [...noticed, ...stepBack(past, receiver, value).map(step => ({ ...step, past }))];
     }
@@ -256,10 +260,8 @@ function netChanges(parts: readonly RowRecord[]): (readonly [State, State])[] {
   const afters = parts.flatMap(({ after }) => (after === null ? [] : [after]));
   const isAmong = (one: State, others: readonly State[]): boolean =>
     others.some(other => isSameState(one, other));
-  const [gone, added] = [
-    befores.filter(one => !isAmong(one, afters)),
-    afters.filter(one => !isAmong(one, befores)),
-  ];
+  const gone = befores.filter(one => !isAmong(one, afters));
+  const added = afters.filter(one => !isAmong(one, befores));
   const count = Math.max(gone.length, added.length);
   if (count === 0) return parts.length === 0 ? [] : [[afters[0] ?? null, afters[0] ?? null]];
   return Array.from({ length: count }, (_, at) => [gone[at] ?? null, added[at] ?? null]);

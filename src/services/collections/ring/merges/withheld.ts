@@ -16,7 +16,8 @@ export async function restoreWithheld(layout: Layout): Promise<string[]> {
     indexes,
   }));
   await asUpkeep(store).transaction(async tx => {
-    const [own, schema] = [tx.partition(name), await layout.schemaIn(tx)];
+    const own = tx.partition(name);
+    const schema = await layout.schemaIn(tx);
     const rows = layout.rowsOf(schema);
     for (const map of [rows, ...schema.indexes.map(index => layout.entries(index))]) {
       const first = await tx.partition(map.name).get(KEY_START);

@@ -85,7 +85,8 @@ async function readBacklog(
   tx: StoreTransaction,
   source: Source,
 ): Promise<boolean> {
-  const [backlog, { index }] = [backlogOf(context, source), source];
+  const backlog = backlogOf(context, source);
+  const { index } = source;
   if (!backlog || !index) return false;
   if (!backlog.isReady) throw unusable(context.name, index, backlog);
   const listed = await entriesIn(tx, context.layout.entries(backlog), BACKLOG);

@@ -62,7 +62,8 @@ export function filtered(context: RowContext, query: QuerySpec, read: SpanReader
   const check = query.scope?.limit?.();
   return async ({ limit, reverse, ...span }) => {
     const kept: Found[] = [];
-    for (let [rest, size] = [span, limit]; ; size = Math.min(2 * size, PAGE_SIZES[1])) {
+    let rest = span;
+    for (let size = limit; ; size = Math.min(2 * size, PAGE_SIZES[1])) {
       const found = await read({ ...rest, reverse, limit: size });
       for (const one of found) {
         check?.(one.row);
@@ -121,7 +122,8 @@ export async function scan(
   pages: AsyncIterable<readonly Found[]> | Iterable<readonly Found[]>,
   plan: Plan | null = null,
 ): Promise<Found[]> {
-  const [found, taken] = [[] as Found[], new Set<string>()];
+  const found = [] as Found[];
+  const taken = new Set<string>();
   const order = new RowOrder({ ...query, isReversed: false }, plan, context.key);
   const check = query.scope?.limit?.();
   for await (const page of pages) {

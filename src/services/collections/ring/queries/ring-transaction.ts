@@ -88,7 +88,8 @@ export class RingTransaction implements TransactionRows {
   }
 
   async #read(query: QueryOptions, window: RowWindow, limit: number): Promise<FoundPage> {
-    const [context, tx] = [this.#context, this.#tx];
+    const context = this.#context;
+    const tx = this.#tx;
     const { plan, isReversed: reverse } = rowOrderOf(context, query, window.after);
     // Null if the index has a row in the wrong place.
     const pageIn = async (source: Plan): Promise<FoundPage | null> => {

@@ -13,9 +13,11 @@ export interface Follower {
 
 /** Calls `read` now, and again after each change of its partitions. Returns a function that stops it. */
 export function followPartitions(store: PartitionStore, { read, onError }: Follower): () => void {
-  const [followed, lifetime] = [new Set<string>(), new AbortController()];
+  const followed = new Set<string>();
+  const lifetime = new AbortController();
   const { signal } = lifetime;
-  let [isStale, isReading] = [false, false];
+  let isStale = false;
+  let isReading = false;
   const refresh = async (): Promise<void> => {
     isStale = true;
     if (isReading) return;

@@ -21,7 +21,8 @@ export class KeptRuns {
 
   /** The rows of a run that has a digest. */
   rowsOf({ name }: RunEntry): (readonly [key: string, row: StoredRow | undefined])[] {
-    const [rows, digests] = [this.#ports.kept?.(), this.#ports.keptDigests?.()];
+    const rows = this.#ports.kept?.();
+    const digests = this.#ports.keptDigests?.();
     if (!rows || !digests) return [];
     if (this.#sorted?.digests !== digests) {
       this.#sorted = { digests, keys: keysByRun(rows.keys(), digests) };

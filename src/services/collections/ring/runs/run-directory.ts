@@ -108,7 +108,8 @@ export class RunDirectory {
     const runs = Array.from(entries, entry => readDirectoryEntry(...entry))
       .filter(({ low, high }) => compareKeys(low, to) < 0 && compareKeys(high, from) > 0)
       .sort((a, b) => compareKeys(a.low, b.low));
-    const [first, last] = [runs[0], runs.at(-1)];
+    const first = runs[0];
+    const last = runs.at(-1);
     if (!first || !last || !isWithin(from, first) || !isWithin(to, last, true)) return null;
     if (runs.some((run, at) => at > 0 && run.low !== runs[at - 1]?.high)) return null;
     for (const run of runs) this.#learn(run);
@@ -144,6 +145,7 @@ export class RunDirectory {
 }
 
 export function isWithin(key: string, run: Omit<RunEntry, 'name'>, isBelow = false): boolean {
-  const [below, above] = [compareKeys(run.low, key), compareKeys(key, run.high)];
+  const below = compareKeys(run.low, key);
+  const above = compareKeys(key, run.high);
   return isBelow ? below < 0 && above <= 0 : below <= 0 && above < 0;
 }

@@ -79,7 +79,8 @@ export class RunJournal {
     const origin = this.#originOf(run);
     const base = origin && (await this.#baseOf(origin));
     if (!origin || !base?.has(hashOf(key))) return () => {};
-    const [journal, entry] = [tx.partition(origin.run), entryPrefix(origin.lineage) + key];
+    const journal = tx.partition(origin.run);
+    const entry = entryPrefix(origin.lineage) + key;
     const isTooLarge =
       sizeOf(row ?? null) > Math.min(ENTRY_BYTES_MAX, JOURNAL_BYTES_MAX / base.size);
     return () => (isTooLarge ? journal.delete(entry) : journal.put(entry, row ?? null));
@@ -124,7 +125,8 @@ export class RunJournal {
 
   /** Every write waits for the base, so the first tab that stores it has read the rows as they were inherited. */
   async #record(origin: JournaledRun): Promise<Base> {
-    const [run, key] = [this.#store.partition(origin.run), baseKey(origin.lineage)];
+    const run = this.#store.partition(origin.run);
+    const key = baseKey(origin.lineage);
     const known = await run.get(key);
     if (known !== undefined) return asBase(known);
     const rows = await entriesOf(run, { to: KEY_END });

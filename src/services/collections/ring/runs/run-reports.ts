@@ -45,7 +45,8 @@ export class RunReports {
     if (!(await within(environment, begun.reached, FIRST_CHANGE_MS))) this.doubt();
     if (!state) return;
     for (let count = 0; count < CHECK_COUNT_MAX && this.#isDoubted; count++) {
-      const [doubtCount, end] = [this.#doubtCount, beginCatchUp()];
+      const doubtCount = this.#doubtCount;
+      const end = beginCatchUp();
       if (!(await catchUp())) return;
       this.#clearedCount = Math.max(this.#clearedCount, doubtCount);
       end();

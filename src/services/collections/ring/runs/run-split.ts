@@ -201,11 +201,13 @@ function cutsOf(all: readonly PlannedWrite[], entries: readonly Entry[]): readon
   const isImport = all.length - entries.length >= IMPORT_COUNT;
   const countMax = evenly(rest.length, isImport ? IMPORT_PART_ROWS_MAX : PART_ROWS_MAX);
   const bytesMax = evenly(bytesIn(rest), PART_BYTES_MAX);
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const { key, byteCount } of rest) {
     if (count > 0 && (count >= countMax || bytes >= bytesMax)) {
       cuts.push(key);
-      [count, bytes] = [0, 0];
+      count = 0;
+      bytes = 0;
     }
     count += 1;
     bytes += byteCount;
@@ -244,7 +246,8 @@ function feasible(
 
 /** The last entries, as many as one transaction can move to so many new runs. One is moved however large. */
 function movable(entries: readonly Entry[], runCount: number, move: Move): readonly Entry[] {
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const entry of entries.toReversed().slice(0, move.rowsMax - runCount)) {
     bytes += bytesOf(entry);
     if (count > 0 && bytes > move.bytesMax) break;

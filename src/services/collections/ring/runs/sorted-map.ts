@@ -167,7 +167,8 @@ export class SortedMap {
   async readIn(tx: StoreTransaction, range: MapRange): Promise<MapPage> {
     const { from, to, reverse = false } = range;
     if (compareKeys(from, to) >= 0) return { entries: [], rest: null };
-    const [start, limit] = [reverse ? to : from, Math.min(range.limit, PAGE_SIZE_MAX)];
+    const start = reverse ? to : from;
+    const limit = Math.min(range.limit, PAGE_SIZE_MAX);
     return this.#untilCurrentIn(start, reverse, async entry => {
       const run = tx.partition(entry.name);
       const [found, page] = await Promise.all([

@@ -107,7 +107,8 @@ async function planSpanRemoval(
   row: StoredRow,
 ): Promise<() => void> {
   const map = layout.entries(index);
-  const [listed, sorted] = [indexKey(index, row, id), entryKey(index, { id, row }, true)];
+  const listed = indexKey(index, row, id);
+  const sorted = entryKey(index, { id, row }, true);
   const [list, place] = await Promise.all([
     map.locate(tx, listed),
     sorted === undefined ? undefined : map.runOf(tx, sorted),

@@ -69,7 +69,8 @@ export async function insertInBatches(
   let schema = await layout.schema(1);
   let count = 0;
   try {
-    let [rows, bytes]: [PlannedRow[], number] = [[], 0];
+    let rows: PlannedRow[] = [];
+    let bytes: number = 0;
     for (const input of inputs) {
       const creation = newCreation(layout.environment);
       const next = await (options.validate === false
@@ -81,7 +82,9 @@ export async function insertInBatches(
       if (++count % ROWS_IN_ONE_TASK === 0) await sleep(layout.environment, 0);
       if (rows.length < PLANNED_ROWS_MAX && bytes < PLANNED_BYTES_MAX) continue;
       await begin(batches, rows, { ...context, schema, options });
-      [rows, bytes, schema] = [[], 0, await layout.schema(1)];
+      schema = await layout.schema(1);
+      rows = [];
+      bytes = 0;
     }
     await begin(batches, rows, { ...context, schema, options });
   } finally {

@@ -30,7 +30,8 @@ const NOT_AS_PLANNED = Symbol('not as planned');
 /** Consecutive rows together, as many as one transaction can insert, and at least one. */
 export async function* inBatches(rows: readonly PlannedRow[]): AsyncGenerator<RowBatch> {
   let batch: RowBatch = { rows: [], runs: new Map() };
-  let [entryCount, bytes] = [0, 0];
+  let entryCount = 0;
+  let bytes = 0;
   for (const row of rows) {
     const { entries, byteCount } = row;
     const isFull =
@@ -39,7 +40,9 @@ export async function* inBatches(rows: readonly PlannedRow[]): AsyncGenerator<Ro
       bytes + byteCount > BYTES_MAX;
     if (isFull && batch.rows.length > 0) {
       yield batch;
-      [batch, entryCount, bytes] = [{ rows: [], runs: new Map() }, 0, 0];
+      batch = { rows: [], runs: new Map() };
+      entryCount = 0;
+      bytes = 0;
     }
     batch.rows.push(row);
     for (const entry of entries) {

@@ -109,7 +109,8 @@ export class Circle {
 
   /** The edge whose load since `from` is nearest to `wanted`. */
   #nearest(from: number, to: number, wanted: number): number {
-    let [low, high] = [from, to];
+    let low = from;
+    let high = to;
     while (high - low > 1) {
       const middle = Math.floor((low + high) / 2);
       if (this.load(from, middle) < wanted) low = middle;

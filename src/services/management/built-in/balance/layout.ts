@@ -79,7 +79,8 @@ function layoutFrom(
     }
   });
   const last = steps[count]?.[count];
-  const [movers, targets]: [number[], number[]] = [[], []];
+  const movers: number[] = [];
+  const targets: number[] = [];
   for (let step = last; step?.before; step = step.before) {
     targets.push(...step.cuts);
     for (let i = step.before.at + 1; i < step.at; i++) movers.push(i % count);

@@ -59,7 +59,8 @@ export class Replay {
 
   /** The cost of the next read, and of the time since the previous one. */
   next(read: TracedRead, prices: Prices): number {
-    const [fetched, previous] = [this.#fetched, this.#previous ?? read];
+    const fetched = this.#fetched;
+    const previous = this.#previous ?? read;
     this.#previous = read;
     const isHit = fetched !== null && isFresh(this.strategy, fetched.atMs, read);
     if (!isHit) this.#fetched = read;

@@ -165,10 +165,8 @@ export function checkDescription(description: DeploymentDescription): Stored {
     (Object.hasOwn(given.parts, part) && given.parts[part]?.class) ||
     refuse(path, `there is no part ${part}`);
   given.bindings.forEach(({ from, port, to }, i) => {
-    const [{ ports = {}, type }, Target] = [
-      classOf(`bindings.${i}.from`, from),
-      classOf(`bindings.${i}.to`, to),
-    ];
+    const { ports = {}, type } = classOf(`bindings.${i}.from`, from);
+    const Target = classOf(`bindings.${i}.to`, to);
     const Wanted =
       (Object.hasOwn(ports, port) && ports[port]) ||
       refuse(`bindings.${i}.port`, `${type} has no port ${port}`);

@@ -135,7 +135,8 @@ export class DraftRun {
 
   /** Makes the changes of this run on the present rows, without running the action or checking them. */
   async repeat(): Promise<DraftRun> {
-    const [original, run] = [this.#original, new DraftRun(this.#tables)];
+    const original = this.#original;
+    const run = new DraftRun(this.#tables);
     run.#original = original;
     await run.run(() => {
       for (const change of original.#changes) {
@@ -221,7 +222,8 @@ export class DraftRun {
       // The order of concurrent writes is decided by the real transaction.
       return this.#abort(notLocal('rows that one action writes twice at the same time'));
     }
-    const [change, name] = [{ context, id, before, after }, rowName(context.name, id)];
+    const change = { context, id, before, after };
+    const name = rowName(context.name, id);
     if (!mode.isDeferred && !mode.isReplay && !this.#deferred.has(name)) this.#check(table, change);
     else if (!this.#deferred.has(name)) this.#deferred.set(name, change);
     if (step.row) this.#puts.add(change);

@@ -30,7 +30,8 @@ export interface RowSearch {
 }
 
 export function searchOfPage(context: RowContext, order: RowOrder, window: RowWindow): RowSearch {
-  const [spec, { onlyKey }] = [withoutFilter(order.spec), order];
+  const spec = withoutFilter(order.spec);
+  const { onlyKey } = order;
   const plan = order.plan ?? (context.isRemote ? planWithoutScope(context, spec) : null);
   const within = plan && { index: plan.index, spans: spansOf(plan) };
   // Without a plan of its own and without `orderBy`, a query sorts a range by the rows' keys, unlike the index.

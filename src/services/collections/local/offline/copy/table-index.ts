@@ -44,7 +44,8 @@ export class TableIndex {
       return;
     }
     for (const { key, before, after } of changes) {
-      const [former, next] = [this.#entryOf(key, before), this.#newEntry(key, after)];
+      const former = this.#entryOf(key, before);
+      const next = this.#newEntry(key, after);
       if (former?.place === next?.place) continue;
       if (former) this.#entries.splice(this.#positionOf(former), 1);
       if (next) this.#entries.splice(this.#positionOf(next), 0, next);

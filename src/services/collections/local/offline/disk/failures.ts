@@ -21,7 +21,8 @@ export function isDiskError(error: unknown): boolean {
 export function failureOf(error: unknown): Failure {
   const short = (text: unknown): string => String(text).slice(0, TEXT_LENGTH_MAX).toWellFormed();
   const { name, message } = error instanceof Error ? error : { name: 'Error', message: error };
-  const [code, limit] = [codeOf(error), limitOf(error)];
+  const code = codeOf(error);
+  const limit = limitOf(error);
   return {
     ...(limit && { limit: { name: short(limit.name), max: limit.max } }),
     name: short(name),

@@ -42,7 +42,8 @@ export async function readJoins(tx: DiskTransaction): Promise<Joins> {
 
 export async function putReading(tx: DiskTransaction, reading: Reading): Promise<void> {
   if (reading.length < 2) return;
-  const [joins, revisions] = [await readJoins(tx), new Map(reading)];
+  const joins = await readJoins(tx);
+  const revisions = new Map(reading);
   const others = joins.readings.filter(other => other.some(([name]) => !revisions.has(name)));
   tx.put(KEY, { ...joins, readings: [reading, ...others].slice(0, LIST_LENGTH_MAX) });
 }

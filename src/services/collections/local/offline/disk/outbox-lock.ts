@@ -56,7 +56,8 @@ export class OutboxLock {
   }
 
   async #take(work: () => Promise<void>): Promise<void> {
-    const [patience, waiting] = [(this.#patience = new AbortController()), new AbortController()];
+    const patience = (this.#patience = new AbortController());
+    const waiting = new AbortController();
     if (this.#isClosed) patience.abort();
     const cancel = this.#environment.after(STEAL_AFTER_MS, () => patience.abort());
     waiting.signal.addEventListener('abort', cancel);

@@ -3,7 +3,10 @@ import { invalid } from '../../../model/errors.ts';
 
 /* An action's argument or result, or a condition, may contain what a value cannot: `undefined`, dates and infinite numbers. Arrays carry a tag. */
 
-const [LIST, UNDEFINED, DATE, NUMBER] = [0, 1, 2, 3];
+const LIST = 0;
+const UNDEFINED = 1;
+const DATE = 2;
+const NUMBER = 3;
 
 export function pack(given: unknown): Value {
   if (given === undefined) return [UNDEFINED];

@@ -26,7 +26,10 @@ export class Revision {
   readonly #environment: Environment;
 
   constructor(tx: DiskTransaction, meta: Meta, group: string, environment: Environment) {
-    [this.#tx, this.meta, this.#group, this.#environment] = [tx, meta, group, environment];
+    this.#tx = tx;
+    this.meta = meta;
+    this.#group = group;
+    this.#environment = environment;
   }
 
   /** Queues the insert of a row, in place of these pending actions. */

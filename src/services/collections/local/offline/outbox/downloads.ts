@@ -49,7 +49,8 @@ export class Downloads {
   }
 
   async sendDuring(arrival: Promise<unknown>, { round, sent, send }: Sending): Promise<void> {
-    const [{ catalog, environment, mirror }, { meta, signal }] = [this.#ports, round];
+    const { catalog, environment, mirror } = this.#ports;
+    const { meta, signal } = round;
     const lastOf = (): number => sent.at(-1)?.position ?? 0;
     const pending = (): SavedAction[] =>
       mirror.actions.filter(({ position }) => position > lastOf());

@@ -60,13 +60,15 @@ export class Overlay {
 
   /** The rows that the action has written, as they were before, and the pending rows that it has used. */
   async #seenBy(action: Action, run: DraftRun): Promise<SeenRow[]> {
-    const [rows, written] = [new Map<string, SeenRow>(), new Set<string>()];
+    const rows = new Map<string, SeenRow>();
+    const written = new Set<string>();
     const kept: SeenRow[] = [];
     // Whether a named action has created a row is decided by its `run`, and an insert never changes an existing one.
     const mayFindRow =
       action.kind === 'undo' || (action.kind === 'row' && action.name !== 'insert');
     for (const change of run.written) {
-      const [name, { context, id, before, after }] = [nameOf(change), change];
+      const name = nameOf(change);
+      const { context, id, before, after } = change;
       if (written.has(name) || !(before ?? after)) continue;
       written.add(name);
       const row = this.#seenRow(context.name, id, before);

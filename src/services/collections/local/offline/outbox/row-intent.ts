@@ -52,7 +52,9 @@ async function withGenerated(
       ({ row }) => visible(row),
       () => null,
     );
-  let [input, output] = [given, first];
+  let input = given;
+  // oxlint-disable-next-line oxc/no-accumulating-spread -- A row has few fields, and `first` must not change.
+  let output = first;
   for (const field of Object.keys(first)) {
     const full = filled(given[field], first[field]);
     const isDerived =
@@ -62,11 +64,13 @@ async function withGenerated(
     if (isSameValue((await outputFor(named))?.[field], first[field])) input = named;
     else if (given[field] === undefined) {
       const anew = { ...input, [field]: await defaultInputOf(partsOf(rowSchema)?.field(field)) };
-      const [left, value] = [(await outputFor(input))?.[field], (await outputFor(anew))?.[field]];
+      const left = (await outputFor(input))?.[field];
+      const value = (await outputFor(anew))?.[field];
       // A constant default is left to the gateway, unless this input gives the same.
       const isRight = isSameValue(value, first[field]) || !isSameValue(left, first[field]);
       if (anew[field] === undefined || value === undefined || !isRight) continue;
-      [input, output] = [anew, { ...output, [field]: value }];
+      input = anew;
+      output = { ...output, [field]: value };
     }
   }
   return { input, output };

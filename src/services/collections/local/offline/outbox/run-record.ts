@@ -56,8 +56,14 @@ export class RunRecord {
       return value;
     },
     apply: async (step, mode) => {
-      let [before, after]: (StoredRow | undefined)[] = [];
-      const change: RowStep['change'] = async row => (after = await step.change((before = row)));
+      let before: StoredRow | undefined;
+      let after: StoredRow | undefined;
+      const change: RowStep['change'] = async row => {
+        before = row;
+        after = await step.change(row);
+        return after;
+      };
+
       const result = await rows.apply({ ...step, change }, mode);
       const write = { context, id: step.id, before, after, isPut: step.row !== undefined };
       const use = before ? (write.isPut ? 'replaced' : 'found') : 'created';

@@ -1,0 +1,45 @@
+// The project's own rules for oxlint. This file is JavaScript, because Node 20 loads it as it is.
+
+const isPlainList = node =>
+  node?.type === 'ArrayExpression' &&
+  !node.elements.some(element => element?.type === 'SpreadElement');
+
+/** Returns the expression inside `as` and `satisfies`. */
+function withoutTypes(node) {
+  const isWrapped = node?.type === 'TSAsExpression' || node?.type === 'TSSatisfiesExpression';
+  return isWrapped ? withoutTypes(node.expression) : node;
+}
+
+/**
+ * Forbids `const [a, b] = [x, y]`, because a reader must count positions to find a name's value.
+ * The same holds for an assignment. A swap such as `[a, b] = [b, a]` is allowed.
+ */
+const noPackedValues = {
+  create(context) {
+    const textsOf = list =>
+      list.elements.map(node => (node ? context.sourceCode.getText(withoutTypes(node)) : ''));
+
+    return {
+      VariableDeclarator(node) {
+        if (node.id.type !== 'ArrayPattern' || !isPlainList(withoutTypes(node.init))) return;
+
+        context.report({ node, message: 'Declare each name in a statement of its own.' });
+      },
+
+      AssignmentExpression(node) {
+        const values = withoutTypes(node.right);
+        if (node.left.type !== 'ArrayPattern' || !isPlainList(values)) return;
+
+        const isSwap = textsOf(node.left).join() === textsOf(values).reverse().join();
+        if (isSwap) return;
+
+        context.report({ node, message: 'Assign each value in a statement of its own.' });
+      },
+    };
+  },
+};
+
+export default {
+  meta: { name: 'tabring' },
+  rules: { 'no-packed-values': noPackedValues },
+};
