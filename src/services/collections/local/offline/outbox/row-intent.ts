@@ -53,8 +53,7 @@ async function withGenerated(
       () => null,
     );
   let input = given;
-  // oxlint-disable-next-line oxc/no-accumulating-spread -- A row has few fields, and `first` must not change.
-  let output = first;
+  const outputChanges = new Map<string, Fields[string]>();
   for (const field of Object.keys(first)) {
     const full = filled(given[field], first[field]);
     const isDerived =
@@ -70,10 +69,11 @@ async function withGenerated(
       const isRight = isSameValue(value, first[field]) || !isSameValue(left, first[field]);
       if (anew[field] === undefined || value === undefined || !isRight) continue;
       input = anew;
-      output = { ...output, [field]: value };
+      outputChanges.set(field, value);
     }
   }
-  return { input, output };
+
+  return { input, output: { ...first, ...Object.fromEntries(outputChanges) } };
 }
 
 /** An input with the members that only its output has. */
