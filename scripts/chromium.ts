@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
@@ -55,14 +55,15 @@ export interface FindOptions {
 }
 
 /**
- * Path of a Chromium or Chrome that starts, in this order: `CHROME_PATH`; one of this system;
- * Playwright's, downloaded now if need be; as root on Debian the `chromium` package.
+ * Returns the path of a Chromium or Chrome that starts. It tries, in this order: `CHROME_PATH`, a
+ * browser of this system, Debian's `chromium` package (only as root on Debian), and Playwright's
+ * build. The package comes before the download, so that every run of CI tests one known browser.
  */
 export async function findChromium({ report = line => console.log(line) }: FindOptions = {}) {
   const path =
     (await installedChromium(report)) ??
-    (await fromPlaywright(report)) ??
-    (await fromDebian(report));
+    (await fromDebian(report)) ??
+    (await fromPlaywright(report));
   if (path !== undefined) return path;
   throw new Error(
     'No Chromium or Chrome found, and none could be installed. Install one, or set CHROME_PATH to ' +
@@ -102,12 +103,15 @@ async function fromPlaywright(report: (line: string) => void): Promise<string | 
   return undefined;
 }
 
+/** Ubuntu has `/etc/debian_version` too, but its `chromium` package only installs a snap. */
+function isDebian(): boolean {
+  const release = '/etc/os-release';
+  return existsSync(release) && /^ID=debian$/m.test(readFileSync(release, 'utf8'));
+}
+
 async function fromDebian(report: (line: string) => void): Promise<string | undefined> {
-  if (!existsSync('/etc/debian_version')) return undefined;
-  if (process.getuid?.() !== 0) {
-    report('chromium: cannot install the Debian package without root');
-    return undefined;
-  }
+  if (!isDebian() || process.getuid?.() !== 0) return undefined;
+
   report('chromium: installing the Debian package "chromium" (apt-get update, apt-get install)');
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
   const lock = ['-o', 'DPkg::Lock::Timeout=300']; // Another installation may be under way.
