@@ -164,7 +164,8 @@ export class Member {
       await browser.close();
       throw error;
     }
-    return (this.#browser = browser);
+    this.#browser = browser;
+    return this.#browser;
   }
 
   async #supervise(first: Browser): Promise<void> {

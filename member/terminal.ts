@@ -26,7 +26,9 @@ export async function withProgress<T>(
   work: (show: (text: string) => void) => Promise<T>,
 ): Promise<T> {
   const { stderr } = process;
-  const show = (text: string): void => void (stderr.isTTY && stderr.write(`\r\u001B[K${text}`));
+  const show = (text: string): void => {
+    if (stderr.isTTY) stderr.write(`\r\u001B[K${text}`);
+  };
   try {
     return await work(show);
   } finally {

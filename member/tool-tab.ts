@@ -127,7 +127,8 @@ export async function withTool<T>(
   signal.addEventListener('abort', endWithCommand, { signal: ended.signal });
   try {
     signal.throwIfAborted();
-    const opened = (tab = await BrowserTab.open(browser.devTools));
+    const opened = await BrowserTab.open(browser.devTools);
+    tab = opened;
     const onEnd = (why: string): void => ended.abort(new Error(`The browser's tab ${why}.`));
     void browser.ended.then(() => onEnd('has ended with the browser'));
     const loaded = new Deferred<void>();

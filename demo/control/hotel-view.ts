@@ -25,7 +25,9 @@ function simulate(remedy: HotelRemedy, hasRules: boolean): Promise<Run> {
     const hotel = new Hotel(manager, remedy);
     const moments: Run['moments'][number][] = [];
     const decisions: JournalEntry[] = [];
-    manager.on('decision', entry => entry.loop === 'guest' && decisions.push(entry));
+    manager.on('decision', entry => {
+      if (entry.loop === 'guest') decisions.push(entry);
+    });
     for (let atMs = 0; atMs <= DURATION_MS; atMs += STEP_MS) {
       moments.push({ fire: hotel.fire, cooling: hotel.cooling, atGuest: hotel.atGuest });
       await simulation.sleep(STEP_MS);

@@ -136,7 +136,10 @@ export class BackupPanel extends Panel {
       <button class="button quiet" @click=${download}>Zip</button>
       <button
         class="button quiet ${isDoomed ? 'danger' : ''}"
-        @click=${() => (isDoomed ? forget() : (this.doomed = id))}
+        @click=${() => {
+          if (isDoomed) forget();
+          else this.doomed = id;
+        }}
         @blur=${() => (this.doomed = '')}
       >
         ${isDoomed ? 'Delete for good' : 'Delete'}

@@ -79,7 +79,9 @@ async function showStorage(): Promise<void> {
 
 async function open(ring: Tabring): Promise<void> {
   const drive = openDrive(await openFiles(ring, FILES), 'Drive');
-  browser.drive = backup.drive = sites.drive = drive;
+  browser.drive = drive;
+  backup.drive = drive;
+  sites.drive = drive;
   filmButton.disabled = false;
   setInterval(() => void showStorage().catch(showProblem), STORAGE_MS);
   filmButton.onclick = () => void addFilm(drive).catch(showProblem);

@@ -19,9 +19,11 @@ export abstract class Panel extends LitElement {
     const { drive } = this;
     if (!drive) return;
     if (this.job) return void (this.problem = 'Wait until the current step ends, or cancel it.');
-    const { signal } = (this.job = new AbortController());
+    this.job = new AbortController();
+    const { signal } = this.job;
     const focused = document.activeElement;
-    this.said = this.problem = '';
+    this.said = '';
+    this.problem = '';
     try {
       this.said = await work(drive, signal);
       this.problem = '';

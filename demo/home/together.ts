@@ -107,7 +107,10 @@ async function poll(ring: Tabring, section: Element, look: () => Promise<void>):
   for (let isFirst = true; ring.status !== 'left'; isFirst = false) {
     // After a failure the last totals stay; the header reports the ring's problems.
     if ((isNear || isFirst) && !document.hidden) await look().catch(() => undefined);
-    await new Promise<void>(resolve => setTimeout((wake = resolve), LOOK_MS));
+    await new Promise<void>(resolve => {
+      wake = resolve;
+      setTimeout(resolve, LOOK_MS);
+    });
   }
   watcher.disconnect();
 }

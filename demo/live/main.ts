@@ -35,7 +35,10 @@ class LivePage {
     this.#ring = ring;
     document.title = `${peerName(ring.id)} · live · tabring`;
     // The reply leaves before the tab ends.
-    ring.handle(KILL, () => (ring.after(50, endSuddenly), null));
+    ring.handle(KILL, () => {
+      ring.after(50, endSuddenly);
+      return null;
+    });
   }
 
   #refresh(): void {

@@ -38,7 +38,9 @@ export class MetersPage {
   async run(): Promise<void> {
     this.#observe();
     const listeners: Listeners = {
-      onReading: () => this.#isDoomed && endSuddenly(LAST_MESSAGE_COUNT),
+      onReading: () => {
+        if (this.#isDoomed) endSuddenly(LAST_MESSAGE_COUNT);
+      },
       onPage: ({ meter, wattHours }) =>
         say('pager', `This tab paged an engineer: ${meter}, ${count(wattHours)}\u00a0Wh.`),
     };
@@ -150,7 +152,9 @@ export class MetersPage {
     } catch (error) {
       const text = `A call failed: ${error instanceof Error ? error.message : String(error)}.`;
       say('problem', text);
-      setTimeout(() => element('problem').textContent === text && say('problem', ''), 5_000);
+      setTimeout(() => {
+        if (element('problem').textContent === text) say('problem', '');
+      }, 5_000);
       return false;
     }
   }

@@ -16,7 +16,9 @@ export function Bookings(props: SectionProps) {
           aria-label="Day"
           defaultValue={day}
           max="9999-12-31"
-          onChange={({ target }) => target.value && setDay(target.value)}
+          onChange={({ target }) => {
+            if (target.value) setDay(target.value);
+          }}
         />
       </div>
       <div className="rooms">

@@ -65,9 +65,9 @@ function AttachedPhoto({ db, id }: { db: Db; id: string }) {
     const { signal } = ending;
     // A gateway, or a tab that has the photo, may come later.
     const read = (): void =>
-      void db.comments
-        .file(id, 'photo', { type: 'image/jpeg', signal })
-        .then(setBlob, () => signal.aborted || setTimeout(read, RETRY_MS));
+      void db.comments.file(id, 'photo', { type: 'image/jpeg', signal }).then(setBlob, () => {
+        if (!signal.aborted) setTimeout(read, RETRY_MS);
+      });
     read();
     return () => ending.abort();
   }, [db, id]);
@@ -85,7 +85,9 @@ function Photo({ blob }: { blob: Blob | undefined }) {
   useEffect(() => {
     const made = blob && URL.createObjectURL(blob);
     setUrl(made);
-    return () => void (made && URL.revokeObjectURL(made));
+    return () => {
+      if (made) URL.revokeObjectURL(made);
+    };
   }, [blob]);
   return url ? (
     <img src={url} alt="Attached to the comment" />

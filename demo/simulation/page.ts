@@ -188,7 +188,8 @@ export class Page {
     this.#find('figure-speed', HTMLElement).textContent = this.#isRunning
       ? `${pace.toFixed(pace < 1 ? 2 : 1)} ×`
       : 'paused';
-    this.#pace.wallMs = this.#pace.virtualMs = 0;
+    this.#pace.wallMs = 0;
+    this.#pace.virtualMs = 0;
   }
 }
 

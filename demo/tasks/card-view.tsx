@@ -29,7 +29,9 @@ export function CardView({
   const { rows: comments, pending } = useRows(data.comments.where({ card: id }).orderBy('at'));
   const { row: picture, isPending: isPicturePending } = useRow(data.pictures, id);
   const item = useRef<HTMLLIElement>(null);
-  useEffect(() => void (focused === id && item.current?.focus()), [id]);
+  useEffect(() => {
+    if (focused === id) item.current?.focus();
+  }, [id]);
 
   const onKeyDown = (event: KeyboardEvent) => {
     const step = STEPS[event.key];
@@ -82,9 +84,9 @@ export function CardView({
           <input
             type="file"
             accept="image/*"
-            onChange={({ target: { files } }) =>
-              files?.[0] && run(board.setPicture(data, card, files[0]))
-            }
+            onChange={({ target: { files } }) => {
+              if (files?.[0]) run(board.setPicture(data, card, files[0]));
+            }}
           />
         </label>
         <button onClick={() => run(board.deleteCard(data, card))}>Delete</button>

@@ -21,7 +21,9 @@ export async function addPeer(options: JoinOptions): Promise<AddedPeer> {
     await load(Object.assign(script, { type: 'module', src: SCRIPT_URL }), inner.document.head);
     let isCrashing = false;
     // This listener precedes the library's, which would send a goodbye.
-    inner.addEventListener('pagehide', event => isCrashing && event.stopImmediatePropagation());
+    inner.addEventListener('pagehide', event => {
+      if (isCrashing) event.stopImmediatePropagation();
+    });
     const ring = await inner.joinRing(options);
     // A closing tab destroys each frame before it tells the next, and a busy one is killed after half a second. The
     // last peers would then end without a goodbye, and block other browsers.

@@ -51,7 +51,8 @@ export class TabBridge {
   }
 
   add(socket: WebSocket, proofMs: number): void {
-    const number = (this.#lastLink = (this.#lastLink + 1) % LINK_NUMBER_COUNT);
+    const number = (this.#lastLink + 1) % LINK_NUMBER_COUNT;
+    this.#lastLink = number;
     const link: Link = {
       socket,
       proofTimer: setTimeout(() => socket.terminate(), proofMs),

@@ -49,7 +49,8 @@ export function backupTool(ring: () => Tabring): BackupTool {
 
     async endBackup() {
       const reader = backup?.reader;
-      backup = progress = null;
+      backup = null;
+      progress = null;
       await reader?.cancel();
     },
 

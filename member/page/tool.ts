@@ -23,7 +23,10 @@ const SPARE_BYTES = 1e9;
 let joined: Joined | null = null;
 let joinedMs = 0;
 
-const host: MemberHost = async (options, join) => (joined = await join(options)).ring;
+const host: MemberHost = async (options, join) => {
+  joined = await join(options);
+  return joined.ring;
+};
 
 const tool: Tool = {
   ...backupTool(() => required(joined).ring),

@@ -122,7 +122,8 @@ export class ScheduledBackups {
       const withPage = Date.now() >= nextMs ? await ports.page() : null;
       if (!withPage) continue;
       try {
-        nextMs = this.#dueMs = await backUpIfDue(this.#schedule, ports, withPage);
+        nextMs = await backUpIfDue(this.#schedule, ports, withPage);
+        this.#dueMs = nextMs;
         this.#failure = null;
       } catch (error) {
         if (signal.aborted) return;

@@ -41,7 +41,10 @@ export async function repairFolder(data: string, ports: RepairPorts): Promise<st
   }
   for (const name of levelDbsOf(data, notes.reached)) {
     const folder = join(data, DATABASES, name);
-    for (let found; 'damage' in (found = examine(folder, notes.reached[name]));) {
+    for (;;) {
+      const found = examine(folder, notes.reached[name]);
+      if (!('damage' in found)) break;
+
       const { file, text, remedy } = found.damage;
       const cause = `${join(DATABASES, name, file)} ${text}`;
       if (!remedy) {
@@ -80,9 +83,12 @@ function apply(remedy: Remedy, path: string, saved: string): void {
   mkdirSync(saved, { recursive: true });
   save(path);
   let content: Uint8Array | string;
-  if (remedy.type === 'write') content = remedy.text;
-  else if (remedy.type === 'flip') flip((content = readFileSync(path)), remedy.bit);
-  else {
+  if (remedy.type === 'write') {
+    content = remedy.text;
+  } else if (remedy.type === 'flip') {
+    content = readFileSync(path);
+    flip(content, remedy.bit);
+  } else {
     content = readFileSync(path).subarray(0, remedy.at);
     for (const later of remedy.later.toReversed().map(name => join(dirname(path), name))) {
       save(later);

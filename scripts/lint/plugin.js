@@ -39,7 +39,21 @@ const noPackedValues = {
   },
 };
 
+/**
+ * Forbids `void (isOpen && close())`, which hides a decision and its effect in an expression.
+ * `no-unused-expressions` forbids the same without `void`.
+ */
+const noLogicalStatements = {
+  create: context => ({
+    UnaryExpression(node) {
+      if (node.operator !== 'void' || node.argument.type !== 'LogicalExpression') return;
+
+      context.report({ node, message: 'Write this decision as an `if` statement.' });
+    },
+  }),
+};
+
 export default {
   meta: { name: 'tabring' },
-  rules: { 'no-packed-values': noPackedValues },
+  rules: { 'no-packed-values': noPackedValues, 'no-logical-statements': noLogicalStatements },
 };

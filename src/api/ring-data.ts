@@ -287,12 +287,11 @@ export abstract class RingData extends EventTarget {
     supervisor.checkNotLeft();
     const stopped = new AbortController();
     this.#conflictList()
-      .then(
-        list =>
-          stopped.signal.aborted ||
-          supervisor.status === 'left' ||
-          list.observe(observer, stopped.signal),
-      )
+      .then(list => {
+        if (stopped.signal.aborted || supervisor.status === 'left') return;
+
+        list.observe(observer, stopped.signal);
+      })
       .catch((error: unknown) => environment.reportError(error));
     return () => stopped.abort();
   }

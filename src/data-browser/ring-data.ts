@@ -161,7 +161,8 @@ export class RingData extends BaseElement {
   /** Runs beside the other commands, because a large network takes minutes. */
   async #find(ring: Tabring): Promise<void> {
     if (this.#finding) return;
-    const { signal } = (this.#finding = new AbortController());
+    this.#finding = new AbortController();
+    const { signal } = this.#finding;
     this.#error = '';
     this.requestUpdate();
     try {

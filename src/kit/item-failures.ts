@@ -18,7 +18,10 @@ const UNREADABLE: ReadonlySet<unknown> = new Set([
 
 /** Whether the error says that one file cannot be read: a stored one, or a `File` that has changed on its disk. */
 export function isUnreadable(error: unknown): boolean {
-  if (error instanceof DOMException) return /^Not(Readable|Found)/.test(error.name);
+  if (error instanceof DOMException) {
+    return error.name === 'NotReadableError' || error.name === 'NotFoundError';
+  }
+
   return UNREADABLE.has(codeOf(error));
 }
 
@@ -28,7 +31,9 @@ export function isUnreadable(error: unknown): boolean {
  */
 export function concernsOneStream(error: unknown): boolean {
   if (error instanceof CodedError) return isUnreadable(error);
-  return !(error instanceof DOMException && /^(Abort|Timeout)Error$/.test(error.name));
+  if (!(error instanceof DOMException)) return true;
+
+  return error.name !== 'AbortError' && error.name !== 'TimeoutError';
 }
 
 /** The items that a source of items names in its final error, after it has yielded all others. Rethrows other errors. */

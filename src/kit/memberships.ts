@@ -159,10 +159,11 @@ export class Membership {
     const closeIfUnused = (): void => {
       if (this.#timer === timer) this.close();
     };
-    const timer = (this.#timer = setTimeout(
+    const timer = setTimeout(
       () => afterWrites(this.state.ring ?? undefined, closeIfUnused),
       CLOSE_AFTER_MS,
-    ));
+    );
+    this.#timer = timer;
   }
 
   /** The only component turns to other options. The ring is closed at once, unless it has edits that no other ring will send. */
@@ -186,7 +187,8 @@ export class Membership {
 
   async #begin(): Promise<void> {
     this.#cancelRetry();
-    const { signal: closed } = (this.#joining = new AbortController());
+    this.#joining = new AbortController();
+    const { signal: closed } = this.#joining;
     const state = await this.#attempt(closed).then(
       ring => ({ ring, error: null }),
       (error: unknown) => ({ ring: null, error: error as ViewError }),

@@ -40,7 +40,10 @@ export function useConsumer<T>(
   const open = (from: Queue<T>, closed: AbortSignal): Consumer => {
     // A closed consumer that finishes its batch must not get the handler of another queue.
     let own = options;
-    const current = (): ConsumerOptions<T> => (closed.aborted ? own : (own = latest.current));
+    const current = (): ConsumerOptions<T> => {
+      if (!closed.aborted) own = latest.current;
+      return own;
+    };
     const handler = (message: Message<T>, context: unknown): unknown => {
       const now = current();
       return ('work' in now ? now.work : now.transact)(message, context as never);

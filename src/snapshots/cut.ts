@@ -164,7 +164,8 @@ class CellCount {
       const cellCount = new Set(replicas.filter(one => view.owners[one] === source.peer)).size;
       const isOurs = isSameLineage(view.lineage, lineageOf(this.#terms));
       for (const slot of slotsOf(slots)) {
-        const [digest, collected] = contents[index++] ?? ['', 0];
+        const [digest, collected] = contents[index] ?? ['', 0];
+        index += 1;
         if (!isOurs || slot >= this.#terms.slotCount) continue;
         const name = `${slot} ${view.epoch}`;
         pushTo(this.#byEpoch, name, { source, cellCount, digest, collected });

@@ -105,7 +105,8 @@ class FileSource {
     let from = 0;
     for (let count = 0; ; count++) {
       this.#signal.throwIfAborted();
-      const opening = this.#given ?? (this.#own ??= this.#open());
+      const opening = this.#given ?? this.#openOwn();
+
       try {
         const options = { from, signal: this.#signal, [PASSING]: true };
         const reader = (await opening).read(id, options).getReader();
@@ -126,6 +127,11 @@ class FileSource {
     this.#ending.abort();
     const [own] = await Promise.allSettled([this.#own]); // A read has thrown its error.
     if (own.status === 'fulfilled') await own.value?.close();
+  }
+
+  #openOwn(): Promise<Files> {
+    this.#own ??= this.#open();
+    return this.#own;
   }
 
   async #open(): Promise<Files> {

@@ -51,7 +51,11 @@ export class Relay {
       passed = Promise.all([passed, due]).then(step);
     };
     this.#sockets.add(from);
-    from.on('data', chunk => pass(() => to.writable && to.write(chunk)));
+    from.on('data', chunk =>
+      pass(() => {
+        if (to.writable) to.write(chunk);
+      }),
+    );
     from.on('error', () => {}); // `close` follows, and the other end learns of that.
     from.on('close', () => {
       this.#sockets.delete(from);

@@ -73,7 +73,9 @@ export function useClient(options: MaybeRefOrGetter<ClientOptions | null | undef
       opened.value = client;
     };
     // After the clean-up, nothing waits for this attempt.
-    open().catch((error: unknown) => signal.aborted || (failure.value = error as ViewError));
+    open().catch((error: unknown) => {
+      if (!signal.aborted) failure.value = error as ViewError;
+    });
     onCleanup(() => controller.abort());
   });
   return {

@@ -94,7 +94,9 @@ class WikiPicture extends LitElement {
     } catch {
       if (signal.aborted) return;
       this.isMissing = true;
-      setTimeout(() => signal.aborted || void this.#load(ring, signal), RETRY_MS);
+      setTimeout(() => {
+        if (!signal.aborted) void this.#load(ring, signal);
+      }, RETRY_MS);
     }
   }
 }

@@ -104,7 +104,8 @@ export class WikiFiles extends WikiElement {
 
   #import(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
     return this.#run(async () => {
-      const { signal } = (this.stopper = new AbortController());
+      this.stopper = new AbortController();
+      const { signal } = this.stopper;
       try {
         await work(signal);
       } catch (error) {

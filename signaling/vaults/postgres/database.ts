@@ -94,7 +94,8 @@ export class Database {
     let client: pg.PoolClient | undefined;
     let isBroken = false;
     try {
-      const own = (client = await this.#pool.connect());
+      const own = await this.#pool.connect();
+      client = own;
       return await task(async (text, ...values) => (await own.query(text, values)).rows);
     } catch (error) {
       if (error instanceof VaultRefusal) throw error;

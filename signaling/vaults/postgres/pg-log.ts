@@ -254,7 +254,8 @@ export class PgLog implements VaultLog {
     return this.#queue.run(() =>
       this.#change({ isFenced: false, mayCreate: true, access }, async (query, row) => {
         if (!row) throw noLog();
-        this.#current = this.#staged = null;
+        this.#current = null;
+        this.#staged = null;
         await deleteData(query, row);
         await setAccess(query, row, next);
       }),

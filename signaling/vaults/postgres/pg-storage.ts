@@ -33,7 +33,9 @@ export class PgStorage implements Storage {
   static async open(address: string, options: StorageOptions): Promise<PgStorage> {
     let isOpen = false; // Until then the caller gets the error.
     const totals = new Totals(options);
-    const database = new Database(address, error => isOpen && options.onError(error));
+    const database = new Database(address, error => {
+      if (isOpen) options.onError(error);
+    });
     const storage = new PgStorage(database, totals);
     try {
       storage.isNew = await database.transaction(migrate);

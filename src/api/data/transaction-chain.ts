@@ -95,7 +95,8 @@ export class Chains {
     for (const follower of this.#waiting.get(key) ?? []) {
       if (isOver || chain.isFull) break;
       removeFrom(this.#waiting, key, follower);
-      const own = (ran = new Deferred<void>());
+      const own = new Deferred<void>();
+      ran = own;
       const finish: Finish = async (run, result) => {
         const isInTime = !isOver && run.known?.lineage === chain.known.lineage;
         const items = isInTime && run.plainItems(result);

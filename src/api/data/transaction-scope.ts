@@ -37,9 +37,12 @@ export class Scope {
   /** The scopes whose functions the caller is part of. It takes a stack trace only while such a function runs. */
   static around(): Scope[] {
     let names: string | undefined;
-    return [...running].filter(
-      scope => scope.#callingCount > 0 || (names ??= trace(namesOf)).includes(scope.#name),
-    );
+    return [...running].filter(scope => {
+      if (scope.#callingCount > 0) return true;
+
+      names ??= trace(namesOf);
+      return names.includes(scope.#name);
+    });
   }
 
   /** Whether the caller is part of a function of this scope. */

@@ -62,7 +62,9 @@ export class PhoneScreen {
       return tickedMs - wokenMs < TICK_MS;
     };
     tick();
-    const handOver = (): unknown => this.#end === end && this.#set(true);
+    const handOver = (): void => {
+      if (this.#end === end) this.#set(true);
+    };
     if (hasWrites(writes)) {
       unlessAborted(writesEnded(writes), environment.timeout(WRITES_MS)).then(handOver, handOver);
     } else this.#set(true);

@@ -55,7 +55,9 @@ export class ChannelPipe implements Pipe {
     this.#sender = new Sender({
       ...options,
       send: frame => channel.send(frame),
-      onEmpty: () => this.#state === 'closing' && channel.end('close'),
+      onEmpty: () => {
+        if (this.#state === 'closing') channel.end('close');
+      },
     });
     this.#receiver = new Receiver(clock, bytes => channel.send({ type: 'credit', bytes }));
     channel.onFrame = frame => {

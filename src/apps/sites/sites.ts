@@ -50,7 +50,10 @@ export function openSites(files: Files, { onError }: SitesOptions = {}): Sites {
       let last: string | null | undefined;
       const observer = guarded(reporter, (value: unknown) => {
         const { current } = recordOf(name, value);
-        if (current !== last) listener((last = current));
+        if (current === last) return;
+
+        last = current;
+        listener(current);
       });
       return ring.observe(keyOf(checkName(name)), observer);
     },

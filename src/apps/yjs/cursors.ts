@@ -78,7 +78,9 @@ export function shareAwareness(
   const isOwn = (changes: Changes): boolean =>
     Object.values(changes).flat().includes(awareness.clientID);
   // An `update` follows, and puts the state last. The periodic renewal of a state is no `change`.
-  const onChange = (changes: Changes): void => void (isOwn(changes) && room.own.delete(awareness));
+  const onChange = (changes: Changes): void => {
+    if (isOwn(changes)) room.own.delete(awareness);
+  };
   const onUpdate = (changes: Changes): void => {
     if (isOwn(changes)) publish(awareness.getLocalState() !== null);
   };

@@ -120,7 +120,8 @@ export class Documents extends Resource {
     for (const stop of this.#stops) stop();
     // The collection stays open, because the outbox needs it to send these edits.
     const saved = Promise.all([...providers].map(provider => provider.destroy()));
-    return (this.#closing = closing(environment, saved));
+    this.#closing = closing(environment, saved);
+    return this.#closing;
   }
 }
 

@@ -79,7 +79,12 @@ export class Follower {
     const take = (): void => this.#take(reading.state);
     // Initial content waits until the outbox knows whether it is online.
     const isWaiting = (): unknown => this.#initial && reading.state.value;
-    const stops = [reading.listen(take), outbox(store).listen(() => isWaiting() && take())];
+    const stops = [
+      reading.listen(take),
+      outbox(store).listen(() => {
+        if (isWaiting()) take();
+      }),
+    ];
     this.#stopReading = () => stops.forEach(stop => stop());
   }
 
@@ -116,8 +121,12 @@ export class Follower {
     this.#ports.onBehind();
     const { signal } = this.#stopped;
     void work()
-      .catch((error: unknown) => signal.aborted || this.#space.environment.reportError(error))
-      .then(() => signal.aborted || this.#read());
+      .catch((error: unknown) => {
+        if (!signal.aborted) this.#space.environment.reportError(error);
+      })
+      .then(() => {
+        if (!signal.aborted) this.#read();
+      });
   }
 
   /** Whether the copy has moved to a lineage that lacks content of these updates. */

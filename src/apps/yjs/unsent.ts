@@ -39,7 +39,9 @@ export function mergeUnsent(space: Space): () => void {
     void revise<DocumentRow>(store, rows.name, (inserts, revision) =>
       mergeRuns(space, inserts, revision),
     )
-      .catch((error: unknown) => hasEnded(store) || environment.reportError(error))
+      .catch((error: unknown) => {
+        if (!hasEnded(store)) environment.reportError(error);
+      })
       .then(() => {
         isBusy = false;
         look();

@@ -122,6 +122,9 @@ export class CallLanes {
     if (key === undefined) return;
     this.#keyOfCall.delete(call);
     const open = this.#keys.get(key);
-    if (open && --open.count === 0) this.#keys.delete(key);
+    if (!open) return;
+
+    open.count -= 1;
+    if (open.count === 0) this.#keys.delete(key);
   }
 }

@@ -283,11 +283,16 @@ export class Relays {
 
   #candidates(depth: number): PeerId[] {
     const inUse = new Set([...this.#entries.values()].map(({ link }) => link.relay));
-    const rankOf = (peer: PeerId): number =>
-      2 * Number(this.#isAlwaysOn(peer)) +
-      Number(inUse.has(peer)) -
-      4 * this.depthOf(peer) -
-      2 * Number(this.#parts.roster.isHidden(peer));
+    // A short route counts most. Next is a relay that will stay: an always-on peer, and no hidden tab.
+    // Among equals, a relay that is already in use goes first.
+    const rankOf = (peer: PeerId): number => {
+      let rank = -4 * this.depthOf(peer);
+      if (this.#isAlwaysOn(peer)) rank += 2;
+      if (this.#parts.roster.isHidden(peer)) rank -= 2;
+      if (inUse.has(peer)) rank += 1;
+      return rank;
+    };
+
     return [...this.#parts.links.openLinks.keys()]
       .filter(peer => this.depthOf(peer) < depth && !this.#isMissing(peer))
       .sort((a, b) => rankOf(b) - rankOf(a));

@@ -100,7 +100,9 @@ export class RingOverviewElement extends BaseElement {
   protected override willUpdate(changed: PropertyValues<this>): void {
     if (changed.has('source')) {
       this.#crowd = new CrowdLayout();
-      this.#hovered = this.#reached = this.#pinned = null;
+      this.#hovered = null;
+      this.#reached = null;
+      this.#pinned = null;
       this.#follow();
     }
     this.#look();
@@ -231,8 +233,10 @@ export class RingOverviewElement extends BaseElement {
     const scale = windowOf(this).devicePixelRatio;
     const size = Math.round(sizePx * scale);
     if (canvas.width !== size) {
-      canvas.width = canvas.height = size;
-      canvas.style.width = canvas.style.height = `${sizePx}px`;
+      canvas.width = size;
+      canvas.height = size;
+      canvas.style.width = `${sizePx}px`;
+      canvas.style.height = `${sizePx}px`;
     }
     context.setTransform(scale, 0, 0, scale, 0, 0);
     return context;

@@ -44,7 +44,9 @@ export function renderConflicts(view: ConflictsView): TemplateResult | typeof no
     type="button"
     part="keep-all"
     aria-disabled=${ids.every(id => view.resolving.has(id))}
-    @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve(ids, 'kept')}
+    @click=${(event: MouseEvent) => {
+      if (isFirstClick(event)) view.onResolve(ids, 'kept');
+    }}
   >
     ${words.text('conflicts.keepAll')}
   </button>`;
@@ -73,7 +75,9 @@ function renderConflict(conflict: Conflict, view: ConflictsView): TemplateResult
         part=${use === 'kept' ? 'keep' : 'use-other'}
         aria-describedby="name-${id} ${use}-${id}"
         aria-disabled=${view.resolving.has(id)}
-        @click=${(event: MouseEvent) => isFirstClick(event) && view.onResolve([id], use)}
+        @click=${(event: MouseEvent) => {
+          if (isFirstClick(event)) view.onResolve([id], use);
+        }}
       >
         ${action}
       </button>

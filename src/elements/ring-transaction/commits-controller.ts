@@ -107,7 +107,8 @@ export class CommitsController extends RingController {
     const known = this.#commits.get(name);
     // Peers that have left since the decision are still shown at their former positions.
     const places = known?.places ?? this.#look(from);
-    this.#commits.set(name, { name, number: known?.number ?? ++this.#count, trace, places });
+    if (!known) this.#count += 1;
+    this.#commits.set(name, { name, number: known?.number ?? this.#count, trace, places });
     for (const oldest of this.#commits.keys()) {
       if (this.#commits.size <= COMMIT_COUNT_MAX) break;
       this.#commits.delete(oldest);

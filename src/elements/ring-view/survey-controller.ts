@@ -38,7 +38,8 @@ export class SurveyController {
 
   set ring(ring: Tabring | undefined) {
     this.#ring = ring;
-    this.#neighbours = this.#found = '';
+    this.#neighbours = '';
+    this.#found = '';
     this.#poll.restart();
   }
 

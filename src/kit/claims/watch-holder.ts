@@ -30,7 +30,11 @@ export function watchHolder(
   }
   if (holder === ring.id) return stop;
   try {
-    stops.push(ring.watchPeer(holder, ({ state }) => state === 'alive' || report(state)));
+    stops.push(
+      ring.watchPeer(holder, ({ state }) => {
+        if (state !== 'alive') report(state);
+      }),
+    );
   } catch (error) {
     // A tab that watches too many peers, or has left, relies on the patience alone.
     if (!(error instanceof TabringError) || error.code === 'invalid-argument') throw error;

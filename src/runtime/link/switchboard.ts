@@ -44,7 +44,9 @@ class MemoryNegotiation implements LinkNegotiation {
     const text = PREFIX + this.#token;
     offers.set(this.#token, link => this.#settle(link));
     // Asynchronous like a browser's offer, because the caller does not have this negotiation yet.
-    queueMicrotask(() => this.#isOffered() && onSignal(text));
+    queueMicrotask(() => {
+      if (this.#isOffered()) onSignal(text);
+    });
   }
 
   signal(data: string): void {

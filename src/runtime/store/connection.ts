@@ -67,7 +67,9 @@ export class Connection<Database extends { close(): void }> {
   #connect(): Promise<Database> {
     const opening = (this.#opening ??= this.#open());
     // The callers get the error, and the next one tries again.
-    opening.catch(() => this.#opening === opening && this.close());
+    opening.catch(() => {
+      if (this.#opening === opening) this.close();
+    });
     return opening;
   }
 }

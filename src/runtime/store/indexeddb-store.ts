@@ -157,7 +157,8 @@ export class IndexedDbStore implements PortableStore, OnDemandStore {
       const isWanted = this.#database === closed;
       (isWanted ? closed : database)?.close();
       if (!database || !isWanted) throw error;
-      return (this.#database = database);
+      this.#database = database;
+      return this.#database;
     };
     const successor = this.#successors.get(closed) ?? (this.#database === closed && replace());
     if (!successor) throw error;

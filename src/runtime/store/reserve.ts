@@ -36,7 +36,8 @@ export class Reserve {
   /** `dataBytes`: what an opening has found in the store. */
   async load(database: PeerDatabase, dataBytes: number): Promise<void> {
     this.#pieceCount = await withinDeadline('reading', database.count('self', allPieces()));
-    this.#dataBytes = this.#smallBytes = dataBytes;
+    this.#dataBytes = dataBytes;
+    this.#smallBytes = dataBytes;
   }
 
   /** The pieces that must be written before these changes. */

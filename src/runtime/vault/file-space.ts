@@ -54,7 +54,8 @@ export class FileSpace implements VaultFiles {
       }
     };
     // The server joins one piece at a time.
-    await (this.#lastPut = this.#lastPut.then(begin));
+    this.#lastPut = this.#lastPut.then(begin);
+    await this.#lastPut;
     await Promise.all(answers);
   }
 

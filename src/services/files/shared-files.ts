@@ -101,7 +101,8 @@ export class SharedFiles {
     const onError = this.#reportError;
     const { signal, settings } = this;
     await formerClosed;
-    const disk = (this.#disk = settings.disk ?? (await openDisk(ring, { ...settings, onError })));
+    const disk = settings.disk ?? (await openDisk(ring, { ...settings, onError }));
+    this.#disk = disk;
     onAbort(disk.signal, () => void this.close());
     signal.throwIfAborted();
     const swarm = new Swarm({ ring, disk, onError, access: this.#callbacks });

@@ -47,7 +47,9 @@ export class UnsentFiles implements Unsent {
 
   async sent(whileOnline: boolean): Promise<void> {
     const sent = new Deferred<void>();
-    const check = (): unknown => this.has(whileOnline) || sent.reach();
+    const check = (): void => {
+      if (!this.has(whileOnline)) sent.reach();
+    };
     check();
     await sent.reached.finally(this.#listeners.add(check));
   }

@@ -69,14 +69,17 @@ export class TabManager extends Resource implements Manager {
     this.#fixed = fixedOf(options);
     const reporter = { reportError: guarded(environment, (error: unknown) => this.#report(error)) };
     this.#sections = new Sections(copyPatch(options.defaults ?? {}));
-    const policy = (this.policy = new StoredPolicy(ring, this.#sections, reporter, signal));
+    const policy = new StoredPolicy(ring, this.#sections, reporter, signal);
+    this.policy = policy;
     const isOwnershipChecked = !unsafeWithoutRules.includes('ownership');
-    const loops = (this.#loops = new LoopSet(this.#sections, isOwnershipChecked));
-    const row = (this.#row = new TabRow(ring, { zone, version }, reporter));
+    const loops = new LoopSet(this.#sections, isOwnershipChecked);
+    this.#loops = loops;
+    const row = new TabRow(ring, { zone, version }, reporter);
+    this.#row = row;
     row.add(() => this.#settings.attributes?.() ?? {});
     this.#watchers = new Listeners(reporter);
     this.#decisions = new Listeners(reporter);
-    const runtime = (this.#runtime = {
+    const runtime = {
       ...reporter,
       environment,
       time: sharedTime(ring),
@@ -87,10 +90,10 @@ export class TabManager extends Resource implements Manager {
       onStatus: () => this.#watchers.emit(),
       onDecision: (entry: JournalEntry) => this.#decisions.emit(entry),
       onFailure: guarded(environment, (error: unknown) => this.#onFailure(error)),
-    });
-    const queries = (this.#queries = new StandingQueries(ring, reporter, () =>
-      this.#ledgerCandidate.findHost(),
-    ));
+    };
+    this.#runtime = runtime;
+    const queries = new StandingQueries(ring, reporter, () => this.#ledgerCandidate.findHost());
+    this.#queries = queries;
     const isWatched = (): boolean => this.#watchers.size > 0;
     const member = new Member({ ring, loops, runtime, row, queries, isWatched });
     this.#ledgerCandidate = new LedgerCandidate({ ring, space, loops, runtime, member });

@@ -119,7 +119,9 @@ class RingSpace extends Resource implements Api.Space {
       transport.close,
       trading.close,
       ring.on('lineagechange', () => this.#onLineageChange()),
-      ring.on('statuschange', () => ring.status === 'isolated' && this.#callers.onCutOff()),
+      ring.on('statuschange', () => {
+        if (ring.status === 'isolated') this.#callers.onCutOff();
+      }),
       onLeave(ring, () => this.close()),
     ];
     for (const stop of stops) onAbort(tab.signal, stop);
@@ -337,7 +339,10 @@ class RingSpace extends Resource implements Api.Space {
     const waiting = all.filter(({ isPinned }) => !isPinned);
     let moved = 0;
     const work = async (): Promise<void> => {
-      for (let next; !this.isOffering && (next = waiting.pop());) {
+      while (!this.isOffering) {
+        const next = waiting.pop();
+        if (!next) break;
+
         if (await this.#handOver(next.ref, options)) moved += 1;
       }
     };

@@ -73,7 +73,9 @@ export class Definition {
   prefetch(): void {
     if (this.#known && this.ring.environment.now() - this.#knownAtMs < RECHECK_MS) return;
     // Without a known shape, the next call reads again and rejects with the error.
-    this.verify().catch((error: unknown) => this.#known && this.report(error));
+    this.verify().catch((error: unknown) => {
+      if (this.#known) this.report(error);
+    });
   }
 
   /** Reports the error of a read that no call awaits, unless a later read may succeed. */
@@ -84,7 +86,8 @@ export class Definition {
   /** Takes over a shape that has just been read. */
   learn(shape: Shape): Shape {
     this.#knownAtMs = this.ring.environment.now();
-    return (this.#known = shape);
+    this.#known = shape;
+    return this.#known;
   }
 
   /** Forgets the shape, once a read under way has ended. */
@@ -124,6 +127,7 @@ export class Definition {
     }
     const text = `the queue ${JSON.stringify(this.name)} has ${shape.lanes} lanes, not ${expected}; the number is fixed until the queue is deleted`;
     this.#known = null;
-    throw (this.#mismatch = new QueueError('mismatch', text));
+    this.#mismatch = new QueueError('mismatch', text);
+    throw this.#mismatch;
   }
 }

@@ -55,7 +55,9 @@ export async function publish(
 function start(origin: Origin, settings: BroadcastSettings): Shared {
   const shared = { ...origin, opened: Transmission.open(origin, settings), userCount: 0 };
   const endActivity = beginActivity(origin.ring);
-  const forget = (): void => void (running.delete(shared) && endActivity());
+  const forget = (): void => {
+    if (running.delete(shared)) endActivity();
+  };
   // The calls that still wait get the error.
   shared.opened.catch(forget);
   running.add(shared);
@@ -82,7 +84,9 @@ export class Broadcast extends ChangeTarget {
     this.#ring = ring;
     this.#transmission = transmission;
     // A track may have failed before this handle existed.
-    const cancel = ring.environment.after(0, () => this.error && this.fireChange());
+    const cancel = ring.environment.after(0, () => {
+      if (this.error) this.fireChange();
+    });
     this.#stops = [transmission.changes.add(() => this.fireChange()), cancel, release];
   }
 

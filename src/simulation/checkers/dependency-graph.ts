@@ -92,7 +92,9 @@ export class DependencyGraph {
     const path: number[] = [];
     let count = 0;
     const enter = (node: number) => {
-      order[node] = low[node] = ++count;
+      count += 1;
+      order[node] = count;
+      low[node] = count;
       isOpen[node] = 1;
       open.push(node);
       path.push(node);
@@ -122,7 +124,10 @@ export class DependencyGraph {
       }
     }
     // Resets the arrays, so that they can be reused for many small parts.
-    for (const node of within ?? this.#out.keys()) order[node] = cursor[node] = 0;
+    for (const node of within ?? this.#out.keys()) {
+      order[node] = 0;
+      cursor[node] = 0;
+    }
     return knots;
   }
 

@@ -113,7 +113,9 @@ export class ListHistory {
    */
   #findEffective(): void {
     const open: number[] = [];
-    this.#effective.forEach((isEffective, i) => isEffective && open.push(i));
+    this.#effective.forEach((isEffective, i) => {
+      if (isEffective) open.push(i);
+    });
     // Most reads of a key have the same beginning, which is checked only once.
     const longest = new Map<string, readonly number[]>();
     for (let next = open.pop(); next !== undefined; next = open.pop()) {

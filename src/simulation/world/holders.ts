@@ -246,10 +246,9 @@ export class Holders {
     const isDue = run.peer.ring.state.isOnRing && !this.#leaving.has(run);
     if (isDue && this.holderOf(run) !== run.id) {
       this.#leaving.add(run);
-      this.#parts.time.after(
-        0,
-        () => run.isOver || this.#runs.command(run.host, { type: 'leave' }),
-      );
+      this.#parts.time.after(0, () => {
+        if (!run.isOver) this.#runs.command(run.host, { type: 'leave' });
+      });
     }
   }
 

@@ -109,7 +109,9 @@ export class PeerRuns {
           placement: () => peer.keeper?.placement ?? null,
           count: name => void peer.counters.set(name, (peer.counters.get(name) ?? 0) + 1),
           lose: () =>
-            time.after(0, () => run.isOver || this.#restartRun(run, 'its store has failed')),
+            time.after(0, () => {
+              if (!run.isOver) this.#restartRun(run, 'its store has failed');
+            }),
           onRefused: () => this.steps.step(run, { type: 'storeFull' }),
           onFull: error => this.#ownersOf(run).forEach(one => one.onStoreFull(error)),
           onRoom: () => this.#ownersOf(run).forEach(one => one.onStoreRoom()),

@@ -21,7 +21,9 @@ export class Phones {
     const lock = {};
     this.#locked.set(page, lock);
     if (hasEvent && !page.isHidden) page.setHidden(true);
-    const stop = (): unknown => this.#locked.get(page) === lock && this.#stop(page);
+    const stop = (): void => {
+      if (this.#locked.get(page) === lock) this.#stop(page);
+    };
     if (runsForMs < Infinity) this.#parts.time.after(runsForMs, stop);
   }
 

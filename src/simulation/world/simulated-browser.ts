@@ -82,7 +82,9 @@ export function browserOf(world: SessionWorld, page: Page): SimulatedBrowser {
         if (other !== page) other.environment.after(PASS_MS, listener);
       }
     },
-    listen: listener => void (page.isOver || listeners.set(page, listener)),
+    listen: listener => {
+      if (!page.isOver) listeners.set(page, listener);
+    },
     close: () => void listeners.delete(page),
   };
 }

@@ -43,7 +43,9 @@ function locksOf(disk: Map<string, unknown>, page: Page): TabKeys['locks'] {
     async request(name, _, work) {
       if ((disk.get(name) as Page | undefined)?.isOver === false) return work(null);
       disk.set(name, page);
-      return work({ name }).finally(() => disk.get(name) === page && disk.delete(name));
+      return work({ name }).finally(() => {
+        if (disk.get(name) === page) disk.delete(name);
+      });
     },
   };
 }

@@ -167,7 +167,10 @@ export class SimulatedStore {
 
   #of(table: StoreTable): Map<string, Row> {
     let rows = this.#tables.get(table);
-    if (!rows) this.#tables.set(table, (rows = new Map()));
+    if (!rows) {
+      rows = new Map();
+      this.#tables.set(table, rows);
+    }
     return rows;
   }
 

@@ -80,7 +80,9 @@ export function applyLine(next: Line): void {
       const copy = ArrayBuffer.isView(data)
         ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength).slice()
         : structuredClone(data);
-      const step = (): void => void (channel.readyState === 'open' && send(copy as string));
+      const step = (): void => {
+        if (channel.readyState === 'open') send(copy as string);
+      };
       const { byteLength, size, length } = copy as Record<string, number | undefined>;
       sends.set(step, { channel, bytes: byteLength ?? size ?? length ?? 0 });
       pass(queue, step);

@@ -50,6 +50,8 @@ export class SimulatedChannel extends BaseChannel {
   }
 
   #arrive(step: (end: SimulatedChannel) => void): void {
-    this.#environment.after(LATENCY_MS, () => this.#isCut || step(this));
+    this.#environment.after(LATENCY_MS, () => {
+      if (!this.#isCut) step(this);
+    });
   }
 }

@@ -73,7 +73,8 @@ export class FolderController implements ReactiveController {
       let page = this.#pages[index];
       if (!page || page.after !== after) {
         page?.stop?.();
-        page = this.#pages[index] = { after, entries: page?.entries, hasReported: false };
+        page = { after, entries: page?.entries, hasReported: false };
+        this.#pages[index] = page;
         this.#observe(drive, path, page);
       }
       if (!page.hasReported) break;

@@ -96,7 +96,8 @@ export class DrivePreview extends BaseElement {
 
   async #load(): Promise<void> {
     this.#loading?.abort();
-    const { signal } = (this.#loading = new AbortController());
+    this.#loading = new AbortController();
+    const { signal } = this.#loading;
     this.content = note('Fetching the file…');
     const content = await this.#fetch(signal).catch((error: unknown) => note(describeError(error)));
     if (!signal.aborted) this.content = content;

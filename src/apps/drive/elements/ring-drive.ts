@@ -83,7 +83,8 @@ export class RingDrive extends BaseElement {
     this.path = (this.path ?? '').replace(/^\/|\/$/g, ''); // Null after the attribute is removed.
     this.pageCount = 1;
     this.#arrangement.reset();
-    this.trash = this.dialog = undefined;
+    this.trash = undefined;
+    this.dialog = undefined;
   }
 
   protected override updated(): void {

@@ -43,7 +43,8 @@ export class StatusController implements ReactiveController {
   poll({ onlyNew = false } = {}): void {
     const files = this.#files();
     if (!files || this.#host.ownerDocument.hidden) return;
-    const isFull = !onlyNew && ++this.#pollCount % KEPT_POLLS === 0;
+    if (!onlyNew) this.#pollCount += 1;
+    const isFull = !onlyNew && this.#pollCount % KEPT_POLLS === 0;
     const listed = new Set<FileId>();
     for (const row of this.#host.renderRoot.querySelectorAll<HTMLElement>('[data-file]')) {
       const id = row.dataset['file'] ?? '';

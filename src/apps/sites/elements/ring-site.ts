@@ -64,8 +64,11 @@ export class RingSite extends BaseElement {
     if (this.#inputs.length > 0 && inputs.every((input, i) => input === this.#inputs[i])) return;
     this.#inputs = inputs;
     this.#visiting?.abort();
-    const { signal } = (this.#visiting = new AbortController());
-    this.#visit = this.frame = this.currentId = undefined;
+    this.#visiting = new AbortController();
+    const { signal } = this.#visiting;
+    this.#visit = undefined;
+    this.frame = undefined;
+    this.currentId = undefined;
     this.phase = { type: 'loading' };
     if (!files || !this.name) return;
     this.#open(files, signal).catch((error: unknown) => {

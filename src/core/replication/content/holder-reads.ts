@@ -238,7 +238,9 @@ export class HolderReads {
       if (reading.isDone) return;
       if (reply) return onReply(reply);
       fallBack(reading);
-      const again = (): void => void (reading.isDone || this.#ask(reading, request, out, onReply));
+      const again = (): void => {
+        if (!reading.isDone) this.#ask(reading, request, out, onReply);
+      };
       this.#partitions.after(RETRY_MS, again, out);
     });
   }

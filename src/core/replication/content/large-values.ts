@@ -67,7 +67,9 @@ export class LargeValues {
   load<T extends Valued>(list: readonly T[], onFilled: (list: Filled<T>[]) => void): void {
     const filled = [...list] as Filled<T>[];
     let openCount = 1;
-    const onOne = (): void => void (--openCount === 0 && onFilled(filled));
+    const onOne = (): void => {
+      if (--openCount === 0) onFilled(filled);
+    };
     list.forEach((one, i) => {
       if (!isOnDisk(one.value)) return;
       openCount += 1;

@@ -82,7 +82,8 @@ export class Histories {
     out.setTimer('lineage.history', STEP_MS);
     if (!this.#own || sequence === this.#sequence) return;
     this.#sequence = sequence;
-    const own = (this.#own = { ...this.#own, count: this.#own.count + 1 });
+    const own = { ...this.#own, count: this.#own.count + 1 };
+    this.#own = own;
     this.#known.set(own.peer, own);
     this.#persist(out);
     for (const peer of this.#parts.links.openLinks.keys()) out.send(peer, messageOf([own]), 'lazy');

@@ -195,7 +195,9 @@ export class ObservedCommits {
       reading.version = version;
       if (version === undefined) {
         const isWanted = (): boolean => [...queue.awaitedBy].some(hasAwaited(queue, reading));
-        this.#ports.after(READ_PAUSE_MS, () => void (isWanted() && this.#read(queue, reading)));
+        this.#ports.after(READ_PAUSE_MS, () => {
+          if (isWanted()) this.#read(queue, reading);
+        });
         return;
       }
       this.#onCome(queue);

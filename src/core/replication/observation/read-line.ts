@@ -58,7 +58,10 @@ export class ReadLine {
     // A read of the peer's own replicas may end at once.
     if (this.#isStarting) return;
     this.#isStarting = true;
-    for (let read; this.#openCount < this.#window && (read = this.#waiting.shift());) {
+    while (this.#openCount < this.#window) {
+      const read = this.#waiting.shift();
+      if (!read) break;
+
       if (read.isWanted()) this.#start(read, out);
     }
     this.#isStarting = false;

@@ -77,7 +77,8 @@ export class CatchUp {
     if (source === undefined || !slots) return;
     for (const slot of slots) this.#prepare(slot);
     this.#attemptCounts.set(source, (this.#attemptCounts.get(source) ?? 0) + 1);
-    const running = (this.#running = { source, slots });
+    const running = { source, slots };
+    this.#running = running;
     const laneCount = this.#draft.items.size > 0 ? LANE_COUNT : 1;
     let didGain = false;
     const lanes = Array.from({ length: laneCount }, (_, lane) => (go: () => void) => {

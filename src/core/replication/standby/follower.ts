@@ -152,7 +152,9 @@ export class Follower {
     const draft = this.#table;
     const own = Array.from(items.all(), ({ item }) => item);
     // Once the comparison with the owners has begun, it might not remove a deleted value among them any more.
-    values.load(own, filled => this.#run === null && this.#isDraft && draft.put(filled));
+    values.load(own, filled => {
+      if (this.#run === null && this.#isDraft) draft.put(filled);
+    });
   }
 
   /** `isStalled`: the commits that were requested again have filled the last page. They would fill each next one, too. */

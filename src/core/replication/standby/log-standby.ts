@@ -172,7 +172,8 @@ export class LogStandby {
 
   #load(copy: LogCopy, out: ReplicaOut): void {
     if (this.#loading) return;
-    const loading: Loading = (this.#loading = { copy });
+    const loading: Loading = { copy };
+    this.#loading = loading;
     out.count('standby.logLoaded');
     copy.load(items => void (loading.items = items));
   }

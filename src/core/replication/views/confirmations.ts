@@ -160,7 +160,12 @@ export class Confirmations {
     }
     let openCount = open.size;
     if (openCount === 0) return go();
-    for (const waiting of open) waiting.push(() => void (--openCount === 0 && go()));
+    for (const waiting of open) {
+      waiting.push(() => {
+        openCount -= 1;
+        if (openCount === 0) go();
+      });
+    }
   }
 
   /** Handles a request. The answer must wait for the disk. */

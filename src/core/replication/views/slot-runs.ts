@@ -43,8 +43,12 @@ export function toRuns(slots: Iterable<number>): SlotRuns {
   Uint32Array.from(slots)
     .sort()
     .forEach(slot => {
-      if (run && run[1] >= slot - 1) run[1] = slot;
-      else runs.push((run = [slot, slot]));
+      if (run && run[1] >= slot - 1) {
+        run[1] = slot;
+      } else {
+        run = [slot, slot];
+        runs.push(run);
+      }
     });
   return runs;
 }

@@ -168,7 +168,8 @@ export class SlotTable {
       if (last && isAlike(last.view, known.view)) last.slots.push(known);
       else groups.push({ view: known.view, cellCount: known.cells.size, slots: [known] });
     }
-    return (this.#alike = groups);
+    this.#alike = groups;
+    return this.#alike;
   }
 
   /** Slots in which this peer has a part. */
@@ -470,7 +471,9 @@ function isPartOf({ cells, retained, promised }: Slot): boolean {
 /** The replicas whose data for the slot's view is here. */
 export function holdingReplicas({ cells }: Slot): number[] {
   const replicas: number[] = [];
-  cells.forEach((state, replica) => state === 'holding' && replicas.push(replica));
+  cells.forEach((state, replica) => {
+    if (state === 'holding') replicas.push(replica);
+  });
   return replicas;
 }
 

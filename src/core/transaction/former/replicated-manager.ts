@@ -343,7 +343,10 @@ function acceptedOf({ accepted }: Case): CaseRecord['accepted'] {
   for (const [item, ofItem] of accepted) {
     for (const [replica, { ballot, counter }] of ofItem) {
       let group = groups.find(one => compareBallots(one.ballot, ballot) === 0);
-      if (!group) groups.push((group = { ballot, votes: [] }));
+      if (!group) {
+        group = { ballot, votes: [] };
+        groups.push(group);
+      }
       const alike = group.votes.find(vote => vote.item === item && vote.counter === counter);
       if (alike) alike.replicas.push(replica);
       else group.votes.push({ item, replicas: [replica], counter });

@@ -238,7 +238,8 @@ export class TurnClient {
 
   #nextTicket(): number {
     const ticket = Math.max(Math.floor(this.#parts.wallMs()), this.#highest + 1);
-    return (this.#highest = Math.min(ticket, TICKET_MAX));
+    this.#highest = Math.min(ticket, TICKET_MAX);
+    return this.#highest;
   }
 
   #epochsOf({ footprint }: RequestedTurn): string {

@@ -173,7 +173,8 @@ export class BrowserCopy implements LogCopies {
     }
     if (known[0]?.layout && !this.#known?.[0]?.layout) memory.dropFormer();
     this.isRead = true;
-    return (this.#known = known);
+    this.#known = known;
+    return this.#known;
   }
 
   /** The last state of a removed vault has no data of any lineage. */

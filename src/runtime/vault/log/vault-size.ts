@@ -33,7 +33,8 @@ export function wouldFill(items: ItemTable, bytesMax: number, isCompressed: bool
   if (bytes < bytesMax || !isCompressed) return bytes >= bytesMax;
   let sample = samples.get(items);
   if (!sample || Math.abs(sample.bytes - bytes) > bytes / 10) {
-    samples.set(items, (sample = { bytes, ratio: ratioOf(items) }));
+    sample = { bytes, ratio: ratioOf(items) };
+    samples.set(items, sample);
   }
   return bytes * sample.ratio >= bytesMax;
 }

@@ -67,7 +67,8 @@ export class SignalingServer {
     const server = parseSignalingAddress(signaling);
     const clock = pageClock();
     this.#url = server.url;
-    const network = (this.#network = `tabring/gateways/${address}`);
+    const network = `tabring/gateways/${address}`;
+    this.#network = network;
     this.tunnels = new PageTunnels({ url: server.url, network, clock });
     this.#rendezvous = new RendezvousClient({
       address: server,

@@ -92,7 +92,10 @@ export class TunnelChannel extends BaseChannel {
   }
 
   #pump(): void {
-    for (let frame; !this.#port.isCongested && (frame = this.#unsent.shift());) {
+    while (!this.#port.isCongested) {
+      const frame = this.#unsent.shift();
+      if (!frame) break;
+
       this.#port.send(frame);
     }
     if (this.#hasMoved && this.#hasOtherMoved && this.#unsent.length === 0) this.#port.close();

@@ -63,7 +63,8 @@ class Registration {
         if (this.#server.tunnels.isOffered) tunnelPart.load().catch(() => {});
         await session.closed;
       } catch (error) {
-        if (failureCount++ === 0 && !signal.aborted) onError(error);
+        failureCount += 1;
+        if (failureCount === 1 && !signal.aborted) onError(error);
       }
       await sleep(pageClock(), backoffMs(Math, failureCount + 2), signal);
     }

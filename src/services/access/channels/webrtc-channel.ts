@@ -76,7 +76,11 @@ export class WebRtcChannel extends BaseChannel {
 
   /** Takes a signal of the other end. */
   onSignal(signal: Signal): void {
-    if (this.binding !== '' || ++this.#signalCount > SIGNAL_COUNT_MAX) return;
+    if (this.binding !== '') return;
+
+    this.#signalCount += 1;
+    if (this.#signalCount > SIGNAL_COUNT_MAX) return;
+
     this.#step(async () => {
       if (this.#link !== null) await this.#apply(this.#link.connection, signal);
     });

@@ -371,8 +371,9 @@ export class Client extends Resource {
         groups: this.#user.groups,
       }),
       watch: (onChange, onClose) => {
-        const tell = (): void =>
-          void (connection.signal.aborted || onChange(connection.status === 'online'));
+        const tell = (): void => {
+          if (!connection.signal.aborted) onChange(connection.status === 'online');
+        };
         // Later, because the engine is not complete yet.
         if (this.#stopped) inMicrotask(() => void onClose());
         else this.#stops.push(connection.listeners.add(tell), onClose);

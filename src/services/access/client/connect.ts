@@ -72,9 +72,15 @@ function whenBack(retry: () => void): () => void {
   if (!('document' in globalThis)) return () => {};
   const stop = new AbortController();
   addEventListener('online', retry, { signal: stop.signal });
-  document.addEventListener('visibilitychange', () => document.hidden || retry(), {
-    signal: stop.signal,
-  });
+  document.addEventListener(
+    'visibilitychange',
+    () => {
+      if (!document.hidden) retry();
+    },
+    {
+      signal: stop.signal,
+    },
+  );
   return () => stop.abort();
 }
 

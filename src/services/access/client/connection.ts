@@ -150,7 +150,12 @@ export class Connection {
       ...handlers,
       frame: () => ({ type: 'subscribe', id, topic: topic() }),
     });
-    return { id, stop: () => void (remove() && this.send({ type: 'unsubscribe', id })) };
+    return {
+      id,
+      stop: () => {
+        if (remove()) this.send({ type: 'unsubscribe', id });
+      },
+    };
   }
 
   /** Does nothing without a link. */
@@ -296,7 +301,8 @@ export class Connection {
       else own.end(new AccessError('unreachable', `the gateway was silent for ${SILENCE_MS} ms`));
     };
     const open = async (signal: AbortSignal): Promise<GatewayLink> => {
-      const own = (link = new GatewayLink(await this.#dialer.dial(signal), this.#credentials));
+      const own = new GatewayLink(await this.#dialer.dial(signal), this.#credentials);
+      link = own;
       const stop = onAbort(signal, () => own.end(signal.reason as Error));
       signal.throwIfAborted();
       watch(own);
@@ -336,7 +342,8 @@ export class Connection {
 
   #onLost(reason: Error): void {
     this.#pieces?.stop();
-    this.#link = this.#pieces = null;
+    this.#link = null;
+    this.#pieces = null;
     this.status = 'offline';
     this.error = reason;
     for (const entry of [...this.#requests.values()]) {

@@ -75,7 +75,9 @@ export class QueryWatch implements Watch {
       onError: error => this.#fail(error),
       onLost: () =>
         this.#state && 'end' in this.#state ? onStale() : this.#fail(connection.unreachable()),
-      onThrottled: error => void (++this.#throttleCount >= THROTTLE_COUNT_MAX && this.#fail(error)),
+      onThrottled: error => {
+        if (++this.#throttleCount >= THROTTLE_COUNT_MAX) this.#fail(error);
+      },
     });
   }
 

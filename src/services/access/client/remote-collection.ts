@@ -147,7 +147,9 @@ export class RemoteCollection implements Backend {
   #delayClose(): () => void {
     const connection = this.#connection;
     const end = beginWrite(this.#context.store, () => false);
-    const endIfOffline = (): void => void (connection.status === 'offline' && end());
+    const endIfOffline = (): void => {
+      if (connection.status === 'offline') end();
+    };
     const stop = connection.listeners.add(endIfOffline);
     endIfOffline();
     return () => {

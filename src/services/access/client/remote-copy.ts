@@ -123,7 +123,9 @@ export class RemoteCopy extends RowCopy implements RowSource {
     };
     return connection.subscribe(topic, {
       // Wire: a release before 0.5.0 says only at the end whether the items replace all rows.
-      onItems: items => void (isResumed() && touch(this.#latest.apply(items.splice(0)))),
+      onItems: items => {
+        if (isResumed()) touch(this.#latest.apply(items.splice(0)));
+      },
       onAnswer: ({ items, value }) => {
         const { head } = value as Update;
         if (head) onLatest?.(head as LatestVersion);
@@ -141,7 +143,10 @@ export class RemoteCopy extends RowCopy implements RowSource {
         this.#error = explained(error, this.#name);
         this.#ports.onStale();
       },
-      onLost: () => (this.#isAnswered = this.#isUpdated = false),
+      onLost: () => {
+        this.#isAnswered = false;
+        this.#isUpdated = false;
+      },
     });
   }
 

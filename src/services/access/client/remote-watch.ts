@@ -164,7 +164,8 @@ export class RemoteWatch implements Watch {
     if (received.outcome) return received.outcome;
     if ('failure' in head) {
       const error = explained(this.#connection, errorOf(head.failure), read.query);
-      return (received.outcome = { error });
+      received.outcome = { error };
+      return received.outcome;
     }
     const placed = [...received.entries.values()].filter(
       entry => entry !== head,
@@ -173,6 +174,7 @@ export class RemoteWatch implements Watch {
     const rows = placed
       .sort(([a], [b]) => sign * compareKeys(a, b))
       .map(([, row]) => row as StoredRow);
-    return (received.outcome = { page: { rows, end: head.end } });
+    received.outcome = { page: { rows, end: head.end } };
+    return received.outcome;
   }
 }

@@ -47,7 +47,8 @@ export class ClientRows {
   /** The subscription leaves the source with these entries. No key that was not sent stays known. */
   leave(entries: Entries): void {
     if (this.#replaced && this.#drafted !== 'first') {
-      const former = (this.#former = new Map(entries));
+      const former = new Map(entries);
+      this.#former = former;
       for (const [key, entry] of [...this.#replaced, ...this.#drafted]) {
         if (entry === undefined) former.delete(key);
         else former.set(key, entry);
@@ -58,6 +59,7 @@ export class ClientRows {
 
   /** The client needs all entries again. */
   forget(): void {
-    this.#replaced = this.#former = null;
+    this.#replaced = null;
+    this.#former = null;
   }
 }

@@ -176,7 +176,10 @@ export class Section {
     if (!this.#sections.followed.has(this)) await this.#loads.next();
     // A link that begins to see this section may see others that were never checked against its changes.
     for (const other of keys ? [] : this.#sections.seenWith([this])) {
-      if (other !== this) other.#isStale = other.#mustCatchUp = true;
+      if (other !== this) {
+        other.#isStale = true;
+        other.#mustCatchUp = true;
+      }
     }
     if (this.#sections.followed.has(this)) await this.#sections.readings.next();
   }

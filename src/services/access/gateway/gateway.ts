@@ -198,7 +198,9 @@ export class Gateway extends Resource {
         },
       );
       this.#clients.add(client);
-      client.on('statuschange', () => client.status === 'closed' && this.#clients.delete(client));
+      client.on('statuschange', () => {
+        if (client.status === 'closed') this.#clients.delete(client);
+      });
       if (this.#status === 'closed') await client.close();
       return client;
     });

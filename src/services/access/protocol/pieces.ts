@@ -73,10 +73,10 @@ export class Pieces {
   #advance(): void {
     const nowMs = this.#clock.now();
     const carried = this.#acknowledgedMs.filter(atMs => nowMs - atMs < QUEUE_MS);
-    for (
-      let next;
-      this.#openCount < WINDOW_COUNT_MIN + carried.length && (next = this.#queue[0]);
-    ) {
+    while (this.#openCount < WINDOW_COUNT_MIN + carried.length) {
+      const next = this.#queue[0];
+      if (!next) break;
+
       const bytes = next.rest.slice(0, PIECE_BYTES);
       next.rest = next.rest.subarray(PIECE_BYTES);
       if (this.#openCount++ === 0) this.waitingMs = nowMs;

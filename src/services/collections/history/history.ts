@@ -79,7 +79,8 @@ export class History extends Resource {
     if (typeof keepDays !== 'number' || !(keepDays > 0)) {
       throw checks.refusal('keepDays', 'a number above 0', keepDays);
     }
-    const environment = (this.#environment = environmentOf(ring, options));
+    const environment = environmentOf(ring, options);
+    this.#environment = environment;
     const shared = historians.get(ring) as Recorder | undefined;
     if (shared && shared.keepMs !== keepDays * DAY_MS) {
       throw invalid(`the history is open with keepDays ${shared.keepMs / DAY_MS}, got ${keepDays}`);

@@ -45,7 +45,11 @@ export async function* streamJson(chunks: AsyncIterable<string>): AsyncGenerator
         }
       } else if (depth > 0) {
         isInString = character === '"';
-        if (character !== '}' || --depth > 0) continue;
+        if (character !== '}') continue;
+
+        depth -= 1;
+        if (depth > 0) continue;
+
         yield parseObject(pending + chunk.slice(start, at + 1), firstLine);
         pending = '';
       } else if (character === (isInArray ? ']' : '[')) {

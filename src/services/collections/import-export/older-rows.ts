@@ -2,7 +2,12 @@ import { isRecord } from '../../../kit/checks.ts';
 import { messageOf } from '../../../kit/errors.ts';
 import { movedField } from '../model/schema/older-patches.ts';
 import type { RowValidator } from '../model/schema/row-validator.ts';
-import { describeSchema, type FieldShape, type RowShape } from '../model/schema/schema-fields.ts';
+import {
+  describeSchema,
+  isTemporal,
+  type FieldShape,
+  type RowShape,
+} from '../model/schema/schema-fields.ts';
 import type { StandardSchema } from '../model/schema/standard-schema.ts';
 import { MISSING, type Reading } from './cells.ts';
 import { FieldNames } from './field-names.ts';
@@ -147,6 +152,6 @@ function spelledType(text = ''): 'number' | 'boolean' | 'json' | 'string' {
 
 /** No validator chooses among the meanings of a date here, and an export has it in its stored form. */
 function asExported({ text }: Cell, reading: Reading): Reading {
-  const isMoment = /date|time/.test(reading.type) && /^\d{4}-\d\d-\d\d|^\d\d:\d\d/.test(text ?? '');
+  const isMoment = isTemporal(reading.type) && /^\d{4}-\d\d-\d\d|^\d\d:\d\d/.test(text ?? '');
   return isMoment ? { type: 'string', value: text } : reading;
 }

@@ -1,5 +1,10 @@
 import { isRecord } from '../../../kit/checks.ts';
-import { describeSchema, type FieldShape, type RowShape } from '../model/schema/schema-fields.ts';
+import {
+  describeSchema,
+  isTemporal,
+  type FieldShape,
+  type RowShape,
+} from '../model/schema/schema-fields.ts';
 import {
   describeIssues,
   type StandardIssue,
@@ -157,7 +162,7 @@ export class RowReader {
     const field = fieldOf(issue);
     const slot = slots.get(field);
     // Without a mark that gives its type, a cell that could only be read as text has to be of a text field.
-    const isText = slot?.shape.types?.some(type => /string|date|time/.test(type)) ?? true;
+    const isText = slot?.shape.types?.some(type => type === 'string' || isTemporal(type)) ?? true;
     const isMistyped = this.#options.stored && slot?.cell.text !== undefined && !isText;
     if (slot) return slot.isStored && !(isMistyped && slot.reading.type === 'string');
     const shapes = [...(this.#shape?.fields.values() ?? [UNDECLARED])];
@@ -210,8 +215,14 @@ export class RowReader {
       }
     };
     return new Proxy(input, {
-      get: (target, name) => (note(name), Reflect.get(target, name) as unknown),
-      has: (target, name) => (note(name), Reflect.has(target, name)),
+      get: (target, name) => {
+        note(name);
+        return Reflect.get(target, name) as unknown;
+      },
+      has: (target, name) => {
+        note(name);
+        return Reflect.has(target, name);
+      },
     });
   }
 

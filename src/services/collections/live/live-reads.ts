@@ -173,7 +173,8 @@ export class LiveReads {
     }
     const entries = [...this.#entries.values()];
     const isFresh = this.#mustBeFresh;
-    this.#isStale = this.#mustBeFresh = false;
+    this.#isStale = false;
+    this.#mustBeFresh = false;
     this.#isEdited &&= !isFresh;
     const begin = () =>
       [...entries.map(({ view }) => view), this.#tables].map(one => one?.beginReading());

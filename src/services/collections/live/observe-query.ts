@@ -93,15 +93,19 @@ export function observeQuery(
   });
   // This also opens the copy again after `close`.
   (isOffline ? use(rows => rows.savedPage?.(query, size, optimistic)) : undefined)?.then(
-    page => page && reads.suggest(read, page),
-    (error: unknown) => reads.listeners.size > 0 && fail(error),
+    page => {
+      if (page) reads.suggest(read, page);
+    },
+    (error: unknown) => {
+      if (reads.listeners.size > 0) fail(error);
+    },
   );
   // Later, because it may have fired, and the caller is not ready for a call yet.
   const stopClearing = onAbort(remoteOf(store)?.forgotten, () => {
     reads.stop();
-    inMicrotask(
-      () => reads.listeners.size > 0 && tell([], { hasMore: false, pending: NONE, isLocal: false }),
-    );
+    inMicrotask(() => {
+      if (reads.listeners.size > 0) tell([], { hasMore: false, pending: NONE, isLocal: false });
+    });
   });
   const end = (): void => {
     stopClearing();

@@ -80,7 +80,9 @@ export class Presence<State, Pointer = Point> extends Resource {
     if (this.#stops.size === 0) this.set(this.#state as State & Storable<State>);
     const stop = this.#room.listen(own);
     this.#stops.add(stop);
-    return () => void (this.#stops.delete(stop) && stop());
+    return () => {
+      if (this.#stops.delete(stop)) stop();
+    };
   }
 
   /** Removes this object's observers. If the tab has no others, it says goodbye. Later calls throw `aborted`. */

@@ -47,7 +47,10 @@ function partsOf(pattern: string, { escape }: LikeOptions): string[][] | null {
       isEscaped = true;
       continue;
     } else if (character !== '%') part.push(character === '_' ? '.' : sourceOf(character));
-    else if (part.length > 0 || parts.length === 1) parts.push((part = []));
+    else if (part.length > 0 || parts.length === 1) {
+      part = [];
+      parts.push(part);
+    }
     isEscaped = false;
     if (part.length > PART_CHARACTERS_MAX) {
       throw new ValueError('the pattern is too long (over 1,000 characters without a %)');

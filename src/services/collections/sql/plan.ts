@@ -33,8 +33,10 @@ export class Plan {
   constructor(select: Select, tables: readonly Table[], text: QueryText) {
     this.select = select;
     this.text = text;
-    const scope = (this.#scope = new Scope(tables, text));
-    const compiler = (this.compiler = new Compiler(scope, text));
+    const scope = new Scope(tables, text);
+    this.#scope = scope;
+    const compiler = new Compiler(scope, text);
+    this.compiler = compiler;
     this.columns = compileOutputs(select.outputs, { scope, compiler, text });
     for (const { name, term, isAliased } of this.columns.toReversed()) {
       if (isAliased) compiler.aliases.set(lowerAscii(name), term);

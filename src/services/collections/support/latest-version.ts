@@ -15,7 +15,8 @@ export function latestVersion(
   news?: LatestVersion,
 ): LatestVersion | undefined {
   const known = heard(store, name, () => ({}));
-  return (known.latest = withLatest(known.latest, news));
+  known.latest = withLatest(known.latest, news);
+  return known.latest;
 }
 
 /** Throws `outdated` if upgraded rows have lost one of these fields. Call it after the rows are read. */

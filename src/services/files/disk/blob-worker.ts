@@ -150,8 +150,14 @@ async function takeTurn(blob: OpenBlob): Promise<void> {
   blob.sinceMs = performance.now();
   do {
     const request = blob.queue.shift();
-    if (request) await answer(request, () => run(blob, request));
-    else await new Promise<void>(resolve => setTimeout((blob.wake = resolve), leftMs()));
+    if (request) {
+      await answer(request, () => run(blob, request));
+    } else {
+      await new Promise<void>(resolve => {
+        blob.wake = resolve;
+        setTimeout(resolve, leftMs());
+      });
+    }
   } while (leftMs() > 0 && (blob.handle || blob.queue.length > 0));
   closeHandle(blob);
   blob.isWanted = false;

@@ -68,7 +68,9 @@ export class Catalog {
     this.#connection = new Connection(() => this.#open(name, onLost));
     this.#channel = new BroadcastChannel(`${name}/changed`);
     this.#channel.onmessage = ({ data: id }: MessageEvent<string>) => {
-      this.refresh(id).catch((error: unknown) => this.#isClosed || onError(error));
+      this.refresh(id).catch((error: unknown) => {
+        if (!this.#isClosed) onError(error);
+      });
     };
   }
 

@@ -29,9 +29,9 @@ export class GroupCommit {
       this.#open.delete(blob);
       return this.#commit(id, blob, indexes);
     });
-    const ended: Promise<unknown> = Promise.allSettled([done]).then(
-      () => this.#last.get(blob) === ended && this.#last.delete(blob),
-    );
+    const ended: Promise<unknown> = Promise.allSettled([done]).then(() => {
+      if (this.#last.get(blob) === ended) this.#last.delete(blob);
+    });
     const group = { indexes, done };
     this.#open.set(blob, group);
     this.#last.set(blob, ended);

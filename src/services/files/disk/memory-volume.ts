@@ -140,7 +140,10 @@ export class MemoryVolume {
   lock(name: string, granted: () => void): () => void {
     const queue = this.#locks.get(name) ?? [];
     this.#locks.set(name, queue);
-    const grant = (): void => inMicrotask(() => queue[0] === grant && granted());
+    const grant = (): void =>
+      inMicrotask(() => {
+        if (queue[0] === grant) granted();
+      });
     if (queue.push(grant) === 1) grant();
     return () => {
       const place = queue.indexOf(grant);
@@ -154,7 +157,8 @@ export class MemoryVolume {
   restart(environment: MemoryVolumeOptions['environment']): void {
     this.#environment = environment;
     for (const held of [this.#locks, this.listeners, this.#userCounts]) held.clear();
-    this.#keptBytes = this.#cacheBytes = 0;
+    this.#keptBytes = 0;
+    this.#cacheBytes = 0;
     for (const stored of this.#stored.values()) this.#account(stored, 1);
   }
 

@@ -22,7 +22,9 @@ export class WebLocks {
       await new Promise<void>(resolve => onAbort(signal, resolve));
     };
     this.#track(waitForLock(navigator.locks, this.#prefix + name, { mode, signal }, held)).catch(
-      (error: unknown) => signal.aborted || this.#onError(error),
+      (error: unknown) => {
+        if (!signal.aborted) this.#onError(error);
+      },
     );
     return () => ending.abort();
   }

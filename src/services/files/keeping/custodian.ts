@@ -86,7 +86,9 @@ export class Custodian {
     });
     this.spread(file.id, record);
     const recruiting = new Promise(resolve => {
-      const onEntered = (keeper: string): unknown => keeper === disk.id || resolve(keeper);
+      const onEntered = (keeper: string): void => {
+        if (keeper !== disk.id) resolve(keeper);
+      };
       void this.#recruiter.repair(file.id, record, { onEntered }).then(resolve); // It joins the round of `spread`.
     });
     this.#sole.send(file.id, recruiting);
@@ -113,7 +115,9 @@ export class Custodian {
     this.#sole.note(id, record);
     const work = async (): Promise<void> => {
       const outcome = await this.#recruiter.follow(id, record, {
-        onEntered: keeper => keeper === disk.id || this.#sole.delete(id),
+        onEntered: keeper => {
+          if (keeper !== disk.id) this.#sole.delete(id);
+        },
       });
       if (outcome === 'enough' && (role === 'spare' || role === 'partial')) {
         await this.#handOver(id);

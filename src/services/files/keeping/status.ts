@@ -86,7 +86,9 @@ async function otherSources(
   const ending = new AbortController();
   try {
     const hasHolder = await new Promise<boolean>((resolve, reject) => {
-      const answers = probes.map(async probe => (await probe).isPresent && resolve(true));
+      const answers = probes.map(async probe => {
+        if ((await probe).isPresent) resolve(true);
+      });
       const waited = [Promise.all(answers), sleep(environment, HOLDERS_MS, ending.signal)];
       Promise.race(waited).then(() => resolve(false), reject);
     });

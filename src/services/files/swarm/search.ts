@@ -161,7 +161,8 @@ export class HolderSearch {
     this.#hadSource = false;
     const finish = (result: Error | null): void => {
       this.#lookup = { result, atMs: this.#ports.context.ring.environment.now() };
-      this.#probe = this.#fallback = null;
+      this.#probe = null;
+      this.#fallback = null;
       this.#download.update();
       this.#ports.onLoss();
     };

@@ -212,7 +212,8 @@ export class Source implements Incoming, Supplier {
     if (sentMs !== undefined) {
       this.#requests.delete(block);
       this.latencyMs += (nowMs - sentMs - this.latencyMs) / (this.latencyMs === 0 ? 1 : 4);
-      this.heardMs = this.usefulMs = nowMs;
+      this.heardMs = nowMs;
+      this.usefulMs = nowMs;
       this.#arrivalsMs = [...this.#arrivalsMs.slice(-REQUEST_COUNT_MAX), nowMs];
     }
     this.#events.onBlock(this, block, bytes);

@@ -56,7 +56,10 @@ export class VaultLink implements VaultPort {
   readonly fallback: NonNullable<Origin['fallback']> = (...call) =>
     this.load()
       ?.then(vault => vault.sourceFor(...call))
-      .catch((error: unknown) => (tolerate(this.#ring.environment)(error), null)) ?? null;
+      .catch((error: unknown) => {
+        tolerate(this.#ring.environment)(error);
+        return null;
+      }) ?? null;
 
   onOpen(listener: () => void): () => void {
     return this.#listeners.add(listener);

@@ -49,7 +49,9 @@ export async function registerFileWorker(
       container.removeEventListener('controllerchange', onChange);
       resolve(isControlled());
     };
-    const onChange = (): void => void (isControlled() && settle());
+    const onChange = (): void => {
+      if (isControlled()) settle();
+    };
     const timer = setTimeout(settle, CONTROL_MS);
     container.addEventListener('controllerchange', onChange);
     // A message would restart a worker that is being replaced, and its successor would wait until it is idle again.

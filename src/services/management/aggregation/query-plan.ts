@@ -72,10 +72,12 @@ export class QueryPlan {
 
   constructor(text: QueryText) {
     this.#text = text;
-    const select = (this.#select = parse(text, DIALECT));
+    const select = parse(text, DIALECT);
+    this.#select = select;
     const [, joined] = select.sources;
     if (joined) throw text.error('JOIN is not supported', joined.at);
-    const outputs = (this.#outputs = this.#nameOutputs());
+    const outputs = this.#nameOutputs();
+    this.#outputs = outputs;
     this.columns = outputs.map(({ name }) => name);
     this.#isGrouped = select.groupBy.length > 0 || outputs.some(({ value }) => hasAggregate(value));
     if (!this.#isGrouped && !select.isDistinct) {

@@ -33,13 +33,14 @@ export class TabRow {
     if (this.#metrics && this.#metrics.atMs >= oldestMs) return this.#metrics;
     const ring = this.#ring;
     let slots: Metrics['slots'] | undefined;
-    return (this.#metrics = {
+    this.#metrics = {
       ...ring.metrics({ slots: false }),
       // The slots take time for each stored item, and few readers need them.
       get slots() {
         return (slots ??= ring.metrics().slots);
       },
-    });
+    };
+    return this.#metrics;
   }
 
   /** The standard columns come last, so that no attribute replaces one. */

@@ -14,7 +14,9 @@ export class Ticker implements ReactiveController {
   }
 
   hostConnected(): void {
-    this.#timer = setInterval(() => this.#host.ownerDocument.hidden || this.#tick(), this.#everyMs);
+    this.#timer = setInterval(() => {
+      if (!this.#host.ownerDocument.hidden) this.#tick();
+    }, this.#everyMs);
   }
 
   hostDisconnected(): void {

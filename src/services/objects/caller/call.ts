@@ -40,7 +40,9 @@ export class Call {
     this.method = method;
     this.id = options.id ?? null;
     this.isRead = options.isRead;
-    args.forEach((value, i) => isThenable(value) && this.#pending.set(i, value));
+    args.forEach((value, i) => {
+      if (isThenable(value)) this.#pending.set(i, value);
+    });
     const { slots, bytes } = packArguments(
       method,
       args.map((value, i) => (this.#pending.has(i) ? undefined : value)),

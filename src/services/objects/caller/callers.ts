@@ -224,6 +224,10 @@ async function ping(route: Route): Promise<boolean> {
 /** Views subscribe while they render, where an exception would take the page down. */
 function reportClosed(tab: Tab, watcher: Watcher): () => void {
   let isStopped = false;
-  inMicrotask(guarded(tab, () => isStopped || watcher.fault?.('unreachable')));
+  inMicrotask(
+    guarded(tab, () => {
+      if (!isStopped) watcher.fault?.('unreachable');
+    }),
+  );
   return () => void (isStopped = true);
 }

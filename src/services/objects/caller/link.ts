@@ -189,7 +189,8 @@ export class Link {
     const { origin, birth, revision: since } = location;
     const sent = { session: this.#session, number: ++this.#number, origin, birth, since };
     const flags = { isUnsure: false, mustSettle: false, controller: new AbortController() };
-    return (this.#batch = { ...sent, calls, encoded, ...flags });
+    this.#batch = { ...sent, calls, encoded, ...flags };
+    return this.#batch;
   }
 
   async #repeat(batch: Batch): Promise<void> {

@@ -64,7 +64,8 @@ export class Route {
     if (known?.origin !== location?.origin) this.#lost = null;
     const isOlder =
       known && known.origin === location?.origin && known.revision > location.revision;
-    return (this.location = isOlder ? known : location);
+    this.location = isOlder ? known : location;
+    return this.location;
   }
 
   /** The tab to send a request to. Creates the head, takes over or upgrades if necessary. */

@@ -58,6 +58,8 @@ async function untilBound(tab: Tab, key: string, options: WaitOptions): Promise<
   checks.wait(options);
   checkOpen(tab);
   const bound = new Deferred<Value>();
-  const stop = tab.ring.observe(key, value => value !== undefined && bound.reach(value));
+  const stop = tab.ring.observe(key, value => {
+    if (value !== undefined) bound.reach(value);
+  });
   return whileOpen(tab, options, () => bound.reached).finally(stop);
 }

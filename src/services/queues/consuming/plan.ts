@@ -160,7 +160,8 @@ export class Plan {
       const { parked, bytes } = this.#bin(this.#spare);
       if (parked.size < BIN_COUNT_MAX && bytes < BIN_BYTES_MAX) return this.#spare;
     }
-    return (this.#spare = `w/${randomName(this.#context.environment)}`);
+    this.#spare = `w/${randomName(this.#context.environment)}`;
+    return this.#spare;
   }
 
   #bin(sortKey: string): BinDraft {

@@ -118,7 +118,8 @@ export class Gauge {
     const used = { rows: size.rows - overhead.rows, bytes: size.bytes - overhead.bytes };
     this.set(fillOf(used, shape.capacity));
     this.#head = { holder, epoch, stamp };
-    if (this.#silent?.epoch !== epoch || (this.#silent.stamp ??= stamp) !== stamp) {
+    if (this.#silent?.epoch === epoch) this.#silent.stamp ??= stamp;
+    if (this.#silent?.epoch !== epoch || this.#silent.stamp !== stamp) {
       this.#silent = null;
     }
   }

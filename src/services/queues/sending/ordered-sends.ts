@@ -44,7 +44,8 @@ export class OrderedSends {
     let draft = lane.drafts.at(-1);
     const isFull = draft?.outgoing.length === SEGMENT_MESSAGES_MAX;
     if (!draft || isFull || draft.bytes + outgoing.bytes > SEGMENT_BYTES_MAX) {
-      lane.drafts.push((draft = { outgoing: [], bytes: 0, countedBytes: 0 }));
+      draft = { outgoing: [], bytes: 0, countedBytes: 0 };
+      lane.drafts.push(draft);
     }
     draft.outgoing.push(outgoing);
     draft.bytes += outgoing.bytes;

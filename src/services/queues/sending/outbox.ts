@@ -156,7 +156,8 @@ export class Outbox {
     };
     await ring.partition(this.#gauge.partition).put(`p/${name}`, row, this.#tryOptions);
     this.#hadSession = true;
-    return (this.#session = { name, lineage, number: 0 });
+    this.#session = { name, lineage, number: 0 };
+    return this.#session;
   }
 
   /** The lane is half full, or full: diverts or drops what it cannot take. */

@@ -56,7 +56,8 @@ export class Sequence {
 
   /** Writes the messages as the lane's next segment. */
   append(sender: string, messages: readonly StoredMessage[]): Segment {
-    const { session, last } = (this.#row = { ...this.#row, last: this.#row.last + 1 });
+    this.#row = { ...this.#row, last: this.#row.last + 1 };
+    const { session, last } = this.#row;
     const atMs = Math.round(sharedTime(this.#ring).now());
     const row = { lineage: this.lineage, messages, sender, atMs };
     this.#rows.put(sequenceKey(this.lineage), this.#row);

@@ -37,7 +37,9 @@ async function captureByReader(
   const offset = new WindowMinimum(CLOCK_WINDOW_MS);
   let last: VideoFrame | undefined;
   const idle = new IdleTimer(environment, () => REPEAT_MS);
-  idle.start(() => last && onPicture(last, environment.now()));
+  idle.start(() => {
+    if (last) onPicture(last, environment.now());
+  });
   signal.addEventListener('abort', () => void reader.cancel());
   try {
     for (let read = await reader.read(); !read.done; read = await reader.read()) {

@@ -170,7 +170,10 @@ export class Transmission {
       audio: canSendAudio ? stateOf(audio) : 'absent',
     };
     const isChanged = !areSameTracks(tracks, this.tracks);
-    if (isChanged) this.#source.setTracks((this.tracks = tracks));
+    if (isChanged) {
+      this.tracks = tracks;
+      this.#source.setTracks(tracks);
+    }
     this.#video.update(tracks.video);
     if (isChanged) this.changes.emit();
   }

@@ -70,7 +70,8 @@ export class VideoSender {
 
   setTrack(track: MediaStreamTrack): void {
     this.#capture?.abort();
-    const { signal } = (this.#capture = new AbortController());
+    this.#capture = new AbortController();
+    const { signal } = this.#capture;
     this.#nextKeyMs = -Infinity;
     captureVideo(track, {
       environment: this.#options.environment,
@@ -109,7 +110,8 @@ export class VideoSender {
   #setBlank(isOn: boolean): void {
     this.#blank?.close();
     this.#blank = isOn ? blackPicture(encodedSize(this.#trackSize, this.#settings)) : null;
-    this.#nextMs = this.#nextKeyMs = -Infinity;
+    this.#nextMs = -Infinity;
+    this.#nextKeyMs = -Infinity;
     // The encoder may still hold pictures of the track.
     if (isOn) this.#closeEncoder();
   }

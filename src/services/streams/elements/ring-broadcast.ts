@@ -66,7 +66,8 @@ export class RingBroadcast extends StreamElement {
     await this.updateComplete;
     const { ring } = this;
     if (!ring || this.#starting) return;
-    const { signal } = (this.#starting = new AbortController());
+    this.#starting = new AbortController();
+    const { signal } = this.#starting;
     this.#show(null);
     let media: MediaStream | undefined;
     try {
@@ -157,7 +158,9 @@ export class RingBroadcast extends StreamElement {
     }
     // The browser's own "Stop sharing" ends the track, and so does an unplugged camera.
     const main = media.getVideoTracks()[0] ?? media.getTracks()[0];
-    main?.addEventListener('ended', () => this.#live?.media === media && this.stop());
+    main?.addEventListener('ended', () => {
+      if (this.#live?.media === media) this.stop();
+    });
   }
 
   #settings(shared: MediaSourceName): BroadcastSettings {

@@ -59,7 +59,8 @@ export class RingStreamTree extends StreamElement {
   }
 
   async #read(ring: Tabring): Promise<void> {
-    const { signal } = (this.#reading = new AbortController());
+    this.#reading = new AbortController();
+    const { signal } = this.#reading;
     const [tree, error] = await readTree(ring, this.name, { nodesMax: this.nodesMax, signal }).then(
       found => [found, null] as const,
       (thrown: unknown) => [undefined, thrown] as const,

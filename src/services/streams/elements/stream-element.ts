@@ -26,7 +26,9 @@ export abstract class StreamElement extends BaseElement {
 
   override connectedCallback(): void {
     super.connectedCallback();
-    this.#timer = setInterval(() => this.ownerDocument.hidden || this.tick(), TICK_MS);
+    this.#timer = setInterval(() => {
+      if (!this.ownerDocument.hidden) this.tick();
+    }, TICK_MS);
     this.requestUpdate();
   }
 

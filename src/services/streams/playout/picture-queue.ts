@@ -41,9 +41,9 @@ export class PictureQueue {
     const dueCount = this.#frames.findLastIndex(frame => frame.captureMs <= positionMs) + 1;
     const due = this.#frames.splice(0, dueCount);
     const staleMs = (due.at(-1)?.captureMs ?? 0) - STALE_MS;
-    return due.filter(
-      frame => (frame.layer === 0 || frame.captureMs > staleMs) && this.#release(frame),
-    );
+    return due.filter(frame => {
+      if (frame.layer === 0 || frame.captureMs > staleMs) this.#release(frame);
+    });
   }
 
   /** Releases nothing until the next key frame, for a new decoder. */

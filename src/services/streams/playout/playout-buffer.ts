@@ -88,7 +88,8 @@ export class PlayoutBuffer {
     this.#arrivals = [];
     this.#last = null;
     this.#bufferMs = 0;
-    this.#overflowAtMs = this.#stalledAtMs = -Infinity;
+    this.#overflowAtMs = -Infinity;
+    this.#stalledAtMs = -Infinity;
     this.#jitter = { ms: 0, atMs: -Infinity };
   }
 

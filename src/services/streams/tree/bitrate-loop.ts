@@ -16,13 +16,15 @@ export class BitrateLoop {
   #waitMs = PERIOD_MS;
 
   constructor(kbpsMax: number, nowMs: number) {
-    this.kbps = this.#kbpsMax = kbpsMax;
+    this.kbps = kbpsMax;
+    this.#kbpsMax = kbpsMax;
     this.#judgedAtMs = nowMs;
   }
 
   /** Starts again from a new highest bitrate. */
   reset(kbpsMax: number): void {
-    this.kbps = this.#kbpsMax = kbpsMax;
+    this.kbps = kbpsMax;
+    this.#kbpsMax = kbpsMax;
     this.#waitMs = PERIOD_MS;
   }
 

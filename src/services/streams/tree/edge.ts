@@ -85,7 +85,10 @@ export class Edge implements Caller {
     this.#loop = new LevelLoop(attach.level, nowMs);
     this.#references = new References(attach.references);
     this.#sequence = attach.after ?? -1;
-    this.sinceMs = this.heardAtMs = this.#sentAtMs = this.#savedAtMs = nowMs;
+    this.sinceMs = nowMs;
+    this.heardAtMs = nowMs;
+    this.#sentAtMs = nowMs;
+    this.#savedAtMs = nowMs;
   }
 
   get level(): number {

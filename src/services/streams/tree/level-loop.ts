@@ -72,7 +72,8 @@ export class LevelLoop {
 
   #stepUp(nowMs: number): void {
     this.level--;
-    this.#calmSinceMs = this.#raisedAtMs = nowMs;
+    this.#calmSinceMs = nowMs;
+    this.#raisedAtMs = nowMs;
   }
 
   #stepDown(hasOverflowed: boolean, nowMs: number): void {
@@ -86,6 +87,7 @@ export class LevelLoop {
     }
     this.level = Math.min(this.level + 1, LOWEST);
     this.#raisedAtMs = -Infinity;
-    this.#calmSinceMs = this.#congestedSinceMs = nowMs;
+    this.#calmSinceMs = nowMs;
+    this.#congestedSinceMs = nowMs;
   }
 }

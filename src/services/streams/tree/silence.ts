@@ -17,7 +17,8 @@ export class Silence {
 
   /** Starts to watch a new parent. */
   reset(nowMs: number): void {
-    this.#heardAtMs = this.#tickedAtMs = nowMs;
+    this.#heardAtMs = nowMs;
+    this.#tickedAtMs = nowMs;
   }
 
   hear(nowMs: number): void {

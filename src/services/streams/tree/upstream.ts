@@ -133,7 +133,9 @@ export class Upstream implements ProbeListener, SearchHost {
     this.#search?.cancel();
     this.#spare.close();
     this.#parent?.close();
-    this.#search = this.#parent = this.#position.parent = null;
+    this.#search = null;
+    this.#parent = null;
+    this.#position.parent = null;
   }
 
   attachment(loss: Loss): MessageOf<'attach'> {
@@ -212,7 +214,8 @@ export class Upstream implements ProbeListener, SearchHost {
 
   #leave(parent: Probe, isDismissed: boolean): void {
     parent.close();
-    this.#parent = this.#position.parent = null;
+    this.#parent = null;
+    this.#position.parent = null;
     this.#rescue(parent.address, isDismissed);
   }
 

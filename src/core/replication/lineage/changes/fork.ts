@@ -114,10 +114,13 @@ export class Fork {
       const { before, after, isBlind } = difference;
       const part = { row, from: sender, hops: [delivery], isApplied: false, author };
       const name = JSON.stringify(kind);
-      const isTwin =
-        this.#isInsertion(difference) &&
-        keptRows.has(name) &&
-        !(baseRows ??= this.#rowsOf(this.#base ?? NO_DATA)).has(name);
+      // Both sides have inserted this row if both have it, and their common base does not.
+      let isTwin = false;
+      if (this.#isInsertion(difference) && keptRows.has(name)) {
+        baseRows ??= this.#rowsOf(this.#base ?? NO_DATA);
+        isTwin = !baseRows.has(name);
+      }
+
       const how = isTwin ? ({ kind: 'own', stamp: FINAL } as const) : AS_COPY;
       const entries = rowEntries(collection, key, { ...part, ...how, before, after });
       if (isBlind && !keptRows.has(name)) {

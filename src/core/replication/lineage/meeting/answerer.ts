@@ -66,7 +66,9 @@ export class Answerer {
     if (!keeper) return this.#answer(question, { isOver: null, isStaying: true }, out);
     const host = keeper.upkeep.value?.host;
     if (host) return this.#decide({ ...question, keeper, host }, out);
-    keeper.upkeep.run(() => this.#parts.links.isOpen(from) && this.onAsk(from, ask, out));
+    keeper.upkeep.run(() => {
+      if (this.#parts.links.isOpen(from)) this.onAsk(from, ask, out);
+    });
   }
 
   /**

@@ -141,7 +141,15 @@ async function inOrder(
     let next = first;
     const isLeft = (): boolean => next < end;
     const run = async (): Promise<void> => {
-      while (isLeft()) await places.run(async () => isLeft() && work(next++, signal), signal);
+      while (isLeft()) {
+        await places.run(async () => {
+          if (!isLeft()) return;
+
+          const piece = next;
+          next += 1;
+          return work(piece, signal);
+        }, signal);
+      }
     };
     await Promise.all(Array.from({ length: PIECES_AT_ONCE }, run)).catch((error: unknown) => {
       failed.abort(error);

@@ -65,7 +65,8 @@ export class PeopleList {
   async read(): Promise<void> {
     this.stop();
     if (this.client.status !== 'online') return;
-    const { signal } = (this.#reading = new AbortController());
+    this.#reading = new AbortController();
+    const { signal } = this.#reading;
     try {
       const lists = await this.#lists({ signal });
       signal.throwIfAborted();

@@ -382,7 +382,9 @@ export class RingPeople extends BaseElement {
     if (client !== this.#list?.client || standing !== this.#list?.standing) {
       this.#list?.stop();
       this.#list = client ? new PeopleList(this, client, group) : undefined;
-      this.#created = this.#doubted = this.#result = undefined;
+      this.#created = undefined;
+      this.#doubted = undefined;
+      this.#result = undefined;
       this.#search = '';
     }
     void this.refresh();

@@ -131,7 +131,8 @@ export class Uploads {
     this.#caller.excuse(bytes.length + ENVELOPE_BYTES);
     const { progress, ahead, next: former } = upload;
     for (ahead.add(index); ahead.delete(upload.next);) upload.next += 1;
-    const sentCount = (progress.sentCount = Math.max(progress.sentCount, upload.next));
+    const sentCount = Math.max(progress.sentCount, upload.next);
+    progress.sentCount = sentCount;
     if (Math.floor(upload.next / CHECKPOINT_COUNT) === Math.floor(former / CHECKPOINT_COUNT)) {
       return;
     }

@@ -150,7 +150,8 @@ export class WaitingRoom {
     const ready: SavedAction[] = [];
     for (const action of mirror.waiting) {
       const { outcome } = earlier.isBehind(action) ? ({} as Job) : this.#jobOf(action);
-      if (outcome && room-- > 0) {
+      if (outcome && room > 0) {
+        room -= 1;
         ready.push({ ...action, ...(outcome.refusal && { refusal: outcome.refusal }) });
       } else earlier.add(action);
     }
@@ -210,7 +211,9 @@ export class WaitingRoom {
     const ids = pending().map(idOf);
     const earlier = new Set(ids.slice(0, Math.max(0, ids.indexOf(idOf(action)))));
     const decided = new Deferred<void>();
-    const check = (): unknown => pending().some(one => earlier.has(idOf(one))) || decided.reach();
+    const check = (): void => {
+      if (!pending().some(one => earlier.has(idOf(one)))) decided.reach();
+    };
     check();
     await unlessAborted(decided.reached, signal, why => why).finally(listeners.add(check));
     for (let count: unknown; count !== 0;) {

@@ -77,7 +77,10 @@ export class RowOrder {
   /** The sort key of a row; null if it does not meet the conditions. */
   placeOf(row: StoredRow): string | null {
     let place = this.#places.get(row);
-    if (place === undefined) this.#places.set(row, (place = this.#locate(row)));
+    if (place === undefined) {
+      place = this.#locate(row);
+      this.#places.set(row, place);
+    }
     return place;
   }
 

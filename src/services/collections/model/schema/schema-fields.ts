@@ -11,6 +11,11 @@ export type FieldType =
   | 'datetime'
   | 'time';
 
+/** Whether a field of this type holds a date, a time of day, or both. */
+export function isTemporal(type: FieldType | 'missing'): boolean {
+  return type === 'date' || type === 'datetime' || type === 'time';
+}
+
 export interface FieldShape {
   /** Null if the validator does not declare them. */
   readonly types: readonly FieldType[] | null;

@@ -119,7 +119,11 @@ export class RunDirectory {
   forget({ low, high }: RunEntry): void {
     const first = this.#firstAbove(low);
     let end = first;
-    for (let run; (run = this.#known[end]) && compareKeys(run.low, high) < 0;) end += 1;
+    for (;;) {
+      const run = this.#known[end];
+      if (!run || compareKeys(run.low, high) >= 0) break;
+      end += 1;
+    }
     this.#known.splice(first, end - first);
   }
 

@@ -30,7 +30,7 @@ export class Batches {
 
   /** Begins a batch as soon as there is a place for it. Throws what an earlier one has failed with, as `end` does. */
   async add(keys: readonly string[], write: Write): Promise<void> {
-    for (let others; (others = this.#inTheWay(keys)).length > 0;) {
+    for (let others = this.#inTheWay(keys); others.length > 0; others = this.#inTheWay(keys)) {
       await Promise.race(others.map(({ end }) => end));
     }
     if (this.#failure) return this.end();

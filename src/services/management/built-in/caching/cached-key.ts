@@ -121,8 +121,9 @@ export class CachedKey {
       if (this.#copy && counter > this.#copy.counter) {
         this.#copy = { ...this.#copy, value, counter };
       }
-      if (this.#observation && ++this.#observation.unreadCount > UNREAD_CHANGES_MAX) {
-        this.#stopObserving();
+      if (this.#observation) {
+        this.#observation.unreadCount += 1;
+        if (this.#observation.unreadCount > UNREAD_CHANGES_MAX) this.#stopObserving();
       }
     };
     try {

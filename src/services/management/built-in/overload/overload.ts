@@ -89,7 +89,10 @@ class Shedder {
     const { optionalHandlers, holdMs } = this.#settings();
     if (optionalHandlers.length > 0) {
       this.#removeInterceptor ??= this.#kit.ring.intercept({
-        request: (request, next) => (this.#admit(request), next()),
+        request: (request, next) => {
+          this.#admit(request);
+          return next();
+        },
       });
     }
     const { atMs, calls } = this.#kit.metrics();

@@ -25,7 +25,10 @@ export class Standby {
     returnMs: number,
   ): Testimony['standby'] {
     // The application has set a role of its own in the meantime.
-    if (this.#ring.role !== 'guest') this.#former = this.#wanted = null;
+    if (this.#ring.role !== 'guest') {
+      this.#former = null;
+      this.#wanted = null;
+    }
     const nowMs = this.#ring.environment.now();
     if (this.#former === null) {
       return this.#wanted && !tab.isNewcomer && nowMs - tab.calmSinceMs >= returnMs ? 'new' : 'no';

@@ -22,7 +22,8 @@ export class QueryController {
 
   stop(error = ''): void {
     this.#stop?.();
-    this.#stop = this.#last = undefined;
+    this.#stop = undefined;
+    this.#last = undefined;
     this.#error = error;
     this.#host.requestUpdate();
   }

@@ -22,9 +22,9 @@ export async function runAsDraft(work: () => unknown): Promise<unknown> {
  * must not count as news, because news make all pending actions run again, and this one would open it again.
  */
 export function isReopened(store: PartitionStore, traits: readonly unknown[]): boolean {
-  return (
-    openCounts(store, JSON.stringify(traits), () => ({ count: 0 })).count++ > 0 && runningCount > 0
-  );
+  const openings = openCounts(store, JSON.stringify(traits), () => ({ count: 0 }));
+  openings.count += 1;
+  return openings.count > 1 && runningCount > 0;
 }
 
 /** Runs a live function. As in a draft, its writes are refused. */

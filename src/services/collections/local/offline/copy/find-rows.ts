@@ -102,7 +102,10 @@ function* candidates(table: Table, { within, page }: RowSearch): Generator<strin
     for (const { key, place } of index.walk(span, page?.order.isReversed ?? false, isPassed)) {
       if (table.isPending(key)) continue;
       if (filter && !filter.meets(table.row(key, false) as StoredRow)) continue;
-      if (place !== last && --placesLeft < 0) break;
+      if (place !== last) {
+        placesLeft -= 1;
+        if (placesLeft < 0) break;
+      }
       last = place;
       yield key;
     }

@@ -56,14 +56,15 @@ export class OutboxLock {
   }
 
   async #take(work: () => Promise<void>): Promise<void> {
-    const patience = (this.#patience = new AbortController());
+    const patience = new AbortController();
+    this.#patience = patience;
     const waiting = new AbortController();
     if (this.#isClosed) patience.abort();
     const cancel = this.#environment.after(STEAL_AFTER_MS, () => patience.abort());
     waiting.signal.addEventListener('abort', cancel);
-    void this.#untilSuspended(waiting.signal).then(
-      () => waiting.signal.aborted || patience.abort(),
-    );
+    void this.#untilSuspended(waiting.signal).then(() => {
+      if (!waiting.signal.aborted) patience.abort();
+    });
     try {
       await waitForLock(navigator.locks, this.#name, { signal: patience.signal }, () => {
         waiting.abort();

@@ -37,6 +37,11 @@ export function unsettled(results: readonly Result[], settled: number): Result[]
   let byteCount = 0;
   return results
     .toReversed()
-    .filter(one => one.position > settled && (byteCount += sizeOf(one)) <= KEPT_BYTES_MAX)
+    .filter(one => {
+      if (one.position <= settled) return false;
+
+      byteCount += sizeOf(one);
+      return byteCount <= KEPT_BYTES_MAX;
+    })
     .reverse();
 }

@@ -155,7 +155,8 @@ export class RunRecord {
 
   #drawnCount({ name }: RowContext): number | undefined {
     if (!this.#drawnCounts) {
-      const counts = (this.#drawnCounts = new Map<string, number>());
+      const counts = new Map<string, number>();
+      this.#drawnCounts = counts;
       for (const { context } of [...this.rows.values()].filter(row => this.hasUnnamedKey(row))) {
         counts.set(context.name, (counts.get(context.name) ?? 0) + 1);
       }
