@@ -7,7 +7,7 @@ import { VaultStore } from '../../../src/runtime/vault/log/vault-store.ts';
 import type * as collections from '../../../src/services/collections/index.ts';
 import type { Simulation } from '../../../src/simulation/index.ts';
 import type { SimulatedLog } from '../../../src/simulation/world/simulated-vault.ts';
-import { releasedBuild } from '../../support/older-core.ts';
+import { releasedBuild, type OlderRelease } from '../../support/older-core.ts';
 import { DAY_MS, HOME, inHome, type Home } from './home.ts';
 import { LogLab } from './log-lab.ts';
 import { compacting, outcome, Person, rowsOf, type Work } from './people.ts';
@@ -64,13 +64,13 @@ const split: Edit = async rows => {
   await rows.insertAll(Array.from({ length: 300 }, (_, i) => ({ id: `A ${i}` })));
 };
 
-/** A new device of release 0.7.0 works on the vault, and compacts it. */
-async function visitOfLastRelease(home: Home, edit: Edit): Promise<void> {
+/** A new device of an earlier release works on the vault, and compacts it. */
+async function visitOf(release: OlderRelease, home: Home, edit: Edit): Promise<void> {
   type Build = { simulation: { Simulation: typeof Simulation }; collections: typeof collections };
   const {
     simulation,
     collections: { collection },
-  } = releasedBuild<Build>('d788d354');
+  } = releasedBuild<Build>(release);
   const sim = new simulation.Simulation({
     seed: home.wallMs % 1e6,
     slotCount: 4,
@@ -182,10 +182,26 @@ describe('a fork without a common state', () => {
   it(
     'takes the rows of release 0.7.0 for common while only later releases have run the vault since',
     inHome(async home => {
-      await visitOfLastRelease(home, insertRows);
+      await visitOf('d788d354', home, insertRows);
       const ann = new Person(home);
       await ann.visit();
       expect(await fork(home, ann, APART)).to.eql(BOTH_APPLIED);
+    }),
+  );
+
+  it(
+    'trusts the stamps that release 0.8.0 has written',
+    inHome(async home => {
+      const ann = await begun(home);
+      await aging(home, ann);
+      const folder = home.sim.vault.log.copy();
+      await ann.visit(editing(APART.ann));
+      await aging(home, ann);
+      home.putBack(folder);
+      await visitOf('944252e0', home, APART.bob);
+      await ann.visit();
+      const { rows, listed } = await outcome(home);
+      expect({ rows, listed }).to.eql(BOTH_APPLIED);
     }),
   );
 
@@ -198,7 +214,7 @@ describe('a fork without a common state', () => {
       await ann.visit(editing(rows => APART.ann(rows).then(() => rows.update('c', { by: 'Ann' }))));
       await aging(home, ann);
       home.putBack(folder);
-      await visitOfLastRelease(home, APART.bob);
+      await visitOf('d788d354', home, APART.bob);
       await ann.visit();
       const { rows, listed } = await outcome(home);
       expect(rows).to.eql(BOTH_APPLIED.rows);

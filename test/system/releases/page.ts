@@ -11,7 +11,8 @@ export type Released =
   | '10975ca3'
   | '56a692f7'
   | '68aefb55'
-  | 'd788d354';
+  | 'd788d354'
+  | '944252e0';
 
 /** A page like `test/system/tabs/pages/ring.html`, whose tabs run that release. */
 export function releasedPage(name: Released): string {

@@ -7,6 +7,7 @@ import { withLab, type Tab } from '../../../scripts/lab/lab.ts';
 import { Postgres } from '../../../scripts/lab/postgres.ts';
 import { ROOT } from '../../../scripts/root.ts';
 import { PHOTO_BYTES, type Album } from './album.ts';
+import type { Chronicle } from './chronicle.ts';
 import { FIRST_SECRET, type Home } from './home.ts';
 import { KeptHome } from './kept-home.ts';
 import { OLD, releasedPage } from './page.ts';
@@ -21,10 +22,11 @@ import { saveStores } from './stored.ts';
 
 declare const home: Home;
 declare const album: Album;
+declare const chronicle: Chronicle;
 
 const release = process.argv[2];
-if (release !== '68aefb55' && release !== 'd788d354') {
-  throw new Error(`the release must be 68aefb55 or d788d354, got ${release}`);
+if (release !== '68aefb55' && release !== 'd788d354' && release !== '944252e0') {
+  throw new Error(`the release must be 68aefb55, d788d354 or 944252e0, got ${release}`);
 }
 const kept = new KeptHome(release);
 
@@ -73,9 +75,15 @@ async function fillAlbum(photoBytes: number): Promise<void> {
 }
 
 /** The tail has new items, and deletes one that a block has. */
-async function addTail(photoBytes: number): Promise<void> {
+async function addTail({
+  photoBytes,
+  hasChronicle,
+}: {
+  photoBytes: number;
+  hasChronicle: boolean;
+}): Promise<void> {
   await album.read();
-  await album.addChapter(8);
+  if (!hasChronicle) await album.addChapter(8);
   await album.deleteChapter(2);
   await album.add('cake', photoBytes);
   await album.type(() => {
@@ -83,6 +91,32 @@ async function addTail(photoBytes: number): Promise<void> {
     album.text.insert(album.text.length, ' Ann too.');
   });
   await home.outbox.flush();
+}
+
+/** Writes five entries: insertions, an import, an update, and a deletion with its cascade. */
+async function fillChronicle(): Promise<void> {
+  const { events, signups } = chronicle;
+  const saved = async (edit: Promise<unknown>): Promise<void> => {
+    await edit;
+    await home.outbox.flush();
+  };
+
+  chronicle.author = 'Bob';
+  await saved(events.insert({ id: 'hike', title: 'Hike', seats: 8 }));
+  await saved(events.insert({ id: 'picnic', title: 'Picnic', seats: 20 }));
+  await window.collections.importFile(signups, 'id,event\nann,picnic\nbob,hike\n');
+  await saved(events.update('hike', { seats: 9 }));
+  await saved(events.delete('picnic'));
+}
+
+/** Writes two entries into the tail. One reverts an entry that a block has. */
+async function addChronicleTail(): Promise<void> {
+  const { entries } = await chronicle.history.page();
+
+  chronicle.author = 'Ann';
+  await chronicle.events.update('hike', { title: 'Long hike' });
+  await home.outbox.flush();
+  await chronicle.history.revert(entries[1]!.id);
 }
 
 async function editOffline(photoBytes: number): Promise<void> {
@@ -152,12 +186,23 @@ await withLab({ folder: ROOT, pages: { [OLD]: releasedPage(release) } }, async l
       await home.like('bread').committed;
     });
 
+    if (kept.hasChronicle) await bob.evaluate(fillChronicle);
     if (kept.hasAlbum) {
       await bob.evaluate(fillAlbum, PHOTO_BYTES.beach);
+      // Beside the history's entries, this chapter would make the tail long enough for a compaction.
+      if (kept.hasChronicle) await bob.evaluate(() => album.addChapter(8));
       secret = await bob.evaluate(() => home.ring.changeSecret({ onSecret() {} }));
       const segments = await untilCompacted(lab.vaultsFolder);
       ann = await open(anns);
-      await ann.evaluate(addTail, PHOTO_BYTES.cake);
+      if (kept.hasChronicle) {
+        // Ann's offline copy is from before Bob's events.
+        await ann.waitFor(async () => (await chronicle.events.localRows()).length === 1);
+        await ann.evaluate(addChronicleTail);
+      }
+      await ann.evaluate(addTail, {
+        photoBytes: PHOTO_BYTES.cake,
+        hasChronicle: kept.hasChronicle,
+      });
       await ann.close();
       await bob.waitFor(() => album.text.toJSON().endsWith('Ann too.'), { timeoutMs: WAIT_MS });
       assert.deepEqual(segmentsIn(lab.vaultsFolder), segments, 'the tail has been compacted');
@@ -167,6 +212,7 @@ await withLab({ folder: ROOT, pages: { [OLD]: releasedPage(release) } }, async l
 
     await server.stop();
     await bob.evaluate(() => home.like('bread').saved);
+    if (kept.hasChronicle) await bob.evaluate(() => chronicle.events.update('hike', { seats: 12 }));
     if (kept.hasAlbum) {
       await bob.evaluate(editOffline, PHOTO_BYTES.dune);
       await bob.evaluate(typeAtUnload);

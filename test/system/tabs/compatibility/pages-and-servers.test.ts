@@ -165,6 +165,8 @@ function testWith(release: ReleasedServer): void {
   }
 }
 
-describe('release d788d354 and today’s', () => testWith('d788d354'));
+describe('release 944252e0 and today’s', () => testWith('944252e0'));
+
+long(describe)('release d788d354 and today’s', () => testWith('d788d354'));
 
 long(describe)('release 68aefb55 and today’s', () => testWith('68aefb55'));

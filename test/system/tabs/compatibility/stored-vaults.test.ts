@@ -5,6 +5,7 @@ import { Postgres, postgresSkipReason } from '../../../../scripts/lab/postgres.t
 import { startSignalingProcess } from '../../../../scripts/signaling-process.ts';
 import { builtSignaling, temporaryFolder } from '../../../support/runner/built.ts';
 import { ALBUM_WITH_PENDING, type Album } from '../../releases/album.ts';
+import type { Chronicle } from '../../releases/chronicle.ts';
 import { FIRST_SECRET, WITH_PENDING, type Home } from '../../releases/home.ts';
 import { KeptHome } from '../../releases/kept-home.ts';
 import type { ReleasedServer } from '../../releases/signaling.ts';
@@ -20,8 +21,9 @@ const TODAY = '/test/system/tabs/pages/as-released.html';
 
 declare const home: Home;
 declare const album: Album;
+declare const chronicle: Chronicle;
 
-async function assertLocal(tab: Tab, { hasAlbum }: KeptHome): Promise<void> {
+async function assertLocal(tab: Tab, { hasAlbum, hasChronicle }: KeptHome): Promise<void> {
   if (hasAlbum) {
     const { pictures, text } = ALBUM_WITH_PENDING;
     await tab.waitFor(whole => album.text.toJSON() === whole, {
@@ -42,9 +44,25 @@ async function assertLocal(tab: Tab, { hasAlbum }: KeptHome): Promise<void> {
   const ofAlbum = ['diary.insert', 'pictures.insert', 'pictures.update'];
   assert.deepEqual(local, {
     likes: WITH_PENDING.likes,
-    pending: ['board.like', ...(hasAlbum ? ofAlbum : [])],
+    pending: [
+      'board.like',
+      ...(hasAlbum ? ofAlbum : []),
+      ...(hasChronicle ? ['events.update'] : []),
+    ].sort(),
     merged: 'ann',
   });
+}
+
+/** Takes back the deletion of the picnic, whose entry the release has stored. */
+async function assertReverts(tab: Tab): Promise<void> {
+  const signups = await tab.evaluate(async () => {
+    const { entries } = await chronicle.history.page();
+    await chronicle.history.revert(
+      entries.find(({ changes }) => changes[0]?.type === 'delete')!.id,
+    );
+    return chronicle.signups.where({ event: 'picnic' }).all();
+  });
+  assert.deepEqual(signups, [{ id: 'ann', event: 'picnic' }]);
 }
 
 function assertOpensWhole(release: ReleasedServer, vaults: string): Promise<void> {
@@ -84,7 +102,9 @@ function assertOpensWhole(release: ReleasedServer, vaults: string): Promise<void
       assert.deepEqual(await kept.read(back), kept.withPending);
       await back.close();
 
-      assert.deepEqual(await kept.read(await open(await browser.newContext())), kept.withPending);
+      const last = await open(await browser.newContext());
+      assert.deepEqual(await kept.read(last), kept.withPending);
+      if (kept.hasChronicle) await assertReverts(last);
     } finally {
       await server.stop();
     }
@@ -92,7 +112,7 @@ function assertOpensWhole(release: ReleasedServer, vaults: string): Promise<void
 }
 
 describe('a vault and a browser open whole, and the pending edits commit once', () => {
-  for (const release of ['68aefb55', 'd788d354'] as const) {
+  for (const release of ['68aefb55', 'd788d354', '944252e0'] as const) {
     it(`with a folder of release ${release}`, () => {
       const folder = temporaryFolder();
       restoreFolder(release, folder);
@@ -100,10 +120,12 @@ describe('a vault and a browser open whole, and the pending edits commit once', 
     });
   }
 
-  it('with a database of release d788d354', { skip: postgresSkipReason }, async t => {
-    const postgres = await Postgres.start();
-    t.after(() => postgres.stop());
-    await restoreDatabase('d788d354', postgres.url);
-    await assertOpensWhole('d788d354', postgres.url);
-  });
+  for (const release of ['d788d354', '944252e0'] as const) {
+    it(`with a database of release ${release}`, { skip: postgresSkipReason }, async t => {
+      const postgres = await Postgres.start();
+      t.after(() => postgres.stop());
+      await restoreDatabase(release, postgres.url);
+      await assertOpensWhole(release, postgres.url);
+    });
+  }
 });
