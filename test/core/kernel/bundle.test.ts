@@ -8,7 +8,7 @@ const part = fc
   .map(value => encode(value));
 
 describe('a bundle of messages', () => {
-  it('gives back what it was made of, in order, and is as large as was said', () => {
+  it('unbundles to its parts in order, and has the size that sizeInBundle predicts', () => {
     fc.assert(
       fc.property(fc.array(part, { minLength: 1, maxLength: 20 }), parts => {
         const bytes = bundle(parts);
@@ -21,7 +21,7 @@ describe('a bundle of messages', () => {
     );
   });
 
-  it('is refused whole when it is cut off anywhere', () => {
+  it('is rejected as a whole when it is truncated inside a part', () => {
     const bytes = bundle([encode('one'), encode('two'), encode('three')]);
     const end = 1 + sizeInBundle(encode('one')) + sizeInBundle(encode('two'));
     for (let length = 0; length < bytes.length; length++) {
@@ -32,7 +32,7 @@ describe('a bundle of messages', () => {
     }
   });
 
-  it('never throws for garbage, and gives nothing that is not in it', () => {
+  it('never throws on random bytes, and yields no more bytes than it has', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         const parts = unbundle(bytes) ?? [];

@@ -46,7 +46,7 @@ describe('text that begins with U+FEFF', () => {
     );
   });
 
-  it('does not let an invalid value through', () => {
+  it('does not make the decoder accept an invalid value beside it', () => {
     for (const invalid of [NaN, nested(DEPTH_MAX), JSON.parse('{"__proto__": 1}')]) {
       expect(decode(Uint8Array.of(CODEC_VERSION, ...pack(['\ufeff', invalid])))).to.equal(null);
     }
@@ -84,7 +84,7 @@ function slowly(body: Uint8Array): { readonly value: Value } | null {
 }
 
 describe('codec', () => {
-  it('gives back what it was given', () => {
+  it('decodes every encoded value unchanged', () => {
     fc.assert(
       fc.property(anyValue, value => {
         expect(isValue(value)).to.equal(true);
@@ -93,14 +93,14 @@ describe('codec', () => {
     );
   });
 
-  it('begins with its version, and refuses any other', () => {
+  it('writes its version first, and rejects another version', () => {
     const bytes = encode('hello');
     expect(bytes[0]).to.equal(CODEC_VERSION);
     bytes[0] = CODEC_VERSION + 1;
     expect(decode(bytes)).to.equal(null);
   });
 
-  it('refuses garbage without throwing', () => {
+  it('decodes random bytes to a valid value or to null, without throwing', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), noise => {
         const bytes = Uint8Array.of(CODEC_VERSION, ...noise);
@@ -111,7 +111,7 @@ describe('codec', () => {
     );
   });
 
-  it('makes of changed bytes what a check of every part does', () => {
+  it('decodes corrupted bytes as MessagePack with a full validation does', () => {
     const changes = fc.array(fc.tuple(fc.nat(), tellingByte), { maxLength: 3 });
     fc.assert(
       fc.property(anyValue, changes, (value, some) => {
@@ -123,7 +123,7 @@ describe('codec', () => {
     );
   });
 
-  it('refuses MessagePack that is no value', () => {
+  it('rejects MessagePack that is not a valid value', () => {
     const bytesAt = (depth: number): unknown => (depth ? [bytesAt(depth - 1)] : new Uint8Array(1));
     const odd = [
       NaN,
@@ -144,7 +144,7 @@ describe('codec', () => {
     }
   });
 
-  it('refuses what was cut short or has something behind it', () => {
+  it('rejects truncated input and trailing bytes', () => {
     fc.assert(
       fc.property(anyValue, fc.nat(), (value, at) => {
         const bytes = encode(value);
@@ -156,7 +156,7 @@ describe('codec', () => {
     );
   });
 
-  it('makes no room for what is only claimed to be there', () => {
+  it('rejects a declared length that exceeds the input', () => {
     // Each array claims two million elements, of which the next one is the first.
     const claims = Array.from({ length: 20_000 }, () => [0xdd, 0x00, 0x1f, 0xff, 0xff]).flat();
     expect(decode(new Uint8Array([CODEC_VERSION, ...claims]))).to.equal(null);
@@ -172,7 +172,7 @@ describe('codec', () => {
     }
   });
 
-  it('tells what is no value', () => {
+  it('reports unsupported JavaScript values as invalid', () => {
     const odd = [
       undefined,
       NaN,
@@ -193,7 +193,7 @@ describe('codec', () => {
     for (const value of odd) expect(isValue(value), typeof value).to.equal(false);
   });
 
-  it('nests so deep and no deeper', () => {
+  it('accepts nesting up to the depth limit, and no deeper', () => {
     expect(isValue(nested(DEPTH_MAX))).to.equal(true);
     expect(isValue(nested(DEPTH_MAX + 1))).to.equal(false);
   });

@@ -27,22 +27,22 @@ function walks(from: Id, to: Id, includes: { from: boolean; to: boolean }, x: Id
 }
 
 describe('identifiers', () => {
-  it('places keys as the architecture says, exactly', () => {
+  it('of known keys have their specified values', () => {
     expect(idOf('a')).to.equal(2923620713536683);
     expect(idOf('greeting')).to.equal(360252321338907);
     expect(idOf('ключ')).to.equal(431321316409114);
   });
 
-  it('has a circle that every degree from 1 to 8 divides, with sums that stay exact', () => {
+  it('form a circle that every degree from 1 to 8 divides, with exact sums', () => {
     for (let degree = 1; degree <= 8; degree++) expect(SPACE % degree).to.equal(0);
     expect(2 * SPACE).to.be.below(Number.MAX_SAFE_INTEGER);
   });
 
-  it('maps every text into the circle', () => {
+  it('are valid for every hashed string', () => {
     fc.assert(fc.property(fc.string({ unit: 'grapheme' }), text => isId(idOf(text))));
   });
 
-  it('measures clockwise: there and back is once round', () => {
+  it('have clockwise distances that add up to the circle, from a to b and back', () => {
     fc.assert(
       fc.property(id, id, (a, b) => {
         expect(toId(a + distance(a, b))).to.equal(b);
@@ -51,7 +51,7 @@ describe('identifiers', () => {
     );
   });
 
-  it('agrees with walking round the circle on every kind of interval', () => {
+  it('are in an open or half-open interval exactly if their distance from its start says so', () => {
     fc.assert(
       fc.property(id, id, id, (x, from, to) => {
         expect(inOpenClosed(x, from, to)).to.equal(walks(from, to, { from: false, to: true }, x));
@@ -61,7 +61,7 @@ describe('identifiers', () => {
     );
   });
 
-  it('does not change when everything is turned by the same angle', () => {
+  it('keep their interval membership under a rotation of the circle', () => {
     fc.assert(
       fc.property(id, id, id, anyId, (x, from, to, turn) => {
         const [y, a, b] = [x, from, to].map(value => toId(value + turn)) as [Id, Id, Id];
@@ -72,7 +72,7 @@ describe('identifiers', () => {
     );
   });
 
-  it('gives each point to exactly one of the ranges that cut the circle', () => {
+  it('each belong to exactly one of the ranges that partition the circle', () => {
     fc.assert(
       fc.property(fc.uniqueArray(id, { minLength: 1, maxLength: 9 }), id, (positions, x) => {
         const sorted = [...positions].sort((a, b) => a - b);
@@ -82,7 +82,7 @@ describe('identifiers', () => {
     );
   });
 
-  it('recognises what is no point of the circle', () => {
+  it('must be integers within the circle', () => {
     for (const odd of [-1, SPACE, 0.5, NaN, Infinity, '1', null, undefined, 1n]) {
       expect(isId(odd), String(odd)).to.equal(false);
     }
